@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"strings"
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
@@ -118,20 +119,44 @@ func newDependencyLoader(dependencies []schemas.Dependency, texts documents, siz
 	return l
 }
 
+// Load returns the document at the address to which the compiler has resolved a "$ref".
 func (l dependencyLoader) Load(address string) (any, error) {
-	path, err := url.PathUnescape(address)
+	d, err := l.find(address)
 	if err != nil {
 		return nil, err
 	}
+
+	l.texts[address] = d.Text
+	return parseDocument(d.Text, l.size)
+}
+
+// find returns the dependency whose name or "$id" is the address. Names can also be relative, so otherwise it returns
+// the one with the longest name in which the address ends.
+func (l dependencyLoader) find(address string) (schemas.Dependency, error) {
+	unescaped, err := url.PathUnescape(address)
+	if err != nil {
+		return schemas.Dependency{}, err
+	}
+
+	var best schemas.Dependency
 	for i, d := range l.dependencies {
-		// A reference names a dependency by its name, which can be relative, or by its "$id".
-		isMeant := address == d.Name || address == l.ids[i] || strings.HasSuffix(path, "/"+strings.TrimPrefix(d.Name, "/"))
-		if isMeant {
-			l.texts[address] = d.Text
-			return parseDocument(d.Text, l.size)
+		if address == d.Name || address == l.ids[i] {
+			return d, nil
+		}
+		name := relativePath(d.Name)
+		if strings.HasSuffix(unescaped, "/"+name) && len(name) > len(relativePath(best.Name)) {
+			best = d
 		}
 	}
-	return nil, errors.New("the schema must have a reference with this name")
+	if best.Name == "" {
+		return best, errors.New("the schema must have a reference with this name")
+	}
+	return best, nil
+}
+
+// relativePath returns a name without the "/", "./" and "../" at its beginning.
+func relativePath(name string) string {
+	return strings.TrimPrefix(path.Clean("/"+name), "/")
 }
 
 // Canonical returns the text without white space.

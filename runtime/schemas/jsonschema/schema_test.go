@@ -46,6 +46,10 @@ func TestReferencesAreFoundByNameOrID(t *testing.T) {
 			text: `{"$id":"http://shop.example/person.json","properties":{"home":{"$ref":"home.json"}}}`,
 			used: schemas.Dependency{Name: "home.json", Text: city},
 		},
+		"by a name with dots": {
+			text: `{"properties":{"home":{"$ref":"./home.json"}}}`,
+			used: schemas.Dependency{Name: "./home.json", Text: city},
+		},
 		"by a URL": {
 			text: `{"properties":{"home":{"$ref":"http://shop.example/home.json"}}}`,
 			used: schemas.Dependency{Name: "http://shop.example/home.json", Text: city},
@@ -67,6 +71,18 @@ func TestReferencesAreFoundByNameOrID(t *testing.T) {
 				t.Errorf("the text of a definition in the other schema is %s, %v", text, err)
 			}
 		})
+	}
+}
+
+func TestReferencesWhoseNamesEndAlikeAreKeptApart(t *testing.T) {
+	s := mustParse(t, `{"properties":{"home":{"$ref":"address.json"},"billing":{"$ref":"billing/address.json"}}}`,
+		schemas.Dependency{Name: "address.json", Text: `{"title":"home"}`},
+		schemas.Dependency{Name: "billing/address.json", Text: `{"title":"billing"}`})
+
+	for name, property := range s.Root.Properties {
+		if property.Ref.Title != name {
+			t.Errorf("%s refers to the schema of %s", name, property.Ref.Title)
+		}
 	}
 }
 
