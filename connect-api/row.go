@@ -1,6 +1,6 @@
 package connectapi
 
-// Row is a row that is being written into a batch, see [Batch.Begin].
+// Row is a row that is being written into a batch, see [Batch.Begin]. The next call of Begin reuses it.
 type Row struct {
 	Key   Writer
 	Value Writer

@@ -37,7 +37,8 @@ func describeLevel(level logging.Level) api.LoggerLevel {
 }
 
 // putLogger changes the level of a logger and its descendants: on all workers with ?scope=cluster, and on
-// this one with any other scope, as in Kafka Connect.
+// this one with any other scope, as in Kafka Connect. With scope=cluster the request is only written to the config
+// topic, and workers that have no such logger ignore it.
 func (s *Server) putLogger(c *gin.Context) (response, error) {
 	var body api.Config
 	if err := decodeBody(c, &body); err != nil {

@@ -11,7 +11,7 @@ const slotBytes = 24
 // Keys holds the highest offset of each key. A key is known by 128 bits of its hash. That two keys have the
 // same ones is less likely than any failure of the machine.
 type Keys struct {
-	slots []slot // an open hash table
+	slots []slot // a hash table with open addressing
 	count int
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// Append implements API.
+// Append writes entries into the log as one append group, see [API].
 func (s *Store) Append(d Durability, entries ...Entry) *PendingAppend {
 	pending := &PendingAppend{}
 	size, batches, err := s.measure(entries)

@@ -7,6 +7,9 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
+// A single broker elects no leaders. It begins a new leader epoch only when it may give out offsets a second time:
+// after its data was restored from a backup, or repaired.
+
 // epochStart is a leader epoch of a queue, and the offset at which it began.
 type epochStart struct {
 	epoch int32
@@ -51,7 +54,8 @@ func (s *Store) epochAt(q queue.ID, offset int64) (int32, error) {
 	return epoch, nil
 }
 
-// EndOfEpoch implements API, as KIP-101 and KIP-279 demand.
+// EndOfEpoch returns the largest leader epoch that is not above the given one, and the offset at which it ended. A
+// consumer compares that with its own offset to notice that records it has read are gone (KIP-101, KIP-279).
 func (s *Store) EndOfEpoch(q queue.ID, epoch int32) (largest int32, end int64, err error) {
 	state, _, ok := s.queues.Get(q)
 	if !ok {

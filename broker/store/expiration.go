@@ -17,7 +17,8 @@ const (
 	maxExpiredAtOnce = 64
 )
 
-// ExpireProducers implements API. What is forgotten is in the log, so that a rebuilt index forgets the same.
+// ExpireProducers forgets idempotent producers that have been idle, see [API]. What is forgotten is in the log, so that
+// a rebuilt index forgets the same.
 func (s *Store) ExpireProducers(ctx context.Context, before int64) (expired int, err error) {
 	next, end := index.PrefixRange(index.PrefixProducer)
 	for next != nil {

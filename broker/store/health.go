@@ -19,7 +19,7 @@ type health struct {
 	logTruncated atomic.Pointer[StorageError]
 }
 
-// Health implements API. The most serious problem comes first.
+// Health returns what keeps the store from doing its work, see [API]. The most serious problem comes first.
 func (s *Store) Health() error {
 	if e := s.health.indexFailed.Load(); e != nil {
 		return e

@@ -19,7 +19,7 @@ type machineOwner struct {
 	machine StateMachine
 }
 
-// Register implements API.
+// Register adds a state machine before the store starts, see [API].
 func (s *Store) Register(m StateMachine, p index.Prefix, kinds ...commitlog.Kind) {
 	for _, k := range kinds {
 		s.machines.byKind[k] = m

@@ -10,7 +10,7 @@ import (
 	"github.com/penstockio/penstock/broker/store/maintenance"
 )
 
-// OpenQueue implements API.
+// OpenQueue creates a queue or changes its policy, see [API].
 func (s *Store) OpenQueue(q queue.ID, p Policy) error { return s.OpenQueues(p, q) }
 
 // OpenQueues makes several queues, or gives them another policy, in one append: all of them or none.
@@ -52,7 +52,7 @@ func AppendDropEntries(entries []Entry, queues ...queue.ID) []Entry {
 	return entries
 }
 
-// DropQueue implements API.
+// DropQueue deletes a queue with its records, see [API].
 func (s *Store) DropQueue(q queue.ID) error {
 	if state, _, ok := s.queues.Get(q); !ok || state.IsDropping() {
 		return fmt.Errorf("dropping queue %d: %w", q, ErrNoQueue)
@@ -111,7 +111,7 @@ func (f *failedDrops) take() []queue.ID {
 	return queues
 }
 
-// DeleteRecords implements API.
+// DeleteRecords deletes the records of a queue below an offset, see [API].
 func (s *Store) DeleteRecords(q queue.ID, before int64) (logStart int64, err error) {
 	state, _, ok := s.queues.Get(q)
 	if !ok || state.IsDropping() {

@@ -26,7 +26,7 @@ var resultBuffers = buffer.NewPool(16 << 20)
 // into it, and so need not move the batch afterwards.
 var frameRoom [commitlog.HeaderSize]byte
 
-// Bounds implements API.
+// Bounds returns the offsets at which a queue begins and ends, see [API].
 func (s *Store) Bounds(q queue.ID) (Bounds, error) {
 	state, lastStable, ok := s.queues.Stable(q)
 	if !ok {
@@ -45,7 +45,7 @@ func (s *Store) boundsOf(state *queue.State, lastStable int64) Bounds {
 	}
 }
 
-// Size implements API.
+// Size returns how many bytes of record batches a queue holds, see [API].
 func (s *Store) Size(q queue.ID) (int64, error) {
 	state, _, ok := s.queues.Get(q)
 	if !ok {
@@ -54,7 +54,7 @@ func (s *Store) Size(q queue.ID) (int64, error) {
 	return state.Bytes, nil
 }
 
-// Read implements API.
+// Read returns record batches from each cursor on, see [API].
 func (s *Store) Read(ctx context.Context, budget int, at ...Cursor) (*Result, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

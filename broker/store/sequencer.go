@@ -39,7 +39,7 @@ func newSequencer(s *Store) *sequencer {
 	}
 }
 
-// SetAppendCheck implements API.
+// SetAppendCheck sets a function that may refuse batches of idempotent producers, see [API].
 func (s *Store) SetAppendCheck(check func(q queue.ID, b batch.Batch) error) {
 	s.sequencer.check = check
 }

@@ -94,7 +94,7 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 // Meta returns the identity of the data directory.
 func (s *Store) Meta() datadir.Meta { return s.dir.Meta }
 
-// Start implements API.
+// Start recovers the store and begins to accept appends, see [API].
 func (s *Store) Start(ctx context.Context) error {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
@@ -128,7 +128,8 @@ func (s *Store) abandon() error {
 	return errors.Join(errs...)
 }
 
-// Close implements API. It also flushes the index, so that the next start has nothing to replay.
+// Close makes all appends durable and closes the store, see [API]. It also flushes the index, so that the next start
+// has nothing to replay.
 func (s *Store) Close(ctx context.Context) error {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()

@@ -10,12 +10,12 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 )
 
-// OffsetForTime implements API.
+// OffsetForTime finds the first record with a timestamp at or after ms, see [API].
 func (s *Store) OffsetForTime(ctx context.Context, q queue.ID, ms int64) (offset, timestamp int64, err error) {
 	return s.retryRelocated(func() (int64, int64, error) { return s.findTime(ctx, q, ms) })
 }
 
-// MaxTimestamp implements API.
+// MaxTimestamp finds the record with the highest timestamp, see [API].
 func (s *Store) MaxTimestamp(ctx context.Context, q queue.ID) (offset, timestamp int64, err error) {
 	return s.retryRelocated(func() (int64, int64, error) { return s.findMaxTimestamp(ctx, q) })
 }

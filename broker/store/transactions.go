@@ -44,7 +44,7 @@ func (s *Store) abortedTransactions(q queue.ID, from, to int64) (aborted []Abort
 	return aborted, it.Error()
 }
 
-// Producers implements API.
+// Producers returns the idempotent producers of a queue, see [API].
 func (s *Store) Producers(q queue.ID) (producers []ProducerState, err error) {
 	if _, _, ok := s.queues.Get(q); !ok {
 		return nil, ErrNoQueue

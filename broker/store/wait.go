@@ -116,7 +116,7 @@ func (w *waiters) close() {
 	}
 }
 
-// Wait implements API.
+// Wait blocks until there is enough to read at the cursors, see [API].
 func (s *Store) Wait(ctx context.Context, minBytes int, at ...Cursor) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -256,7 +256,8 @@ type watchers struct {
 	funcs []func([]Advance)
 }
 
-// Watch implements API. Like PendingAppend.OnDone, f is called from a goroutine of the store.
+// Watch registers a function that is called when queues get new records, see [API]. Like PendingAppend.OnDone, f is
+// called from a goroutine of the store.
 func (s *Store) Watch(f func([]Advance)) {
 	s.watchers.mu.Lock()
 	defer s.watchers.mu.Unlock()

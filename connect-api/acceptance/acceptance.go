@@ -26,7 +26,7 @@ const (
 	recordsPerCase = 50
 	caseTimeout    = 60 * time.Second
 	stopTimeout    = 15 * time.Second
-	retryTimeout   = 10 * time.Second // of the tasks
+	retryTimeout   = 10 * time.Second // for transient errors of tasks, after which a worker would restart them
 )
 
 // connector is what the tests of sources and sinks need to know about a connector.

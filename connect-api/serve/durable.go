@@ -17,9 +17,9 @@ const durableInterval = 5 * time.Millisecond
 // durableReporter reports to the worker below which offsets the records of a sink task are durable, and which
 // records could not be written.
 type durableReporter struct {
-	task *taskStream
+	stream *taskStream
 
-	mu          sync.Mutex         // also held while offsets are sent, so that they don't go backwards
+	mu          sync.Mutex         // also held while pending is sent, so that offsets don't go backwards
 	pending     connectapi.Offsets // not sent yet
 	sentAt      time.Time
 	timer       *time.Timer // sends pending
@@ -30,7 +30,7 @@ type durableReporter struct {
 }
 
 func (r *durableReporter) init(t *taskStream) {
-	r.task, r.pending = t, connectapi.Offsets{}
+	r.stream, r.pending = t, connectapi.Offsets{}
 	r.timer = time.AfterFunc(time.Hour, func() { _ = r.sendPending() }) // add sets the real time
 }
 
@@ -106,12 +106,12 @@ func (r *durableReporter) send(offsets connectapi.Offsets) error {
 	r.failedMu.Unlock()
 
 	for _, f := range failed {
-		if err := r.task.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failed{Failed: f}}); err != nil {
+		if err := r.stream.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failed{Failed: f}}); err != nil {
 			return err
 		}
 	}
 	if len(offsets) == 0 {
 		return nil
 	}
-	return r.task.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Durable{Durable: wire.EncodeOffsets(offsets)}})
+	return r.stream.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Durable{Durable: wire.EncodeOffsets(offsets)}})
 }

@@ -82,7 +82,7 @@ func (t *sinkTask) run() error {
 	err := t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Opened{Opened: &connectpb.Done{}}})
 	if err == nil {
 		t.sharedRows.open(t.options.Shared, t.log)
-		t.releasedBytes = sinkCredit
+		t.releasedBytes = sinkCredit // the worker begins without credit, so this grants all of it
 		err = t.returnCredit()
 	}
 	if err == nil {

@@ -75,7 +75,8 @@ func (s *taskStream) Report(waitingFor string, metrics map[string]float64) {
 }
 
 // callWithRetries calls code of the connector. While it returns transient errors, it is called again, for as
-// long as the worker's retry timeout allows.
+// long as the retry timeout in the stream's first message allows. Penstock's worker sends 0, so nothing is retried
+// here: the task fails, and the worker restarts it. The acceptance suite, which restarts nothing, sends a timeout.
 func (s *taskStream) callWithRetries(ctx context.Context, call func() error) error {
 	hasWaited := false
 	defer func() {
@@ -116,12 +117,12 @@ func (s *taskStream) callWithRetries(ctx context.Context, call func() error) err
 
 // closeTask calls a task's Close, and reports whether it returned in time. It has its own deadline, because
 // the stream may have ended already.
-func (s *taskStream) closeTask(closeTask func(context.Context) error) bool {
+func (s *taskStream) closeTask(closeFunc func(context.Context) error) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), closeTimeout)
 	defer cancel()
 	closed := make(chan error, 1)
 	go func() {
-		closed <- callConnector(func() error { return closeTask(ctx) })
+		closed <- callConnector(func() error { return closeFunc(ctx) })
 	}()
 
 	select {

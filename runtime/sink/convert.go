@@ -35,7 +35,7 @@ type routeKey struct {
 	topic        string // after transforms
 	readFrom     string // the topic that was read, if a transform changed it
 	partition    int32
-	restoreEpoch int32
+	restoreEpoch int32 // changes when the broker is restored from a backup, see kafka.RestoreEpoch
 	key          *connectapi.Schema
 	value        *connectapi.Schema
 }
@@ -116,8 +116,8 @@ func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) erro
 	return t.cfg.ErrorPolicy.Handle(stage, origin, cause)
 }
 
-// route returns the route of the current record. Records with the same topics, partition, history and schemas share
-// one.
+// route returns the route of the current record. Records with the same topics, partition, schemas and topic
+// history share one. The history lets a plugin tell a recreated topic from the old one, see [kafka.TopicHistory].
 func (c *recordConverter) route(restoreEpoch int32) *connectapi.Route {
 	r := &c.record
 	key := routeKey{

@@ -71,6 +71,10 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 // handleRejected handles a record that the plugin could not write. The plugin reports it before any durable offset that
 // passes it (I1). For the dead letter queue it is read again, because its bytes are gone.
 func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
+	if !policy.IsRecordAtFault(e.Err) {
+		return e.Err
+	}
+
 	origin := connectapi.Origin{Topic: e.Record.Topic, Partition: e.Record.Partition, Offset: e.Offset}
 	if queue := t.cfg.DeadLetterQueue; queue != nil {
 		record, err := queue.ReadAgain(ctx, origin)
