@@ -39,7 +39,7 @@ func (s *Server) describeConfigs(r *request) kmsg.Response {
 		return configResource{resource.ResourceType, name}
 	})
 	if !r.reserveResponse(s.estimateConfigs(req)) {
-		return resp
+		return resp // nothing is sent: the connection ends
 	}
 
 	resp.Resources = make([]kmsg.DescribeConfigsResponseResource, 0, len(req.Resources))

@@ -34,7 +34,7 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 				producers, err = s.store.Producers(q)
 			}
 			if !r.reserveResponse(int64(len(producers)) * producerBytes) {
-				return resp
+				return resp // nothing is sent: the connection ends
 			}
 
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
@@ -76,7 +76,7 @@ func (s *Server) describeTransactions(r *request) kmsg.Response {
 
 		record, exists := s.txns.Lookup(id)
 		if !r.reserveResponse(int64(len(record.Partitions)) * txnPartitionBytes) {
-			return resp
+			return resp // nothing is sent: the connection ends
 		}
 		switch {
 		case !s.isAllowed(r, Describe, TransactionalResource, id):
@@ -144,7 +144,7 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 
 	records := s.txns.List()
 	if !r.reserveResponse(int64(len(records)) * listedNameBytes) {
-		return resp
+		return resp // nothing is sent: the connection ends
 	}
 	for i := range records {
 		record := &records[i]

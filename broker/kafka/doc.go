@@ -33,8 +33,8 @@
 //     After 30 seconds without memory, or earlier if requests wait for each other, the connection ends.
 //   - Responses to Fetch, 128 MiB. A Fetch never waits for memory: while little is left, it returns fewer records
 //     (fetchbudget.go).
-//   - Other large responses, 64 MiB, such as the Metadata of all topics. A response that finds no memory waits in the
-//     same way.
+//   - Other large responses, 64 MiB, such as the Metadata of all topics. A response that finds no memory waits as a
+//     request does, and ends its connection if none comes.
 //
 // The first and the third budget follow the same rules, which are in budget.go. The most important one is that each
 // connection can always use 32 KiB. So heartbeats and other small requests never wait for large ones. estimates.go

@@ -60,7 +60,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 		size += groupMemberBytes + int64(len(member.Metadata))
 	}
 	if !r.reserveResponse(size) {
-		return resp
+		return resp // nothing is sent: the connection ends
 	}
 	for _, member := range result.Members {
 		m := kmsg.NewJoinGroupResponseMember()
@@ -139,7 +139,7 @@ func (s *Server) syncGroup(r *request) kmsg.Response {
 	}
 
 	if !r.reserveResponse(int64(len(result.Assignment))) {
-		return resp
+		return resp // nothing is sent: the connection ends
 	}
 	resp.ProtocolType, resp.Protocol = &result.ProtocolType, &result.Protocol
 	if result.Assignment != nil {
@@ -280,7 +280,7 @@ func (s *Server) listGroups(r *request) kmsg.Response {
 
 	groups := s.groups.List(distinct(req.StatesFilter))
 	if !r.reserveResponse(int64(len(groups)) * listedNameBytes) {
-		return resp
+		return resp // nothing is sent: the connection ends
 	}
 	for _, g := range groups {
 		if !s.isAllowed(r, Describe, GroupResource, g.ID) {

@@ -45,7 +45,7 @@ func (s *Server) metadata(r *request) kmsg.Response {
 func (s *Server) describeAllTopics(r *request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	topics := s.topics.All()
 	if !r.reserveResponse(countPartitions(topics) * metadataPartitionBytes) {
-		return
+		return // nothing is sent: the connection ends
 	}
 	for _, t := range topics {
 		if s.isAllowed(r, Describe, TopicResource, t.Name) {
@@ -74,7 +74,7 @@ func (s *Server) describeRequestedTopics(r *request, req *kmsg.MetadataRequest, 
 		}
 	}
 	if !r.reserveResponse(countPartitions(topics) * metadataPartitionBytes) {
-		return
+		return // nothing is sent: the connection ends
 	}
 
 	for i := range req.Topics {

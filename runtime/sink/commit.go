@@ -40,20 +40,17 @@ const (
 
 // flushAndCommit lets the plugin flush, and commits the offsets that are durable then.
 func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
-	t.flushMutex.Lock()
-	defer t.flushMutex.Unlock()
+	t.committing.Lock()
+	defer t.committing.Unlock()
 
-	select {
-	case <-t.flushed: // the answer to a flush that was given up
-	default:
-	}
-	if err := t.stream.Flush(bool(scope)); err != nil {
+	flushed, err := t.flushes.send(func() error { return t.stream.Flush(bool(scope)) })
+	if err != nil {
 		return err
 	}
 
 	defer t.waits.Begin("the plugin to write the records it has")()
 	select {
-	case <-t.flushed:
+	case <-flushed:
 	case <-t.failed.Done():
 		return errors.New("the task has failed")
 	case <-t.stream.Done():

@@ -13,7 +13,7 @@
 //   - closeStreamAfterDrainTimeout (stop.go) cuts the task off if it takes too long to stop.
 //   - The consumer's own goroutine calls the functions in rebalance.go when partitions come and go.
 //
-// What they share about the partitions is in partitions.go.
+// What they share about the partitions is in partitions.go. eventLoop passes the plugin's answers on through requests.go.
 //
 // Invariants
 //

@@ -41,26 +41,16 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 		return t.handleRejected(ctx, e)
 
 	case *host.Flushed:
-		t.flushed.Set()
+		t.flushes.answer(e)
 
 	case *host.Assigned:
-		select {
-		case t.assigned <- e:
-		case <-ctx.Done():
-		}
+		t.assignments.answer(e)
 
 	case *host.Revoked:
-		t.revoked.Set()
+		t.revocations.answer(e)
 
 	case *host.Seek:
-		offsets := t.partitions.onlyAssigned(e.To)
-		if len(offsets) == 0 {
-			return nil
-		}
-		select {
-		case t.seeks <- offsets:
-		case <-ctx.Done():
-		}
+		t.seeks.add(t.partitions.onlyAssigned(e.To))
 
 	case *host.CommitRequested:
 		t.commitRequested.Set()

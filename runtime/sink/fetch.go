@@ -42,21 +42,16 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 			return nil // stopped while it was paused
 		}
 
-		select {
-		case offsets := <-t.seeks:
-			if err := t.seek(ctx, offsets); err != nil {
-				return err
-			}
-		default:
+		fetches, err := t.poll(ctx)
+		if err != nil {
+			return err
 		}
-
-		fetches := t.client.PollRecords(ctx, maxPollRecords)
 		if ctx.Err() != nil || fetches.IsClientClosed() {
 			t.client.AllowRebalance()
 			return nil
 		}
 
-		err := t.checkFetchErrors(fetches)
+		err = t.checkFetchErrors(fetches)
 		if err == nil {
 			err = t.sendRecords(ctx, batch, fetches)
 		}
@@ -69,6 +64,24 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 			wait.Sleep(ctx, fetchRetryPause)
 		}
 	}
+}
+
+// poll carries out pending seeks, and waits for records. It returns none if ctx ends or another seek comes.
+func (t *Task) poll(ctx context.Context) (kgo.Fetches, error) {
+	polling, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+
+	if offsets := t.seeks.take(interrupt); len(offsets) > 0 {
+		if err := t.seek(ctx, offsets); err != nil {
+			return nil, err
+		}
+	}
+
+	fetches := t.client.PollRecords(polling, maxPollRecords)
+	if polling.Err() != nil && errors.Is(fetches.Err0(), polling.Err()) && fetches.Empty() {
+		return nil, nil
+	}
+	return fetches, nil
 }
 
 // checkFetchErrors returns the first error after which the task has to fail, since the client can't read on by itself.
@@ -216,25 +229,4 @@ func (t *Task) unlessStreamEnded(err error) error {
 		return nil
 	}
 	return err
-}
-
-// seek reads on from where the plugin wants to.
-func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
-	t.partitions.start(offsets)
-
-	next := map[string]map[int32]kgo.EpochOffset{}
-	for tp, offset := range offsets {
-		if next[tp.Topic] == nil {
-			next[tp.Topic] = map[int32]kgo.EpochOffset{}
-		}
-		next[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: -1, Offset: offset}
-	}
-	t.client.SetOffsets(next)
-
-	start, err := t.assign(ctx, offsets)
-	if err != nil {
-		return err
-	}
-	t.partitions.start(start)
-	return nil
 }

@@ -66,17 +66,14 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 
 // assign tells the plugin from which offsets the task would read, and returns those that the plugin wants.
 func (t *Task) assign(ctx context.Context, offsets connectapi.Offsets) (connectapi.Offsets, error) {
-	select {
-	case <-t.assigned: // the answer to an assignment that was given up
-	default:
-	}
-	if err := t.stream.Assign(offsets); err != nil {
+	assigned, err := t.assignments.send(func() error { return t.stream.Assign(offsets) })
+	if err != nil {
 		return nil, err
 	}
 
 	defer t.waits.Begin("the plugin to take over partitions")()
 	select {
-	case answer := <-t.assigned:
+	case answer := <-assigned:
 		return answer.From, nil
 	case <-t.stream.Done():
 		return nil, errors.New("the plugin's stream has ended")
@@ -122,16 +119,13 @@ func (t *Task) removePartitions(ctx context.Context, removed map[string][]int32,
 		t.cfg.Metrics.forgetLag(tp)
 	}
 
-	select {
-	case <-t.revoked: // the answer to a revocation that was given up
-	default:
-	}
-	if err := notify(list); err != nil {
+	revoked, err := t.revocations.send(func() error { return notify(list) })
+	if err != nil {
 		return // the stream is broken, and eventLoop learns why
 	}
 
 	select {
-	case <-t.revoked:
+	case <-revoked:
 	case <-t.stream.Done():
 	case <-t.work.Done():
 	case <-ctx.Done():

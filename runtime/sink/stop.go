@@ -11,7 +11,7 @@ import (
 )
 
 // drain lets the plugin write what it has, commits that, and lets the plugin close the task (I2). It does nothing if
-// the task has failed already, or was cut off. ctx is the context of Run, which the drain timeout depends on.
+// a failure has ended the task already. ctx is the context of Run, which the drain timeout depends on.
 func (t *Task) drain(ctx, work context.Context) error {
 	if wait.IsClosed(t.failed.Done()) || wait.IsClosed(work.Done()) {
 		return nil
@@ -76,8 +76,7 @@ func (t *Task) closeClient() {
 	t.dropClient()
 }
 
-// leaveGroup gives up the task's place in the group, so that other tasks get its partitions at once. A task that was
-// cut off does not call it: it may be back soon.
+// leaveGroup gives up the task's place in the group, so that other tasks get its partitions at once.
 func (t *Task) leaveGroup() {
 	client, err := t.cfg.Clients.ConsumerCluster("leave-"+t.cfg.Connector, t.cfg.ConsumerOverrides)
 	if err != nil {

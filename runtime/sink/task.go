@@ -34,7 +34,7 @@ type Config struct {
 	Clients           *kafka.Clients
 	ConsumerOverrides map[string]string // the connector's keys consumer.override.*, without that prefix
 	Group             string            // consumer group
-	InstanceID        string            // group.instance.id; a task that was cut off gets its partitions back by it
+	InstanceID        string            // group.instance.id; by it a restarted task gets its partitions back
 	SessionTimeout    time.Duration     // unless the settings for consumers have another
 
 	Transforms      *transform.Chain
@@ -64,7 +64,7 @@ type Task struct {
 	resetPolicy resetPolicy
 	partitions  partitions
 
-	// work ends when the task is cut off or has failed. It lives on while the task drains.
+	// work outlives the context of Run, so that a stopped task can drain. It ends after that, or when eventLoop fails.
 	work context.Context
 
 	client      *kgo.Client
@@ -72,12 +72,13 @@ type Task struct {
 	dropClient  context.CancelFunc // ends the client's requests that wait for an answer
 
 	// The plugin's answers and wishes, from eventLoop to those who wait for them:
-	assigned        chan *host.Assigned
-	revoked         wait.Signal
-	flushed         wait.Signal
-	seeks           chan connectapi.Offsets
+	assignments     requests[*host.Assigned]
+	revocations     requests[*host.Revoked]
+	flushes         requests[*host.Flushed]
+	seeks           pendingSeeks
 	commitRequested wait.Signal
-	flushMutex      sync.Mutex // held while somebody waits for flushed
+
+	committing sync.Mutex // held by flushAndCommit
 
 	failed     context.Context // ends with the first failure, which is its cause
 	fail       context.CancelCauseFunc
@@ -101,10 +102,6 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		cfg:             cfg,
 		partitions:      partitions{states: map[connectapi.TopicPartition]*partitionState{}},
 		clientReady:     make(chan struct{}),
-		assigned:        make(chan *host.Assigned, 1),
-		revoked:         wait.NewSignal(),
-		flushed:         wait.NewSignal(),
-		seeks:           make(chan connectapi.Offsets, 1),
 		commitRequested: wait.NewSignal(),
 		hasPartitions:   make(chan struct{}),
 		converter:       newRecordConverter(),
@@ -164,11 +161,14 @@ func (t *Task) sessionOptions() []kgo.Opt {
 	return opts
 }
 
-// Run moves records until ctx ends. Then it drains: the plugin flushes, and its durable offsets are committed, within the
-// drain timeout. After that the task leaves the group. Run returns nil after a clean stop, or else why the task failed.
+// Run moves records until ctx ends or the task fails. Then it drains, if the plugin still works: the plugin flushes, and
+// its durable offsets are committed. Run returns nil after a clean stop, or else why the task failed.
+//
+// In the end the task leaves its consumer group, also after a failure. Only a stopped task whose drain failed stays a
+// member until its session times out: the broker may be away, and the time for stopping is used up.
 func (t *Task) Run(ctx context.Context) error {
-	work, cutOff := context.WithCancel(context.WithoutCancel(ctx))
-	defer cutOff()
+	work, endWork := context.WithCancel(context.WithoutCancel(ctx))
+	defer endWork()
 	t.work = work
 
 	client, err := t.newConsumer()
@@ -186,7 +186,7 @@ func (t *Task) Run(ctx context.Context) error {
 		err := t.eventLoop(work)
 		eventLoopEnded <- err
 		if err != nil {
-			cutOff()
+			endWork()
 		}
 	})
 
@@ -204,7 +204,7 @@ func (t *Task) Run(ctx context.Context) error {
 
 	err = t.fetchLoop(reading)
 	stopReading()
-	var drainErr error
+	var drainErr error // of a stopped task
 	if ctx.Err() != nil {
 		drainErr = t.drain(ctx, work)
 	} else if err != nil {
@@ -214,7 +214,7 @@ func (t *Task) Run(ctx context.Context) error {
 	close(drained)
 
 	t.stream.Close()
-	cutOff()
+	endWork()
 	goroutines.Wait()
 	t.closeClient()
 	if drainErr == nil {

@@ -1,0 +1,64 @@
+package sink
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestLateAnswerIsNotTakenForThatOfTheNextRequest(t *testing.T) {
+	var flushes requests[string]
+	send := func() error { return nil }
+	flushes.answer("to no request")
+	_, _ = flushes.send(send) // its sender gives up
+	second, _ := flushes.send(send)
+
+	flushes.answer("first")
+	flushes.answer("second")
+
+	if got := <-second; got != "second" {
+		t.Errorf("the second request got the answer %q", got)
+	}
+}
+
+func TestSeekEndsAPollOfAnIdleTopic(t *testing.T) {
+	client, err := newTestClients(t, nil).Raw("reader", kgo.ConsumeTopics("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	task := &Task{client: client}
+	polled := make(chan error, 1)
+	go func() {
+		fetches, err := task.poll(t.Context())
+		polled <- errors.Join(err, fetches.Err())
+	}()
+	testenv.Eventually(t, time.Minute, "the poll to begin", func() bool {
+		task.seeks.mu.Lock()
+		defer task.seeks.mu.Unlock()
+		return task.seeks.interrupt != nil
+	})
+
+	task.seeks.add(connectapi.Offsets{{Topic: "t"}: 0})
+
+	if err := <-polled; err != nil {
+		t.Errorf("the interrupted poll failed: %v", err)
+	}
+}
+
+func TestRecordThatIsNotAtFaultIsNoDeadLetter(t *testing.T) {
+	task := &Task{cfg: Config{DeadLetterQueue: &DeadLetterQueue{}}} // it has no client, so it must not be used
+	cause := connectapi.NotConnectedError(errors.New("the database is away"))
+
+	err := task.handleRejected(t.Context(), &host.Failed{Err: cause})
+
+	if !errors.Is(err, cause) {
+		t.Errorf("got %v, want the task to fail with the cause", err)
+	}
+}

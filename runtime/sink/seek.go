@@ -1,0 +1,66 @@
+package sink
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// A plugin can ask to get the records of partitions from other offsets. The protocol has that for plugins in other
+// languages; the SDK for Go does not use it.
+
+// pendingSeeks passes these offsets from eventLoop to fetchLoop.
+type pendingSeeks struct {
+	mu        sync.Mutex
+	offsets   connectapi.Offsets
+	interrupt context.CancelFunc // of the poll that is under way, if any
+}
+
+// add notes offsets, and interrupts a poll that waits for records.
+func (s *pendingSeeks) add(offsets connectapi.Offsets) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.offsets == nil {
+		s.offsets = connectapi.Offsets{}
+	}
+	maps.Copy(s.offsets, offsets)
+	if s.interrupt != nil {
+		s.interrupt()
+	}
+}
+
+// take returns the offsets that were added since the last call. Later calls of add call interrupt.
+func (s *pendingSeeks) take(interrupt context.CancelFunc) connectapi.Offsets {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	offsets := s.offsets
+	s.offsets, s.interrupt = nil, interrupt
+	return offsets
+}
+
+// seek reads on from where the plugin wants to.
+func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
+	t.partitions.start(offsets)
+
+	next := map[string]map[int32]kgo.EpochOffset{}
+	for tp, offset := range offsets {
+		if next[tp.Topic] == nil {
+			next[tp.Topic] = map[int32]kgo.EpochOffset{}
+		}
+		next[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: -1, Offset: offset}
+	}
+	t.client.SetOffsets(next)
+
+	start, err := t.assign(ctx, offsets)
+	if err != nil {
+		return err
+	}
+	t.partitions.start(start)
+	return nil
+}
