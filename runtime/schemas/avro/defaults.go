@@ -1,11 +1,13 @@
 package avro
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
-	"math"
+	"iter"
+	"maps"
+	"slices"
 	"strconv"
-	"strings"
 )
 
 // Validate returns an error if the default of a field does not fit its type. Avro's Java library refuses such schemas
@@ -21,8 +23,8 @@ func (s *Schema) validate(seen map[*Schema]bool) error {
 	seen[s] = true
 
 	for _, f := range s.Fields {
-		if f.Default != nil && !f.Type.acceptsDefault(f.Default, 0) {
-			return fmt.Errorf("the default of field %s of %s does not fit its type: %.100s", f.Name, s.Name, f.Default)
+		if err := f.checkDefault(); err != nil {
+			return fmt.Errorf("the default of field %s of %s %w", f.Name, s.Name, err)
 		}
 		if err := f.Type.validate(seen); err != nil {
 			return err
@@ -39,65 +41,84 @@ func (s *Schema) validate(seen map[*Schema]bool) error {
 	return nil
 }
 
-// acceptsDefault reports whether a JSON value can be a default for the schema.
-func (s *Schema) acceptsDefault(value json.RawMessage, depth int) bool {
-	if depth > maxDepth {
-		return false
+// maxDefaultSize bounds the text of a default, and so the time that it takes to check it.
+const maxDefaultSize = 64 << 10
+
+func (f *Field) checkDefault() error {
+	if f.Default == nil {
+		return nil
 	}
+	if len(f.Default) > maxDefaultSize {
+		return fmt.Errorf("is longer than %d KiB", maxDefaultSize>>10)
+	}
+
+	var value any
+	decoder := json.NewDecoder(bytes.NewReader(f.Default))
+	decoder.UseNumber()
+	switch {
+	case decoder.Decode(&value) == nil && f.Type.acceptsDefault(value):
+		return nil
+	case f.Type.Kind == Union:
+		return fmt.Errorf("does not fit the first type of its union: %.100s", f.Default)
+	default:
+		return fmt.Errorf("does not fit its type: %.100s", f.Default)
+	}
+}
+
+// acceptsDefault reports whether a decoded JSON value can be a default for the schema.
+func (s *Schema) acceptsDefault(value any) bool {
+	number, isNumber := value.(json.Number)
+	text, isText := value.(string)
 
 	switch s.Kind {
 	case Null:
-		return string(value) == "null"
+		return value == nil
 	case Boolean:
-		return string(value) == "true" || string(value) == "false"
-	case Int, Long:
-		n, err := strconv.ParseInt(string(value), 10, 64)
-		return err == nil && (s.Kind == Long || n >= math.MinInt32 && n <= math.MaxInt32)
-	case Float, Double:
-		_, err := strconv.ParseFloat(strings.Trim(string(value), `"`), 64) // NaN and the infinities are strings
+		_, ok := value.(bool)
+		return ok
+	case Int:
+		_, err := strconv.ParseInt(number.String(), 10, 32)
 		return err == nil
+	case Long:
+		_, err := number.Int64()
+		return err == nil
+	case Float, Double:
+		_, err := strconv.ParseFloat(text, 64) // NaN and the infinities are strings
+		return isNumber || err == nil
 	case String, Bytes, Enum, Fixed:
-		return value[0] == '"'
-	case Union:
-		for _, branch := range s.Branches {
-			if branch.acceptsDefault(value, depth+1) {
-				return true
-			}
-		}
-		return false
+		return isText
+	case Union: // libraries before Avro 1.12 can't read a default of another branch
+		return len(s.Branches) > 0 && s.Branches[0].acceptsDefault(value)
+	case Array:
+		elements, ok := value.([]any)
+		return ok && s.Elem.acceptsDefaults(slices.Values(elements))
+	case Map:
+		members, ok := value.(map[string]any)
+		return ok && s.Elem.acceptsDefaults(maps.Values(members))
+	default:
+		members, ok := value.(map[string]any)
+		return ok && s.acceptsMembers(members)
 	}
+}
 
-	if s.Kind == Array {
-		var elements []json.RawMessage
-		if json.Unmarshal(value, &elements) != nil || elements == nil {
+func (s *Schema) acceptsDefaults(values iter.Seq[any]) bool {
+	for value := range values {
+		if !s.acceptsDefault(value) {
 			return false
 		}
-		for _, element := range elements {
-			if !s.Elem.acceptsDefault(element, depth+1) {
-				return false
-			}
-		}
-		return true
 	}
+	return true
+}
 
-	var members map[string]json.RawMessage
-	if json.Unmarshal(value, &members) != nil || members == nil {
-		return false
-	}
-	if s.Kind == Map {
-		for _, member := range members {
-			if !s.Elem.acceptsDefault(member, depth+1) {
-				return false
-			}
+// acceptsMembers reports whether an object can be a default for a record. It may leave out fields that have a default
+// of their own, which validate checks.
+func (s *Schema) acceptsMembers(members map[string]any) bool {
+	for _, f := range s.Fields {
+		member, isGiven := members[f.Name]
+		if !isGiven && f.Default != nil {
+			continue
 		}
-		return true
-	}
-	for _, f := range s.Fields { // of a record
-		member, ok := members[f.Name]
-		if !ok {
-			member = f.Default
-		}
-		if member == nil || !f.Type.acceptsDefault(member, depth+1) {
+		if !isGiven || !f.Type.acceptsDefault(member) {
 			return false
 		}
 	}

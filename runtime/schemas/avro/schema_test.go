@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -96,7 +97,9 @@ func TestDefaultsMustFitTheirTypes(t *testing.T) {
 		{`"string"`, `null`, false},
 		{`"bytes"`, `"\u00ff"`, true},
 		{`["null","int"]`, `null`, true},
-		{`["null","int"]`, `1`, true}, // older versions of Avro allow only the first type
+		{`["null","int"]`, `1`, false},
+		{`["int","null"]`, `null`, false},
+		{`["int","null"]`, `1`, true},
 		{`["null","int"]`, `"1"`, false},
 		{`{"type":"array","items":"int"}`, `[]`, true},
 		{`{"type":"array","items":"int"}`, `[1,null]`, false},
@@ -116,6 +119,23 @@ func TestDefaultsMustFitTheirTypes(t *testing.T) {
 		if err := s.Validate(); (err == nil) != c.fits {
 			t.Errorf("the default %s for %s: want fits %t, got the error %v", c.value, c.fieldType, c.fits, err)
 		}
+	}
+}
+
+// Following each default to the defaults of its fields would take 2^50 steps.
+func TestDefaultsThatUseOtherDefaultsAreCheckedOnce(t *testing.T) {
+	text := `{"type":"record","name":"R0","fields":[]}`
+	for i := range 50 {
+		text = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s,"default":{}},`+
+			`{"name":"b","type":"R%d","default":{}}]}`, i+1, text, i)
+	}
+	s, err := Parse(text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := s.Validate(); err != nil {
+		t.Error(err)
 	}
 }
 

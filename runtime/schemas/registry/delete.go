@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"slices"
 
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -43,27 +44,30 @@ func (r *Registry) DeleteSubject(ctx context.Context, subject string, isPermanen
 			}
 			numbers = append(numbers, v.number)
 		}
-		return r.deletionOfSubject(name, deleted, isPermanent), nil
+		if isPermanent {
+			return r.permanentDeletion(name, numbers...), nil
+		}
+		return r.deletionOfSubject(name, slices.Max(numbers)), nil
 	})
 	return numbers, err
 }
 
-// deletionOfSubject returns the records that delete versions of a subject, and its settings.
-func (r *Registry) deletionOfSubject(name subjectName, versions []*version, isPermanent bool) []table.Record {
-	var rows []table.Record
-	if isPermanent {
-		for _, v := range versions {
-			rows = append(rows, tombstone(schemaRecord, name, v.number))
-		}
-		return rows
-	}
-
-	last := versions[len(versions)-1].number
-	rows = append(rows, table.Record{
+// deletionOfSubject returns the records that mark all versions of a subject as deleted, and delete its settings.
+func (r *Registry) deletionOfSubject(name subjectName, lastVersion int) []table.Record {
+	rows := []table.Record{{
 		Key:   recordKey{Type: deleteSubjectRecord, Subject: name.String()}.encode(),
-		Value: encodeJSON(deleteSubjectValue{Subject: name.String(), Version: last}),
-	})
+		Value: encodeJSON(deleteSubjectValue{Subject: name.String(), Version: lastVersion}),
+	}}
 	return append(rows, r.deletionOfSettings(name)...)
+}
+
+// permanentDeletion returns the records that remove versions of a subject for good.
+func (r *Registry) permanentDeletion(name subjectName, numbers ...int) []table.Record {
+	rows := []table.Record{lastIDRow(name.context, r.view.lastID(name.context))}
+	for _, number := range numbers {
+		rows = append(rows, tombstone(schemaRecord, name, number))
+	}
+	return rows
 }
 
 // deletionOfSettings returns the records that delete the settings of a subject or a context.
@@ -93,7 +97,7 @@ func (r *Registry) DeleteVersion(ctx context.Context, subject string, number int
 		if len(live(r.view.versionsOf(name))) == 0 && !isPermanent {
 			return nil, subjectNotFound(name)
 		}
-		v, err := r.view.version(name, number, true)
+		v, err := r.view.version(name, number, isPermanent || number != schemas.Latest)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +115,7 @@ func (r *Registry) DeleteVersion(ctx context.Context, subject string, number int
 
 		deleted = v.number
 		if isPermanent {
-			return []table.Record{tombstone(schemaRecord, name, v.number)}, nil
+			return r.permanentDeletion(name, v.number), nil
 		}
 		value := v.value()
 		value.Deleted = true

@@ -38,7 +38,7 @@ func (r *Registry) Locate(ctx context.Context, subject string, id int) string {
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(r.view.contexts)), func(name string) bool { return name == DefaultContext })
 		for _, context := range append([]string{DefaultContext}, others...) {
 			candidate := subjectName{context, name.name}
-			isThere := slices.ContainsFunc(r.view.versions(candidate), func(v *version) bool { return id == 0 || v.schema.id == id })
+			isThere := slices.ContainsFunc(r.view.versionsLocked(candidate), func(v *version) bool { return id == 0 || v.schema.id == id })
 			if isThere {
 				subject = candidate.String()
 				return nil
@@ -108,7 +108,7 @@ func (v *view) schemasByGUID(guid string) map[string]*storedSchema {
 	found := map[string]*storedSchema{}
 	for name, context := range v.contexts {
 		if stored := context.byGUID[guid]; stored != nil {
-			found[name] = stored
+			found[name] = stored[0]
 		}
 	}
 	return found
@@ -173,20 +173,20 @@ func (v *view) version(name subjectName, number int, withDeleted bool) (*version
 
 // VersionNumbers returns the numbers of a subject's versions.
 func (r *Registry) VersionNumbers(ctx context.Context, subject string, filter Filter) (numbers []int, err error) {
+	if err := r.readToEnd(ctx); err != nil {
+		return nil, err
+	}
+
 	name := parseSubject(subject)
-	err = r.lookup(ctx, func() error {
-		numbers = nil
-		for _, v := range r.view.versionsOf(name) {
-			if filter.selects(v) {
-				numbers = append(numbers, v.number)
-			}
+	for _, v := range r.view.versionsOf(name) {
+		if filter.selects(v) {
+			numbers = append(numbers, v.number)
 		}
-		if numbers == nil {
-			return subjectNotFound(name)
-		}
-		return nil
-	})
-	return numbers, err
+	}
+	if numbers == nil {
+		return nil, subjectNotFound(name)
+	}
+	return numbers, nil
 }
 
 // Format returns the text of a stored schema in a form that clients can ask for, see [schemas.Parsed]. An empty name
@@ -373,7 +373,7 @@ func (v *view) selected(filter Filter) [][]*version {
 				continue
 			}
 			var selected []*version
-			for _, version := range subjects[name].versions {
+			for _, version := range subjects[name] {
 				if filter.selects(version) {
 					selected = append(selected, version)
 				}

@@ -78,7 +78,7 @@ func (v *view) referenced(context string, r schemas.Reference) *version {
 	if name.context == DefaultContext {
 		name.context = context
 	}
-	versions := v.versions(name)
+	versions := v.versionsLocked(name)
 	if r.Version == schemas.Latest {
 		versions = live(versions)
 		if len(versions) == 0 {

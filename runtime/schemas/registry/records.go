@@ -15,7 +15,7 @@ import (
 const (
 	schemaRecord        = "SCHEMA"         // a version of a subject
 	deleteSubjectRecord = "DELETE_SUBJECT" // all versions of a subject are deleted, but not for good
-	clearSubjectRecord  = "CLEAR_SUBJECT"  // all versions of a subject are deleted for good
+	clearSubjectRecord  = "CLEAR_SUBJECT"  // the deleted versions of a subject are removed for good
 	levelRecord         = "CONFIG"
 	modeRecord          = "MODE"
 	noopRecord          = "NOOP" // Confluent's registry writes it to find the end of the topic
@@ -64,7 +64,22 @@ func schemaRow(value schemaValue) table.Record {
 	return table.Record{Key: key.encode(), Value: encodeJSON(value)}
 }
 
-// deleteSubjectValue deletes the versions of a subject up to one.
+// lastIDSubject is the subject of the NOOP record that holds the highest id of a context.
+const lastIDSubject = "__penstock_last_id"
+
+type lastIDValue struct {
+	LastID int32 `json:"lastId"`
+}
+
+// lastIDRow returns the record that is written with every permanent deletion. Compaction removes all traces of the
+// deleted schema, so without it the id could be given again, and old data would be read with the wrong schema.
+// Confluent's registry ignores the values of NOOP records.
+func lastIDRow(context string, id int) table.Record {
+	key := recordKey{Type: noopRecord, Subject: subjectName{context, lastIDSubject}.String()}
+	return table.Record{Key: key.encode(), Value: encodeJSON(lastIDValue{int32(id)})}
+}
+
+// deleteSubjectValue deletes the versions of a subject whose numbers are Version or lower.
 type deleteSubjectValue struct {
 	Subject string `json:"subject"`
 	Version int    `json:"version"`

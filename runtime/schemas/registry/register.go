@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -59,7 +60,7 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 			Subject: value.Subject,
 			Version: value.Version,
 			ID:      value.ID,
-			GUID:    hashOf(c.schema).guid(),
+			GUID:    cmp.Or(value.GUID, hashOf(c.schema).guid()),
 		}
 		return []table.Record{schemaRow(value)}, nil
 	})
@@ -124,7 +125,7 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 	if err != nil {
 		return schemaValue{}, err
 	}
-	if err := c.parsed.Validate(); err != nil {
+	if err := c.parsed.Validate(); err != nil && !isImport { // what another registry accepted can be imported
 		return schemaValue{}, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", c.schema.Type, err)
 	}
 	level := r.view.levelOf(c.subject)
@@ -167,6 +168,7 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 		Subject:    c.subject.String(),
 		Version:    number,
 		ID:         id,
+		GUID:       r.view.foreignGUID(c.subject.context, id),
 		Type:       c.schema.Type,
 		References: c.schema.References,
 		Metadata:   c.schema.Metadata,
@@ -257,10 +259,22 @@ func (v *view) idFor(c *candidate, given int) (int, error) {
 		return given, nil
 	}
 	if known := context.byHash[hash]; known != nil {
-		return known.id, nil
+		return known[0].id, nil
 	}
 	if context.lastID == math.MaxInt32 {
 		return 0, schemas.Errorf(schemas.StoreFailed, "The context has no ids left: the highest one, %d, was given to a schema", math.MaxInt32)
 	}
 	return context.lastID + 1, nil
+}
+
+// foreignGUID returns the GUID that another registry has given to the schema with an id, or "" if there is none. Our
+// own GUIDs follow from their schemas, and are not stored.
+func (v *view) foreignGUID(context string, id int) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+
+	if stored := v.schemaByID(context, id); stored != nil && stored.guid != stored.hash.guid() {
+		return stored.guid
+	}
+	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -28,19 +29,19 @@ type view struct {
 
 // contextView has the subjects and the ids of a context.
 type contextView struct {
-	subjects map[string]*subject // by their names without the context
-	byID     map[int]*storedSchema
-	byHash   map[schemaHash]*storedSchema
-	byGUID   map[string]*storedSchema
-	lastID   int // the highest that was ever given, as far as the topic still shows it
+	// subjects has the versions of each subject from the first to the latest, with deleted ones. Its keys are the names
+	// without the context.
+	subjects map[string][]*version
+
+	byID   map[int]*storedSchema
+	lastID int // the highest that was ever given
+
+	// A hash or a GUID has several entries only if the same schema was imported with several ids.
+	byHash map[schemaHash][]*storedSchema
+	byGUID map[string][]*storedSchema
 
 	// users has the versions that refer to a version, for versions that are referred to.
 	users map[versionKey][]*version
-}
-
-// subject has the versions of a subject.
-type subject struct {
-	versions []*version // from the first to the latest, with deleted ones
 }
 
 // version is a version of a subject. It never changes: another record replaces it.
@@ -104,10 +105,10 @@ func (v *view) context(name string) *contextView {
 	c := v.contexts[name]
 	if c == nil {
 		c = &contextView{
-			subjects: map[string]*subject{},
+			subjects: map[string][]*version{},
 			byID:     map[int]*storedSchema{},
-			byHash:   map[schemaHash]*storedSchema{},
-			byGUID:   map[string]*storedSchema{},
+			byHash:   map[schemaHash][]*storedSchema{},
+			byGUID:   map[string][]*storedSchema{},
 			users:    map[versionKey][]*version{},
 		}
 		v.contexts[name] = c
@@ -158,8 +159,8 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 		return nil
 
 	case clearSubjectRecord:
-		for _, version := range slices.Clone(v.versions(name)) {
-			v.removeVersion(name, version.number)
+		if value != nil {
+			v.removeDeleted(name)
 		}
 		return nil
 
@@ -191,7 +192,15 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 		v.modes[name] = decoded.Mode
 		return nil
 
-	case noopRecord, "CONTEXT":
+	case noopRecord:
+		var decoded lastIDValue
+		if name.name == lastIDSubject && json.Unmarshal(value, &decoded) == nil {
+			context := v.context(name.context)
+			context.lastID = max(context.lastID, int(decoded.LastID))
+		}
+		return nil
+
+	case "CONTEXT":
 		return nil
 	}
 	return fmt.Errorf("unknown type of record %q", key.Type)
@@ -202,16 +211,16 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 func (v *view) versionsOf(name subjectName) []*version {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return slices.Clone(v.versions(name))
+	return slices.Clone(v.versionsLocked(name))
 }
 
-// versions is versionsOf for callers that hold the lock, and may not keep the slice.
-func (v *view) versions(name subjectName) []*version {
+// versionsLocked is versionsOf for callers that hold the lock, and may not keep the slice.
+func (v *view) versionsLocked(name subjectName) []*version {
 	context := v.contexts[name.context]
-	if context == nil || context.subjects[name.name] == nil {
+	if context == nil {
 		return nil
 	}
-	return context.subjects[name.name].versions
+	return context.subjects[name.name]
 }
 
 func (v *view) putVersion(name subjectName, value schemaValue) error {
@@ -226,13 +235,9 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	value.Schema, value.References = "", nil
 	added := &version{subject: name, number: value.Version, schema: stored, deleted: value.Deleted, record: value}
 
-	s := context.subjects[name.name]
-	if s == nil {
-		s = &subject{}
-		context.subjects[name.name] = s
-	}
-	i, _ := slices.BinarySearchFunc(s.versions, added.number, compareNumber)
-	s.versions = slices.Insert(s.versions, i, added)
+	versions := context.subjects[name.name]
+	i, _ := slices.BinarySearchFunc(versions, added.number, compareNumber)
+	context.subjects[name.name] = slices.Insert(versions, i, added)
 	for _, r := range stored.References {
 		key := context.referenced(r)
 		context.users[key] = append(context.users[key], added)
@@ -240,9 +245,34 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	return nil
 }
 
-// deleteVersions deletes the versions of a subject up to one, but not for good.
+// removeDeleted removes the deleted versions of a subject for good, or those of all subjects of a context.
+func (v *view) removeDeleted(name subjectName) {
+	candidates := slices.Clone(v.versionsLocked(name))
+	if name.isContext() {
+		candidates = slices.Concat(slices.Collect(maps.Values(v.context(name.context).subjects))...)
+	}
+
+	for _, version := range candidates {
+		if version.deleted {
+			v.removeVersion(version.subject, version.number)
+		}
+	}
+}
+
+// lastID returns the highest id that was ever given in a context.
+func (v *view) lastID(context string) int {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+
+	if c := v.contexts[context]; c != nil {
+		return c.lastID
+	}
+	return 0
+}
+
+// deleteVersions marks the versions of a subject as deleted whose numbers are last or lower.
 func (v *view) deleteVersions(name subjectName, last int) {
-	for _, version := range slices.Clone(v.versions(name)) {
+	for _, version := range slices.Clone(v.versionsLocked(name)) {
 		if version.number > last || version.deleted {
 			continue
 		}
@@ -282,10 +312,8 @@ func (c *contextView) store(value schemaValue) *storedSchema {
 	if stored == nil || stored.hash != hash {
 		stored = &storedSchema{Schema: schema, id: value.ID, hash: hash, guid: cmp.Or(value.GUID, hash.guid())}
 		c.byID[value.ID] = stored
-		if c.byHash[hash] == nil {
-			c.byHash[hash] = stored
-			c.byGUID[stored.guid] = stored
-		}
+		c.byHash[hash] = append(c.byHash[hash], stored)
+		c.byGUID[stored.guid] = append(c.byGUID[stored.guid], stored)
 	}
 	stored.versionCount++
 	return stored
@@ -300,7 +328,7 @@ func withoutNull(text json.RawMessage) json.RawMessage {
 }
 
 func (v *view) removeVersion(name subjectName, number int) {
-	versions := v.versions(name)
+	versions := v.versionsLocked(name)
 	i, ok := slices.BinarySearchFunc(versions, number, compareNumber)
 	if !ok {
 		return
@@ -308,16 +336,9 @@ func (v *view) removeVersion(name subjectName, number int) {
 	removed := versions[i]
 	context := v.contexts[name.context]
 
-	context.subjects[name.name].versions = slices.Delete(versions, i, i+1)
-	if len(versions) == 1 {
-		delete(context.subjects, name.name)
-	}
+	removeFrom(context.subjects, name.name, removed)
 	for _, r := range removed.schema.References {
-		key := context.referenced(r)
-		context.users[key] = slices.DeleteFunc(context.users[key], func(u *version) bool { return u == removed })
-		if len(context.users[key]) == 0 {
-			delete(context.users, key)
-		}
+		removeFrom(context.users, context.referenced(r), removed)
 	}
 	context.release(removed.schema)
 }
@@ -331,9 +352,15 @@ func (c *contextView) release(s *storedSchema) {
 	if c.byID[s.id] == s {
 		delete(c.byID, s.id)
 	}
-	if c.byHash[s.hash] == s {
-		delete(c.byHash, s.hash)
-		delete(c.byGUID, s.guid)
+	removeFrom(c.byHash, s.hash, s)
+	removeFrom(c.byGUID, s.guid, s)
+}
+
+// removeFrom removes an item from the list of a key, and the key with its last item.
+func removeFrom[K, V comparable](lists map[K][]V, key K, item V) {
+	lists[key] = slices.DeleteFunc(lists[key], func(other V) bool { return other == item })
+	if len(lists[key]) == 0 {
+		delete(lists, key)
 	}
 }
 
