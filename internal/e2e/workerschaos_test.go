@@ -26,7 +26,8 @@ import (
 const (
 	checkedSources    = 10
 	checkedSinks      = 10
-	checkedPartitions = 3 // of a source when all is over
+	checkedPartitions = 3 // of a source at first
+	finalPartitions   = 4 // of a source when all is over
 	chaosLength       = 15 * time.Second
 )
 
@@ -264,14 +265,14 @@ func (c *chaos) settle(t *testing.T) {
 	c.answers.Unlock()
 	for _, name := range c.names() {
 		c.do(t, "the last configuration of "+name, func(ctx context.Context, cl *api.Client) error {
-			_, err := cl.PutConfig(ctx, name, c.config(name, 4, 3, 50))
+			_, err := cl.PutConfig(ctx, name, c.config(name, finalPartitions, 3, 50))
 			return err
 		})
 		c.do(t, "resuming "+name, func(ctx context.Context, cl *api.Client) error { return cl.Do(ctx, "PUT", name, "/resume") })
 	}
 	c.awaitRunning(t)
 	c.note("all run again")
-	time.Sleep(2 * time.Second) // each partition goes on
+	c.awaitProgress(t)
 	for i := range checkedSources {
 		name := sourceName(i)
 		c.do(t, "stopping "+name, func(ctx context.Context, cl *api.Client) error { return cl.Do(ctx, "PUT", name, "/stop") })
@@ -284,6 +285,39 @@ func (c *chaos) settle(t *testing.T) {
 	}
 	c.awaitQuiet(t)
 	c.note("the sources are stopped")
+}
+
+// awaitProgress waits until each source partition has committed another position. That the tasks are RUNNING is not
+// enough: these can still be the tasks of the previous configuration.
+func (c *chaos) awaitProgress(t *testing.T) {
+	t.Helper()
+	var before [checkedSources]map[string]int64
+	for i := range before {
+		before[i] = c.positions(t, sourceName(i))
+	}
+
+	for i := range before {
+		testenv.Eventually(t, 2*time.Minute, "all partitions of "+sourceName(i)+" go on", func() bool {
+			moved := 0
+			for partition, position := range c.positions(t, sourceName(i)) {
+				if position > before[i][partition] {
+					moved++
+				}
+			}
+			return moved == finalPartitions
+		})
+	}
+}
+
+// positions returns the committed position of each partition of a source.
+func (c *chaos) positions(t *testing.T, source string) map[string]int64 {
+	t.Helper()
+	var stored api.OffsetsInfo
+	c.do(t, "the positions of "+source, func(ctx context.Context, cl *api.Client) (err error) {
+		stored, err = cl.Offsets(ctx, source)
+		return err
+	})
+	return positions(t, stored)
 }
 
 // awaitQuiet waits until nothing is written any more: a stopped connector's tasks drain after it says so.
@@ -347,12 +381,7 @@ func (c *chaos) check(t *testing.T) {
 	have := readTopics(t, c.broker.Addr, topics...)
 	total, repeats := 0, 0
 	for i := range checkedSources {
-		var stored api.OffsetsInfo
-		c.do(t, "the positions of "+sourceName(i), func(ctx context.Context, cl *api.Client) (err error) {
-			stored, err = cl.Offsets(ctx, sourceName(i))
-			return err
-		})
-		at := positions(t, stored)
+		at := c.positions(t, sourceName(i))
 		got := inOrder(t, have, topicName(i))
 		for p, row := range got {
 			total += int(row.next)
@@ -365,8 +394,8 @@ func (c *chaos) check(t *testing.T) {
 				t.Errorf("%s, partition %s: %d numbers are there again, exactly once was asked for", sourceName(i), p, row.repeats)
 			}
 		}
-		if len(got) != 4 {
-			t.Errorf("%s: %d partitions have numbers, want 4", topicName(i), len(got))
+		if len(got) != finalPartitions {
+			t.Errorf("%s: %d partitions have numbers, want %d", topicName(i), len(got), finalPartitions)
 		}
 	}
 	t.Logf("%d numbers, %d of them again", total, repeats)
