@@ -350,6 +350,31 @@ func TestMemberThatDoesNotSyncIsRemoved(t *testing.T) {
 	})
 }
 
+func TestFollowerThatSyncsAfterTheLeaderStaysAMember(t *testing.T) {
+	c, _ := open(t, t.TempDir(), testConfig())
+	leader := joinAsOnlyMember(t, c, joinRequest("g", ""))
+	follower := make(chan JoinResult, 1)
+	go func() { follower <- c.Join(t.Context(), joinRequest("g", "")) }()
+	testenv.Eventually(t, time.Minute, "the follower joins", func() bool {
+		d, _ := c.Describe("g")
+		return len(d.Members) == 2
+	})
+	leader = c.Join(t.Context(), joinRequest("g", leader.MemberID))
+
+	for _, joined := range []JoinResult{leader, <-follower} {
+		if synced := c.Sync(t.Context(), syncInCrowd(joinRequest("g", ""), joined)); synced.Err != nil {
+			t.Fatal(synced.Err)
+		}
+	}
+	g := c.lockGroup("g")
+	g.expirePendingSync() // as the timer does after the rebalance timeout
+	g.mu.Unlock()
+
+	if d, _ := c.Describe("g"); d.State != Stable || len(d.Members) != 2 {
+		t.Fatalf("the group is %+v", d)
+	}
+}
+
 // TestJoinWaitsForPendingMembers: a client that was told its member id is waited for until its session timeout.
 func TestJoinWaitsForPendingMembers(t *testing.T) {
 	withFakeClock(t, func(t *testing.T, c *Coordinator) {

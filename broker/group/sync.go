@@ -69,11 +69,12 @@ func (c *Coordinator) sync(r SyncRequest) (reply <-chan SyncResult, completeSync
 	switch g.state {
 	case PreparingRebalance:
 		return refuseSync(kerr.RebalanceInProgress)
-	case Stable:
+	case Stable: // the leader was faster
+		m.hasSynced = true
 		g.restartSession(m)
 		return replyNow(g.syncResult(m)), nil
 	case CompletingRebalance:
-		return g.awaitAssignment(m, r.Assignments)
+		return g.requestAssignment(m, r.Assignments)
 	default:
 		return refuseSync(kerr.UnknownMemberID)
 	}
@@ -88,9 +89,9 @@ func (g *group) usesProtocolOf(r SyncRequest) bool {
 	return r.Protocol == nil || g.state == PreparingRebalance || *r.Protocol == g.protocol
 }
 
-// awaitAssignment lets a member wait for its assignment. If the member is the leader, it appends the assignments of all
-// members to the log. completeSync is set then: see sync.
-func (g *group) awaitAssignment(
+// requestAssignment returns the channel on which a member gets its assignment. For the leader it also appends the
+// assignments of all members to the log. completeSync is set then: see sync.
+func (g *group) requestAssignment(
 	m *member, assignments map[string][]byte,
 ) (reply <-chan SyncResult, completeSync func()) {
 	if m.id != g.leaderID || g.isStoringAssignment {
