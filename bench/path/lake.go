@@ -13,11 +13,13 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// converters are those that are compared. The first line has what connectors get if nothing is configured.
-var converters = []struct {
+type converterChoice struct {
 	name   string
 	config map[string]string
-}{
+}
+
+// converters are those that are compared. The first line has what connectors get if nothing is configured.
+var converters = []converterChoice{
 	{"penstock, default converters", nil},
 	{"penstock, JSON with schemas", map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter"}},
 	{"penstock, Avro", map[string]string{"key.converter": "AvroConverter", "value.converter": "AvroConverter"}},

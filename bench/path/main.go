@@ -9,6 +9,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -16,7 +18,10 @@ import (
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
 	only := flag.String("only", "", "only this section: lake or search")
+	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	flag.Parse()
+	converters = slices.DeleteFunc(converters, func(c converterChoice) bool { return !strings.Contains(c.name, *converter) })
+
 	err := run(*rows, *only)
 	testenv.StopAll()
 	if err != nil {

@@ -69,6 +69,7 @@ func TestREADME(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		cmd := exec.CommandContext(ctx, "bash", "-euc", script)
 		cmd.Dir = testenv.Root()
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath") // so that go build finds its packages compiled
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		got, err := cmd.Output()
@@ -89,7 +90,7 @@ func TestREADME(t *testing.T) {
 	if !strings.Contains(got, "one") || !strings.Contains(got, "two") {
 		t.Errorf("kcat reads %q", got)
 	}
-	testenv.Eventually(t, 5*time.Second, "the plugin that was built is listed", func() bool {
+	testenv.Eventually(t, time.Minute, "the plugin that was built is listed", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connector-plugins", "").body, "ticker")
 	})
 }

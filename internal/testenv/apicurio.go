@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 )
 
 const apicurioVersion = "2.6.13.Final"
@@ -35,7 +34,7 @@ func StartApicurio(t testing.TB) (url string) {
 	t.Cleanup(p.kill)
 	url = "http://127.0.0.1:" + port + "/apis/ccompat/v7"
 
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	err = p.await(ctx, "Apicurio", func() bool {
 		resp, err := http.Get(url + "/subjects")

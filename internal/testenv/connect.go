@@ -62,7 +62,7 @@ func (c *JavaConnect) Start(t testing.TB) {
 	t.Helper()
 	c.launch(t)
 
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	err := c.process.await(ctx, "Java's Connect", func() bool {
 		code, _, err := c.Do("GET", "/connectors", nil)

@@ -49,7 +49,7 @@ func StartElasticsearch(extra string, env ...string) (*Elasticsearch, error) {
 
 	s := &Elasticsearch{URL: "http://127.0.0.1:" + strconv.Itoa(port), Dir: dir, process: p}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 120*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	err = p.await(ctx, "Elasticsearch", func() bool {
 		code, _, err := s.Do("GET", "/_cluster/health?wait_for_status=yellow&timeout=1s", "")

@@ -185,6 +185,10 @@ func (p *process) await(ctx context.Context, what string, ok func() bool) error 
 	return nil
 }
 
+// startTimeout is how long a database, a search engine or a Kafka broker may take to start. On a busy machine that is
+// minutes. A server that has ended is noticed at once.
+const startTimeout = 5 * time.Minute
+
 // Eventually calls ok again and again until it returns true. If that takes longer than d, the test fails. Its message has
 // the text what, which says what was expected.
 func Eventually(t testing.TB, d time.Duration, what string, ok func() bool) {

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // KafkaTool returns a command that runs a Java class from Apache Kafka's clients and tools, or a Java source file
@@ -83,7 +82,7 @@ func StartKafka(t testing.TB, settings ...string) string {
 	t.Cleanup(p.kill)
 	addr := "127.0.0.1:" + strconv.Itoa(port)
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	if err := p.await(ctx, "Apache Kafka", func() bool { return listens(addr) }); err != nil {
 		t.Fatal(err)

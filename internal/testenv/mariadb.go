@@ -78,7 +78,7 @@ func (s *MariaDB) Start() error {
 	}
 	s.process = p
 
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	err = p.await(ctx, "MariaDB", func() bool { _, err := s.Query("select 1"); return err == nil })
 	if err != nil {

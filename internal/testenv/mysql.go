@@ -29,7 +29,7 @@ func StartMySQL() (*MySQL, error) {
 	}
 	s.process = p
 
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	err = p.await(ctx, "MySQL", func() bool { return s.Exec("select 1") == nil })
 	if err != nil {
