@@ -7,7 +7,7 @@ import "maps"
 // worker only once.
 type Route struct {
 	Topic     string
-	Partition int32   // of the topic; NoPartition: the record's key decides
+	Partition int32   // of the topic, so the zero value is partition 0; NoPartition: the record's key decides
 	Key       *Schema // nil: keys are JSON
 	Value     *Schema // nil: values are JSON
 

@@ -54,7 +54,7 @@ func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string,
 			return "", nil // this worker's handler says what is wrong
 		}
 		id.Task = task
-	} else if c.Query("includeTasks") == "true" || c.Query("onlyFailed") == "true" {
+	} else if isQueryTrue(c, "includeTasks") || isQueryTrue(c, "onlyFailed") {
 		return s.worker.Leader(ctx)
 	}
 

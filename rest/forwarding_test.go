@@ -40,6 +40,7 @@ func TestWritesAreForwardedToTheLeader(t *testing.T) {
 		{"PATCH", existingPath + "/config?forward=true", `{}`, existingPath + "/config?forward=false"},
 		{"DELETE", existingPath, "", existingPath + "?forward=true"},
 		{"PUT", existingPath + "/stop", "", existingPath + "/stop?forward=true"},
+		{"POST", existingPath + "/restart?onlyFailed=True", "", existingPath + "/restart?forward=true&onlyFailed=True"},
 		{"POST", existingPath + "/restart?includeTasks=true", "", existingPath + "/restart?forward=true&includeTasks=true"},
 	} {
 		follower := &fakeWorker{isReady: true, leaderURL: leaderURL}

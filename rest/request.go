@@ -40,6 +40,12 @@ func boolQuery(c *gin.Context, name string) (bool, error) {
 	return value, nil
 }
 
+// isQueryTrue is boolQuery for callers that leave it to the handler to refuse a wrong value.
+func isQueryTrue(c *gin.Context, name string) bool {
+	value, _ := boolQuery(c, name)
+	return value
+}
+
 func readBody(c *gin.Context) ([]byte, error) {
 	body, err := io.ReadAll(c.Request.Body)
 	var tooLarge *http.MaxBytesError

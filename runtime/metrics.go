@@ -30,7 +30,7 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 		reports: gauge("penstock_plugin_report",
 			"What a task's plugin last reported, by the names its description declares.", "metric"),
 		states: gauge("penstock_task_state",
-			"1 for the state that a connector's task is in on this worker; the task of a connector itself is empty.", "state"),
+			"1 for the state of a task on this worker. An empty label task stands for the connector itself.", "state"),
 		waiting: gauge("penstock_task_waiting_seconds",
 			"How long a running task has waited for what its status names; 0: it works, or has nothing to do."),
 		lastRecord: gauge("penstock_task_last_record_timestamp_seconds",
@@ -75,25 +75,25 @@ func unitLabel(unit int) string {
 
 // taskMetrics are those of one running task.
 type taskMetrics struct {
-	all        *metrics
-	labels     prometheus.Labels
-	reports    *prometheus.GaugeVec // by the metric's name
-	waiting    prometheus.Gauge
-	lastRecord prometheus.Gauge
-	delay      prometheus.Gauge
+	all     *metrics
+	labels  prometheus.Labels
+	reports *prometheus.GaugeVec // by the metric's name
+	waiting prometheus.Gauge
 }
 
 func (m *metrics) task(connector string, id int) *taskMetrics {
 	labels := prometheus.Labels{"connector": connector, "task": strconv.Itoa(id)}
 	return &taskMetrics{
-		all:        m,
-		labels:     labels,
-		reports:    m.reports.MustCurryWith(labels),
-		waiting:    m.waiting.With(labels),
-		lastRecord: m.lastRecord.With(labels),
-		delay:      m.delay.With(labels),
+		all:     m,
+		labels:  labels,
+		reports: m.reports.MustCurryWith(labels),
+		waiting: m.waiting.With(labels),
 	}
 }
+
+// lastRecord and delay create their series with the first value, because a 0 would look like a measurement.
+func (t *taskMetrics) lastRecord() prometheus.Gauge { return t.all.lastRecord.With(t.labels) }
+func (t *taskMetrics) delay() prometheus.Gauge      { return t.all.delay.With(t.labels) }
 
 // forget removes what describes a running task. The time of its last record stays until the task leaves this worker, see
 // forgetUnit.

@@ -98,11 +98,11 @@ func (o *observer) showPluginMetrics(values map[string]float64) {
 }
 
 func (o *observer) showProgress(now time.Time) {
-	o.metrics.lastRecord.Set(float64(now.Unix()))
+	o.metrics.lastRecord().Set(float64(now.Unix()))
 
 	sink, isSink := o.task.(interface{ LastRecordTime() time.Time })
 	if isSink && !sink.LastRecordTime().IsZero() {
-		o.metrics.delay.Set(max(now.Sub(sink.LastRecordTime()).Seconds(), 0))
+		o.metrics.delay().Set(max(now.Sub(sink.LastRecordTime()).Seconds(), 0))
 	}
 }
 

@@ -180,7 +180,6 @@ func TestCheck(t *testing.T) {
 			copy(b[offsetCount:], []byte{127, 255, 255, 255})
 		}), Rules{}, CodeInvalidRecord},
 		{"control", reseal(good, set(offsetAttributes+1, ControlBit)), Rules{}, CodeInvalidRecord},
-		{"control of our own", reseal(good, set(offsetAttributes+1, ControlBit)), Rules{Trusted: true}, 0},
 		{"no sequence", reseal(good, set(offsetBaseSequence, 255, 255, 255, 255)), Rules{}, CodeInvalidRecord},
 		{"transaction without id", reseal(good, set(offsetAttributes+1, TxnBit)), Rules{}, CodeInvalidTxnState},
 		{"transaction", reseal(good, set(offsetAttributes+1, TxnBit)), Rules{Txn: true}, 0},

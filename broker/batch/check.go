@@ -47,7 +47,6 @@ type Rules struct {
 	AppendTime   bool  // the broker sets the timestamps
 	Compacted    bool  // the topic is compacted, so every record needs a key
 	NoZstd       bool  // the request has a version that doesn't allow zstd (Produce below 7)
-	Trusted      bool  // the batch comes from the broker itself, which may write control batches and choose offsets
 	Txn          bool  // the request has a transactional id
 	LatestTime   int64 // highest timestamp allowed, Unix ms; 0: no limit
 	EarliestTime int64 // lowest timestamp allowed, Unix ms; 0: no limit
@@ -118,7 +117,7 @@ func checkShape(b Batch, r Rules) error {
 		return refuse(CodeCorruptMessage, "its length field says %d bytes, there are %d", size, len(b))
 	}
 
-	if !r.Trusted && b.BaseOffset() != 0 {
+	if b.BaseOffset() != 0 {
 		return refuse(CodeInvalidRecord, "base offset %d must be 0 when appended", b.BaseOffset())
 	}
 	if limit := r.maxBytes(); len(b) > limit {
@@ -142,14 +141,14 @@ func checkHeader(b Batch, r Rules) error {
 	if b.Count() <= 0 || int64(b.LastDelta())+1 != int64(b.Count()) {
 		return refuse(CodeInvalidRecord, "%d records do not fit a last offset delta of %d", b.Count(), b.LastDelta())
 	}
-	if b.Control() && !r.Trusted {
+	if b.Control() {
 		return refuse(CodeInvalidRecord, "clients may not write control batches")
 	}
 
-	if b.ProducerID() >= 0 && b.BaseSequence() < 0 && !b.Control() {
+	if b.ProducerID() >= 0 && b.BaseSequence() < 0 {
 		return refuse(CodeInvalidRecord, "producer %d gave no sequence number", b.ProducerID())
 	}
-	if b.Transactional() && !r.Trusted {
+	if b.Transactional() {
 		if b.ProducerID() < 0 {
 			return refuse(CodeInvalidProducerID, "it is transactional but has no producer id")
 		}

@@ -11,9 +11,9 @@ func TestMarkerGolden(t *testing.T) {
 	for _, commit := range []bool{false, true} {
 		m := NewMarker(1234, 5, commit, 7, 1_700_000_000_000)
 		got += hex.EncodeToString(m) + "\n"
-		b, err := Check(m, Rules{Trusted: true})
-		if err != nil {
-			t.Fatal(err)
+		b := m
+		if b.CRC() != b.SumCRC() {
+			t.Errorf("the CRC of a marker is %08x, want %08x", b.CRC(), b.SumCRC())
 		}
 		if c, ok := b.Marker(); c != commit || !ok {
 			t.Errorf("a marker with commit=%t is read as %t, %t", commit, c, ok)

@@ -107,6 +107,7 @@ func (f *footer) encode() []byte {
 }
 
 // DecodeFooter decodes the payload of a footer frame.
+// Only tests call it.
 func DecodeFooter(b []byte) ([]FooterEntry, error) {
 	if len(b) < footerHeaderSize || b[0] == 0 || b[1] < footerEntrySize {
 		return nil, errors.New("decoding a footer: its header makes no sense")

@@ -205,4 +205,5 @@ func (s *Server) Drain(ctx context.Context) error {
 }
 
 // Panics returns how many handlers have panicked. Each panic is a bug.
+// Only tests call it.
 func (s *Server) Panics() int { return int(s.panics.Load()) }

@@ -48,13 +48,9 @@ type API interface {
 	// Size returns how many bytes of record batches a queue holds.
 	Size(q queue.ID) (bytes int64, err error)
 
-	// OpenQueue makes a queue, or gives it another policy. That is durable when it returns.
-	OpenQueue(q queue.ID, p Policy) error
 	// DeleteRecords deletes the records of a queue below an offset, -1 for all that are durable. It returns
 	// the new log start.
 	DeleteRecords(q queue.ID, before int64) (logStart int64, err error)
-	// DropQueue deletes a queue and everything in it.
-	DropQueue(q queue.ID) error
 
 	// Producers returns the idempotent producers that a queue knows, in the order of their ids.
 	Producers(q queue.ID) ([]ProducerState, error)

@@ -14,8 +14,9 @@
 //
 // # How a start goes
 //
-// The index is opened, or thrown away if it is damaged or belongs to other data (index.go). The ends of both logs are
-// found, and what a crash left after them is cut off (recovery.go). Frames that the index has not seen are applied to
+// The index is opened, or thrown away if it is damaged or belongs to other data (index.go). The ends of the
+// commit log and of the cold log, which holds batches that were moved out of old segments, are found. What a crash left
+// after them is cut off (recovery.go). Frames that the index has not seen are applied to
 // it (replay.go), by the same code as in normal operation. If log segments were deleted that the index has not seen, it
 // is built again from the newest snapshot in the log (rebuild.go).
 //

@@ -13,7 +13,7 @@ import (
 var ErrNoQueue = errors.New("there is no such queue")
 
 // ErrStorage matches every *StorageError with errors.Is.
-var ErrStorage = errors.New("the broker's storage refuses writes")
+var ErrStorage = errors.New("the broker's storage has a problem")
 
 // ErrClosed is returned by appends and by Wait after Close.
 var ErrClosed = errors.New("the store is closed")

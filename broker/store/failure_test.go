@@ -41,7 +41,7 @@ func TestFailedSyncFencesWriting(t *testing.T) {
 	if err := s.Append(Durable, batchEntry(1, newBatch(t, 1, "c"))).Wait(); !errors.Is(err, ErrStorage) {
 		t.Errorf("an append afterwards: %v", err)
 	}
-	if err := s.OpenQueue(2, forever); !errors.Is(err, ErrStorage) {
+	if err := s.OpenQueues(forever, 2); !errors.Is(err, ErrStorage) {
 		t.Errorf("opening a queue afterwards: %v", err)
 	}
 	var problem *StorageError

@@ -10,10 +10,10 @@ import (
 	"github.com/penstockio/penstock/broker/store/maintenance"
 )
 
-// OpenQueue creates a queue or changes its policy, see [API].
-func (s *Store) OpenQueue(q queue.ID, p Policy) error { return s.OpenQueues(p, q) }
+// The broker creates and drops queues together with the record of their topic: see AppendOpenEntries and
+// AppendDropEntries. OpenQueues and DropQueue are for tests, which use a store without topics.
 
-// OpenQueues makes several queues, or gives them another policy, in one append: all of them or none.
+// OpenQueues makes queues, or gives them another policy, in one append: all of them or none.
 func (s *Store) OpenQueues(p Policy, queues ...queue.ID) error {
 	if len(queues) == 0 {
 		return nil
@@ -52,7 +52,7 @@ func AppendDropEntries(entries []Entry, queues ...queue.ID) []Entry {
 	return entries
 }
 
-// DropQueue deletes a queue with its records, see [API].
+// DropQueue deletes a queue with its records. It fails if there is no such queue.
 func (s *Store) DropQueue(q queue.ID) error {
 	if state, _, ok := s.queues.Get(q); !ok || state.IsDropping() {
 		return fmt.Errorf("dropping queue %d: %w", q, ErrNoQueue)

@@ -238,6 +238,7 @@ func bytesBetween(it *batches.Iterator, q queue.ID, from, to, enough int64) (byt
 }
 
 // WaitingReaders returns how many calls of Wait are in progress.
+// Only tests call it.
 func (s *Store) WaitingReaders() int {
 	s.waiters.mu.Lock()
 	defer s.waiters.mu.Unlock()

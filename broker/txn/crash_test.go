@@ -321,7 +321,7 @@ func TestFullDiskChangesNothing(t *testing.T) {
 // records, which need the last free bytes.
 func (b *testBroker) fillLog(t *testing.T, q queue.ID) {
 	t.Helper()
-	if err := b.store.OpenQueue(q, store.Policy{RetentionMs: -1, RetentionBytes: -1}); err != nil {
+	if err := b.store.OpenQueues(store.Policy{RetentionMs: -1, RetentionBytes: -1}, q); err != nil {
 		t.Fatal(err)
 	}
 

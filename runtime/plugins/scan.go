@@ -58,6 +58,7 @@ func (r *Registry) Run(ctx context.Context) {
 }
 
 // Scan scans the folders, and waits until all new files are described.
+// Only tests call it.
 func (r *Registry) Scan(ctx context.Context) {
 	r.scan()
 	r.waitForDescriptions(ctx, func() bool { return false })

@@ -16,15 +16,16 @@ import (
 // meanwhile.
 
 // onAssigned tells the plugin about new partitions, and returns the offsets from which they are read. The plugin may
-// choose others than the committed ones.
+// choose others than the committed ones. It is the client's AdjustFetchOffsetsFn, and not its OnPartitionsAssigned,
+// because only that gets the committed offsets and can change them.
 func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	committed := connectapi.Offsets{}
+	proposed := connectapi.Offsets{} // to the plugin: the committed offsets, or -1
 	for topic, partitions := range offsets {
 		for partition, offset := range partitions {
-			committed[connectapi.TopicPartition{Topic: topic, Partition: partition}] = max(offset.EpochOffset().Offset, -1)
+			proposed[connectapi.TopicPartition{Topic: topic, Partition: partition}] = max(offset.EpochOffset().Offset, -1)
 		}
 	}
-	if len(committed) == 0 {
+	if len(proposed) == 0 {
 		return offsets, nil
 	}
 	t.hasPartitionsOnce.Do(func() { close(t.hasPartitions) })
@@ -36,28 +37,29 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		return offsets, ctx.Err()
 	}
 
-	changed, err := t.checkCommittedOffsets(ctx, offsets)
+	corrected, err := t.checkCommittedOffsets(ctx, offsets) // for topics that were recreated, trimmed or restored
 	if err != nil {
 		if errors.As(err, new(*positionError)) {
 			t.fail(err)
 		}
 		return offsets, err
 	}
-	maps.Copy(committed, changed)
+	maps.Copy(proposed, corrected)
 
-	start, err := t.assign(ctx, committed)
+	start, err := t.assign(ctx, proposed)
 	if err != nil {
 		if ctx.Err() == nil && t.work.Err() == nil && !t.isStopping.Load() {
-			t.fail(fmt.Errorf("assigning %d partitions: %w", len(committed), err))
+			t.fail(fmt.Errorf("assigning %d partitions: %w", len(proposed), err))
 		}
 		return offsets, err
 	}
 
 	t.partitions.start(start)
 	for tp, offset := range start {
-		asked, isAssigned := committed[tp]
-		_, hasChanged := changed[tp]
-		if isAssigned && offset >= 0 && (offset != asked || hasChanged) {
+		proposal, isAssigned := proposed[tp]
+		_, isCorrected := corrected[tp]
+		differsFromCommitted := isCorrected || offset != proposal
+		if isAssigned && offset >= 0 && differsFromCommitted {
 			offsets[tp.Topic][tp.Partition] = kgo.NewOffset().At(offset)
 		}
 	}

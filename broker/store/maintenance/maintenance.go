@@ -257,6 +257,7 @@ func (m *Maintainer) ReclaimSpace(ctx context.Context) error { return m.reclaime
 func (m *Maintainer) Snapshot(ctx context.Context) error { return m.snapshots.write(ctx) }
 
 // Scrub reads and checks everything once.
+// Only tests call it.
 func (m *Maintainer) Scrub(ctx context.Context) error { return m.scrubber.run(ctx) }
 
 // NoteMissingSegments adds segments that should be there, and are not, to the known damage.
