@@ -40,7 +40,7 @@ func boolQuery(c *gin.Context, name string) (bool, error) {
 	return value, nil
 }
 
-// isQueryTrue is boolQuery for callers that leave it to the handler to refuse a wrong value.
+// isQueryTrue is boolQuery without the error: a wrong value is false.
 func isQueryTrue(c *gin.Context, name string) bool {
 	value, _ := boolQuery(c, name)
 	return value

@@ -21,6 +21,9 @@ import (
 
 const schemaContentType = "application/vnd.schemaregistry.v1+json"
 
+// registryVersion is the version of Confluent's registry whose interface we serve.
+const registryVersion = "8.0.0"
+
 // schemaServer has the handlers of the schema registry.
 type schemaServer struct{ registry *registry.Registry }
 
@@ -34,6 +37,9 @@ func (s *Server) routeSchemas(engine *gin.Engine) {
 
 	engine.GET("/contexts", respondSchema(h.listContexts))
 	engine.DELETE("/contexts/:context", respondSchema(h.deleteContext))
+	engine.GET("/v1/metadata/version", respondSchema(func(context.Context, *gin.Context) (any, error) {
+		return map[string]string{"version": registryVersion, "commitId": "penstock"}, nil
+	}))
 	engine.GET("/v1/metadata/id", respondSchema(func(context.Context, *gin.Context) (any, error) {
 		return clusterID{Scope: scope{Path: []string{}, Clusters: map[string]string{}}}, nil
 	}))
@@ -197,6 +203,7 @@ type versionAnswer struct {
 	Metadata   json.RawMessage     `json:"metadata,omitempty"`
 	RuleSet    json.RawMessage     `json:"ruleSet,omitempty"`
 	Schema     string              `json:"schema"`
+	MaxID      int                 `json:"maxId,omitempty"`
 }
 
 func answerVersion(v schemas.Version) versionAnswer {
@@ -332,13 +339,23 @@ func (h schemaServer) getSchema(ctx context.Context, c *gin.Context) (any, error
 	if err != nil {
 		return nil, err
 	}
-	schema.Text, err = h.registry.Format(ctx, h.locate(ctx, c, id), schema, c.Query("format"))
-	return answerVersion(schemas.Version{Schema: schema}), err
+
+	subject := h.locate(ctx, c, id)
+	schema.Text, err = h.registry.Format(ctx, subject, schema, c.Query("format"))
+	answer := answerVersion(schemas.Version{Schema: schema})
+	if isQueryTrue(c, "fetchMaxId") {
+		answer.MaxID = h.registry.LastID(subject)
+	}
+	return answer, err
 }
 
 func (h schemaServer) getSchemaText(ctx context.Context, c *gin.Context) (any, error) {
-	_, schema, err := h.findByID(ctx, c)
-	return rawSchema(schema.Text), err
+	id, schema, err := h.findByID(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	text, err := h.registry.Format(ctx, h.locate(ctx, c, id), schema, c.Query("format"))
+	return rawSchema(text), err
 }
 
 // usersOfID returns the versions that have the schema with the id in the path.
@@ -492,7 +509,7 @@ func (h schemaServer) deleteContext(ctx context.Context, c *gin.Context) (any, e
 // versionParam returns the version in the path: a number, or "latest".
 func versionParam(c *gin.Context) (int, error) {
 	text := pathParam(c, "version")
-	if text == "latest" || text == "-1" {
+	if strings.EqualFold(text, "latest") || text == "-1" {
 		return schemas.Latest, nil
 	}
 	n, err := strconv.Atoi(text)
@@ -526,7 +543,11 @@ func (h schemaServer) getVersion(ctx context.Context, c *gin.Context) (any, erro
 
 func (h schemaServer) getVersionText(ctx context.Context, c *gin.Context) (any, error) {
 	v, err := h.findVersion(ctx, c)
-	return rawSchema(v.Text), err
+	if err != nil {
+		return nil, err
+	}
+	text, err := h.registry.Format(ctx, v.Subject, v.Schema, c.Query("format"))
+	return rawSchema(text), err
 }
 
 func (h schemaServer) getUsers(ctx context.Context, c *gin.Context) (any, error) {

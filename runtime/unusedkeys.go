@@ -40,11 +40,34 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 	sections := newConfigSections(cfg, class)
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		if key, isUnused := sections.check(name, class.OtherKeys); isUnused {
+		if key, isUnused := idleConverterKey(name, cfg); isUnused {
+			unused = append(unused, key)
+		} else if key, isUnused := sections.check(name, class.OtherKeys); isUnused {
 			unused = append(unused, key)
 		}
 	}
 	return unused
+}
+
+// idleConverterKey describes a key of a converter that has no effect because another key is missing. It returns false
+// for other keys.
+func idleConverterKey(name string, cfg map[string]string) (UnusedKey, bool) {
+	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
+		key, ok := strings.CutPrefix(name, converter+".")
+		if !ok {
+			continue
+		}
+
+		if cfg[converter] == "" {
+			text := fmt.Sprintf("%s has no effect: without %s, the worker's converter and its keys are used", name, converter)
+			return UnusedKey{Name: name, Text: text}, true
+		}
+		registers := converter + ".auto.register.schemas"
+		if key == "use.latest.version" && strings.EqualFold(cfg[name], "true") && !strings.EqualFold(cfg[registers], "false") {
+			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s=false", name, registers)}, true
+		}
+	}
+	return UnusedKey{}, false
 }
 
 // configSection is a part of a configuration whose keys begin alike, such as those of one transform.

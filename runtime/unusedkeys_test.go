@@ -42,6 +42,8 @@ func TestUnusedKeys(t *testing.T) {
 		{key: "producer.override.security.protcol", isRefused: true, text: "did you mean producer.override.security.protocol?"},
 		{key: "connect.timeout", text: "did you mean connect.timeout.ms?"},
 		{key: "poll.interval.ms", text: "nothing is polled"},
+		{key: "key.converter.schemas.enable", text: "without key.converter"},
+		{key: "value.converter.use.latest.version", text: "auto.register.schemas=false"},
 		{key: "owner", text: "is not known and has no effect"},
 		{key: "transforms.unwrap.delet.tombstone", text: "is not known"},
 		{key: "transforms.mask.type", text: "mask is not in the list transforms"},
@@ -53,7 +55,8 @@ func TestUnusedKeys(t *testing.T) {
 				"table.include.list":     "t",
 				"transforms":             "unwrap",
 				"transforms.unwrap.type": "ExtractNewRecordState",
-				c.key:                    "x",
+				"value.converter":        "AvroConverter",
+				c.key:                    "true",
 			}, class)
 
 			if c.text == "" {

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -57,10 +58,11 @@ type Worker struct {
 	opts Options
 	log  *slog.Logger
 
-	plugins   *plugins.Registry
-	clients   *kafka.Clients
-	providers *providers.Providers
-	schemas   *registry.Registry
+	plugins      *plugins.Registry
+	clients      *kafka.Clients
+	providers    *providers.Providers
+	schemas      *registry.Registry
+	lastSchemaID *lastSchemaID
 
 	mu      sync.Mutex
 	startup string        // what it does at present until it is ready
@@ -94,6 +96,8 @@ func New(cfg Config, opts Options) (*Worker, error) {
 		return nil, err
 	}
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
+	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
+	w.schemas.KeepLastIDIn(w.lastSchemaID)
 	return w, nil
 }
 
@@ -124,6 +128,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	defer topics.close()
+	w.lastSchemaID.open(topics.offsets)
 
 	converters, err := topics.configs.Converters(ctx, w.opts.NewGroupConverters)
 	if err != nil {
@@ -246,7 +251,7 @@ func (w *Worker) Health(ctx context.Context) (started bool, err error) {
 			"and until it is removed after its own session timeout, connectors and tasks that are new do not start",
 			w.cfg.Group, delay.Round(time.Second))
 	}
-	return started, err
+	return started, cmp.Or(err, w.schemas.Problem())
 }
 
 // ActiveTopics returns the topics that a connector has used since it was created, or since they were reset.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"reflect"
 	"runtime"
@@ -14,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/snappy"
+	"github.com/klauspost/compress/zstd"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -300,6 +302,29 @@ func TestBombsOfManyParts(t *testing.T) {
 				t.Errorf("%d bytes: %v, want it refused: %v", len(b), err, c.refused)
 			}
 		})
+	}
+}
+
+func TestLaterZstdFramesGetNoMoreMemoryThanTheFirst(t *testing.T) {
+	var frames bytes.Buffer
+	for _, window := range []int{128 << 10, 16 << 20} {
+		z, err := zstd.NewWriter(&frames, zstd.WithWindowSize(window))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = z.Write(make([]byte, 2*smallOutput))
+		if err := errors.Join(err, z.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d, err := decompress(Zstd, frames.Bytes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.close()
+
+	if n, err := io.Copy(io.Discard, d.reader()); err == nil || n != 2*smallOutput {
+		t.Errorf("%d bytes were read (%v), want those of the first frame and an error", n, err)
 	}
 }
 

@@ -173,7 +173,8 @@ func (d *decompression) zstd(src []byte) error {
 	if head.SingleSegment {
 		window = head.FrameContentSize
 	}
-	d.reserveMemory(int64(min(window, memoryBudget)) + smallOutput)
+	window = min(max(window, smallOutput), maxZstdWindow)
+	d.reserveMemory(int64(window) + smallOutput)
 	d.input = bytes.NewReader(src)
 	z := zstdPool.Get().(*zstd.Decoder)
 	d.returnReader = func() {
@@ -182,7 +183,7 @@ func (d *decompression) zstd(src []byte) error {
 		}
 	}
 	d.stream = z
-	return z.Reset(d.input)
+	return z.ResetWithOptions(d.input, zstd.WithDecoderMaxWindow(window)) // later frames must not need more than is reserved
 }
 
 // The Java client writes this header and then blocks, each with its length, as the library snappy-java does. Other

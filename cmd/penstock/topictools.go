@@ -65,12 +65,18 @@ schema, Avro, JSON Schema, Protobuf, text, or other bytes, which are shown as ba
 
 // printedRecord is a line of the output.
 type printedRecord struct {
-	Partition int32                      `json:"partition"`
-	Offset    int64                      `json:"offset"`
-	Time      string                     `json:"time"`
-	Headers   map[string]json.RawMessage `json:"headers,omitempty"`
-	Key       json.RawMessage            `json:"key"`
-	Value     json.RawMessage            `json:"value"`
+	Partition int32           `json:"partition"`
+	Offset    int64           `json:"offset"`
+	Time      string          `json:"time"`
+	Headers   []printedHeader `json:"headers,omitempty"`
+	Key       json.RawMessage `json:"key"`
+	Value     json.RawMessage `json:"value"`
+}
+
+// printedHeader is a header. Several can have the same key.
+type printedHeader struct {
+	Key   string          `json:"key"`
+	Value json.RawMessage `json:"value"`
 }
 
 func (c consumption) run(ctx context.Context, out io.Writer, log *slog.Logger) error {
@@ -134,10 +140,9 @@ func (c consumption) printed(ctx context.Context, reader *convert.Reader, r *kgo
 		Key:       reader.JSON(ctx, r, convert.Key, r.Key),
 		Value:     reader.JSON(ctx, r, convert.Value, r.Value),
 	}
-	if c.hasHeaders && len(r.Headers) > 0 {
-		line.Headers = map[string]json.RawMessage{}
-		for _, header := range r.Headers {
-			line.Headers[header.Key] = reader.JSON(ctx, &kgo.Record{}, convert.Header, header.Value)
+	if c.hasHeaders {
+		for _, h := range r.Headers {
+			line.Headers = append(line.Headers, printedHeader{h.Key, reader.JSON(ctx, r, convert.Header, h.Value)})
 		}
 	}
 	return line

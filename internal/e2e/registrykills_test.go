@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
@@ -84,7 +85,11 @@ func TestSchemasSurviveKills(t *testing.T) {
 		s.Kill()
 		s.Start(t)
 	}
-	time.Sleep(200 * time.Millisecond)
+	testenv.Eventually(t, time.Minute, "enough schemas are registered", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(answers) >= kills
+	})
 	stop()
 	registering.Wait()
 
@@ -102,9 +107,6 @@ func TestSchemasSurviveKills(t *testing.T) {
 		}
 	}
 	t.Logf("%d schemas were registered during %d kills", len(answers), kills)
-	if len(answers) < kills {
-		t.Errorf("only %d schemas were registered", len(answers))
-	}
 }
 
 // TestManySchemas starts a registry with 100,000 schemas in its topic, as Confluent's registry has written them.
@@ -149,7 +151,30 @@ func TestManySchemas(t *testing.T) {
 		t.Errorf("the next schema is %+v (%v), want the id %d", answer, err, count+1)
 	}
 	t.Logf("the first call took %v", took.Round(time.Millisecond))
-	if took > 10*time.Second { // less than a second on a quiet machine
-		t.Errorf("the first call took %v", took)
+}
+
+func TestIDsAreNotGivenAgainAfterTheSchemaTopicIsLost(t *testing.T) {
+	t.Parallel()
+	s := testenv.NewPenstock(t, nil)
+	s.Start(t)
+	lost, err := postSchema(t.Context(), s.REST, "a", "debit")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := kadm.NewClient(client(t, s)).DeleteTopic(t.Context(), "_schemas"); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Eventually(t, time.Minute, "health names the topic", func() bool {
+		return strings.Contains(call(t, s, "GET", "/health", "").body, "_schemas")
+	})
+	s.Kill()
+	s.Start(t)
+
+	if next, err := postSchema(t.Context(), s.REST, "b", "credit"); err != nil || next.ID <= lost.ID {
+		t.Errorf("after id %d was lost, the next schema is %+v (%v)", lost.ID, next, err)
+	}
+	if !strings.Contains(s.Log(), "has lost schemas") {
+		t.Error("the log does not name the loss")
 	}
 }

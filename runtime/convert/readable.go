@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
@@ -20,27 +20,38 @@ type Reader struct {
 	registry   schemas.Registry // nil: there is none, or it does not answer
 	log        *slog.Logger
 	converters map[readerKey]Converter
+	types      lastUsed[schemaID, schemas.Type] // "" if the schema was not found
+	warned     lastUsed[schemaID, struct{}]
 	parser     jsonvalue.Parser
 }
 
 type readerKey struct {
-	kind Kind
-	t    schemas.Type
+	kind       Kind
+	schemaType schemas.Type
 }
 
-// NewReader returns a reader that finds schemas in a registry. If the registry does not answer, it says so once in the log and
-// goes on without.
+// binaryClasses are the converters of the types of schemas whose data is not JSON already.
+var binaryClasses = map[schemas.Type]string{schemas.Avro: "AvroConverter", schemas.Protobuf: "ProtobufConverter"}
+
+// NewReader returns a reader that finds schemas in a registry. It logs why data can't be read, once for each schema.
+// If the registry does not answer, it goes on without.
 func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
-	return &Reader{registry: registry, log: log, converters: map[readerKey]Converter{}}
+	return &Reader{
+		registry:   registry,
+		log:        log,
+		converters: map[readerKey]Converter{},
+		types:      newLastUsed[schemaID, schemas.Type](maxCachedSchemas),
+		warned:     newLastUsed[schemaID, struct{}](maxCachedSchemas),
+	}
 }
 
-// JSON returns a key or a value as JSON. Text is a string, and what is neither text nor has a known schema is an object with
-// the bytes in base64.
+// JSON returns a key or a value as JSON. Text is a string, and what is neither text nor has a known schema is an object
+// with the bytes in base64.
 func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
 	if data == nil {
 		return json.RawMessage("null")
 	}
-	if r.registry != nil && hasSchemaID(record, kind, data) {
+	if r.registry != nil && kind != Header && hasSchemaID(record, kind, data) {
 		if text := r.registered(ctx, record, kind, data); text != nil {
 			return text
 		}
@@ -60,39 +71,73 @@ func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data [
 
 // isEnvelope reports whether a JSON object is a value together with its schema, as JsonConverter writes it.
 func isEnvelope(members []jsonvalue.Member) bool {
-	return len(members) == 2 && members[0].Name == "schema" && members[1].Name == "payload"
+	if len(members) != 2 || members[0].Name != "schema" || members[1].Name != "payload" {
+		return false
+	}
+	return isNull(members[0].Value) || bytes.HasPrefix(members[0].Value, []byte(`{"type":`))
 }
 
 // registered returns the JSON of data that was written with a schema in the registry, or nil if that can't be read.
 func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
-	for _, f := range []struct {
-		schemaType schemas.Type
-		class      string
-	}{
-		{schemas.JSON, "JsonSchemaConverter"}, {schemas.Avro, "AvroConverter"}, {schemas.Protobuf, "ProtobufConverter"},
-	} {
-		key := readerKey{kind, f.schemaType}
-		c := r.converters[key]
-		if c == nil {
-			var err error
-			if c, err = New(f.class, Options{Kind: kind, Registry: r.registry}, nil); err != nil {
-				return nil
-			}
-			r.converters[key] = c
-		}
-		v, err := c.Decode(ctx, record, data)
-		if ctx.Err() == nil && connectapi.KindOf(err) == connectapi.NotConnected {
-			r.log.Warn("what was written with a schema of the registry is shown as it is: the registry does not answer", "err", err)
-			r.registry = nil
-			return nil
-		}
+	id, payload, err := idHeaders{name: idHeaderName(kind)}.find(record, data)
+	if err != nil {
+		r.warn(record, id, err)
+		return nil
+	}
+
+	schemaType, isKnown := r.types.get(id)
+	if !isKnown {
+		schema, err := id.fetch(ctx, r.registry)
 		if err != nil {
-			continue
+			r.warn(record, id, registryError(err))
+		} else {
+			schemaType = schema.Type
 		}
-		text, err := jsonvalue.Format{NumericDecimals: true, IsJSONSchema: true}.Append(nil, v)
-		if err == nil {
-			return text
+		r.types.put(id, schemaType)
+	}
+
+	switch {
+	case schemaType == "":
+		return nil
+	case schemaType != schemas.JSON:
+		payload, err = r.decode(ctx, readerKey{kind, schemaType}, record, data)
+	case !json.Valid(payload): // valid JSON is shown as it is, also the members that its schema does not have
+		err = errors.New("its schema is a JSON Schema, but it is not JSON")
+	}
+	if err != nil {
+		r.warn(record, id, err)
+		return nil
+	}
+	return payload
+}
+
+// decode returns the JSON of Avro or Protobuf.
+func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, data []byte) (_ []byte, err error) {
+	if r.converters[key] == nil {
+		r.converters[key], err = New(binaryClasses[key.schemaType], Options{Kind: key.kind, Registry: r.registry}, nil)
+		if err != nil {
+			return nil, err
 		}
 	}
-	return nil
+
+	v, err := r.converters[key].Decode(ctx, record, data)
+	if err != nil {
+		return nil, err
+	}
+	return jsonvalue.Format{NumericDecimals: true, IsJSONSchema: true}.Append(nil, v)
+}
+
+// warn logs the first error of each schema.
+func (r *Reader) warn(record *kgo.Record, id schemaID, err error) {
+	if IsRegistryUnavailable(err) {
+		r.log.Warn("records with the id of a schema are shown as they are: the registry does not answer", "error", err)
+		r.registry = nil
+		return
+	}
+
+	if _, hasWarned := r.warned.get(id); !hasWarned {
+		r.warned.put(id, struct{}{})
+		r.log.Warn("a record can't be read with its schema and is shown as it is; is this the registry that its writer used?",
+			"partition", record.Partition, "offset", record.Offset, "schema", id.String(), "error", err)
+	}
 }

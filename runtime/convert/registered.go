@@ -198,8 +198,8 @@ func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*re
 	default:
 		e.version, err = c.registry.Lookup(ctx, subject, schema, c.options.Normalize)
 	}
-	if err == nil && (e.version.ID < 0 || e.version.ID > math.MaxInt32) {
-		err = schemas.Errorf(schemas.InvalidSchema, "the registry answered with the id %d, which does not fit into a record", e.version.ID)
+	if err == nil && (e.version.ID < 1 || e.version.ID > math.MaxInt32) {
+		err = fmt.Errorf("the answer has the impossible id %d: is schema.registry.url that of a schema registry?", e.version.ID)
 	}
 	if err == nil && e.version.HasDomainRules() {
 		err = errDomainRules
@@ -276,16 +276,24 @@ func (c *registeredConverter) dependencies(ctx context.Context, s schemas.Schema
 	})
 }
 
-// registryError returns an error with the kind that says what to do: try again, fail the task, or treat the record as one
-// that can't be converted.
+// recordFaults are the answers of a registry that are about the schema of a record. Only after these may
+// errors.tolerance skip the record.
+var recordFaults = []schemas.Code{
+	schemas.SubjectNotFound, schemas.VersionNotFound, schemas.SchemaNotFound, schemas.Incompatible,
+	schemas.InvalidSchema, schemas.InvalidSubject, schemas.SchemaTooLarge, schemas.InvalidRuleSet,
+}
+
+// registryError returns an error with the kind that says what to do: treat the record as one that can't be converted,
+// fail the task, or try again. The last is for everything that somebody can mend at the registry, such as a read-only
+// mode or a proxy that answers 404.
 func registryError(err error) error {
 	switch code := schemas.CodeOf(err); {
-	case code == 0 || code >= 50000:
-		return connectapi.NotConnectedError(err)
+	case slices.Contains(recordFaults, code):
+		return connectapi.DataError(err)
 	case code == schemas.AccessDenied:
 		return connectapi.ConfigError("schema.registry.url", err)
 	default:
-		return connectapi.DataError(err)
+		return connectapi.NotConnectedError(err)
 	}
 }
 
@@ -325,13 +333,7 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 		return nil, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))
 	}
 
-	var schema schemas.Schema
-	var err error
-	if id.hasGUID {
-		schema, err = c.registry.ByGUID(ctx, id.String())
-	} else {
-		schema, err = c.registry.ByID(ctx, id.number, "")
-	}
+	schema, err := id.fetch(ctx, c.registry)
 	if err != nil {
 		return fail(err)
 	}
@@ -360,6 +362,14 @@ type schemaID struct {
 
 	hasGUID bool
 	guid    [16]byte
+}
+
+// fetch returns the schema with this id.
+func (id schemaID) fetch(ctx context.Context, registry schemas.Registry) (schemas.Schema, error) {
+	if id.hasGUID {
+		return registry.ByGUID(ctx, id.String())
+	}
+	return registry.ByID(ctx, id.number, "")
 }
 
 func (id schemaID) String() string {
@@ -408,7 +418,7 @@ func (h idHeaders) header(version schemas.Version, suffix []byte) kgo.RecordHead
 	return kgo.RecordHeader{Key: h.name, Value: append(value, suffix...)}
 }
 
-var errNoSchemaID = errors.New("it does not begin with the id of a schema. " +
+var errNoSchemaID = errors.New("it does not begin with the magic byte and the id of a schema. " +
 	"Was it written by another converter, such as StringConverter, or JsonConverter with schemas.enable=false for plain JSON?")
 
 // find returns the id of the schema, and the data without it.

@@ -206,7 +206,7 @@ func TestRegistryErrorsSayWhatToDo(t *testing.T) {
 		_, err = c.Decode(t.Context(), record, []byte{0, 0, 0, 99, 9, 1})
 		check("an unknown id", err, "25353")
 		_, err = c.Decode(t.Context(), record, []byte(`{"id":1}`))
-		check("a message without an id", err, "another converter")
+		check("a message without an id", err, "magic byte", "another converter")
 
 		// A table may change in ways that are not compatible.
 		tolerant := registeredConverterFor(t, r, class, map[string]string{"auto.register.incompatible.schemas": "true"})
@@ -274,7 +274,7 @@ func TestDataOfOtherConvertersIsRecognized(t *testing.T) {
 // TestDataWithRulesIsNotWrittenInPlainText takes a schema over from a registry with encryption.
 func TestDataWithRulesIsNotWrittenInPlainText(t *testing.T) {
 	withRules := schemas.Schema{Type: schemas.Avro, Text: `"string"`, RuleSet: json.RawMessage(`{"domainRules":[{"type":"ENCRYPT"}]}`)}
-	c := registeredConverterFor(t, &lastSchemaRegistry{last: schemas.Version{Schema: withRules}}, "AvroConverter",
+	c := registeredConverterFor(t, &lastSchemaRegistry{last: schemas.Version{Schema: withRules, ID: 1}}, "AvroConverter",
 		map[string]string{"auto.register.schemas": "false", "use.latest.version": "true"})
 	_, err := c.Encode(t.Context(), &kgo.Record{Topic: "t"}, value(t, connectapi.StringSchema, "123-45"))
 	if connectapi.KindOf(err) != connectapi.Data || !strings.Contains(err.Error(), "encryption") {

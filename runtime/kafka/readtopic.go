@@ -27,21 +27,73 @@ type ReadOptions struct {
 func (c *Clients) ReadTopic(
 	ctx context.Context, admin *kadm.Client, topic string, options ReadOptions, each func(*kgo.Record) error,
 ) error {
-	ends, err := endsToRead(ctx, admin, topic)
+	ranges, err := listRanges(ctx, admin, topic)
 	if err != nil {
 		return fmt.Errorf("reading topic %s: %w", topic, err)
+	}
+
+	if options.Last > 0 {
+		for partition, whole := range ranges {
+			if ranges[partition], err = c.lastRecords(ctx, topic, partition, whole, options.Last); err != nil {
+				return err
+			}
+		}
+	}
+	return c.readRanges(ctx, topic, ranges, options, each)
+}
+
+// offsetRange is a part of a partition. The end is exclusive.
+type offsetRange struct{ start, end int64 }
+
+// lastRecords returns the range of the last count records of a partition. Transactions and compaction leave offsets
+// without a record, so it looks further and further back until it has found enough.
+func (c *Clients) lastRecords(
+	ctx context.Context, topic string, partition int32, whole offsetRange, count int64,
+) (offsetRange, error) {
+	for length := count; ; length *= 4 {
+		tail := offsetRange{max(whole.start, whole.end-length), whole.end}
+		var offsets []int64
+		note := func(r *kgo.Record) error {
+			if r != nil && r.Offset < tail.end {
+				offsets = append(offsets, r.Offset)
+			}
+			return nil
+		}
+		if err := c.readRanges(ctx, topic, map[int32]offsetRange{partition: tail}, ReadOptions{Last: count}, note); err != nil {
+			return whole, err
+		}
+
+		if surplus := int64(len(offsets)) - count; surplus >= 0 {
+			return offsetRange{offsets[surplus], whole.end}, nil
+		}
+		if tail == whole {
+			return whole, nil
+		}
+	}
+}
+
+// readRanges is ReadTopic for ranges that are known. Without options.Last they must be the whole partitions.
+func (c *Clients) readRanges(
+	ctx context.Context, topic string, ranges map[int32]offsetRange, options ReadOptions, each func(*kgo.Record) error,
+) error {
+	starts, ends := map[int32]kgo.Offset{}, map[int32]int64{}
+	for partition, r := range ranges {
+		starts[partition] = kgo.NewOffset().At(r.start)
+		if r.start < r.end {
+			ends[partition] = r.end
+		}
 	}
 	if len(ends) == 0 && !options.Follow {
 		return each(nil)
 	}
 
-	start := kgo.NewOffset().AtStart()
+	selection := kgo.ConsumeTopics(topic) // also finds partitions that are created later
 	if options.Last > 0 {
-		start = kgo.NewOffset().AtEnd().Relative(-options.Last)
+		selection = kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: starts})
 	}
 	client, err := c.Internal("read-"+topic,
-		kgo.ConsumeTopics(topic),
-		kgo.ConsumeStartOffset(start),
+		selection,
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords()) // the last record may be one, and its offset shows that the end was reached
 	if err != nil {
@@ -77,8 +129,8 @@ func (c *Clients) ReadTopic(
 	return nil
 }
 
-// endsToRead returns the end offsets of those partitions of a topic that hold any records.
-func endsToRead(ctx context.Context, admin *kadm.Client, topic string) (map[int32]int64, error) {
+// listRanges returns where the partitions of a topic begin and end.
+func listRanges(ctx context.Context, admin *kadm.Client, topic string) (map[int32]offsetRange, error) {
 	ends, err := admin.ListEndOffsets(ctx, topic)
 	if err != nil {
 		return nil, err
@@ -88,14 +140,14 @@ func endsToRead(ctx context.Context, admin *kadm.Client, topic string) (map[int3
 		return nil, err
 	}
 
-	toRead := map[int32]int64{}
+	ranges := map[int32]offsetRange{}
 	ends.Each(func(end kadm.ListedOffset) {
 		start, ok := starts.Lookup(end.Topic, end.Partition)
-		if ok && end.Err == nil && start.Offset < end.Offset {
-			toRead[end.Partition] = end.Offset
+		if ok && end.Err == nil {
+			ranges[end.Partition] = offsetRange{start.Offset, end.Offset}
 		}
 	})
-	return toRead, nil
+	return ranges, nil
 }
 
 // checkRead returns the errors of a fetch that do not go away by themselves. After other errors it waits for a moment and

@@ -20,19 +20,35 @@ func tlsSettings(settings map[string]string) (*tls.Config, error) {
 	case "", "PLAINTEXT", "SASL_PLAINTEXT":
 		return nil, nil
 	case "SSL", "SASL_SSL":
-		return readStores(settings)
+		return TLSConfig(settings)
 	default:
 		return nil, fmt.Errorf("invalid value %q for configuration security.protocol: "+
 			"must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
 }
 
-// readStores reads the truststore and the keystore, which are PEM files.
-func readStores(settings map[string]string) (*tls.Config, error) {
+// maxStoreSize bounds a truststore or a keystore. That of a whole system has about 200 KB.
+const maxStoreSize = 4 << 20
+
+// readStore reads a file that a connector's configuration may name, so it must not be a device or a pipe.
+func readStore(file string) ([]byte, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return nil, err
+	}
+	if !info.Mode().IsRegular() || info.Size() == 0 || info.Size() > maxStoreSize {
+		return nil, fmt.Errorf("%s is not a regular file of 1 byte to %d MB", file, maxStoreSize>>20)
+	}
+	return os.ReadFile(file)
+}
+
+// TLSConfig returns the TLS configuration for the keys ssl.truststore.location and ssl.keystore.location, which name
+// PEM files.
+func TLSConfig(settings map[string]string) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 
 	if file := settings["ssl.truststore.location"]; file != "" {
-		pem, err := os.ReadFile(file)
+		pem, err := readStore(file)
 		if err != nil {
 			return nil, fmt.Errorf("ssl.truststore.location can't be read: %w", err)
 		}
@@ -44,7 +60,11 @@ func readStores(settings map[string]string) (*tls.Config, error) {
 	}
 
 	if file := settings["ssl.keystore.location"]; file != "" {
-		certificate, err := tls.LoadX509KeyPair(file, file)
+		pem, err := readStore(file)
+		if err != nil {
+			return nil, fmt.Errorf("ssl.keystore.location can't be read: %w", err)
+		}
+		certificate, err := tls.X509KeyPair(pem, pem)
 		if err != nil {
 			return nil, fmt.Errorf("ssl.keystore.location %s can't be read as PEM (certificate and key in one file): %w", file, err)
 		}

@@ -57,7 +57,9 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 	return convert.Retry(ctx, func() error { return t.tryConvert(ctx, batch, r) })
 }
 
-func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) error {
+func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) (err error) {
+	defer policy.RecoverPanic(&err)
+
 	// The fields are set one by one, because a literal would be built elsewhere and copied. That was the most expensive
 	// part of this function.
 	record := &t.converter.record
@@ -69,7 +71,6 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 		record.Millis = r.Timestamp.UnixMilli()
 	}
 
-	var err error
 	if record.Key, err = t.cfg.KeyConverter.Decode(ctx, r, r.Key); err != nil {
 		return t.handleFailed(policy.KeyConverter, r, err)
 	}

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,5 +61,15 @@ func TestRecordThatIsNotAtFaultIsNoDeadLetter(t *testing.T) {
 
 	if !errors.Is(err, cause) {
 		t.Errorf("got %v, want the task to fail with the cause", err)
+	}
+}
+
+func TestPanicOfAConverterFailsOnlyTheTask(t *testing.T) {
+	task := &Task{} // its converters are nil
+
+	err := task.convert(t.Context(), nil, &kgo.Record{})
+
+	if err == nil || !strings.Contains(err.Error(), "a bug in Penstock") {
+		t.Errorf("got %v", err)
 	}
 }

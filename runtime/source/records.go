@@ -39,6 +39,8 @@ func (t *Task) convertWhenAvailable(
 }
 
 func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
+	defer policy.RecoverPanic(&err)
+
 	in := &t.record
 	in.Topic, in.Partition, in.Millis = row.Route.Topic, row.Route.Partition, row.Millis
 	in.Key, in.Value = row.Key, row.Value

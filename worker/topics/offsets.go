@@ -25,7 +25,7 @@ type SourceOffset struct {
 
 // Offsets is the offset topic with its view. It is safe for concurrent use.
 //
-// It writes nothing itself: each task writes its own offsets, through a producer that is fenced when the task
+// Each task writes its own offsets, through a producer that is fenced when the task
 // starts elsewhere.
 type Offsets struct {
 	table *table.Table
@@ -115,6 +115,15 @@ func (o *Offsets) Records(connector string, offsets []SourceOffset) ([]*kgo.Reco
 		})
 	}
 	return records, nil
+}
+
+// Write stores an offset that belongs to no task.
+func (o *Offsets) Write(ctx context.Context, connector string, offset SourceOffset) error {
+	key, err := o.recordKey(connector, offset.Partition)
+	if err != nil {
+		return err
+	}
+	return o.table.Write(ctx, table.Record{Key: key, Value: offset.Offset})
 }
 
 // recordKey returns the key of a source partition: the JSON array [connector, partition]. If the partition

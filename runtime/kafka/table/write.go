@@ -14,6 +14,13 @@ type Record struct {
 	Key, Value []byte
 }
 
+// Write writes records, and waits only until they are durable. An open transaction of another producer can keep them
+// out of the view for a while.
+func (t *Table) Write(ctx context.Context, records ...Record) error {
+	_, err := t.produce(ctx, records)
+	return err
+}
+
 // WriteApplied writes records and waits until they have been applied. After an error some or all of them may have been
 // written.
 //

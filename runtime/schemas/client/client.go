@@ -63,14 +63,14 @@ func New(cfg Config) (*Client, error) {
 		sr.UserAgent("penstock"),
 		sr.HTTPClient(&http.Client{
 			Timeout: cmp.Or(cfg.Timeout, 15*time.Second),
-			Transport: &http.Transport{
+			Transport: limitedTransport{&http.Transport{
 				Proxy:               http.ProxyFromEnvironment,
 				DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
 				TLSClientConfig:     cfg.TLS,
 				TLSHandshakeTimeout: 5 * time.Second,
 				MaxIdleConnsPerHost: 1,
 				IdleConnTimeout:     30 * time.Second,
-			},
+			}},
 		}),
 	}
 	if cfg.User != "" {
@@ -84,6 +84,20 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	return &Client{registry: registry, urls: strings.Join(shown, ",")}, nil
+}
+
+// maxAnswerSize bounds an answer of the registry. It has room for the largest schema with all characters escaped.
+const maxAnswerSize = 8 * schemas.MaxTextSize
+
+// limitedTransport fails the reading of answers that are longer than maxAnswerSize.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(request)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxAnswerSize)
+	}
+	return response, err
 }
 
 // Register implements [schemas.Registry]. Registries before Confluent Platform 8 answer only the id, so the result has neither
@@ -149,19 +163,27 @@ func (c *Client) ByID(ctx context.Context, id int, subject string) (schemas.Sche
 		ctx = sr.WithParams(ctx, sr.Subject(subject))
 	}
 	found, err := c.registry.SchemaByID(ctx, id)
-	return fromWire(sr.SubjectSchema{Schema: found}).Schema, c.explain(err)
+	return fromWire(sr.SubjectSchema{Schema: found}).Schema, c.checkFound(found, err)
 }
 
 // ByGUID implements [schemas.Registry].
 func (c *Client) ByGUID(ctx context.Context, guid string) (schemas.Schema, error) {
 	found, err := c.registry.SchemaByGUID(ctx, guid)
-	return fromWire(found).Schema, c.explain(err)
+	return fromWire(found).Schema, c.checkFound(found.Schema, err)
 }
 
 // ByVersion implements [schemas.Registry].
 func (c *Client) ByVersion(ctx context.Context, subject string, version int) (schemas.Version, error) {
 	found, err := c.registry.SchemaByVersion(ctx, subject, version)
-	return fromWire(found), c.explain(err)
+	return fromWire(found), c.checkFound(found.Schema, err)
+}
+
+// checkFound is explain for calls whose answer must have a schema.
+func (c *Client) checkFound(found sr.Schema, err error) error {
+	if err == nil && found.Schema == "" {
+		return fmt.Errorf("the answer of %s has no schema: is it a schema registry?", c.urls)
+	}
+	return c.explain(err)
 }
 
 // temporary are the statuses of a registry that is busy or has a failure of its own.
@@ -174,6 +196,10 @@ var temporary = []int{
 func (c *Client) explain(err error) error {
 	if err == nil {
 		return nil
+	}
+
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return fmt.Errorf("the answer of the schema registry at %s is longer than %d MB", c.urls, maxAnswerSize>>20)
 	}
 
 	var answer *sr.ResponseError
@@ -195,7 +221,7 @@ func (c *Client) explain(err error) error {
 	case code == 0:
 		code = schemas.Code(answer.StatusCode * 100)
 	}
-	return schemas.Errorf(code, "the schema registry at %s answered %d: %s", c.urls, answer.StatusCode, answer.Message)
+	return schemas.Errorf(code, "the schema registry at %s answered %d: %.4000s", c.urls, answer.StatusCode, answer.Message)
 }
 
 func toWire(s schemas.Schema) sr.Schema {

@@ -64,6 +64,9 @@ func (r *Registry) tryChange(ctx context.Context, decide func() ([]table.Record,
 		if err != nil {
 			return err
 		}
+		if err := r.skipLostIDs(ctx); err != nil {
+			return err
+		}
 		writer, err := topic.AcquireWriter(ctx, r.clients, "penstock-schema-registry-"+r.spec.Name)
 		if err != nil {
 			return schemas.Errorf(schemas.StoreFailed, "Nothing was changed: %v", err)

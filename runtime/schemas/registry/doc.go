@@ -9,6 +9,7 @@
 //     of the previous writer to write. Then it reads the topic to its end, decides, and writes. If another worker took
 //     the id meanwhile, nothing was written, and it begins again. So ids and versions are given only once.
 //   - register.go, delete.go and settings.go are the calls that change something, lookup.go those that do not.
+//   - lastid.go keeps ids from being given again after the topic was lost.
 //   - subject.go has the names of subjects and contexts.
 //
 // A context is a part of the registry with its own subjects and ids. Without one in its name, a subject belongs to the

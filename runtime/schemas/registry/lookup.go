@@ -72,6 +72,9 @@ func (v *view) schemaByID(context string, id int) *storedSchema {
 	return nil
 }
 
+// LastID returns the highest id that was given in the context of a subject.
+func (r *Registry) LastID(subject string) int { return r.view.lastID(parseSubject(subject).context) }
+
 // ByGUID implements [schemas.Registry].
 func (r *Registry) ByGUID(ctx context.Context, guid string) (schemas.Schema, error) {
 	var found schemas.Schema

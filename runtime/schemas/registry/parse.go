@@ -49,7 +49,12 @@ func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, erro
 	if err != nil {
 		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", s.Type, err)
 	}
-	r.parsed.put(context, hash, parsed, len(s.Text))
+
+	size := len(s.Text)
+	for _, d := range dependencies { // each parsed schema has its own copy of them
+		size += len(d.Text)
+	}
+	r.parsed.put(context, hash, parsed, size)
 	return parsed, nil
 }
 

@@ -46,7 +46,7 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 			return nil, err
 		}
 		versions := r.view.versionsOf(name)
-		if known := r.find(c, live(versions)); known != nil && (registration.ID == 0 || registration.ID == known.schema.id) {
+		if known := r.find(c, live(versions)); known != nil && registration.isFulfilledBy(known) {
 			registered = known.exported()
 			return nil, nil
 		}
@@ -67,7 +67,16 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 	if err != nil {
 		return schemas.Version{}, err
 	}
-	return registered, nil
+	return registered, r.noteGivenID(ctx, name, registered.ID)
+}
+
+// isFulfilledBy reports whether an existing version with the same schema makes the registration unnecessary. An import
+// can ask for another id or version.
+func (r Registration) isFulfilledBy(v *version) bool {
+	if r.ID == 0 {
+		return true
+	}
+	return r.ID == v.schema.id && (r.Version == 0 || r.Version == v.number)
 }
 
 // candidate is a schema that is compared with the versions of a subject.

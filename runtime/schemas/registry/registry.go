@@ -24,6 +24,7 @@ type Registry struct {
 	log     *slog.Logger
 	view    *view
 	parsed  parsedCache
+	lastIDs LastIDStore // nil: none
 
 	opening wait.Mutex
 	opened  atomic.Pointer[table.Table] // nil before the first call
@@ -73,6 +74,14 @@ func (r *Registry) apply(record *kgo.Record) {
 	if record.Value == nil {
 		r.parsed.clear() // another schema can get the subject and version to which others refer
 	}
+}
+
+// Problem returns why the registry can't read its topic, or nil if it can or has not tried yet.
+func (r *Registry) Problem() error {
+	if opened := r.opened.Load(); opened != nil {
+		return opened.Problem()
+	}
+	return nil
 }
 
 // Close ends the registry. Changes that are being written fail.

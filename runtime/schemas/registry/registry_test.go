@@ -257,6 +257,10 @@ func TestModesRestrictRegistrations(t *testing.T) {
 	if v, err := r.RegisterVersion(ctx, imported); err != nil || v.ID != 77 || v.Version != 5 {
 		t.Errorf("an imported schema became version %d with id %d, %v", v.Version, v.ID, err)
 	}
+	imported.Version = 6
+	if v, err := r.RegisterVersion(ctx, imported); err != nil || v.Version != 6 {
+		t.Errorf("the same schema, imported as version 6, became version %d, %v", v.Version, err)
+	}
 	imported.Subject, imported.Schema = "old", person(phoneField)
 	_, err = r.RegisterVersion(ctx, imported)
 	wantCode(t, err, schemas.DifferentID)

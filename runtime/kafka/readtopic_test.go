@@ -1,0 +1,49 @@
+package kafka_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/runtime/kafka"
+)
+
+func TestLastCountsRecordsAndNotOffsets(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	admin, err := clients.Admin("test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	if _, err := admin.CreateTopic(t.Context(), 2, 1, nil, "t"); err != nil {
+		t.Fatal(err)
+	}
+	producer, err := clients.TransactionalProducer("test", nil, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	for _, value := range []string{"a", "b", "c", "d"} { // the end of each transaction takes an offset
+		err := errors.Join(producer.BeginTransaction(),
+			producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr(),
+			kafka.CommitTransaction(t.Context(), producer, "t"))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for last, want := range map[int64]string{1: "d", 3: "bcd", 100: "abcd"} {
+		got := ""
+		err := clients.ReadTopic(t.Context(), admin, "t", kafka.ReadOptions{Last: last}, func(r *kgo.Record) error {
+			if r != nil {
+				got += string(r.Value)
+			}
+			return nil
+		})
+		if got != want || err != nil {
+			t.Errorf("the last %d records are %q (%v), want %q", last, got, err, want)
+		}
+	}
+}
