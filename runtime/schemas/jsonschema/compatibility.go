@@ -92,8 +92,25 @@ func (c comparison) compareCombinations(readerCriterion, writerCriterion conditi
 			"{writer} schema", orRoot(path))
 	}
 	if c.countPairs(readers, writers) < min(len(readers), len(writers)) {
+		c.compareChangedParts(readers, writers, path)
 		c.Add("COMBINED_TYPE_SUBSCHEMAS_CHANGED", path, "The elements of a combined type at path '%s' are different between the "+
 			"{reader} schema and the {writer} schema", orRoot(path))
+	}
+}
+
+// compareChangedParts adds the problems inside the parts of a combination, where it is clear which part has become
+// which. For an object that may be null, these name the property that has changed.
+func (c comparison) compareChangedParts(readers, writers []part, path string) {
+	for _, writer := range writers {
+		if c.canReadWithPart(isAnyOf, readers, writer) {
+			continue
+		}
+		candidates := slices.DeleteFunc(slices.Clone(readers), func(reader part) bool {
+			return !sameKind(reader.simplified(), writer.simplified())
+		})
+		if len(candidates) == 1 {
+			c.Compare(candidates[0], writer, path)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package jsonschema
 
 import (
 	"regexp"
+	"regexp/syntax"
 	"sync"
 )
 
@@ -34,4 +35,27 @@ func (p *pattern) String() string { return p.text }
 func (p *pattern) MatchString(s string) bool {
 	compiled := p.compile()
 	return compiled != nil && compiled.MatchString(s)
+}
+
+// compiledSize estimates the number of instructions of a pattern without compiling it.
+func compiledSize(text string) int {
+	if len(text) > maxPatternSize {
+		return 0
+	}
+	parsed, err := syntax.Parse(text, syntax.Perl)
+	if err != nil {
+		return 0
+	}
+	return countInstructions(parsed)
+}
+
+func countInstructions(re *syntax.Regexp) int {
+	count := 1 + len(re.Rune)
+	if re.Op == syntax.OpCharClass {
+		count = 1 + len(re.Rune)/10 // one instruction, and the memory for its ranges
+	}
+	for _, sub := range re.Sub {
+		count += countInstructions(sub)
+	}
+	return count * max(1, re.Min, re.Max)
 }

@@ -61,28 +61,43 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 
 // explain returns an error that says only what the author of the schema can change.
 func explain(err error) error {
-	text := err.Error()
+	var text string
 	var invalid *compiler.SchemaValidationError
 	var details *compiler.ValidationError
 	if errors.As(err, &invalid) && errors.As(invalid.Err, &details) {
-		text = strings.Join(mistakes(details), "; ")
+		text = strings.Join(appendMistakes(nil, details), "; ")
 		if used, _, _ := strings.Cut(invalid.URL, "#"); used != rootURL {
 			text = used + ": " + text
 		}
+	} else {
+		text = shortened(err.Error())
 	}
 	return errors.New(strings.NewReplacer(rootURL, "", baseURL, "").Replace(text))
 }
 
-// mistakes returns each mistake with the place where it is.
-func mistakes(e *compiler.ValidationError) []string {
-	if len(e.Causes) == 0 {
-		return []string{e.Error()}
+// These limits keep an error short enough to read.
+const (
+	maxMistakes    = 10
+	maxMistakeSize = 500
+)
+
+// appendMistakes appends the first mistakes, each with the place where it is.
+func appendMistakes(found []string, e *compiler.ValidationError) []string {
+	if len(e.Causes) == 0 && len(found) < maxMistakes {
+		return append(found, shortened(e.Error()))
 	}
-	var found []string
 	for _, cause := range e.Causes {
-		found = append(found, mistakes(cause)...)
+		found = appendMistakes(found, cause)
 	}
 	return found
+}
+
+// shortened leaves out the middle of a long mistake. Its end says what is wrong.
+func shortened(text string) string {
+	if len(text) <= maxMistakeSize {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxMistakeSize/2]+"…"+text[len(text)-maxMistakeSize/2:], "")
 }
 
 // documents has the texts of a schema and of those that it uses, by their addresses.
@@ -108,12 +123,11 @@ type dependencyLoader struct {
 func newDependencyLoader(dependencies []schemas.Dependency, texts documents, size *sizeChecker) dependencyLoader {
 	l := dependencyLoader{dependencies, make([]string, len(dependencies)), texts, size}
 	for i, d := range dependencies {
-		var ids struct {
-			ID    string `json:"$id"`
-			OldID string `json:"id"`
-		}
-		if json.Unmarshal([]byte(d.Text), &ids) == nil {
-			l.ids[i] = cmp.Or(ids.ID, ids.OldID)
+		var members map[string]any // not a struct, whose fields would match regardless of case
+		if json.Unmarshal([]byte(d.Text), &members) == nil {
+			id, _ := members["$id"].(string)
+			oldID, _ := members["id"].(string)
+			l.ids[i] = cmp.Or(id, oldID)
 		}
 	}
 	return l

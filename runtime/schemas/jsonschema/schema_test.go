@@ -157,3 +157,38 @@ func TestComparisonsEnd(t *testing.T) {
 		t.Errorf("it took %s", took)
 	}
 }
+
+func TestCostlySchemasAreRefusedWithAShortError(t *testing.T) {
+	repeated := func(nameSize int, part string, count int) string {
+		parts := part + strings.Repeat(","+part, count)
+		return `{"properties":{"` + strings.Repeat("a", nameSize) + `":{"allOf":[` + parts + `]}}}`
+	}
+	var patterns []string
+	for i := range 400 {
+		patterns = append(patterns, fmt.Sprintf(`"(?:%s){1000}%d":{}`, strings.Repeat("a", 175), i))
+	}
+
+	for name, text := range map[string]string{
+		"booleans with long paths": repeated(20_000, "true", 500),
+		"many booleans":            repeated(1, "true", 20_000),
+		"mistakes with long paths": repeated(20_000, "1", 100),
+		"many mistakes":            repeated(1, "1", 5000),
+		"patterns":                 `{"patternProperties":{` + strings.Join(patterns, ",") + `}}`,
+	} {
+		if _, err := Parse(text, nil); err == nil || len(err.Error()) > 10_000 {
+			t.Errorf("%s: got %.100v, want a short error", name, err)
+		}
+	}
+}
+
+func TestAChangeInAnOptionalObjectNamesTheProperty(t *testing.T) {
+	const text = `{"properties":{"after":{"oneOf":[{"type":"null"},{"type":"object","properties":{%s}}]}}}`
+	older := mustParse(t, fmt.Sprintf(text, ""))
+	newer := mustParse(t, fmt.Sprintf(text, `"note":{"type":"string"}`))
+
+	problems := newer.CheckReads(older)
+
+	if len(problems) == 0 || !strings.Contains(problems[0].Text, "after/properties/note") {
+		t.Errorf("got the problems %v", problems)
+	}
+}

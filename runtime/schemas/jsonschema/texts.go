@@ -58,7 +58,7 @@ func (t *Texts) find(location string) (json.RawMessage, error) {
 // membersOf returns the members of an object, or the elements of an array by their numbers.
 func membersOf(text json.RawMessage) (map[string]json.RawMessage, error) {
 	var members map[string]json.RawMessage
-	if text[0] != '[' {
+	if len(text) == 0 || text[0] != '[' {
 		err := json.Unmarshal(text, &members)
 		return members, err
 	}
