@@ -1,11 +1,11 @@
 package jsonrow
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -19,52 +19,89 @@ const maxSchemaSize = 100_000
 
 // ReadSchema returns the schema of Kafka Connect for a JSON Schema.
 func ReadSchema(s *jsonschema.Schema) (*connectapi.Schema, error) {
-	r := schemaReader{texts: jsonschema.NewTexts(s)}
-	converted, err := r.schema(s.Root, context{})
-	if err != nil {
-		return nil, fmt.Errorf("reading a JSON Schema as one of Kafka Connect: %w", err)
+	converted, _, err := ReadSchemaAndProperties(s)
+	return converted, err
+}
+
+// ReadSchemaAndProperties is like [ReadSchema]. It also returns what a writer must know about the properties.
+func ReadSchemaAndProperties(s *jsonschema.Schema) (*connectapi.Schema, jsonvalue.Properties, error) {
+	r := schemaReader{
+		texts:      jsonschema.NewTexts(s),
+		known:      map[*compiler.Schema]keywords{},
+		properties: jsonvalue.Properties{},
 	}
-	return converted, nil
+	converted, err := r.schema(s.Root)
+	if err != nil {
+		return nil, nil, fmt.Errorf("reading a JSON Schema as one of Kafka Connect: %w", err)
+	}
+	return converted, r.properties, nil
 }
 
 type schemaReader struct {
-	texts *jsonschema.Texts
-	open  []*compiler.Schema // what is being read, from the outermost to the innermost
-	count int
+	texts      *jsonschema.Texts
+	known      map[*compiler.Schema]keywords // of every schema that was added to a conjunction
+	properties jsonvalue.Properties
+	open       []*compiler.Schema // what is being read, from the outermost to the innermost
+	count      int
 }
 
-// context is what the schema around says of a schema.
-type context struct{ isOptional bool }
-
-// keywords are those that the compiler leaves out.
+// keywords are those that the compiler leaves out, or whose order it does not keep.
 type keywords struct {
-	Type       string            `json:"connect.type"`
-	Version    int32             `json:"connect.version"`
-	Parameters map[string]string `json:"connect.parameters"`
-	Index      *int              `json:"connect.index"`
-	Default    json.RawMessage   `json:"default"`
-	Properties json.RawMessage   `json:"properties"`
-	JSONType   json.RawMessage   `json:"type"`
+	Type       string
+	Version    int32
+	Parameters map[string]string
+	Index      *int
+	Default    json.RawMessage
+	Properties json.RawMessage
+	JSONType   json.RawMessage
 }
 
-func (r *schemaReader) keywords(s *compiler.Schema) (keywords, error) {
-	var found keywords
+// readKeywords adds the keywords of a schema to r.known. A schema that the reader has made itself has none.
+func (r *schemaReader) readKeywords(s *compiler.Schema) error {
+	if _, ok := r.known[s]; ok || s.Location == "" {
+		return nil
+	}
 	text, err := r.texts.Of(s)
-	if err != nil || s.Bool != nil {
-		return found, err
+	if err != nil {
+		return err
 	}
-	if err := json.Unmarshal(text, &found); err != nil {
-		return found, fmt.Errorf("a keyword that begins with connect. has a wrong type: %w", err)
+
+	var members map[string]json.RawMessage // not a struct, whose fields would match regardless of case
+	if s.Bool == nil {
+		if err := json.Unmarshal(text, &members); err != nil {
+			return err
+		}
 	}
-	return found, nil
+
+	found := keywords{Default: members["default"], Properties: members["properties"], JSONType: members["type"]}
+	for name, target := range map[string]any{
+		typeKeyword:       &found.Type,
+		versionKeyword:    &found.Version,
+		parametersKeyword: &found.Parameters,
+		indexKeyword:      &found.Index,
+	} {
+		if value, ok := members[name]; ok {
+			if err := json.Unmarshal(value, target); err != nil {
+				return fmt.Errorf("the keyword %s has a wrong type: %w", name, err)
+			}
+		}
+	}
+	r.known[s] = found
+	return nil
 }
 
-func (r *schemaReader) schema(s *compiler.Schema, around context) (*connectapi.Schema, error) {
+func (r *schemaReader) schema(s *compiler.Schema) (*connectapi.Schema, error) {
+	var c conjunction
+	if err := r.add(&c, s); err != nil {
+		return nil, err
+	}
+	return r.convert(s, c)
+}
+
+// convert returns the schema for s. c has everything that holds for its values.
+func (r *schemaReader) convert(s *compiler.Schema, c conjunction) (*connectapi.Schema, error) {
 	if slices.Contains(r.open, s) {
 		return nil, errors.New("it contains itself, which schemas of Kafka Connect can't")
-	}
-	if r.count++; r.count > maxSchemaSize {
-		return nil, fmt.Errorf("it consists of more than %d schemas", maxSchemaSize)
 	}
 	if len(r.open) > connectapi.MaxSchemaDepth {
 		return nil, fmt.Errorf("it is nested deeper than %d", connectapi.MaxSchemaDepth)
@@ -72,25 +109,50 @@ func (r *schemaReader) schema(s *compiler.Schema, around context) (*connectapi.S
 	r.open = append(r.open, s)
 	defer func() { r.open = r.open[:len(r.open)-1] }()
 
-	// A schema that only leads to another one, perhaps with null as an alternative.
-	if only, isOptional := onlyPart(s); only != nil {
-		return r.schema(only, context{around.isOptional || isOptional})
+	described := r.described(s, c)
+	if c.isUnion() {
+		return r.union(described, c)
 	}
 
-	known, err := r.keywords(s)
+	builder, err := r.builder(c, r.known[described])
 	if err != nil {
 		return nil, err
 	}
-	builder, isOptional, err := r.builder(s, known)
-	if err != nil {
-		return nil, err
-	}
-	if around.isOptional || isOptional {
+	if c.isOptional() {
 		builder.Optional()
 	}
-	if s.Title != "" && !isUnion(s) {
+	return r.build(builder, described)
+}
+
+// described returns the schema that gives the name, the default and the parameters. It is the one that a converter has
+// written, or else the first that does more than lead to another one.
+func (r *schemaReader) described(s *compiler.Schema, c conjunction) *compiler.Schema {
+	for _, part := range c.schemas {
+		if r.known[part].Type != "" {
+			return part
+		}
+	}
+	for range c.schemas { // references can form a circle
+		parts := certainParts(s)
+		if len(parts) != 1 || s.Types != nil || s.Properties != nil || s.Enum != nil {
+			break
+		}
+		s = parts[0]
+	}
+	return s
+}
+
+// build completes a schema with the name, the default and the other annotations of s.
+func (r *schemaReader) build(builder *connectapi.Builder, s *compiler.Schema) (*connectapi.Schema, error) {
+	plain, err := builder.Build()
+	if err != nil {
+		return nil, err
+	}
+	if plain.Name() == "" { // unions and values of any type are recognized by their names
 		builder.Name(s.Title)
 	}
+
+	known := r.known[s]
 	builder.Version(known.Version).Doc(s.Description)
 	for key, value := range known.Parameters {
 		builder.Parameter(key, value)
@@ -108,103 +170,69 @@ func (r *schemaReader) schema(s *compiler.Schema, around context) (*connectapi.S
 	return builder.BuildWithDefault(encoded)
 }
 
-// onlyPart returns the schema that says everything, if it is the only one beside null in a combination, or behind a
-// reference. Otherwise it returns nil.
-func onlyPart(s *compiler.Schema) (part *compiler.Schema, isOptional bool) {
-	if s.Types != nil || s.Properties != nil || s.Enum != nil {
-		return nil, false
-	}
-	if s.Ref != nil {
-		return s.Ref, false
-	}
-	parts := slices.Concat(s.OneOf, s.AnyOf, s.AllOf)
-	notNull := slices.DeleteFunc(slices.Clone(parts), isNull)
-	if len(notNull) != 1 {
-		return nil, false
-	}
-	return notNull[0], len(notNull) < len(parts)
-}
-
-// isUnion reports whether a value can have several types. Then the name of its schema says that.
-func isUnion(s *compiler.Schema) bool {
-	if len(s.OneOf)+len(s.AnyOf) > 0 {
-		return true
-	}
-	if s.Types == nil {
-		return false
-	}
-	types := s.Types.ToStrings()
-	return len(types) > 2 || len(types) == 2 && !slices.Contains(types, "null")
-}
-
-func isNull(s *compiler.Schema) bool {
-	return s.Types != nil && slices.Equal(s.Types.ToStrings(), []string{"null"})
-}
-
 // builder returns a builder that has the type and its parts.
-func (r *schemaReader) builder(s *compiler.Schema, known keywords) (_ *connectapi.Builder, isOptional bool, err error) {
-	switch {
-	case s.Enum != nil && canBeString(s):
-		return symbols(s.Enum.Values)
-	case s.Const != nil && canBeString(s):
-		return symbols([]any{*s.Const})
-	case len(s.OneOf) > 0:
-		return r.union(s.OneOf)
-	case len(s.AnyOf) > 0:
-		return r.union(s.AnyOf)
-	case len(s.AllOf) > 0:
-		builder, err := r.merged(s)
-		return builder, false, err
+func (r *schemaReader) builder(c conjunction, known keywords) (*connectapi.Builder, error) {
+	types := c.valueTypes()
+	switch len(types) {
+	case 0:
+		return jsonvalue.NewAny(), nil
+	case 1:
+		return r.typed(c, types[0], known)
 	}
 
-	var types []string
-	if s.Types != nil {
-		types = s.Types.ToStrings()
+	order := string(known.JSONType)
+	slices.SortStableFunc(types, func(a, b string) int { return strings.Index(order, a) - strings.Index(order, b) })
+
+	var branches []*connectapi.Schema
+	for _, name := range types {
+		builder, err := r.typed(c, name, known)
+		if err != nil {
+			return nil, err
+		}
+		branch, err := builder.Build()
+		if err != nil {
+			return nil, err
+		}
+		branches = append(branches, branch)
 	}
-	withoutNull := slices.DeleteFunc(slices.Clone(types), func(name string) bool { return name == "null" })
-	isOptional = len(withoutNull) < len(types)
-	if len(withoutNull) > 1 {
-		builder, err := r.typeUnion(s, known)
-		return builder, isOptional, err
-	}
-	jsonType := ""
-	switch {
-	case len(withoutNull) == 1:
-		jsonType = withoutNull[0]
-	case s.Properties != nil:
-		jsonType = "object"
-	}
-	builder, err := r.typed(s, jsonType, known)
-	return builder, isOptional, err
+	return newUnion(branches), nil
 }
 
-// canBeString reports whether a schema allows strings. Only these keep in Kafka Connect which values are possible.
-func canBeString(s *compiler.Schema) bool {
-	return s.Types == nil || slices.Contains(s.Types.ToStrings(), "string")
-}
-
-func (r *schemaReader) typed(s *compiler.Schema, jsonType string, known keywords) (*connectapi.Builder, error) {
-	switch jsonType {
-	case "boolean":
-		return connectapi.NewSchema(connectapi.TypeBoolean), nil
-	case "integer", "number", "string":
-		return scalar(jsonType, known.Type)
-	case "array":
-		return r.array(s, known)
-	case "object":
-		return r.object(s, known)
+func (r *schemaReader) typed(c conjunction, jsonType string, known keywords) (*connectapi.Builder, error) {
+	values := c.values()
+	switch {
+	case jsonType == "array":
+		return r.array(c, known)
+	case jsonType == "object":
+		return r.object(c, known)
+	case jsonType == "string" && values != nil:
+		return symbols(values), nil
 	}
-	return nil, errors.New("a schema without a type has no counterpart in Kafka Connect")
+
+	builder, err := scalar(jsonType, known.Type)
+	if err != nil || values == nil {
+		return builder, err
+	}
+
+	var literals []string
+	for _, value := range values {
+		switch value.(type) {
+		case bool, json.Number:
+			literals = append(literals, fmt.Sprint(value))
+		}
+	}
+	return builder.Parameter(jsonvalue.LiteralsParameter, strings.Join(literals, " ")), nil
 }
 
 // scalar returns the type for a JSON type. connectType says more, if the schema comes from Kafka Connect.
 func scalar(jsonType, connectType string) (*connectapi.Builder, error) {
 	byDefault := map[string]connectapi.Type{
+		"boolean": connectapi.TypeBoolean,
 		"integer": connectapi.TypeInt64,
 		"number":  connectapi.TypeFloat64,
 		"string":  connectapi.TypeString,
 	}
-	if connectType == "" {
+	if connectType == "" || jsonType == "boolean" {
 		return connectapi.NewSchema(byDefault[jsonType]), nil
 	}
 	t, ok := connectapi.ParseType(connectType)
@@ -215,176 +243,160 @@ func scalar(jsonType, connectType string) (*connectapi.Builder, error) {
 }
 
 // symbols returns a string that has one of several values, which are kept as parameters.
-func symbols(values []any) (_ *connectapi.Builder, isOptional bool, err error) {
+func symbols(values []any) *connectapi.Builder {
 	builder := connectapi.NewSchema(connectapi.TypeString).Parameter(enumParameter, "")
 	for _, value := range values {
-		symbol := nullSymbol
-		switch v := value.(type) {
-		case nil:
-			isOptional = true
-		case string:
-			symbol = v
-		default:
-			return nil, false, fmt.Errorf("an enum can have only strings in Kafka Connect, not %v", value)
+		if value == nil {
+			value = nullSymbol
 		}
-		builder.Parameter(enumParameter+"."+symbol, symbol)
+		if symbol, ok := value.(string); ok {
+			builder.Parameter(enumParameter+"."+symbol, symbol)
+		}
 	}
-	return builder, isOptional, nil
+	return builder
 }
 
-// union returns a struct with a field for each type that a value can have.
-func (r *schemaReader) union(parts []*compiler.Schema) (_ *connectapi.Builder, isOptional bool, err error) {
-	builder := connectapi.NewStruct(jsonvalue.UnionName)
-	i := 0
-	for _, part := range parts {
-		if isNull(part) {
-			isOptional = true
+// union returns a struct with a field for each alternative of the first choice, unless one schema does for all.
+func (r *schemaReader) union(described *compiler.Schema, c conjunction) (*connectapi.Schema, error) {
+	branches, isOptional, err := r.branches(c)
+	if err != nil {
+		return nil, err
+	}
+	if !c.choices[0].isExclusive {
+		if branches, err = r.mergeBranches(c, branches); err != nil {
+			return nil, err
+		}
+	}
+	branches = slices.CompactFunc(branches, (*connectapi.Schema).Equal)
+
+	var converted *connectapi.Schema
+	switch {
+	case len(branches) == 1:
+		converted = branches[0]
+	case len(branches) == 0 || slices.ContainsFunc(branches, jsonvalue.IsAny):
+		converted, err = r.build(jsonvalue.NewAny(), described)
+	default:
+		converted, err = r.build(newUnion(branches), described)
+	}
+	if err != nil || !isOptional {
+		return converted, err
+	}
+	return converted.AsOptional(), nil
+}
+
+// branches returns a schema for each alternative of the first choice that allows more than null.
+func (r *schemaReader) branches(c conjunction) (branches []*connectapi.Schema, isOptional bool, err error) {
+	for _, alternative := range c.choices[0].alternatives {
+		r.count += len(c.schemas) - 1 // add checks the limit
+		chosen := conjunction{schemas: slices.Clone(c.schemas), choices: slices.Clone(c.choices[1:])}
+		if err := r.add(&chosen, alternative); err != nil {
+			return nil, false, err
+		}
+		if _, isLimited := chosen.types(); isLimited && len(chosen.valueTypes()) == 0 {
+			isOptional = isOptional || chosen.isOptional()
 			continue
 		}
-		schema, err := r.schema(part, context{isOptional: true})
+
+		branch, err := r.convert(alternative, chosen)
 		if err != nil {
 			return nil, false, err
 		}
-		builder.Field(unionField(i), schema)
-		i++
+		isOptional = isOptional || branch.Optional()
+		branches = append(branches, branch)
 	}
-	return builder, isOptional, nil
+	return branches, isOptional, nil
 }
 
-// typeUnion returns a struct as for oneOf, for a schema that has a list of types.
-func (r *schemaReader) typeUnion(s *compiler.Schema, known keywords) (*connectapi.Builder, error) {
-	var types []string // in the order of the text, which the compiler does not keep
-	if err := json.Unmarshal(known.JSONType, &types); err != nil {
+// mergeBranches merges the branches of "anyOf" that a value can have at once. Several structs become one, because each
+// of them would drop the properties of the others.
+func (r *schemaReader) mergeBranches(c conjunction, branches []*connectapi.Schema) ([]*connectapi.Schema, error) {
+	isOtherThanText := func(s *connectapi.Schema) bool {
+		return s.Type() != connectapi.TypeString || jsonvalue.IsAny(s)
+	}
+	if len(branches) > 1 && !slices.ContainsFunc(branches, isOtherThanText) {
+		return []*connectapi.Schema{connectapi.NewSchema(connectapi.TypeString).MustBuild()}, nil
+	}
+
+	others := slices.DeleteFunc(slices.Clone(branches), func(s *connectapi.Schema) bool {
+		return s.Type() == connectapi.TypeStruct && s.Name() != jsonvalue.UnionName
+	})
+	if len(branches)-len(others) < 2 {
+		return branches, nil
+	}
+
+	builder, err := r.structure(c)
+	if err != nil {
 		return nil, err
 	}
-	types = slices.DeleteFunc(types, func(name string) bool { return name == "null" })
+	merged, err := builder.Build()
+	return append(others, merged), err
+}
 
+func newUnion(branches []*connectapi.Schema) *connectapi.Builder {
 	builder := connectapi.NewStruct(jsonvalue.UnionName)
-	for i, name := range types {
-		part, err := r.typed(s, name, known)
-		if err != nil {
-			return nil, err
-		}
-		schema, err := part.Optional().Build()
-		if err != nil {
-			return nil, err
-		}
-		builder.Field(unionField(i), schema)
+	for i, branch := range branches {
+		builder.Field(fmt.Sprintf("%s.field.%d", jsonvalue.UnionName, i), branch.AsOptional())
 	}
-	return builder, nil
+	return builder
 }
 
-// unionField returns the name of a field for one of the types that a value can have.
-func unionField(i int) string { return fmt.Sprintf("%s.field.%d", jsonvalue.UnionName, i) }
-
-// merged returns a struct with the fields of all schemas that must hold at once.
-func (r *schemaReader) merged(s *compiler.Schema) (*connectapi.Builder, error) {
-	builder := connectapi.NewStruct("")
-	parts := slices.Clone(s.AllOf)
-	if s.Properties != nil {
-		own := *s
-		own.AllOf = nil
-		parts = append(parts, &own)
-	}
-	for _, part := range parts {
-		converted, err := r.schema(part, context{})
-		if err != nil {
-			return nil, err
-		}
-		if converted.Type() != connectapi.TypeStruct {
-			return nil, errors.New("allOf can only combine objects in Kafka Connect")
-		}
-		for _, f := range converted.Fields() {
-			builder.Field(f.Name, f.Schema)
+// array returns an array, or a map that a converter has written as one. The elements of a tuple can have any type.
+func (r *schemaReader) array(c conjunction, known keywords) (*connectapi.Builder, error) {
+	var declared []*compiler.Schema
+	for _, s := range c.schemas {
+		if items := itemsOf(s); items != nil {
+			declared = append(declared, items)
 		}
 	}
-	return builder, nil
-}
-
-func (r *schemaReader) array(s *compiler.Schema, known keywords) (*connectapi.Builder, error) {
-	items, ok := s.Items.(*compiler.Schema)
-	if !ok {
-		items = s.Items2020
-	}
-	if items == nil {
-		return nil, errors.New(`an array must have "items" with one schema for all of them`)
-	}
+	items := allOf(declared)
 
 	if known.Type == mapType && items.Properties["key"] != nil && items.Properties["value"] != nil {
-		keys, err := r.schema(items.Properties["key"], context{})
+		keys, err := r.schema(items.Properties["key"])
 		if err != nil {
 			return nil, err
 		}
-		values, err := r.schema(items.Properties["value"], context{})
+		values, err := r.schema(items.Properties["value"])
 		if err != nil {
 			return nil, err
 		}
 		return connectapi.NewMap(keys, values), nil
 	}
-	elem, err := r.schema(items, context{})
+
+	elem, err := r.part(c, itemsOf)
 	if err != nil {
 		return nil, err
 	}
 	return connectapi.NewArray(elem), nil
 }
 
-// object returns a struct. An object without properties of its own is a map.
-func (r *schemaReader) object(s *compiler.Schema, known keywords) (*connectapi.Builder, error) {
-	others, _ := s.AdditionalProperties.(*compiler.Schema)
-	if others != nil && (known.Type == mapType || len(s.Properties) == 0) {
-		values, err := r.schema(others, context{})
-		if err != nil {
-			return nil, err
-		}
-		return connectapi.NewMap(connectapi.StringSchema, values), nil
+// itemsOf returns the schema for all elements of an array, or nil.
+func itemsOf(s *compiler.Schema) *compiler.Schema {
+	if s.Items2020 != nil && len(s.PrefixItems) == 0 {
+		return s.Items2020
 	}
-
-	properties, err := r.properties(s, known)
-	if err != nil {
-		return nil, err
-	}
-	builder := connectapi.NewStruct("")
-	for _, p := range properties {
-		field, err := r.schema(p.schema, context{isOptional: p.isOptional})
-		if err != nil {
-			return nil, fmt.Errorf("property %s: %w", p.name, err)
-		}
-		builder.Field(p.name, field)
-	}
-	return builder, nil
+	items, _ := s.Items.(*compiler.Schema)
+	return items
 }
 
-type property struct {
-	name       string
-	schema     *compiler.Schema
-	index      int // where it belongs
-	isOptional bool
-}
-
-// properties returns the properties of an object in the order of the fields: as their keywords say, or else as they stand in
-// the text. A property that may be missing is optional, unless a converter has written the schema: that says so
-// otherwise.
-func (r *schemaReader) properties(s *compiler.Schema, known keywords) ([]property, error) {
-	var parser jsonvalue.Parser
-	members, err := parser.Members(known.Properties)
+// part returns the schema of the elements of an array or of a map. find returns what one schema says of them, or nil.
+func (r *schemaReader) part(c conjunction, find func(*compiler.Schema) *compiler.Schema) (*connectapi.Schema, error) {
+	all, err := r.withPossible(c)
 	if err != nil {
 		return nil, err
 	}
 
-	properties := make([]property, 0, len(members))
-	for i, member := range members {
-		p := property{name: member.Name, schema: s.Properties[member.Name], index: i}
-		own, err := r.keywords(p.schema)
-		if err != nil {
-			return nil, fmt.Errorf("property %s: %w", p.name, err)
+	var d declarations
+	for i, s := range all {
+		switch found := find(s); {
+		case found == nil:
+		case i < len(c.schemas):
+			d.certain = append(d.certain, found)
+		default:
+			d.possible = append(d.possible, found)
 		}
-		if own.Index != nil {
-			p.index = *own.Index
-		} else {
-			p.isOptional = !slices.Contains(s.Required, p.name)
-		}
-		properties = append(properties, p)
 	}
-	slices.SortStableFunc(properties, func(a, b property) int { return cmp.Compare(a.index, b.index) })
-	return properties, nil
+	if len(d.certain) == 0 {
+		return jsonvalue.NewAny().Build()
+	}
+	return r.schema(d.combined())
 }

@@ -180,9 +180,7 @@ func TestReferencesToOtherSchemas(t *testing.T) {
 func TestSchemasThatKafkaConnectCantHave(t *testing.T) {
 	for schema, want := range map[string]string{
 		`{"type":"object","properties":{"child":{"$ref":"#"}}}`: "contains itself",
-		`{"type":"object","properties":{"a":{}}}`:               "property a: a schema without a type",
-		`{"type":"array"}`: `must have "items"`,
-		`{"enum":[1,2]}`:   "only strings",
+		`{"type":"integer","connect.type":"int7"}`:              "no type of Kafka Connect",
 	} {
 		parsed, err := jsonschema.Parse(schema, nil)
 		if err != nil {

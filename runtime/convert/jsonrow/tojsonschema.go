@@ -19,7 +19,7 @@ const (
 	mapType = "map"
 
 	ownParameters = "io.confluent.connect.json."
-	enumParameter = ownParameters + "Enum"
+	enumParameter = jsonvalue.EnumParameter
 	nullSymbol    = "<NULL>"
 )
 
@@ -56,6 +56,8 @@ func (w *schemaWriter) schema(s *connectapi.Schema, index int) error {
 	switch {
 	case s.Type() == connectapi.TypeStruct && s.Name() == jsonvalue.UnionName:
 		return w.union(s, position)
+	case jsonvalue.IsAny(s):
+		return w.required(s, position) // it allows null already
 	case s.Optional():
 		w.WriteString(`{"oneOf":[{"type":"null"},`)
 		err := w.required(s, "")
@@ -149,6 +151,10 @@ func (w *schemaWriter) typeAndParts(s *connectapi.Schema) error {
 		}
 		w.WriteString(`{"type":"` + jsonType + `","` + typeKeyword + `":"bytes"`)
 	case connectapi.TypeString:
+		if jsonvalue.IsAny(s) {
+			w.WriteString(`{"$comment":"any value"`)
+			return nil
+		}
 		if _, isEnum := s.Parameter(enumParameter); isEnum {
 			w.symbols(s)
 			return nil

@@ -53,7 +53,7 @@ func (f Format) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 
 	switch s.Type() {
 	case connectapi.TypeString:
-		return AppendString(dst, v.Encoded()), nil
+		return f.appendText(dst, s, v.Encoded())
 	case connectapi.TypeBytes:
 		return f.appendBytes(dst, s, v.Encoded())
 	}
@@ -96,7 +96,7 @@ func (f Format) appendPresent(dst []byte, s *connectapi.Schema, r *connectapi.Re
 	case connectapi.TypeBoolean:
 		return strconv.AppendBool(dst, r.Bool()), nil
 	case connectapi.TypeString:
-		return AppendString(dst, r.Bytes()), nil
+		return f.appendText(dst, s, r.Bytes())
 	case connectapi.TypeBytes:
 		return f.appendBytes(dst, s, r.Bytes())
 	case connectapi.TypeStruct:

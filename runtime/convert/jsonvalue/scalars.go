@@ -100,6 +100,9 @@ func (p *Parser) peek() byte {
 // stringOrBytes reads a string, or bytes in base64. A decimal may also be a number. The result is valid until the next
 // call.
 func (p *Parser) stringOrBytes(s *connectapi.Schema) ([]byte, error) {
+	if p.Format.IsJSONSchema && IsAny(s) {
+		return p.anyValue()
+	}
 	if p.peek() != '"' {
 		if s.Name() == connectapi.DecimalName {
 			return p.decimal(s)

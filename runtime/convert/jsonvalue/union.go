@@ -1,7 +1,8 @@
 package jsonvalue
 
 import (
-	"bytes"
+	"errors"
+	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -29,22 +30,25 @@ func (f Format) appendUnion(dst []byte, s *connectapi.Schema, r *connectapi.Read
 	return dst, r.Err()
 }
 
-// union reads a value as a struct of which one field is not null: the first whose type can have the value.
+// union reads a value as a struct of which one field is not null: the one that fits the value best.
 func (p *Parser) union(dst []byte, s *connectapi.Schema) ([]byte, error) {
-	fields := s.Fields()
-	chosen, mostMembers := -1, -1
-	for i := range fields {
-		members, ok := p.fits(fields[i].Schema)
-		if ok && members > mostMembers {
-			chosen, mostMembers = i, members
-		}
-	}
-	if chosen < 0 {
-		return dst, p.mismatch(s)
+	if err := p.checkSyntax(); err != nil {
+		return dst, err
 	}
 
-	var err error
+	start := p.pos
+	trial := projection{parser: p}
+	chosen, err := trial.union(s)
+	if err != nil {
+		return dst, err
+	}
+	p.pos = start
+
+	fields := s.Fields()
 	for i := range fields {
+		if !fields[i].Schema.Optional() {
+			return dst, errors.New("all fields of " + UnionName + " must be optional")
+		}
 		if i != chosen {
 			dst = connectapi.AppendNull(dst)
 			continue
@@ -57,64 +61,61 @@ func (p *Parser) union(dst []byte, s *connectapi.Schema) ([]byte, error) {
 	return dst, nil
 }
 
-// fits reports whether the next value has the type of a schema. For a struct, members is how many of the value's members
-// are fields: with several structs, the one with most of them is the right one.
-func (p *Parser) fits(s *connectapi.Schema) (members int, ok bool) {
-	first := p.peek()
-	switch s.Type() {
-	case connectapi.TypeString, connectapi.TypeBytes:
-		return 0, first == '"' || s.Name() == connectapi.DecimalName && isNumberStart(first)
-	case connectapi.TypeBoolean:
-		return 0, first == 't' || first == 'f'
-	case connectapi.TypeInt8, connectapi.TypeInt16, connectapi.TypeInt32, connectapi.TypeInt64:
-		start := p.pos
-		number := p.number()
-		p.pos = start
-		return 0, number != nil && !bytes.ContainsAny(number, ".eE")
-	case connectapi.TypeFloat32, connectapi.TypeFloat64:
-		return 0, isNumberStart(first)
-	case connectapi.TypeArray:
-		return 0, first == '['
-	case connectapi.TypeMap:
-		return 0, first == '{' && hasStringKeys(s) || first == '[' && !hasStringKeys(s)
-	}
-	if first != '{' {
-		return 0, false
-	}
+// union copies a value with the first of the fields that lose the least of it, and returns the index of that field.
+// Each field is tried once, so nested unions take no exponential time.
+func (c *projection) union(s *connectapi.Schema) (chosen int, err error) {
+	p := c.parser
+	start, end := p.pos, p.pos
+	chosen = -1
 
-	value := Parser{}
-	start := p.pos
-	p.skipValue()
-	names, err := value.Members(bytes.TrimSpace(p.src[start:p.pos]))
-	p.pos = start
-	if err != nil {
-		return 0, false
-	}
-	for _, member := range names {
-		if s.FieldIndex(member.Name) >= 0 {
-			members++
+	var best projection
+	for i, field := range s.Fields() {
+		p.pos = start
+		trial := projection{parser: p, properties: c.properties}
+		if err = trial.present(field.Schema); err != nil {
+			continue
+		}
+		if chosen < 0 || trial.losses < best.losses {
+			chosen, best, end = i, trial, p.pos
+		}
+		if best.losses == 0 {
+			break
 		}
 	}
-	return members, true
-}
 
-func isNumberStart(c byte) bool { return c == '-' || c >= '0' && c <= '9' }
+	p.pos = end
+	if chosen < 0 {
+		return 0, fmt.Errorf("%.60s fits none of the alternatives in its schema", p.rawValue())
+	}
+	c.text = append(c.text, best.text...)
+	c.losses += best.losses
+	return chosen, nil
+}
 
 // entry reads an entry of a map whose keys are no strings. It is an object with a key and a value, which is encoded like a
 // struct.
 func (p *Parser) entry(dst []byte, s *connectapi.Schema) ([]byte, error) {
+	entry, err := p.entrySchema(s)
+	if err != nil {
+		return dst, err
+	}
+	p.skipSpace()
+	return p.structure(dst, entry)
+}
+
+// entrySchema returns the struct that the entries of a map look like.
+func (p *Parser) entrySchema(s *connectapi.Schema) (*connectapi.Schema, error) {
 	entry := p.entries[s]
 	if entry == nil {
 		var err error
 		entry, err = connectapi.NewStruct("").Field("key", s.Keys()).Field("value", s.Elem()).Build()
 		if err != nil {
-			return dst, err
+			return nil, err
 		}
 		if p.entries == nil {
 			p.entries = map[*connectapi.Schema]*connectapi.Schema{}
 		}
 		p.entries[s] = entry
 	}
-	p.skipSpace()
-	return p.structure(dst, entry)
+	return entry, nil
 }
