@@ -1,6 +1,8 @@
 package convert
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -13,7 +15,7 @@ import (
 var jsonSchemaDefinition = mustDefine(append(registryKeys(),
 	decimalFormatKey,
 	connectapi.ConfigKey{
-		Name:       "allow.additional.properties",
+		Name:       "object.additional.properties",
 		Type:       connectapi.BooleanConfig,
 		Default:    ptr("true"),
 		Importance: connectapi.Medium,
@@ -33,7 +35,7 @@ func newJSONSchema(options Options, cfg map[string]any) (Converter, error) {
 	}
 	return newRegistered(options, cfg, jsonSchemaFormat{jsonrow.Options{
 		Format:                format,
-		AllowsOtherProperties: cfg["allow.additional.properties"].(bool),
+		AllowsOtherProperties: cfg["object.additional.properties"].(bool),
 	}})
 }
 
@@ -46,9 +48,60 @@ func (f jsonSchemaFormat) newEncoder(s *connectapi.Schema) (encoder, string, err
 	return f.options.Format.Remembering(), text, err
 }
 
-// newTranslator returns nil: JSON is the same with every schema.
-func (jsonSchemaFormat) newTranslator(string, schemas.Schema, []schemas.Dependency) (translator, error) {
-	return nil, nil
+// newTranslator leaves out the members that the latest schema does not have, and checks the types of the others.
+func (f jsonSchemaFormat) newTranslator(
+	from string, to schemas.Schema, dependencies []schemas.Dependency,
+) (translator, error) {
+	if from == to.Text {
+		return nil, nil
+	}
+	parsed, err := jsonschema.Parse(to.Text, dependencies)
+	if err != nil {
+		return nil, err
+	}
+	latest, properties, err := jsonrow.ReadSchemaAndProperties(parsed)
+	if err != nil {
+		return nil, err
+	}
+
+	own, err := f.newDecoder(from, nil)
+	if err != nil {
+		return nil, err
+	}
+	if !f.options.Format.NumericDecimals {
+		if err := checkBase64Decimals(own.Schema(), latest); err != nil {
+			return nil, err
+		}
+	}
+
+	parser := jsonvalue.Parser{Format: f.options.Format}
+	return func(dst, data []byte) ([]byte, error) {
+		dst, err := parser.Project(dst, latest, properties, data)
+		if err != nil {
+			return dst, fmt.Errorf("the value does not fit the latest schema: %w", err)
+		}
+		return dst, nil
+	}, nil
+}
+
+// checkBase64Decimals returns an error if readers of the latest schema would not know that a string is a decimal.
+func checkBase64Decimals(own, latest *connectapi.Schema) error {
+	if own.Name() == connectapi.DecimalName && latest.Type() != connectapi.TypeBytes {
+		return errors.New("a decimal is written as base64, which the latest schema does not say: " +
+			"set decimal.format=NUMERIC and give the property the type number")
+	}
+	if own.Elem() != nil && latest.Elem() != nil {
+		return checkBase64Decimals(own.Elem(), latest.Elem())
+	}
+
+	for _, field := range own.Fields() {
+		if same, ok := latest.Field(field.Name); ok {
+			if err := checkBase64Decimals(field.Schema, same.Schema); err != nil {
+				return fmt.Errorf("field %s: %w", field.Name, err)
+			}
+		}
+	}
+	return nil
 }
 
 func (f jsonSchemaFormat) newDecoder(text string, dependencies []schemas.Dependency) (decoder, error) {
