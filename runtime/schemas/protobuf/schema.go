@@ -109,7 +109,7 @@ func parseFile(name, text string) (protocompile.SearchResult, error) {
 func setJSONNames(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
 	for _, field := range fields {
 		if field.JsonName == nil {
-			field.JsonName = proto.String(defaultJSONName(field.GetName()))
+			field.JsonName = proto.String(DefaultJSONName(field.GetName()))
 		}
 	}
 	for _, message := range messages {
@@ -156,8 +156,8 @@ func (s *Schema) Format(name string) (string, error) {
 
 // Validate implements [schemas.Parsed].
 func (s *Schema) Validate() error {
-	if s.File.Messages().Len() == 0 && s.File.Enums().Len() == 0 && s.File.Extensions().Len() == 0 {
-		return errors.New("it defines no message")
+	if s.File.Messages().Len()+s.File.Enums().Len()+s.File.Extensions().Len()+s.File.Services().Len() == 0 {
+		return errors.New("it defines no message, enum or service")
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/types/descriptorpb"
 
@@ -10,22 +11,29 @@ import (
 
 const (
 	maxBraces   = 200    // that are open at once; messages can be nested 32 deep
-	maxWordSize = 10_000 // names are shorter, but comments can have long words
+	maxWordSize = 10_000 // outside of comments and strings
 )
 
 // checkText refuses text for which the parser itself would take very much memory or time.
 func checkText(text string) error {
 	braces, wordSize := 0, 0
-	for _, c := range []byte(text) {
+	for text != "" {
+		if rest, ok := skipCommentOrString(text); ok {
+			text, wordSize = rest, 0
+			continue
+		}
+
+		c := text[0]
+		text = text[1:]
 		wordSize++
 		switch c {
 		case '{', '[', '<', '(':
 			braces++
 			wordSize = 0
 		case '}', ']', '>', ')':
-			braces--
+			braces = max(braces-1, 0)
 			wordSize = 0
-		case ' ', '\n', '\t', '\r', ';', '=', ',', '"', '\'', '/':
+		case ' ', '\n', '\t', '\r', ';', '=', ',', '/':
 			wordSize = 0
 		}
 		if braces > maxBraces {
@@ -38,6 +46,30 @@ func checkText(text string) error {
 	return nil
 }
 
+// skipCommentOrString returns what follows the comment or the string with which a text begins, if it begins with one.
+func skipCommentOrString(text string) (rest string, ok bool) {
+	switch {
+	case strings.HasPrefix(text, "//"):
+		_, rest, _ = strings.Cut(text, "\n")
+		return rest, true
+	case strings.HasPrefix(text, "/*"):
+		_, rest, _ = strings.Cut(text[2:], "*/")
+		return rest, true
+	case text[0] != '"' && text[0] != '\'':
+		return text, false
+	}
+
+	for i := 1; i < len(text); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case text[0], '\n':
+			return text[i+1:], true
+		}
+	}
+	return "", true
+}
+
 // checkNames refuses files whose names would take very much memory: every part of a message has a full name, which begins
 // with those of all messages around it.
 func checkNames(file *descriptorpb.FileDescriptorProto) error {
@@ -46,6 +78,7 @@ func checkNames(file *descriptorpb.FileDescriptorProto) error {
 	c.enums(scope, file.GetEnumType())
 	c.fields(scope, file.GetExtension())
 	c.messages(scope, file.GetMessageType())
+	c.services(scope, file.GetService())
 	switch {
 	case c.longest > schemas.MaxNameSize:
 		return fmt.Errorf("a full name has more than %d letters", schemas.MaxNameSize)
@@ -72,6 +105,9 @@ func (c *nameChecker) messages(scope int, messages []*descriptorpb.DescriptorPro
 		c.fields(inner, m.GetExtension())
 		c.enums(inner, m.GetEnumType())
 		c.messages(inner, m.GetNestedType())
+		for _, oneof := range m.GetOneofDecl() {
+			c.add(inner, oneof.GetName())
+		}
 	}
 }
 
@@ -86,6 +122,15 @@ func (c *nameChecker) enums(scope int, enums []*descriptorpb.EnumDescriptorProto
 		inner := c.add(scope, e.GetName())
 		for _, v := range e.GetValue() {
 			c.add(inner, v.GetName())
+		}
+	}
+}
+
+func (c *nameChecker) services(scope int, services []*descriptorpb.ServiceDescriptorProto) {
+	for _, s := range services {
+		inner := c.add(scope, s.GetName())
+		for _, method := range s.GetMethod() {
+			c.add(inner, method.GetName())
 		}
 	}
 }

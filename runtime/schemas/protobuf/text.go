@@ -323,15 +323,15 @@ func (w *writer) field(field *descriptorpb.FieldDescriptorProto, types fieldType
 		}
 		options = append(options, "default = "+value)
 	}
-	if name := field.GetJsonName(); name != "" && name != defaultJSONName(field.GetName()) {
+	if name := field.GetJsonName(); name != "" && name != DefaultJSONName(field.GetName()) {
 		options = append(options, "json_name = "+quoted(name))
 	}
 	w.line("%s%s %s = %d%s;", label, fieldType, field.GetName(), field.GetNumber(), bracketed(options))
 }
 
-// defaultJSONName returns the name that a field has in JSON if none is given: without _, and with a capital letter after
-// it.
-func defaultJSONName(name string) string {
+// DefaultJSONName returns the name that a field has in JSON if none is given: without _, and with a capital
+// letter after it.
+func DefaultJSONName(name string) string {
 	var b strings.Builder
 	isAfterUnderscore := false
 	for _, c := range name {
