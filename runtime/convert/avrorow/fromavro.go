@@ -20,6 +20,9 @@ const maxSchemaSize = 100_000
 type schemaReader struct {
 	open  []*avro.Schema         // what is being read, from the outermost to the innermost
 	built map[*avro.Schema]*step // as they are without a field around them
+
+	defaultsSize defaultsSize
+	defaultSizes map[*connectapi.Schema]int // what the default of each schema has added to defaultsSize
 }
 
 // fieldInfo is what a field says of its schema.
@@ -48,6 +51,10 @@ func (r *schemaReader) schema(a *avro.Schema, field fieldInfo) (*step, error) {
 		return plain, nil
 	}
 
+	inheritedSize := r.defaultSizes[plain.schema] // the builder copies the default
+	if err := r.defaultsSize.add(inheritedSize); err != nil {
+		return nil, err
+	}
 	builder := plain.schema.Builder()
 	if field.isOptional {
 		builder.Optional()
@@ -57,7 +64,8 @@ func (r *schemaReader) schema(a *avro.Schema, field fieldInfo) (*step, error) {
 	}
 	s := *plain
 	var err error
-	s.schema, err = withDefault(builder, field.defaultValue)
+	s.schema, err = r.withDefault(builder, field.defaultValue)
+	r.addDefaultSize(s.schema, inheritedSize)
 	return &s, err
 }
 
@@ -79,7 +87,7 @@ func (r *schemaReader) plainSchema(a *avro.Schema) (*step, error) {
 	if s.schemaCount > maxSchemaSize {
 		return nil, fmt.Errorf("it consists of more than %d schemas", maxSchemaSize)
 	}
-	s.schema, err = describe(builder, a)
+	s.schema, err = r.describe(builder, a)
 	return s, err
 }
 
@@ -170,8 +178,9 @@ func (r *schemaReader) step(a *avro.Schema) (*step, *connectapi.Builder, error) 
 				return nil, nil, err
 			}
 			fields := entry.schema.Fields()
-			s := &step{kind: listStep, parts: entry.partsOrNone()}
-			return s.simplified(), connectapi.NewMap(fields[0].Schema, fields[1].Schema), nil
+			s := (&step{kind: listStep, parts: entry.partsOrNone()}).simplified()
+			s.schemaCount = entry.schemaCount
+			return s, connectapi.NewMap(fields[0].Schema, fields[1].Schema), nil
 		}
 		elem, err := r.schema(a.Elem, fieldInfo{})
 		if err != nil {
@@ -199,6 +208,16 @@ func (r *schemaReader) step(a *avro.Schema) (*step, *connectapi.Builder, error) 
 	return r.scalar(a)
 }
 
+// debeziumNames has the names by which sinks know the logical types of long that Kafka Connect lacks.
+var debeziumNames = map[string]string{
+	"time-micros":            "io.debezium.time.MicroTime",
+	"timestamp-micros":       "io.debezium.time.MicroTimestamp",
+	"timestamp-nanos":        "io.debezium.time.NanoTimestamp",
+	"local-timestamp-millis": "io.debezium.time.Timestamp",
+	"local-timestamp-micros": "io.debezium.time.MicroTimestamp",
+	"local-timestamp-nanos":  "io.debezium.time.NanoTimestamp",
+}
+
 func (r *schemaReader) scalar(a *avro.Schema) (*step, *connectapi.Builder, error) {
 	s := &step{}
 	if a.Kind == avro.Fixed {
@@ -219,6 +238,8 @@ func (r *schemaReader) scalar(a *avro.Schema) (*step, *connectapi.Builder, error
 		return s, connectapi.NewTime(), nil
 	case logicalType == "timestamp-millis" && a.Kind == avro.Long:
 		return s, connectapi.NewTimestamp(), nil
+	case debeziumNames[logicalType] != "" && a.Kind == avro.Long:
+		return s, connectapi.NewSchema(connectapi.TypeInt64).Name(debeziumNames[logicalType]).Version(1), nil
 	}
 
 	switch a.Kind {
@@ -267,7 +288,7 @@ func intProperty(a *avro.Schema, name string) int {
 }
 
 // describe adds what the properties of an Avro schema say, and builds the schema.
-func describe(builder *connectapi.Builder, a *avro.Schema) (*connectapi.Schema, error) {
+func (r *schemaReader) describe(builder *connectapi.Builder, a *avro.Schema) (*connectapi.Schema, error) {
 	doc := a.Doc
 	if doc == "" {
 		doc = textProperty(a, docProperty)
@@ -289,22 +310,39 @@ func describe(builder *connectapi.Builder, a *avro.Schema) (*connectapi.Schema, 
 	if name := schemaName(a); name != "" {
 		builder.Name(name)
 	}
-	return withDefault(builder, a.Property(defaultProperty))
+	return r.withDefault(builder, a.Property(defaultProperty))
 }
 
 // withDefault builds a schema with a default in the form of Avro. Nil and null are no default.
-func withDefault(builder *connectapi.Builder, value json.RawMessage) (*connectapi.Schema, error) {
+func (r *schemaReader) withDefault(builder *connectapi.Builder, value json.RawMessage) (*connectapi.Schema, error) {
 	s, err := builder.Build()
 	if err != nil || value == nil || string(value) == "null" {
 		return s, err
 	}
 
-	decoded, err := connectDefault(s, value)
+	sizeBefore := r.defaultsSize
+	decoded, err := r.connectDefault(s, value)
+	if errors.Is(err, errCollectionKey) {
+		return s, nil // Avro data has all its values, so it can be read without the default
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the default %.100s does not fit %s: %w", value, s, err)
 	}
-	return builder.Default(decoded).Build()
+
+	s, err = builder.Default(decoded).Build()
+	r.addDefaultSize(s, int(r.defaultsSize-sizeBefore))
+	return s, err
 }
+
+func (r *schemaReader) addDefaultSize(s *connectapi.Schema, size int) {
+	if r.defaultSizes == nil {
+		r.defaultSizes = map[*connectapi.Schema]int{}
+	}
+	r.defaultSizes[s] += size
+}
+
+// errCollectionKey is returned for a default that has no Go value, because a Go map can't have such keys.
+var errCollectionKey = errors.New("the keys of a map are arrays or maps")
 
 // schemaName returns the name that a schema has in Kafka Connect. Names that schemaWriter has made up are left out.
 func schemaName(a *avro.Schema) string {
@@ -322,25 +360,17 @@ func schemaName(a *avro.Schema) string {
 }
 
 // connectDefault returns a default in the form of Avro as a Go value.
-func connectDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
-	if string(value) == "null" {
+func (r *schemaReader) connectDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
+	if err := r.defaultsSize.add(len(value)); err != nil {
+		return nil, err
+	}
+	if len(value) == 0 || string(value) == "null" {
 		return nil, nil
 	}
 
 	switch s.Type() {
 	case connectapi.TypeBytes:
-		var text string
-		if err := json.Unmarshal(value, &text); err != nil {
-			return nil, err
-		}
-		decoded := []byte{}
-		for _, c := range text {
-			if c > 0xff {
-				return nil, fmt.Errorf("%q is no byte", c)
-			}
-			decoded = append(decoded, byte(c))
-		}
-		return decoded, nil
+		return defaultBytes(value)
 
 	case connectapi.TypeArray:
 		var elements []json.RawMessage
@@ -350,14 +380,14 @@ func connectDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
 		decoded := make([]any, len(elements))
 		for i, element := range elements {
 			var err error
-			if decoded[i], err = connectDefault(s.Elem(), element); err != nil {
+			if decoded[i], err = r.connectDefault(s.Elem(), element); err != nil {
 				return nil, err
 			}
 		}
 		return decoded, nil
 
 	case connectapi.TypeMap:
-		return connectMapDefault(s, value)
+		return r.connectMapDefault(s, value)
 
 	case connectapi.TypeStruct:
 		var members map[string]json.RawMessage
@@ -368,10 +398,13 @@ func connectDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
 		for i, f := range s.Fields() {
 			member, ok := members[f.Name]
 			if !ok {
+				if err := r.defaultsSize.add(r.defaultSizes[f.Schema]); err != nil {
+					return nil, err
+				}
 				decoded.SetAt(i, f.Schema.Default())
 				continue
 			}
-			v, err := connectDefault(f.Schema, member)
+			v, err := r.connectDefault(f.Schema, member)
 			if err != nil {
 				return nil, fmt.Errorf("field %s: %w", f.Name, err)
 			}
@@ -382,7 +415,7 @@ func connectDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
 	return connectScalarDefault(s, value)
 }
 
-func connectMapDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
+func (r *schemaReader) connectMapDefault(s *connectapi.Schema, value json.RawMessage) (any, error) {
 	if value[0] == '{' {
 		var members map[string]json.RawMessage
 		if err := json.Unmarshal(value, &members); err != nil {
@@ -390,7 +423,7 @@ func connectMapDefault(s *connectapi.Schema, value json.RawMessage) (any, error)
 		}
 		decoded := map[string]any{}
 		for key, member := range members {
-			v, err := connectDefault(s.Elem(), member)
+			v, err := r.connectDefault(s.Elem(), member)
 			if err != nil {
 				return nil, err
 			}
@@ -405,11 +438,17 @@ func connectMapDefault(s *connectapi.Schema, value json.RawMessage) (any, error)
 	}
 	decoded := map[any]any{}
 	for _, entry := range entries {
-		key, err := connectDefault(s.Keys(), entry.Key)
+		key, err := r.connectDefault(s.Keys(), entry.Key)
 		if err != nil {
 			return nil, err
 		}
-		if decoded[key], err = connectDefault(s.Elem(), entry.Value); err != nil {
+		switch k := key.(type) {
+		case []byte:
+			key = connectapi.BytesKey(k)
+		case []any, map[string]any, map[any]any:
+			return nil, errCollectionKey
+		}
+		if decoded[key], err = r.connectDefault(s.Elem(), entry.Value); err != nil {
 			return nil, err
 		}
 	}

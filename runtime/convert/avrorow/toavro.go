@@ -45,6 +45,9 @@ var logicalTypes = map[string]string{
 type Options struct {
 	// ScrubNames replaces what Avro does not allow in names. Otherwise such a name is an error.
 	ScrubNames bool
+
+	// OmitMetadata leaves out the properties that keep what Avro does not know of a schema, such as connect.name.
+	OmitMetadata bool
 }
 
 // SchemaText returns the Avro schema for a schema of Kafka Connect.
@@ -163,6 +166,9 @@ func (w *schemaWriter) record(s *connectapi.Schema) error {
 		return nil
 	}
 	w.records[name] = s
+	if err := w.checkFieldNames(s); err != nil {
+		return err
+	}
 
 	namespace, simpleName := "", name
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
@@ -183,6 +189,23 @@ func (w *schemaWriter) record(s *connectapi.Schema) error {
 	}
 	w.WriteByte(']')
 	return w.end(s)
+}
+
+// checkFieldNames returns an error if two fields of a struct would get the same name.
+func (w *schemaWriter) checkFieldNames(s *connectapi.Schema) error {
+	originals := map[string]string{}
+	for _, f := range s.Fields() {
+		name, err := w.name(f.Name)
+		if err != nil {
+			return err
+		}
+		if other, ok := originals[name]; ok {
+			return fmt.Errorf("the fields %q and %q would both be named %s in Avro: "+
+				"rename one, for example with the transform ReplaceField", other, f.Name, name)
+		}
+		originals[name] = f.Name
+	}
+	return nil
 }
 
 // recordName returns the Avro name of a struct. Two different structs need different names, but in Kafka Connect they can
@@ -271,8 +294,22 @@ func (w *schemaWriter) field(f connectapi.Field) error {
 	return nil
 }
 
-// end writes the properties that keep what Avro does not know, and ends the schema.
+// end writes the properties of a schema, and ends it.
 func (w *schemaWriter) end(s *connectapi.Schema) error {
+	if !w.options.OmitMetadata {
+		if err := w.metadata(s); err != nil {
+			return err
+		}
+	}
+	if logicalType := logicalTypes[s.Name()]; logicalType != "" {
+		w.attribute("logicalType", logicalType)
+	}
+	w.WriteByte('}')
+	return nil
+}
+
+// metadata writes the properties that keep what Avro does not know.
+func (w *schemaWriter) metadata(s *connectapi.Schema) error {
 	if s.Doc() != "" {
 		w.attribute(docProperty, s.Doc())
 	}
@@ -303,10 +340,6 @@ func (w *schemaWriter) end(s *connectapi.Schema) error {
 	if s.Type() == connectapi.TypeInt8 || s.Type() == connectapi.TypeInt16 {
 		w.attribute(typeProperty, s.Type().String())
 	}
-	if logicalType := logicalTypes[s.Name()]; logicalType != "" {
-		w.attribute("logicalType", logicalType)
-	}
-	w.WriteByte('}')
 	return nil
 }
 
@@ -335,6 +368,9 @@ func (w *schemaWriter) defaultValue(s *connectapi.Schema) error {
 // each byte.
 func (w *schemaWriter) avroDefault(s *connectapi.Schema, value any) (any, error) {
 	switch v := value.(type) {
+	case connectapi.BytesKey:
+		return w.avroDefault(s, []byte(v))
+
 	case []byte:
 		var text strings.Builder
 		for _, b := range v {
