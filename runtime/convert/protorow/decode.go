@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"time"
@@ -116,8 +117,7 @@ func (d *Decoder) newRoot(indexes []int) (*rootMessage, error) {
 		return nil, fmt.Errorf("reading a Protobuf schema as one of Kafka Connect: %w", err)
 	}
 	root := &rootMessage{message: plan}
-	isWrapper := descriptor.ParentFile().Package() == wrapperPackage && len(plan.fields) == 1 && plan.schema.Fields()[0].Name == "value"
-	if isWrapper {
+	if isWrapper(descriptor) {
 		root.wrapped = plan.fields[0].schema
 	}
 	return root, nil
@@ -314,8 +314,18 @@ func (d *Decoder) value(dst []byte, v *value, o occurrence, depth int) ([]byte, 
 		if v.message != nil {
 			return d.message(dst, v.message, o.content, depth+1)
 		}
+		if v.jsonType != nil {
+			return appendJSON(dst, v.jsonType, o.content)
+		}
 		return logicalValue(dst, v, o.content)
 
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		if v.schema == unsignedSchema {
+			return connectapi.AppendBytes(dst, connectapi.AppendUnscaled(nil, new(big.Int).SetUint64(o.number))), nil
+		}
+		if number < 0 {
+			return dst, fmt.Errorf("%d does not fit %s", o.number, v.schema)
+		}
 	case protoreflect.Sint32Kind, protoreflect.Sint64Kind:
 		number = protowire.DecodeZigZag(o.number)
 	case protoreflect.Int32Kind, protoreflect.Sfixed32Kind:

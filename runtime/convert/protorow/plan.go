@@ -32,11 +32,12 @@ type field struct {
 
 // value says how a single value is encoded.
 type value struct {
-	kind    protoreflect.Kind
-	schema  *connectapi.Schema // without regard to whether it is optional
-	logical string             // the name of a logical type, which has a message of its own
-	message *message           // of a struct
-	symbols map[int32]string   // the names of an enum's values
+	kind     protoreflect.Kind
+	schema   *connectapi.Schema // without regard to whether it is optional
+	logical  string             // the name of a logical type, which has a message of its own
+	message  *message           // of a struct
+	symbols  map[int32]string   // the names of an enum's values
+	jsonType proto.Message      // one of the jsonTypes, or nil
 }
 
 // maxMessages bounds the messages of which a schema consists: a short text can describe very many by using each several
@@ -77,7 +78,7 @@ func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 		}
 		m.fields = append(m.fields, f)
 		m.positions[f.number] = i
-		builder.Field(string(d.Fields().Get(i).Name()), f.schema)
+		builder.Field(columnName(d.Fields().Get(i)), f.schema)
 	}
 
 	var err error
@@ -148,6 +149,9 @@ func describe(builder *connectapi.Builder, params map[string]string) {
 	}
 }
 
+// unsignedSchema is the schema of uint64 and fixed64, half of whose values don't fit an int64.
+var unsignedSchema = connectapi.NewDecimal(0).Parameter(connectPrecision, "20").MustBuild()
+
 // value returns how a field's value is encoded, or the elements of a list.
 func (p *planner) value(d protoreflect.FieldDescriptor, params map[string]string) (value, error) {
 	v := value{kind: d.Kind()}
@@ -161,6 +165,11 @@ func (p *planner) value(d protoreflect.FieldDescriptor, params map[string]string
 			v.schema = connectapi.Int8Schema
 		case "int16":
 			v.schema = connectapi.Int16Schema
+		}
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		v.schema = unsignedSchema
+		if params[nameParameter] != "" || params[defaultParameter] != "" { // these describe an int64
+			v.schema = connectapi.Int64Schema
 		}
 	case protoreflect.FloatKind:
 		v.schema = connectapi.Float32Schema
@@ -198,12 +207,21 @@ func enumValue(d protoreflect.EnumDescriptor) (value, error) {
 	return v, err
 }
 
-func (p *planner) messageValue(d protoreflect.MessageDescriptor, params map[string]string) (value, error) {
-	v := value{kind: protoreflect.MessageKind}
+// logicalName returns the name of the logical type for which a message stands, or "".
+func logicalName(d protoreflect.MessageDescriptor) string {
 	for logical, known := range logicalTypes {
 		if known.name == string(d.FullName()) {
-			v.logical = logical
+			return logical
 		}
+	}
+	return ""
+}
+
+func (p *planner) messageValue(d protoreflect.MessageDescriptor, params map[string]string) (value, error) {
+	v := value{kind: protoreflect.MessageKind, logical: logicalName(d), jsonType: jsonTypes[d.FullName()]}
+	if v.jsonType != nil {
+		v.schema = jsonSchema
+		return v, nil
 	}
 
 	var err error

@@ -163,7 +163,7 @@ func TestForeignSchemas(t *testing.T) {
 		message Unused {}
 		message Order {
 			oneof payment { string card = 5; int32 cash = 4; }
-			uint32 count = 1; sint64 change = 2; fixed64 big = 3; Color color = 6; repeated Color colors = 7;
+			uint32 count = 1; sint64 change = 2; sfixed64 big = 3; Color color = 6; repeated Color colors = 7;
 			enum Color { NONE = 0; RED = 1; }
 			message Inner { string name = 1; }
 		}`)

@@ -23,6 +23,7 @@ const (
 	versionParameter   = "connect.version"
 	defaultParameter   = "connect.default"  // in JSON
 	optionalParameter  = "connect.optional" // "false": the value is never null, although Protobuf allows it
+	columnParameter    = "connect.field"    // the name in Kafka Connect, if the field can't have it
 	otherParameters    = "connect.parameter."
 
 	connectPrecision = "connect.decimal.precision" // a parameter of the schema
@@ -84,7 +85,7 @@ func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 	case wrapperTypes[s.Type()] != "" && s.Name() == "":
 		name = wrapperPackage + "." + wrapperTypes[s.Type()]
 		field := messageWriter{schemaWriter: &w, indent: "  "}
-		line, err := field.field(connectapi.Field{Name: "value", Schema: s.AsRequired()}, 1)
+		line, err := field.field(connectapi.Field{Name: "value", Schema: s.AsRequired()}, "value", 1)
 		if err != nil {
 			return "", err
 		}
@@ -192,18 +193,24 @@ func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, e
 		text += w.indent + "option " + option + ";\n"
 	}
 
-	names := map[string]bool{}
-	for _, f := range s.Fields() {
-		names[scrub(f.Name)] = true
+	columns, err := w.columnNames(s)
+	if err != nil {
+		return "", err
 	}
+	fieldNames := w.fieldNames(columns)
+	names := map[string]bool{}
+	for _, fieldName := range fieldNames {
+		names[fieldName] = true
+	}
+
 	numbers := newFieldNumbers(w.earlier)
 	text += numbers.reserved(w.indent, names)
-	for _, f := range s.Fields() {
-		number, err := numbers.of(scrub(f.Name))
+	for i, f := range s.Fields() {
+		number, err := numbers.of(fieldNames[i])
 		if err != nil {
 			return "", fmt.Errorf("field %s: %w", f.Name, err)
 		}
-		line, err := w.field(f, number)
+		line, err := w.field(f, fieldNames[i], number)
 		if err != nil {
 			return "", fmt.Errorf("field %s: %w", f.Name, err)
 		}
@@ -212,13 +219,8 @@ func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, e
 	return text + w.nested + outer + "}\n", nil
 }
 
-// field returns the line for a field.
-func (w *messageWriter) field(f connectapi.Field, number protowire.Number) (string, error) {
-	name, err := w.name(f.Name)
-	if err != nil {
-		return "", err
-	}
-
+// field returns the line for a field, which has the given name in Protobuf.
+func (w *messageWriter) field(f connectapi.Field, name string, number protowire.Number) (_ string, err error) {
 	s, label := f.Schema, ""
 	isRepeated := s.Type() == connectapi.TypeArray || s.Type() == connectapi.TypeMap
 	if s.Optional() && !isRepeated {
@@ -239,6 +241,9 @@ func (w *messageWriter) field(f connectapi.Field, number protowire.Number) (stri
 		return "", err
 	}
 
+	if column := scrub(f.Name); column != name {
+		params = append(params, param{columnParameter, column})
+	}
 	isStruct := s.Type() == connectapi.TypeStruct
 	if !s.Optional() && (isStruct || isRepeated || logicalTypes[s.Name()].name != "") {
 		params = append(params, param{optionalParameter, "false"})
