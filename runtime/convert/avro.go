@@ -15,13 +15,25 @@ var avroDefinition = mustDefine(append(registryKeys(),
 		Importance: connectapi.Medium,
 		Doc:        "Whether characters that Avro does not allow in names are replaced by _. Otherwise such a name is an error.",
 	},
+	connectapi.ConfigKey{
+		Name:    "connect.meta.data",
+		Type:    connectapi.BooleanConfig,
+		Default: ptr("true"),
+		Doc: "Whether schemas have properties like connect.name, which keep what Avro does not know. Without them, " +
+			"sinks take Debezium's dates and times for plain numbers.",
+	},
 )...)
 
 // avroFormat is the format of io.confluent.connect.avro.AvroConverter.
 type avroFormat struct{ options avrorow.Options }
 
 func newAvro(options Options, cfg map[string]any) (Converter, error) {
-	format := avroFormat{avrorow.Options{ScrubNames: cfg["scrub.invalid.names"].(bool)}}
+	// With the latest version, the row's own schema is never registered. Its metadata says what the numbers mean.
+	usesLatestVersion := cfg["use.latest.version"].(bool) && !cfg["auto.register.schemas"].(bool)
+	format := avroFormat{avrorow.Options{
+		ScrubNames:   cfg["scrub.invalid.names"].(bool),
+		OmitMetadata: !cfg["connect.meta.data"].(bool) && !usesLatestVersion,
+	}}
 	return newRegistered(options, cfg, format)
 }
 

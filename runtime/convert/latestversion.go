@@ -1,12 +1,10 @@
 package convert
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/fit"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -26,11 +24,9 @@ func (c *registeredConverter) latestVersion(
 		return latest, nil, err
 	}
 	translate, err = c.format.newTranslator(own.Text, latest.Schema, dependencies)
-	if err == nil {
+	if err == nil && own.Type == schemas.JSON { // the translators of the other types check the meaning themselves
 		// A schema that Kafka Connect can't have says nothing about the meaning of numbers.
 		if reader, readerErr := c.format.newDecoder(latest.Text, dependencies); readerErr == nil {
-			// A Protobuf schema has many messages. The decoder takes the first one when it reads an empty one of that kind.
-			_, _ = reader.Decode(new([]byte), c.format.idSuffix())
 			err = checkMeaning(s, reader.Schema(), "")
 		}
 	}
@@ -59,21 +55,8 @@ func checkMeaning(written, read *connectapi.Schema, path string) error {
 		if read.Type() == written.Type() {
 			return checkMeaning(written.Elem(), read.Elem(), path+"[]")
 		}
-	case connectapi.TypeString, connectapi.TypeBoolean:
 	default:
-		writtenScale, _ := written.Parameter("scale")
-		readScale, _ := read.Parameter("scale")
-		if read.Name() != "" && (read.Name() != written.Name() || readScale != writtenScale) {
-			return fmt.Errorf("%s is %s, but the latest schema says %s", strings.TrimPrefix(path, "."), meaning(written), meaning(read))
-		}
+		return fit.CheckMeaning(written, read, path)
 	}
 	return nil
-}
-
-func meaning(s *connectapi.Schema) string {
-	text := cmp.Or(s.Name(), s.Type().String())
-	if scale, ok := s.Parameter("scale"); ok {
-		text += " with scale " + scale
-	}
-	return text
 }

@@ -1,10 +1,6 @@
 package convert
 
 import (
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/dynamicpb"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -50,7 +46,6 @@ func (f protobufFormat) replacing(latest schemas.Schema, dependencies []schemas.
 	return f
 }
 
-// newTranslator goes through Protobuf's JSON, in which fields have names and not numbers.
 func (protobufFormat) newTranslator(from string, to schemas.Schema, dependencies []schemas.Dependency) (translator, error) {
 	own, err := protobuf.Parse(from, nil)
 	if err != nil {
@@ -69,21 +64,7 @@ func (protobufFormat) newTranslator(from string, to schemas.Schema, dependencies
 	if err != nil {
 		return nil, err
 	}
-	return func(dst, data []byte) ([]byte, error) {
-		message := dynamicpb.NewMessage(reader)
-		if err := proto.Unmarshal(data, message); err != nil {
-			return dst, err
-		}
-		text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(message)
-		if err != nil {
-			return dst, err
-		}
-		message = dynamicpb.NewMessage(writer)
-		if err := protojson.Unmarshal(text, message); err != nil {
-			return dst, err
-		}
-		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, message)
-	}, nil
+	return protorow.NewTranslator(reader, writer)
 }
 
 func (protobufFormat) newDecoder(text string, dependencies []schemas.Dependency) (decoder, error) {

@@ -18,9 +18,6 @@ func (s *Schema) CheckReads(writer schemas.Parsed) []schemas.Problem {
 	})
 }
 
-// CanRead reports whether a reader can read what was written with another schema.
-func CanRead(reader, writer *Schema) bool { return len(reader.CheckReads(writer)) == 0 }
-
 func (c comparison) compare(reader, writer *Schema, path string) {
 	switch {
 	case writer.Kind == Union:
