@@ -49,7 +49,7 @@ var outside = []string{"internal", "bench", "examples", "tools", "docs", "deploy
 var banned = map[string]string{
 	"github.com/elastic/go-elasticsearch/v8":              "the root package compiles for minutes; use esapi over elastic-transport-go",
 	"github.com/elastic/go-elasticsearch/v8/esutil":       "compiles for minutes and loses items; we write our own bulk",
-	"github.com/hamba/avro/v2":                            "archived with open CVEs; use runtime/convert/avrorow",
+	"github.com/hamba/avro/v2":                            "archived with open CVEs; goavro is the Avro library",
 	"github.com/cockroachdb/pebble":                       "pebble v1; use v2",
 	"github.com/go-mysql-org/go-mysql/canal":              "reads today's columns for old events; use replication",
 	"github.com/confluentinc/confluent-kafka-go/v2/kafka": "needs cgo",

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/schemas"
 )
 
 func TestWrongAnswersOfARegistryAreNotTheFaultOfARecord(t *testing.T) {
@@ -107,5 +108,20 @@ func TestReaderHidesNothingAndSaysWhatItCannotRead(t *testing.T) {
 	}
 	if strings.Count(log.String(), "Schema 9 not found") != 1 {
 		t.Errorf("the log is %q", log.String())
+	}
+}
+
+func TestReaderShowsAvroThatCannotBeARow(t *testing.T) {
+	r := newRegistry(t)
+	list := schemas.Schema{Type: schemas.Avro, Text: `{"type":"record","name":"L","fields":[{"name":"next","type":["null","L"]}]}`}
+	if _, err := r.Register(t.Context(), "lists", list, schemas.RegisterOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	reader := NewReader(r, slog.New(slog.DiscardHandler))
+
+	for range 2 {
+		if got := reader.JSON(t.Context(), &kgo.Record{}, Value, []byte{0, 0, 0, 0, 1, 2, 0}); string(got) != `{"next":{"L":{"next":null}}}` {
+			t.Errorf("got %s", got)
+		}
 	}
 }

@@ -19,7 +19,7 @@ func (c *registeredConverter) latestVersion(
 	if latest.Type != own.Type {
 		return latest, nil, schemas.Errorf(schemas.InvalidSchema, "the latest schema is of type %s, and not %s", latest.Type, own.Type)
 	}
-	dependencies, err := c.dependencies(ctx, latest.Schema)
+	dependencies, err := fetchDependencies(ctx, c.registry, latest.Schema)
 	if err != nil {
 		return latest, nil, err
 	}

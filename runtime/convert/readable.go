@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"unicode/utf8"
 
+	"github.com/linkedin/goavro/v2"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
@@ -22,16 +23,14 @@ type Reader struct {
 	converters map[readerKey]Converter
 	types      lastUsed[schemaID, schemas.Type] // "" if the schema was not found
 	warned     lastUsed[schemaID, struct{}]
+	avroCodecs lastUsed[schemaID, *goavro.Codec]
 	parser     jsonvalue.Parser
 }
 
 type readerKey struct {
-	kind       Kind
-	schemaType schemas.Type
+	kind  Kind
+	class string
 }
-
-// binaryClasses are the converters of the types of schemas whose data is not JSON already.
-var binaryClasses = map[schemas.Type]string{schemas.Avro: "AvroConverter", schemas.Protobuf: "ProtobufConverter"}
 
 // NewReader returns a reader that finds schemas in a registry. It logs why data can't be read, once for each schema.
 // If the registry does not answer, it goes on without.
@@ -41,6 +40,7 @@ func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 		log:        log,
 		converters: map[readerKey]Converter{},
 		types:      newLastUsed[schemaID, schemas.Type](maxCachedSchemas),
+		avroCodecs: newLastUsed[schemaID, *goavro.Codec](maxCachedSchemas),
 		warned:     newLastUsed[schemaID, struct{}](maxCachedSchemas),
 	}
 }
@@ -96,25 +96,37 @@ func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, 
 		r.types.put(id, schemaType)
 	}
 
-	switch {
-	case schemaType == "":
+	text := payload
+	switch schemaType {
+	case schemas.JSON: // shown as it is, also the members that its schema does not have
+		if !json.Valid(payload) {
+			err = errors.New("its schema is a JSON Schema, but it is not JSON")
+		}
+	case schemas.Protobuf:
+		text, err = r.decode(ctx, readerKey{kind, "ProtobufConverter"}, record, data)
+	case schemas.Avro:
+		_, isNoRow := r.avroCodecs.get(id)
+		if !isNoRow {
+			text, err = r.decode(ctx, readerKey{kind, "AvroConverter"}, record, data)
+		}
+		if isNoRow || errors.Is(err, errUnusableSchema) {
+			text, err = r.anyAvro(ctx, id, payload)
+		}
+	default:
 		return nil
-	case schemaType != schemas.JSON:
-		payload, err = r.decode(ctx, readerKey{kind, schemaType}, record, data)
-	case !json.Valid(payload): // valid JSON is shown as it is, also the members that its schema does not have
-		err = errors.New("its schema is a JSON Schema, but it is not JSON")
 	}
+
 	if err != nil {
 		r.warn(record, id, err)
 		return nil
 	}
-	return payload
+	return text
 }
 
 // decode returns the JSON of Avro or Protobuf.
 func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, data []byte) (_ []byte, err error) {
 	if r.converters[key] == nil {
-		r.converters[key], err = New(binaryClasses[key.schemaType], Options{Kind: key.kind, Registry: r.registry}, nil)
+		r.converters[key], err = New(key.class, Options{Kind: key.kind, Registry: r.registry}, nil)
 		if err != nil {
 			return nil, err
 		}
