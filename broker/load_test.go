@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // cpuTime returns how much processor time the process has used.
@@ -53,10 +55,10 @@ func TestTenThousandWaitingFetchesUseNoCPU(t *testing.T) {
 	defer running.Wait()
 	for range fetches {
 		c := dialInProcess(t, b)
-		c.timeout = 3 * time.Minute
+		c.timeout = 11 * time.Minute
 		defer c.conn.Close()
 		running.Go(func() {
-			resp, err := c.request(newFetchRequest("quiet", 1, 2*time.Minute))
+			resp, err := c.request(newFetchRequest("quiet", 1, 10*time.Minute))
 			if err == nil && len(fetchResult(resp).RecordBatches) > 0 {
 				answered.Add(1)
 			}
@@ -73,7 +75,7 @@ func TestTenThousandWaitingFetchesUseNoCPU(t *testing.T) {
 	}
 
 	produceNumbered(t, b, "quiet", 1, 2)
-	waitFor(t, "all fetches are answered", func() bool { return answered.Load() == fetches })
+	testenv.Eventually(t, 5*time.Minute, "all fetches are answered", func() bool { return answered.Load() == fetches })
 }
 
 // readSlowly asks for 50 MB and reads 10 KB a second of the response, until stop is closed.

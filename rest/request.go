@@ -88,7 +88,8 @@ func describeJSONError(err error, body []byte, offset int64, v any) *api.Error {
 	var typeError *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntaxError):
-		return api.Errorf(http.StatusBadRequest, "malformed JSON at %s: %v", position(body, syntaxError.Offset), err)
+		wrongByte := max(syntaxError.Offset-1, 0)
+		return api.Errorf(http.StatusBadRequest, "malformed JSON at %s: %v", position(body, wrongByte), err)
 
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return api.Errorf(http.StatusBadRequest, "malformed JSON at %s: it ends too early",

@@ -21,7 +21,7 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 		{
 			Name:       exactlyOnceSupportKey,
 			Type:       connectapi.StringConfig,
-			Default:    ptr("requested"),
+			Default:    new("requested"),
 			OneOf:      []string{"requested", "required"},
 			Importance: connectapi.Medium,
 			Group:      group,
@@ -33,7 +33,7 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 		{
 			Name:       transactionBoundaryKey,
 			Type:       connectapi.StringConfig,
-			Default:    ptr("poll"),
+			Default:    new("poll"),
 			OneOf:      []string{"poll", "interval", "connector"},
 			Importance: connectapi.Medium,
 			Group:      group,
@@ -45,7 +45,7 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 		{
 			Name:       transactionIntervalKey,
 			Type:       connectapi.LongConfig,
-			Min:        ptr(0.0),
+			Min:        new(0.0),
 			Importance: connectapi.Low,
 			Group:      group,
 			Width:      connectapi.ShortWidth,

@@ -20,8 +20,6 @@ const connectorClassKey = "connector.class"
 // key.
 const TaskWeightKey = "tasks.weight"
 
-func ptr[T any](v T) *T { return &v }
-
 // frameworkKeys returns the keys that every source or sink connector has, in Kafka Connect's order (its classes
 // ConnectorConfig, SourceConnectorConfig and SinkConnectorConfig).
 func frameworkKeys(isSink bool) []connectapi.ConfigKey {
@@ -73,8 +71,8 @@ func basicKeys() []connectapi.ConfigKey {
 		{
 			Name:       "tasks.max",
 			Type:       connectapi.IntConfig,
-			Default:    ptr("1"),
-			Min:        ptr(1.0),
+			Default:    new("1"),
+			Min:        new(1.0),
 			Importance: connectapi.High,
 			Group:      commonGroup,
 			Order:      3,
@@ -85,7 +83,7 @@ func basicKeys() []connectapi.ConfigKey {
 		{
 			Name:       "tasks.max.enforce",
 			Type:       connectapi.BooleanConfig,
-			Default:    ptr("true"),
+			Default:    new("true"),
 			Importance: connectapi.Low,
 			Group:      commonGroup,
 			Order:      3,
@@ -99,7 +97,7 @@ func basicKeys() []connectapi.ConfigKey {
 var reloadKey = connectapi.ConfigKey{
 	Name:       "config.action.reload",
 	Type:       connectapi.StringConfig,
-	Default:    ptr("restart"),
+	Default:    new("restart"),
 	OneOf:      []string{"none", "restart"},
 	Importance: connectapi.Low,
 	Group:      commonGroup,
@@ -112,8 +110,8 @@ var reloadKey = connectapi.ConfigKey{
 var weightKey = connectapi.ConfigKey{
 	Name:       TaskWeightKey,
 	Type:       connectapi.IntConfig,
-	Default:    ptr("1"),
-	Min:        ptr(1.0),
+	Default:    new("1"),
+	Min:        new(1.0),
 	Importance: connectapi.Low,
 	Group:      commonGroup,
 	Order:      11,
@@ -125,7 +123,7 @@ var weightKey = connectapi.ConfigKey{
 var topicCreationKey = connectapi.ConfigKey{
 	Name:       "topic.creation.groups",
 	Type:       connectapi.ListConfig,
-	Default:    ptr(""),
+	Default:    new(""),
 	Importance: connectapi.Low,
 	Group:      "Topic Creation",
 	Width:      connectapi.LongWidth,
@@ -138,7 +136,7 @@ func sinkTopicKeys() []connectapi.ConfigKey {
 		{
 			Name:       "topics",
 			Type:       connectapi.ListConfig,
-			Default:    ptr(""),
+			Default:    new(""),
 			Importance: connectapi.High,
 			Group:      commonGroup,
 			Order:      4,
@@ -149,7 +147,7 @@ func sinkTopicKeys() []connectapi.ConfigKey {
 		{
 			Name:       "topics.regex",
 			Type:       connectapi.StringConfig,
-			Default:    ptr(""),
+			Default:    new(""),
 			Importance: connectapi.High,
 			Group:      commonGroup,
 			Order:      4,
@@ -203,7 +201,7 @@ func transformKeys() []connectapi.ConfigKey {
 		{
 			Name:       "transforms",
 			Type:       connectapi.ListConfig,
-			Default:    ptr(""),
+			Default:    new(""),
 			Importance: connectapi.Low,
 			Group:      "Transforms",
 			Order:      8,
@@ -214,7 +212,7 @@ func transformKeys() []connectapi.ConfigKey {
 		{
 			Name:       "predicates",
 			Type:       connectapi.ListConfig,
-			Default:    ptr(""),
+			Default:    new(""),
 			Importance: connectapi.Low,
 			Group:      "Predicates",
 			Order:      9,

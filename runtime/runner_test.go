@@ -2,6 +2,8 @@ package runtime
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,6 +47,36 @@ func TestConnectorRunsPausesStopsAndResumes(t *testing.T) {
 	if got := r.readLines(4); got[3] != "four" {
 		t.Fatalf("after stop and start: %q", got)
 	}
+}
+
+func TestSinkThatIsPausedWhileIdleWritesNothing(t *testing.T) {
+	r := newTestRuntime(t)
+	in, out := newSourceFile(t, "one"), filepath.Join(t.TempDir(), "out.txt")
+	isWritten := func(line string) bool {
+		text, _ := os.ReadFile(out)
+		return strings.Contains(string(text), line)
+	}
+	source := r.NewRunner("src", r.callbacks())
+	defer source.Close()
+	r.startAndWait(source, fileSource(in))
+	r.readLines(1)
+	r.forgetReports()
+	sink := r.NewRunner("snk", r.callbacks())
+	defer sink.Close()
+	r.startAndWait(sink, fileSink(out))
+	r.waitUntil("the first line is written", func() bool { return isWritten("one") })
+
+	sink.Set(r.desired(fileSink(out), TargetPaused))
+	r.waitForState(0, Paused)
+	appendLines(t, in, "two")
+	r.readLines(2)
+	time.Sleep(500 * time.Millisecond) // long enough for a sink that still reads to show
+
+	if isWritten("two") {
+		t.Error("the paused sink has written a line")
+	}
+	sink.Set(r.desired(fileSink(out), TargetStarted))
+	r.waitUntil("the resumed sink writes the line", func() bool { return isWritten("two") })
 }
 
 // TestTaskThatMovesAwayLeavesNoMetrics: the time of its last record would look as if the task were stuck here.

@@ -22,23 +22,23 @@ func RestartKeys() []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{
 		{
 			Name:    restartAttemptsKey,
-			Default: ptr("20"),
-			Min:     ptr(0.0),
+			Default: new("20"),
+			Min:     new(0.0),
 			Display: "Most Automatic Restarts",
 			Doc: "How often a failed task is started again by itself, counted anew after a minute of running; 0: never. " +
 				"A record that cannot be handled is not tried again.",
 		},
 		{
 			Name:    restartDelayKey,
-			Default: ptr("1000"),
-			Min:     ptr(1.0),
+			Default: new("1000"),
+			Min:     new(1.0),
 			Display: "First Delay of Automatic Restarts",
 			Doc:     "Time (ms) before the first automatic restart; it doubles with each.",
 		},
 		{
 			Name:    restartMaxDelayKey,
-			Default: ptr("60000"),
-			Min:     ptr(1.0),
+			Default: new("60000"),
+			Min:     new(1.0),
 			Display: "Longest Delay of Automatic Restarts",
 			Doc:     "Longest time (ms) between two automatic restarts.",
 		},

@@ -230,11 +230,11 @@ func valueText(key *connectapi.ConfigKey, value connectapi.ConfigValue, cfg map[
 	raw, isSet := cfg[key.Name]
 	switch {
 	case key.Type == connectapi.PasswordConfig && isSet:
-		return ptr(connectapi.Hidden)
+		return new(connectapi.Hidden)
 	case key.Type == connectapi.PasswordConfig:
 		return nil
 	case value.Value != nil:
-		return ptr(connectapi.FormatConfig(value.Value))
+		return new(connectapi.FormatConfig(value.Value))
 	case isSet:
 		return &raw
 	}
@@ -274,7 +274,7 @@ func transformKeysFor(class, group string) []connectapi.ConfigKey {
 		{
 			Name:       "negate",
 			Type:       connectapi.BooleanConfig,
-			Default:    ptr("false"),
+			Default:    new("false"),
 			Importance: connectapi.Medium,
 			Group:      group,
 			Doc:        "Whether the predicate is negated.",

@@ -18,7 +18,7 @@ const retryPause = 250 * time.Millisecond
 // and then writing to it blocks. So the store refuses appends as soon as onChange reports an error.
 type diskState struct {
 	onChange    func(error)
-	giveReserve func() bool
+	giveReserve func() bool // frees the disk space that is kept for a full disk; false if there is none
 	isFailing   atomic.Bool
 	mu          sync.Mutex // keeps calls of onChange in order
 

@@ -61,9 +61,9 @@ func VerifyFiles(ctx context.Context, fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// Verify checks every block of the files of the open index, as VerifyFiles does. take is called with the size
-// of a file before it is read.
-func (d *DB) Verify(take func(bytes int) error) error {
+// Verify checks every block of the files of the open index, as VerifyFiles does. throttle is called with the
+// size of a file before it is read, and may wait to limit the load on the disk.
+func (d *DB) Verify(throttle func(bytes int) error) error {
 	levels, err := d.pebble.SSTables()
 	if err != nil {
 		return fmt.Errorf("listing the files of the index: %w", err)
@@ -71,7 +71,7 @@ func (d *DB) Verify(take func(bytes int) error) error {
 
 	for _, level := range levels {
 		for _, table := range level {
-			if err := take(int(table.Size)); err != nil {
+			if err := throttle(int(table.Size)); err != nil {
 				return err
 			}
 			name := table.BackingSSTNum.String() + tableSuffix

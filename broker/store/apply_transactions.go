@@ -75,6 +75,7 @@ func (a *applier) loadOpenTransactions() error {
 		a.openTransactions[queue.ID(id)] = open
 	}
 
+	// Each queue learns where its oldest open transaction begins. Nothing else of its state changes.
 	for q, open := range a.openTransactions {
 		a.store.queues.Advance(q, open.First(), func(*queue.State) {})
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // ackInterval is the shortest time between two acknowledgements.
@@ -64,7 +65,7 @@ func (s *Source) Ack(batch uint64) error {
 func (a *ackSender) sendAgain() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if isClosed(a.source.ended) {
+	if wait.IsClosed(a.source.ended) {
 		return
 	}
 	if a.lastID == 0 {

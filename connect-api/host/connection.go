@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 const (
@@ -124,7 +125,7 @@ func (p *Process) notReachable(ctx context.Context, err error) error {
 		err = fmt.Errorf("not within %v: %w", p.opts.StartTimeout, err)
 	}
 	startErr := &StartError{Path: p.opts.Path, Reason: NotReachable, Err: err, Stderr: p.Stderr()}
-	if isClosed(p.exited) {
+	if wait.IsClosed(p.exited) {
 		startErr.Reason, startErr.Status = ExitedAtOnce, p.exitStatus
 	}
 	return startErr

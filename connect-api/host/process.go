@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // Options configure a plugin's process.
@@ -78,7 +79,7 @@ type Process struct {
 	stderr    lastLines
 	readers   sync.WaitGroup // of stdout and stderr
 
-	client *plugin.Client // go-plugin's; nil until the handshake
+	client *plugin.Client // go-plugin's; attached after we have read the handshake ourselves, see connection.go
 	conn   *grpc.ClientConn
 	api    connectpb.ConnectorClient
 
@@ -133,9 +134,9 @@ func Start(ctx context.Context, opts Options) (*Process, error) {
 
 // makeSocketDir makes a folder for this process alone, since a killed process leaves its socket behind.
 func (p *Process) makeSocketDir() (err error) {
-	prefix := "p"
+	prefix := "p" // short, because the path of a unix socket has at most about 100 bytes
 	if p.opts.Dir == "" {
-		prefix = "psk"
+		prefix = "psk" // in the system's temporary folder, people should see that it is Penstock's
 	}
 	p.socketDir, err = os.MkdirTemp(p.opts.Dir, prefix)
 	if err != nil {
@@ -257,7 +258,7 @@ func (p *Process) Done() <-chan struct{} {
 
 // Err returns nil while the process runs. Afterwards it returns an [*ExitError] that says how it ended.
 func (p *Process) Err() error {
-	if !isClosed(p.done) {
+	if !wait.IsClosed(p.done) {
 		return nil
 	}
 	exit := &ExitError{Path: p.opts.Path, Status: p.exitStatus, Stderr: p.Stderr()}
@@ -265,15 +266,6 @@ func (p *Process) Err() error {
 		exit.Status = fmt.Sprintf("it had not answered for %v and was killed", p.opts.AnswerTimeout)
 	}
 	return exit
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // Stop ends the process, and returns when it and all that it has started are gone. The process is asked to
@@ -286,6 +278,7 @@ func (p *Process) Stop(ctx context.Context) error {
 		close(p.stopping)
 	})
 	if !isFirstCall {
+		defer context.AfterFunc(ctx, p.killProcess)()
 		<-p.stopped
 		return nil
 	}
@@ -304,7 +297,7 @@ func (p *Process) Stop(ctx context.Context) error {
 
 // terminate asks the process to end and waits for that. An error means that it still runs.
 func (p *Process) terminate(ctx context.Context) error {
-	if isClosed(p.done) {
+	if wait.IsClosed(p.done) {
 		return nil
 	}
 	p.tree.snapshot(p.PID())

@@ -11,14 +11,14 @@ var avroDefinition = mustDefine(append(registryKeys(),
 	connectapi.ConfigKey{
 		Name:       "scrub.invalid.names",
 		Type:       connectapi.BooleanConfig,
-		Default:    ptr("false"),
+		Default:    new("false"),
 		Importance: connectapi.Medium,
 		Doc:        "Whether characters that Avro does not allow in names are replaced by _. Otherwise such a name is an error.",
 	},
 	connectapi.ConfigKey{
 		Name:    "connect.meta.data",
 		Type:    connectapi.BooleanConfig,
-		Default: ptr("true"),
+		Default: new("true"),
 		Doc: "Whether schemas have properties like connect.name, which keep what Avro does not know. Without them, " +
 			"sinks take Debezium's dates and times for plain numbers.",
 	},

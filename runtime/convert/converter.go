@@ -78,8 +78,6 @@ func mustDefine(keys ...connectapi.ConfigKey) *connectapi.ConfigDef {
 	return definition
 }
 
-func ptr[T any](v T) *T { return &v }
-
 // Classes returns the names of all converter classes, sorted.
 func Classes() []string { return slices.Sorted(maps.Keys(factories)) }
 

@@ -17,7 +17,7 @@ import (
 var decimalFormatKey = connectapi.ConfigKey{
 	Name:       "decimal.format",
 	Type:       connectapi.StringConfig,
-	Default:    ptr("BASE64"),
+	Default:    new("BASE64"),
 	OneOf:      []string{"BASE64", "NUMERIC", "base64", "numeric"},
 	Importance: connectapi.Low,
 	Group:      "Serialization",
@@ -29,7 +29,7 @@ var jsonDefinition = mustDefine(
 	connectapi.ConfigKey{
 		Name:       "schemas.enable",
 		Type:       connectapi.BooleanConfig,
-		Default:    ptr("true"),
+		Default:    new("true"),
 		Importance: connectapi.High,
 		Group:      "Schemas",
 		Display:    "Enable Schemas",
@@ -38,7 +38,7 @@ var jsonDefinition = mustDefine(
 	connectapi.ConfigKey{
 		Name:       "schemas.cache.size",
 		Type:       connectapi.IntConfig,
-		Default:    ptr("1000"),
+		Default:    new("1000"),
 		Importance: connectapi.High,
 		Group:      "Schemas",
 		Display:    "Schema Cache Size",
@@ -48,7 +48,7 @@ var jsonDefinition = mustDefine(
 	connectapi.ConfigKey{
 		Name:       "replace.null.with.default",
 		Type:       connectapi.BooleanConfig,
-		Default:    ptr("true"),
+		Default:    new("true"),
 		Importance: connectapi.Low,
 		Group:      "Schemas",
 		Display:    "Replace null with default",

@@ -17,7 +17,7 @@ var jsonSchemaDefinition = mustDefine(append(registryKeys(),
 	connectapi.ConfigKey{
 		Name:       "object.additional.properties",
 		Type:       connectapi.BooleanConfig,
-		Default:    ptr("true"),
+		Default:    new("true"),
 		Importance: connectapi.Medium,
 		Doc: "Whether schemas allow properties that they do not name. If they do, a field that is added later makes a schema " +
 			"incompatible with the one before.",

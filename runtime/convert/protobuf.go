@@ -11,7 +11,7 @@ var protobufDefinition = mustDefine(append(registryKeys(),
 	connectapi.ConfigKey{
 		Name:       "scrub.invalid.names",
 		Type:       connectapi.BooleanConfig,
-		Default:    ptr("false"),
+		Default:    new("false"),
 		Importance: connectapi.Medium,
 		Doc:        "Whether characters that Protobuf does not allow in names are replaced by _. Otherwise such a name is an error.",
 	},

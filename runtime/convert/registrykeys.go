@@ -24,7 +24,7 @@ func registryKeys() []connectapi.ConfigKey {
 			Doc: "Where the name and the password for the external registry are: URL (in schema.registry.url) or USER_INFO " +
 				"(in basic.auth.user.info).",
 			OneOf:   []string{"URL", "USER_INFO"},
-			Default: ptr("URL"),
+			Default: new("URL"),
 		},
 		{
 			Name: "basic.auth.user.info",
@@ -52,21 +52,21 @@ func registryKeys() []connectapi.ConfigKey {
 		{
 			Name:       "auto.register.schemas",
 			Type:       connectapi.BooleanConfig,
-			Default:    ptr("true"),
+			Default:    new("true"),
 			Importance: connectapi.Medium,
 			Doc:        "Whether a new schema is registered. Otherwise it must be in the registry already.",
 		},
 		{
 			Name:    "auto.register.incompatible.schemas",
 			Type:    connectapi.BooleanConfig,
-			Default: ptr("false"),
+			Default: new("false"),
 			Doc: "Whether a schema is also registered if it is not compatible with earlier ones, as after a change of a table. A " +
 				"compatibility level that was set for the subject itself is always kept to.",
 		},
 		{
 			Name:       "use.latest.version",
 			Type:       connectapi.BooleanConfig,
-			Default:    ptr("false"),
+			Default:    new("false"),
 			Importance: connectapi.Medium,
 			Doc: "Whether values are written with the latest schema of the subject, and not with their own. It needs " +
 				"auto.register.schemas=false.",
@@ -74,7 +74,7 @@ func registryKeys() []connectapi.ConfigKey {
 		{
 			Name:    "normalize.schemas",
 			Type:    connectapi.BooleanConfig,
-			Default: ptr("false"),
+			Default: new("false"),
 			Doc:     "Whether differences in the order of a schema's text are ignored when it is registered or looked up.",
 		},
 	}
@@ -82,14 +82,14 @@ func registryKeys() []connectapi.ConfigKey {
 		keys = append(keys,
 			connectapi.ConfigKey{
 				Name:       string(kind) + ".subject.name.strategy",
-				Default:    ptr("io.confluent.kafka.serializers.subject.TopicNameStrategy"),
+				Default:    new("io.confluent.kafka.serializers.subject.TopicNameStrategy"),
 				Importance: connectapi.Medium,
 				Doc: "How the subject of a schema is named: TopicNameStrategy (after the topic), RecordNameStrategy (after the " +
 					"schema) or TopicRecordNameStrategy (after both).",
 			},
 			connectapi.ConfigKey{
 				Name:    string(kind) + ".schema.id.serializer",
-				Default: ptr("io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"),
+				Default: new("io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"),
 				Doc: "Where the id of a schema is written: PrefixSchemaIdSerializer (before the data) or " +
 					"HeaderSchemaIdSerializer (in a header of the record). Both are read.",
 			})
@@ -98,7 +98,7 @@ func registryKeys() []connectapi.ConfigKey {
 	for i := range keys {
 		key := &keys[i]
 		if key.Default == nil {
-			key.Default = ptr("")
+			key.Default = new("")
 		}
 		key.Group = "Schema Registry"
 		key.Display = key.Name

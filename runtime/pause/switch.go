@@ -7,9 +7,10 @@ import (
 
 // Switch pauses and resumes one task. It is safe for concurrent use.
 type Switch struct {
-	mu       sync.Mutex
-	isPaused bool
-	resumed  chan struct{} // closed while the task is not paused
+	mu        sync.Mutex
+	isPaused  bool
+	resumed   chan struct{} // closed while the task is not paused
+	interrupt func()        // see InterruptOnPause
 }
 
 // NewSwitch returns the switch of a task that is not paused.
@@ -28,6 +29,21 @@ func (s *Switch) Pause() {
 	if !s.isPaused {
 		s.isPaused = true
 		s.resumed = make(chan struct{})
+	}
+	if s.interrupt != nil {
+		s.interrupt()
+	}
+}
+
+// InterruptOnPause sets the function that Pause calls to end the task's wait for records. If the task is paused
+// already, it is called at once. It must not block.
+func (s *Switch) InterruptOnPause(interrupt func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.interrupt = interrupt
+	if s.isPaused {
+		interrupt()
 	}
 }
 

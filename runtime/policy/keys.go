@@ -8,7 +8,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 		{
 			Name:    "errors.retry.timeout",
 			Type:    connectapi.LongConfig,
-			Default: ptr("0"),
+			Default: new("0"),
 			Width:   connectapi.MediumWidth,
 			Display: "Retry Timeout for Errors",
 			Doc: "Accepted for compatibility, without effect: transforms and converters would fail again, " +
@@ -17,7 +17,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 		{
 			Name:    "errors.retry.delay.max.ms",
 			Type:    connectapi.LongConfig,
-			Default: ptr("60000"),
+			Default: new("60000"),
 			Width:   connectapi.MediumWidth,
 			Display: "Maximum Delay Between Retries for Errors",
 			Doc:     "Accepted for compatibility, without effect; see errors.retry.timeout.",
@@ -25,7 +25,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 		{
 			Name:    "errors.tolerance",
 			Type:    connectapi.StringConfig,
-			Default: ptr("none"),
+			Default: new("none"),
 			OneOf:   []string{"none", "all"},
 			Width:   connectapi.ShortWidth,
 			Display: "Error Tolerance",
@@ -34,7 +34,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 		{
 			Name:    "errors.log.enable",
 			Type:    connectapi.BooleanConfig,
-			Default: ptr("false"),
+			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Errors",
 			Doc:     "Whether each tolerated failure is logged.",
@@ -42,7 +42,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 		{
 			Name:    "errors.log.include.messages",
 			Type:    connectapi.BooleanConfig,
-			Default: ptr("false"),
+			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Error Details",
 			Doc:     "Whether the log line of a tolerated failure has the record's topic, partition and offset.",
@@ -64,21 +64,21 @@ func deadLetterQueueKeys() []connectapi.ConfigKey {
 		{
 			Name:    "errors.deadletterqueue.topic.name",
 			Type:    connectapi.StringConfig,
-			Default: ptr(""),
+			Default: new(""),
 			Display: "Dead Letter Queue Topic Name",
 			Doc:     "Topic for records that failed; empty: none.",
 		},
 		{
 			Name:    "errors.deadletterqueue.topic.replication.factor",
 			Type:    connectapi.ShortConfig,
-			Default: ptr("3"),
+			Default: new("3"),
 			Display: "Dead Letter Queue Topic Replication Factor",
 			Doc:     "Replication factor the topic is created with.",
 		},
 		{
 			Name:    "errors.deadletterqueue.context.headers.enable",
 			Type:    connectapi.BooleanConfig,
-			Default: ptr("false"),
+			Default: new("false"),
 			Display: "Enable Error Context Headers",
 			Doc:     "Whether headers that say what failed are added to those records.",
 		},

@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/runtime/pause"
 )
 
 func TestLateAnswerIsNotTakenForThatOfTheNextRequest(t *testing.T) {
@@ -34,7 +35,7 @@ func TestSeekEndsAPollOfAnIdleTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	task := &Task{client: client}
+	task := &Task{client: client, cfg: Config{Pause: pause.NewSwitch()}}
 	polled := make(chan error, 1)
 	go func() {
 		fetches, err := task.poll(t.Context())

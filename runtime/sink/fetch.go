@@ -66,10 +66,12 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 	}
 }
 
-// poll carries out pending seeks, and waits for records. It returns none if ctx ends or another seek comes.
+// poll carries out pending seeks, and waits for records. It returns none if ctx ends, if the task is paused, or if
+// another seek comes.
 func (t *Task) poll(ctx context.Context) (kgo.Fetches, error) {
 	polling, interrupt := context.WithCancel(ctx)
 	defer interrupt()
+	t.cfg.Pause.InterruptOnPause(interrupt)
 
 	if offsets := t.seeks.take(interrupt); len(offsets) > 0 {
 		if err := t.seek(ctx, offsets); err != nil {

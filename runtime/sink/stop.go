@@ -25,6 +25,9 @@ func (t *Task) drain(ctx, work context.Context) error {
 	defer context.AfterFunc(drainCtx, t.stream.Close)()
 
 	if err := t.flushAndCommit(drainCtx, flushAll); err != nil {
+		if drainCtx.Err() == nil && !wait.IsClosed(t.stream.Done()) {
+			return fmt.Errorf("draining the task failed; what was not committed is read again: %w", err)
+		}
 		return fmt.Errorf("the task did not drain within %v and was cut off; "+
 			"what was not committed is read again: %w", timeout, err)
 	}

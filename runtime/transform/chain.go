@@ -205,5 +205,3 @@ func must(d *connectapi.ConfigDef, err error) *connectapi.ConfigDef {
 	}
 	return d
 }
-
-func ptr[T any](v T) *T { return &v }

@@ -10,8 +10,8 @@ import (
 
 var extractDef = must(connectapi.NewConfigDef(
 	connectapi.ConfigKey{Name: "field", Type: connectapi.StringConfig, Required: true, Importance: connectapi.Medium, Doc: "Field to extract."},
-	connectapi.ConfigKey{Name: "field.syntax.version", Type: connectapi.StringConfig, Default: ptr("V1"), OneOf: []string{"V1", "V2"}, Importance: connectapi.High, Doc: "V1: a name; V2: a path with dots, names with dots in backticks."},
-	connectapi.ConfigKey{Name: "replace.null.with.default", Type: connectapi.BooleanConfig, Default: ptr("true"), Importance: connectapi.Medium, Doc: "Whether a null field that has a default gives the default."},
+	connectapi.ConfigKey{Name: "field.syntax.version", Type: connectapi.StringConfig, Default: new("V1"), OneOf: []string{"V1", "V2"}, Importance: connectapi.High, Doc: "V1: a name; V2: a path with dots, names with dots in backticks."},
+	connectapi.ConfigKey{Name: "replace.null.with.default", Type: connectapi.BooleanConfig, Default: new("true"), Importance: connectapi.Medium, Doc: "Whether a null field that has a default gives the default."},
 ))
 
 // extract is org.apache.kafka.connect.transforms.ExtractField.

@@ -16,11 +16,11 @@ var unwrapDef = must(connectapi.NewConfigDef(
 	},
 	connectapi.ConfigKey{Name: "drop.tombstones", Type: connectapi.BooleanConfig, Importance: connectapi.Low, Doc: "Older form, with delete.handling.mode: whether tombstones are dropped (true)."},
 	connectapi.ConfigKey{Name: "delete.handling.mode", Type: connectapi.StringConfig, OneOf: []string{"drop", "rewrite", "none"}, Importance: connectapi.Low, Doc: "Older form: what becomes of delete events."},
-	connectapi.ConfigKey{Name: "add.fields", Type: connectapi.ListConfig, Default: ptr(""), Importance: connectapi.Low, Doc: "Envelope fields added to the row, such as op, table, source.ts_ms; name:new renames."},
-	connectapi.ConfigKey{Name: "add.fields.prefix", Type: connectapi.StringConfig, Default: ptr("__"), Importance: connectapi.Low, Doc: "Prefix of added fields."},
-	connectapi.ConfigKey{Name: "add.headers", Type: connectapi.ListConfig, Default: ptr(""), Importance: connectapi.Low, Doc: "Envelope fields added as headers."},
-	connectapi.ConfigKey{Name: "add.headers.prefix", Type: connectapi.StringConfig, Default: ptr("__"), Importance: connectapi.Low, Doc: "Prefix of added headers."},
-	connectapi.ConfigKey{Name: "route.by.field", Type: connectapi.StringConfig, Default: ptr(""), Importance: connectapi.Low, Doc: "Field of the row whose value becomes the topic."},
+	connectapi.ConfigKey{Name: "add.fields", Type: connectapi.ListConfig, Default: new(""), Importance: connectapi.Low, Doc: "Envelope fields added to the row, such as op, table, source.ts_ms; name:new renames."},
+	connectapi.ConfigKey{Name: "add.fields.prefix", Type: connectapi.StringConfig, Default: new("__"), Importance: connectapi.Low, Doc: "Prefix of added fields."},
+	connectapi.ConfigKey{Name: "add.headers", Type: connectapi.ListConfig, Default: new(""), Importance: connectapi.Low, Doc: "Envelope fields added as headers."},
+	connectapi.ConfigKey{Name: "add.headers.prefix", Type: connectapi.StringConfig, Default: new("__"), Importance: connectapi.Low, Doc: "Prefix of added headers."},
+	connectapi.ConfigKey{Name: "route.by.field", Type: connectapi.StringConfig, Default: new(""), Importance: connectapi.Low, Doc: "Field of the row whose value becomes the topic."},
 ))
 
 // unwrap is io.debezium.transforms.ExtractNewRecordState: the row out of a change event. Unlike Debezium's it also

@@ -66,8 +66,8 @@ func storedTaskConfig(connector, task map[string]string) map[string]string {
 	return stored
 }
 
-// publishTasksIfDue publishes the tasks that a connector has generated, unless they are in force. That may be
-// because they are new, because the last attempt failed, or because others were committed since: stopping a
+// publishTasksIfDue publishes the tasks that a connector has generated if the config topic does not have them.
+// That is so when they are new, when the last attempt failed, or when others were committed since: stopping a
 // connector commits that it has none.
 func (h *Herder) publishTasksIfDue(name string) {
 	generated := h.publisher[name]

@@ -7,7 +7,7 @@
 //   - records.go has the format of the topic.
 //   - change.go writes. A writer takes the transactional id that all registries of a topic share, which ends the right
 //     of the previous writer to write. Then it reads the topic to its end, decides, and writes. If another worker took
-//     the id meanwhile, nothing was written, and it begins again. So ids and versions are given only once.
+//     the id meanwhile, the write is refused, and it begins again. So ids and versions are given only once.
 //   - register.go, delete.go and settings.go are the calls that change something, lookup.go those that do not.
 //   - lastid.go keeps ids from being given again after the topic was lost.
 //   - subject.go has the names of subjects and contexts.

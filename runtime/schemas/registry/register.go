@@ -153,7 +153,7 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 		}
 	}
 
-	if alive := live(versions); len(alive) > 0 { // what protects the data of one version protects that of the next
+	if alive := live(versions); len(alive) > 0 { // a new version inherits rules, such as encryption
 		latest := alive[len(alive)-1].schema
 		c.schema.Metadata, c.schema.RuleSet = latest.Metadata, latest.RuleSet
 	}
