@@ -25,7 +25,7 @@ func (tc translationCase) check(t *testing.T, class string, latest schemas.Schem
 	if class == "AvroConverter" {
 		cfg["connect.meta.data"] = "false"
 	}
-	c := registeredConverterFor(t, &lastSchemaRegistry{last: schemas.Version{Schema: latest, Version: 1}}, class, cfg)
+	c := registeredConverterFor(t, &lastSchemaRegistry{last: schemas.Version{ID: 1, Schema: latest, Version: 1}}, class, cfg)
 	s := connectapi.NewStruct("Row").Field("a", rowMap).Field("b", rowList).Field("x", tc.column).MustBuild()
 	row := value(t, s, map[string]any{"a": map[string]any{"k": innerRow}, "b": []any{innerRow}, "x": tc.value})
 

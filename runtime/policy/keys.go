@@ -84,5 +84,3 @@ func deadLetterQueueKeys() []connectapi.ConfigKey {
 		},
 	}
 }
-
-func ptr(s string) *string { return &s }
