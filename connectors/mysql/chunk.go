@@ -6,14 +6,17 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// chunkBytes is when a chunk is handed on.
-const chunkBytes = 256 << 10
+// chunkBytes is when a chunk is handed on. With the lengths of its rows it fits into a batch of 1 MiB.
+const chunkBytes = 896 << 10
 
 // chunk is what the reading goroutine hands to Read: rows, already encoded, and the position behind the last whole
 // transaction among them.
 type chunk struct {
 	rows []chunkRow
 	buf  []byte
+
+	processedAt time.Time // of the last row
+
 	// pos stands behind posRows rows; valid if hasPos.
 	pos     position
 	posRows int

@@ -48,6 +48,9 @@ type Config struct {
 	Tombstones bool   `connect:"tombstones.on.delete,default=true,importance=medium" doc:"Whether a delete event is followed by a tombstone."`
 	Skipped    string `connect:"skipped.operations,default=t,selects,importance=low" doc:"Of c, u, d and t (truncate), or none: operations that are not sent."`
 
+	SchemaNames string `connect:"schema.name.adjustment.mode,default=none,importance=low" doc:"none, avro (characters that Avro forbids in the names of schemas become _) or avro_unicode (they become _uXXXX)."`
+	FieldNames  string `connect:"field.name.adjustment.mode,default=none,importance=low" doc:"none, avro or avro_unicode: the same for the names of fields."`
+
 	HistoryTopic string `connect:"schema.history.internal.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default <prefix>.schema-history."`
 
 	ConnectTimeout int64 `connect:"connect.timeout.ms,default=30000,min=100,importance=low" doc:"How long a connection may take (ms)."`
@@ -112,6 +115,8 @@ func (c *Config) static() error {
 	one("decimal.handling.mode", c.Decimal, "precise", "double", "string")
 	one("bigint.unsigned.handling.mode", c.BigintU, "long", "precise")
 	one("time.precision.mode", c.Time, "adaptive_time_microseconds", "connect")
+	one("schema.name.adjustment.mode", c.SchemaNames, "none", adjustAvro, adjustAvroUnicode)
+	one("field.name.adjustment.mode", c.FieldNames, "none", adjustAvro, adjustAvroUnicode)
 	one("binary.handling.mode", c.Binary, "bytes", "base64", "base64-url-safe", "hex")
 	one("database.ssl.mode", c.SSLMode, "disabled", "disable", "preferred", "required", "trust", "verify_ca", "verify-ca", "verify_identity", "verify-full")
 	if c.Prefix == "" || strings.ContainsFunc(c.Prefix, func(r rune) bool {

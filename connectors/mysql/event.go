@@ -24,7 +24,10 @@ type capture struct {
 func newCapture(cfg *Config, f *filter, source *connectapi.Schema, t *Table) (*capture, error) {
 	c := &capture{table: t}
 	topic := topicName(cfg.Prefix + "." + t.DB + "." + t.Name)
-	vb := connectapi.NewStruct(topic + ".Value").Optional()
+	name := adjustSchemaName(cfg.SchemaNames, topic)
+	fields := fieldNames{cfg.FieldNames, map[string]string{}}
+
+	vb := connectapi.NewStruct(name + ".Value").Optional()
 	byName := map[string]*column{}
 	for _, col := range t.Columns {
 		in := f.column(t.DB, t.Name, col.Name)
@@ -37,19 +40,23 @@ func newCapture(cfg *Config, f *filter, source *connectapi.Schema, t *Table) (*c
 		if err != nil {
 			return nil, fmt.Errorf("table %s: %w", t.id(), err)
 		}
+		field, err := fields.add(col.Name)
+		if err != nil {
+			return nil, fmt.Errorf("table %s: %w", t.id(), err)
+		}
 		byName[strings.ToLower(col.Name)] = enc
 		if !in {
 			c.columns = append(c.columns, nil)
 			continue
 		}
-		vb.Field(col.Name, enc.schema)
+		vb.Field(field, enc.schema)
 		c.columns = append(c.columns, enc)
 	}
 	var err error
 	if c.value, err = vb.Build(); err != nil {
 		return nil, err
 	}
-	c.envelope, err = connectapi.NewStruct(topic+".Envelope").Version(2).
+	c.envelope, err = connectapi.NewStruct(name+".Envelope").Version(2).
 		Field("before", c.value).Field("after", c.value).Field("source", source).Field("transaction", transactionSchema).
 		Field("op", connectapi.StringSchema).Field("ts_ms", connectapi.OptionalInt64Schema).
 		Field("ts_us", connectapi.OptionalInt64Schema).Field("ts_ns", connectapi.OptionalInt64Schema).Build()
@@ -57,13 +64,13 @@ func newCapture(cfg *Config, f *filter, source *connectapi.Schema, t *Table) (*c
 		return nil, err
 	}
 	if len(t.Key) > 0 {
-		kb := connectapi.NewStruct(topic + ".Key")
+		kb := connectapi.NewStruct(name + ".Key")
 		for _, k := range t.Key {
 			enc := byName[strings.ToLower(k)]
 			if enc == nil {
 				return nil, fmt.Errorf("table %s: key column %s is not among its columns", t.id(), k)
 			}
-			kb.Field(enc.Name, enc.schema)
+			kb.Field(adjustName(cfg.FieldNames, enc.Name), enc.schema)
 			c.keyCols = append(c.keyCols, enc)
 			c.keyIndex = append(c.keyIndex, t.column(k))
 		}
@@ -203,7 +210,10 @@ func (c *capture) emit(out *chunk, op string, before, after []any, clean bool, o
 	if len(before) > 0 && len(before) != len(c.columns) || len(after) > 0 && len(after) != len(c.columns) {
 		return fmt.Errorf("a row of table %s has %d columns, its schema %d", c.table.id(), max(len(before), len(after)), len(c.columns))
 	}
-	now := time.Now()
+	if op != "r" || len(out.rows) == 0 { // the rows of a snapshot that are sent together share their time
+		out.processedAt = time.Now()
+	}
+	now := out.processedAt
 	keyOf := after
 	if op == "d" {
 		keyOf = before

@@ -21,7 +21,7 @@ var otherKeys = []connectapi.OtherKey{
 	{Pattern: `include\.schema\.changes|include\.schema\.comments|include\.query|provide\.transaction\.metadata|extended\.headers\.enabled`, Ignored: "this information is not sent yet"},
 	{Pattern: `signal\..*|incremental\.snapshot\..*|read\.only`, Ignored: "signals and incremental snapshots are not supported yet"},
 	{Pattern: `heartbeat\..*|topic\.heartbeat\.prefix`, Ignored: "positions move without heartbeats"},
-	{Pattern: `topic\.(delimiter|transaction|naming\.strategy|cache\.size)|(schema|field)\.name\.adjustment\.mode`, Ignored: "topics and schemas are named as Debezium does by default"},
+	{Pattern: `topic\.(delimiter|transaction|naming\.strategy|cache\.size)`, Ignored: "topics are named as Debezium does by default"},
 	{Pattern: `snapshot\.locking\.mode|snapshot\.max\.threads.*|snapshot\.delay\.ms|streaming\.delay\.ms|snapshot\.tables\.order\.by\.row\.count|snapshot\.new\.tables`, Ignored: "a snapshot locks for a moment at most, and reads one table after the other"},
 	{Pattern: `event\..*failure\.handling\.mode|inconsistent\.schema\.handling\.mode|errors\.max\.retries|retriable\.restart\..*`, Ignored: "what can't be read fails the task, which is started again by itself (errors.restart.*)"},
 	{Pattern: `skip\.messages\.without\.change|enable\.time\.adjuster|unavailable\.value\.placeholder|(column|datatype)\.propagate\.source\.type|table\.ignore\.builtin`, Ignored: "not supported yet; events are as Debezium makes them by default"},
