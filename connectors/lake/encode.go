@@ -8,19 +8,20 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // rows stages rows as column values, straight from their encoded bytes: those of byte arrays point into the batch, or
 // into the arena if they were made.
 type rows struct {
-	layout  *layout
-	cols    [][]parquet.Value
-	n       int
-	arena   []byte
-	topic   []byte
-	history []byte
-	mark    []int
+	layout    *layout
+	cols      [][]parquet.Value
+	n         int
+	arena     []byte
+	topic     []byte
+	history   []byte
+	partition int32
+	mark      []int
 }
 
 func newRows(l *layout, topic, history string) *rows {
@@ -33,9 +34,39 @@ func newRows(l *layout, topic, history string) *rows {
 	}
 }
 
+// The positions of ownColumns, which follow those of the layout.
+const (
+	topicPosition = iota
+	partitionPosition
+	offsetPosition
+	historyPosition
+)
+
+// values returns the staged values of a column. Those that are the same in all rows of a file are made only once.
+func (w *rows) values(col int) []parquet.Value {
+	var constant parquet.Value
+	switch col - w.layout.leaves {
+	case topicPosition:
+		constant = parquet.ByteArrayValue(w.topic)
+	case partitionPosition:
+		constant = parquet.Int32Value(w.partition)
+	case historyPosition:
+		constant = parquet.ByteArrayValue(w.history)
+	default:
+		return w.cols[col]
+	}
+
+	for len(w.cols[col]) < w.n {
+		w.cols[col] = append(w.cols[col], constant)
+	}
+	return w.cols[col][:w.n]
+}
+
 // reset forgets the rows, keeping the memory.
 func (w *rows) reset() {
-	for i := range w.cols {
+	offsets := w.layout.leaves + offsetPosition
+	w.cols[offsets] = w.cols[offsets][:0]
+	for i := range w.layout.leaves {
 		clear(w.cols[i]) // the batch's bytes must not be held
 		w.cols[i] = w.cols[i][:0]
 	}
@@ -57,11 +88,8 @@ func (w *rows) add(r *connectapi.Record) error {
 		}
 		return err
 	}
-	i := w.layout.leaves
-	w.cols[i] = append(w.cols[i], parquet.ByteArrayValue(w.topic).Level(0, 0, i))
-	w.cols[i+1] = append(w.cols[i+1], parquet.Int32Value(r.Original.Partition).Level(0, 0, i+1))
-	w.cols[i+2] = append(w.cols[i+2], parquet.Int64Value(r.Original.Offset).Level(0, 0, i+2))
-	w.cols[i+3] = append(w.cols[i+3], parquet.ByteArrayValue(w.history).Level(0, 0, i+3))
+	w.partition = r.Original.Partition
+	w.put(w.layout.leaves+offsetPosition, parquet.Int64Value(r.Original.Offset), 0, 0)
 	w.n++
 	return nil
 }
@@ -125,8 +153,13 @@ func (w *rows) key(k connectapi.Value) error {
 	return nil
 }
 
+// put stages a value. A column's writer does not look at the column index of its values, so those without levels are
+// taken as they are, which is much faster.
 func (w *rows) put(col int, v parquet.Value, rep, def int) {
-	w.cols[col] = append(w.cols[col], v.Level(rep, def, col))
+	if rep != 0 || def != 0 {
+		v = v.Level(rep, def, col)
+	}
+	w.cols[col] = append(w.cols[col], v)
 }
 
 // nulls says in every column of c that there is nothing below level def.

@@ -8,10 +8,12 @@ import (
 	"io/fs"
 	"strconv"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
+	"github.com/parquet-go/parquet-go/compress/snappy"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Keys of a file's metadata.
@@ -33,7 +35,14 @@ const (
 )
 
 var codecs = map[string]compress.Codec{
-	"snappy": &parquet.Snappy, "zstd": &parquet.Zstd, "gzip": &parquet.Gzip, "none": &parquet.Uncompressed,
+	"snappy": &fastSnappy{}, "zstd": &parquet.Zstd, "gzip": &parquet.Gzip, "none": &parquet.Uncompressed,
+}
+
+// fastSnappy is Snappy at the level of its original implementation. That of the library takes twice as long.
+type fastSnappy struct{ snappy.Codec }
+
+func (*fastSnappy) Encode(dst, src []byte) ([]byte, error) {
+	return s2.EncodeSnappy(dst[:cap(dst)], src), nil
 }
 
 // file is a Parquet file being written.
@@ -98,7 +107,7 @@ func (f *file) drain() error {
 		return nil
 	}
 	for i, c := range f.pw.ColumnWriters() {
-		if _, err := c.WriteRowValues(f.rows.cols[i]); err != nil {
+		if _, err := c.WriteRowValues(f.rows.values(i)); err != nil {
 			return fmt.Errorf("writing %s of %s: %w", f.rows.layout.parquet.Columns()[i], f.name(), err)
 		}
 	}

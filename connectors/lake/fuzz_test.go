@@ -3,7 +3,7 @@ package lake
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // FuzzRows stages any bytes as a value of every type: no panic, and a row is staged whole or not at all (I5).
@@ -40,9 +40,9 @@ func FuzzRows(f *testing.F) {
 			if err == nil != (w.n == i+1) {
 				t.Fatalf("%d rows after %v", w.n, err)
 			}
-			for c, col := range w.cols {
+			for c := range w.cols {
 				starts := 0
-				for _, v := range col {
+				for _, v := range w.values(c) {
 					if v.RepetitionLevel() == 0 {
 						starts++
 					}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Sink is the connector lake.
@@ -35,19 +35,20 @@ var Sink = connectapi.Sink[Config]{
 
 // task writes the files of its partitions.
 type task struct {
-	cfg      Config
-	host     connectapi.SinkContext
-	store    store
-	parts    *partitioner
-	layouts  layouts
-	now      func() time.Time
-	of       map[connectapi.TopicPartition]*partition
-	last     *partition
-	open     int
-	dirty    []*file // with staged rows
-	broken   error   // a file whose rows may be lost: the task must not go on
-	timer    *time.Timer
-	deadline time.Time // when the clock ends files; zero: never
+	cfg       Config
+	host      connectapi.SinkContext
+	store     store
+	parts     *partitioner
+	layouts   layouts
+	now       func() time.Time
+	batchTime time.Time // when the current call of Write began
+	of        map[connectapi.TopicPartition]*partition
+	last      *partition
+	open      int
+	dirty     []*file // with staged rows
+	broken    error   // a file whose rows may be lost: the task must not go on
+	timer     *time.Timer
+	deadline  time.Time // when the clock ends files; zero: never
 
 	files, rows, bytes float64
 }

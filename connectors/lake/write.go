@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Write takes records; they are durable once their files are published.
@@ -21,6 +21,7 @@ func (t *task) Write(ctx context.Context, rs *connectapi.Records) (err error) {
 	if err := t.endDue(ctx, false); err != nil {
 		return err
 	}
+	t.batchTime = t.now()
 	for r := range rs.All() {
 		p := t.partition(r)
 		if r.Original.Offset < p.next { // taken before a part of this call was tried again
@@ -126,13 +127,12 @@ func (t *task) write(ctx context.Context, p *partition, at slotKey, when time.Ti
 			}
 		}
 	}
-	now := t.now()
 	if p.count == 0 {
-		p.opened, p.began = now, when
+		p.opened, p.began = t.now(), when
 	}
 	p.count++
 	p.bytes += int64(len(r.Key.Encoded()) + len(r.Value.Encoded()))
-	p.touched = now
+	p.touched = t.batchTime
 	return nil, nil
 }
 
