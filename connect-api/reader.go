@@ -23,6 +23,11 @@ func NewReader(encoded []byte) Reader {
 	return Reader{buf: encoded}
 }
 
+// Reset makes the reader read another value.
+func (r *Reader) Reset(encoded []byte) {
+	r.buf, r.off, r.err, r.emptyValues = encoded, 0, nil, 0
+}
+
 // Err returns the first error.
 func (r *Reader) Err() error {
 	return r.err

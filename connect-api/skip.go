@@ -45,6 +45,7 @@ func (s *Schema) addSkipSteps() {
 				s.skipSteps = append(s.skipSteps, step)
 			}
 		}
+		s.fieldSteps = append(s.fieldSteps, uint32(len(s.skipSteps))) // where the last field ends
 	}
 	s.skipSteps[0].next = uint32(len(s.skipSteps))
 }
@@ -96,11 +97,36 @@ func skipFieldsFast(b []byte, off int, s *Schema, field int) int {
 
 // followSteps follows the steps from i to end.
 func followSteps(b []byte, off int, steps []skipStep, i, end int) int {
-	for i < end {
+	steps = steps[:end]
+	for {
+		off, i = followPlainSteps(b, off, steps, i)
+		if off < 0 || off > len(b) {
+			return -1
+		}
+		if i >= end {
+			return off
+		}
+
+		if s := steps[i].schema; s.typ == TypeStruct {
+			off = skipFastPresent(b, off, s)
+		} else {
+			off = skipFastBlocks(b, off, s)
+		}
+		if off < 0 {
+			return -1
+		}
+		i++
+	}
+}
+
+// followPlainSteps follows steps until their end, or until it has found the value of a step of the kind skipOther. It
+// returns the offset and the step at which it stopped. It calls no function, so that its variables stay in registers.
+func followPlainSteps(b []byte, off int, steps []skipStep, i int) (int, int) {
+	for i < len(steps) {
 		step := &steps[i]
 		if step.optional {
 			if off >= len(b) {
-				return -1
+				return -1, i
 			}
 			marker := b[off]
 			off++
@@ -109,7 +135,7 @@ func followSteps(b []byte, off int, steps []skipStep, i, end int) int {
 				continue
 			}
 			if marker != notNullMarker {
-				return -1
+				return -1, i
 			}
 		}
 		i++
@@ -121,12 +147,12 @@ func followSteps(b []byte, off int, steps []skipStep, i, end int) int {
 				off++
 			}
 			if off >= len(b) {
-				return -1
+				return -1, i
 			}
 			if b[off] >= 0x80 { // the tenth byte is the last one, and has one bit
 				off++
 				if off >= len(b) || b[off] > 1 {
-					return -1
+					return -1, i
 				}
 			}
 			off++
@@ -136,7 +162,7 @@ func followSteps(b []byte, off int, steps []skipStep, i, end int) int {
 
 		case skipText:
 			if off >= len(b) {
-				return -1
+				return -1, i
 			}
 			length, width := uint64(b[off]), 1 // zigzag: twice the length
 			if length >= 0x80 {
@@ -144,26 +170,15 @@ func followSteps(b []byte, off int, steps []skipStep, i, end int) int {
 			}
 			isNegative := length&1 != 0
 			if width <= 0 || isNegative || length>>1 > uint64(len(b)-off-width) {
-				return -1
+				return -1, i
 			}
 			off += width + int(length>>1)
 
 		case skipOther:
-			if step.schema.typ == TypeStruct {
-				off = skipFastPresent(b, off, step.schema)
-			} else {
-				off = skipFastBlocks(b, off, step.schema)
-			}
-			if off < 0 {
-				return -1
-			}
+			return off, i - 1
 		}
 	}
-
-	if off > len(b) {
-		return -1
-	}
-	return off
+	return off, i
 }
 
 // skipFastBlocks is skipFastPresent for an array or a map.
@@ -213,6 +228,20 @@ func (r *Reader) SkipPresent(s *Schema) {
 		return
 	}
 	r.skipSlowlyPresent(s)
+}
+
+// SkipFields skips the fields of a struct from the index first, at which the reader must be, to the one before end.
+func (r *Reader) SkipFields(s *Schema, first, end int) {
+	if r.err != nil || first == end {
+		return
+	}
+	if off := followSteps(r.buf, r.off, s.skipSteps, int(s.fieldSteps[first]), int(s.fieldSteps[end])); off >= 0 {
+		r.off = off
+		return
+	}
+	for _, f := range s.fields[first:end] {
+		r.skipSlowly(f.Schema)
+	}
 }
 
 // skipSlowly is Skip without skipFast.

@@ -60,7 +60,7 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 
 	// The first client checks the configuration, and has the decompressor that ours wraps.
 	c := &Clients{cfg: cfg, log: log}
-	client, err := c.newClient("check", nil)
+	client, err := c.newClient("check", nil, kgo.WithPools(&c.records))
 	if err != nil {
 		return nil, err
 	}
@@ -153,6 +153,9 @@ func (c *Clients) Consumer(role, group string, overrides map[string]string, opts
 		kgo.BlockRebalanceOnPoll(),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.MetadataMaxAge(5 * time.Second), // so that new topics are found soon; Kafka's default is 5 minutes
+	}
+	if settings["fetch.max.bytes"] == "" && settings["max.partition.fetch.bytes"] == "" {
+		base = append(base, kgo.WithHooks(&fetchSizer{}))
 	}
 	return c.newClient(role, settings, append(append(base, fromSettings...), opts...)...)
 }

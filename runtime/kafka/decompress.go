@@ -2,8 +2,11 @@ package kafka
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"sync"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -37,6 +40,9 @@ func newDecompressor(client *kgo.Client) (kgo.Decompressor, error) {
 // Decompress returns the records of a batch.
 func (d decompressor) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	records, err := d.Decompressor.Decompress(compressed, codec)
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) {
+		records, err = decompressLargeWindow(compressed)
+	}
 	if err != nil || len(records) <= harmlessSize {
 		return records, err
 	}
@@ -44,6 +50,27 @@ func (d decompressor) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 		return nil, fmt.Errorf("%w: its records and headers are too many", kgo.ErrMaxDecompress)
 	}
 	return records, nil
+}
+
+// maxZstdWindow is the window of zstd's highest level, which Java's producer declares for the smallest batch, too.
+const maxZstdWindow = 128 << 20
+
+var largeWindowDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
+	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxZstdWindow))
+})
+
+// decompressLargeWindow decompresses zstd whose window is larger than MaxDecompressed, which the library refuses.
+func decompressLargeWindow(compressed []byte) ([]byte, error) {
+	decoder, err := largeWindowDecoder()
+	if err != nil {
+		return nil, err
+	}
+
+	records, err := decoder.DecodeAll(compressed, nil)
+	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || len(records) > MaxDecompressed {
+		return nil, kgo.ErrMaxDecompress
+	}
+	return records, err
 }
 
 // takesTooMuchMemory reports whether records take more than maxBatchMemory when they are decoded. It stops at the first

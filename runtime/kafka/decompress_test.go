@@ -25,11 +25,7 @@ func emptyRecords(records, headers int) []byte {
 }
 
 func TestBatchesThatTakeTooMuchMemoryAreRefused(t *testing.T) {
-	clients, err := New(Config{Bootstrap: []string{"127.0.0.1:1"}}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := clients.Raw("test")
+	client, err := newOfflineClients(t).Raw("test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,5 +57,57 @@ func TestBatchesThatTakeTooMuchMemoryAreRefused(t *testing.T) {
 				t.Errorf("%d bytes came back, want %d: %v", len(got), len(c.records), err)
 			}
 		})
+	}
+}
+
+func newOfflineClients(t *testing.T) *Clients {
+	t.Helper()
+	clients, err := New(Config{Bootstrap: []string{"127.0.0.1:1"}}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return clients
+}
+
+func TestZstdOfTheHighestLevelIsRead(t *testing.T) {
+	const magic, window128MiB, lastRawBlock = "\x28\xb5\x2f\xfd", "\x00\x88", "\x29\x00\x00"
+
+	got, err := newOfflineClients(t).decompressor.Decompress([]byte(magic+window128MiB+lastRawBlock+"hello"), kgo.CodecZstd)
+
+	if string(got) != "hello" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestLZ4FramesNameTheirSizeAndComeBack(t *testing.T) {
+	clients := newOfflineClients(t)
+	for _, count := range []int{100_000, 1, 1000} {
+		records := emptyRecords(count, 1)
+
+		frame, codec := lz4Compressor{}.Compress(new(bytes.Buffer), records)
+		got, err := clients.decompressor.Decompress(frame, codec)
+
+		if err != nil || !bytes.Equal(got, records) || lz4ContentSize(frame) != uint64(len(records)) {
+			t.Errorf("%d bytes: the frame names %d, and %d came back: %v", len(records), lz4ContentSize(frame), len(got), err)
+		}
+		clients.records.PutDecompressBytes(got)
+	}
+}
+
+func TestFetchLimitsFollowTheCompression(t *testing.T) {
+	sizer := &fetchSizer{}
+	client, err := newOfflineClients(t).Raw("test", kgo.WithHooks(sizer))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+
+	for _, ratio := range []int{32, 1} {
+		batch := kgo.FetchBatchMetrics{CompressedBytes: maxFetchPerBroker / ratio, UncompressedBytes: maxFetchPerBroker}
+		sizer.OnFetchBatchRead(kgo.BrokerMetadata{}, "t", 0, batch)
+
+		if got := client.OptValue(kgo.FetchMaxPartitionBytes); got != int32(maxFetchPerPartition/ratio) {
+			t.Errorf("with a ratio of %d the limit is %v", ratio, got)
+		}
 	}
 }

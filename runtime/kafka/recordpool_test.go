@@ -8,7 +8,7 @@ import (
 
 func TestPoolReturnsSlicesWithEnoughRoom(t *testing.T) {
 	pool := &recordPool{}
-	for _, wanted := range []int{17, 1000, 1024, 1025, 1 << maxRecordClass} {
+	for _, wanted := range []int{17, 1000, 1024, 1025, maxPooledRecords} {
 		for _, putBack := range []int{wanted - 1, wanted, wanted + wanted/2} {
 			pool.PutRecords(make([]kgo.Record, putBack))
 			if got := cap(pool.GetRecords(wanted)); got < wanted {
@@ -20,7 +20,7 @@ func TestPoolReturnsSlicesWithEnoughRoom(t *testing.T) {
 
 func TestPoolDoesNotKeepSmallAndLargeSlices(t *testing.T) {
 	pool := &recordPool{}
-	for _, n := range []int{0, 1, 8, 1<<maxRecordClass + 1} {
+	for _, n := range []int{0, 1, 8, maxPooledRecords + 1} {
 		pool.PutRecords(make([]kgo.Record, n))
 		if got := pool.GetRecords(n); got != nil {
 			t.Errorf("%d records were wanted, and the pool returned %d", n, cap(got))

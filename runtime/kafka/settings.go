@@ -127,11 +127,14 @@ func enableIdempotence(value string) ([]kgo.Opt, error) {
 }
 
 func compressionType(value string) ([]kgo.Opt, error) {
+	if value == "lz4" {
+		return []kgo.Opt{kgo.WithCompressor(lz4Compressor{})}, nil
+	}
+
 	codecs := map[string]kgo.CompressionCodec{
 		"none":   kgo.NoCompression(),
 		"gzip":   kgo.GzipCompression(),
 		"snappy": kgo.SnappyCompression(),
-		"lz4":    kgo.Lz4Compression(),
 		"zstd":   kgo.ZstdCompression(),
 	}
 	codec, ok := codecs[value]

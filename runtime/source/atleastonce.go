@@ -55,9 +55,6 @@ func (t *Task) produceLoop(ctx, work context.Context) error {
 	}
 }
 
-// recordsAtOnce is how many records are allocated together.
-const recordsAtOnce = 1 << 10
-
 // produceBatch submits the records of a batch to the producer. The batch stays in memory until all of them are
 // acknowledged (I3).
 func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error {
@@ -67,13 +64,20 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 	if err := t.submitted.waitForRoom(ctx); err != nil {
 		return err
 	}
-	submitted := t.submitted.add(batch.ID, batch.Marks, batch.Release)
+
+	memory := &recordMemory{rowsLeft: batch.Count}
+	t.memory = memory
+	submitted := t.submitted.add(batch.ID, batch.Marks, func() {
+		batch.Release()
+		memory.release()
+	})
 
 	// A record that was not written is never counted as acknowledged, so that no source offset passes it (I1).
 	onProduced := func(record *kgo.Record, err error) {
 		switch {
 		case err == nil:
 			t.countAcknowledged(record)
+			record.Key, record.Value = nil, nil // large ones must not stay until the whole batch is acknowledged
 			submitted.noteAcknowledged()
 		case ctx.Err() == nil:
 			t.fail(produceError(record, err))
@@ -81,12 +85,11 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 		}
 	}
 
-	var records []kgo.Record // free ones, allocated in pieces: a record takes far more memory than a small row
+	t.cfg.Metrics.polled.Add(float64(batch.Count))
 	now := time.Now()
 	rows := batch.Rows()
 	var row connectapi.RawRow
 	for rows.Next(&row) {
-		t.cfg.Metrics.polled.Inc()
 		if row.Route.Raw {
 			if err := t.produceRaw(ctx, &row); err != nil {
 				return err
@@ -94,10 +97,7 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 			continue
 		}
 
-		if len(records) == 0 {
-			records = make([]kgo.Record, min(batch.Count, recordsAtOnce))
-		}
-		record := &records[0]
+		record := memory.newRecord()
 		ok, err := t.convert(ctx, &row, record)
 		if err != nil {
 			return err
@@ -111,7 +111,6 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 			continue
 		}
 
-		records = records[1:]
 		submitted.addRecord()
 		t.cfg.Producer.Produce(ctx, record, onProduced)
 	}

@@ -230,6 +230,7 @@ func (l *exactlyOnceLoop) produceBatch(ctx context.Context, batch *host.SourceBa
 		return nil
 	}
 
+	l.memory = &recordMemory{rowsLeft: batch.Count} // left to the garbage collector
 	rows := batch.Rows()
 	var row connectapi.RawRow
 	for i := 0; rows.Next(&row); i++ {
@@ -282,7 +283,7 @@ func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow
 		return l.produceRaw(ctx, row) // outside of the transaction: it must last even if that is aborted
 	}
 
-	record := new(kgo.Record)
+	record := l.memory.newRecord()
 	ok, err := l.convert(ctx, row, record)
 	if err != nil || !ok {
 		return err
@@ -300,6 +301,7 @@ func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow
 		switch {
 		case err == nil:
 			l.countAcknowledged(record)
+			record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
 		case ctx.Err() == nil:
 			l.fail(explainFencing(produceError(record, err)))
 		}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
-// convert makes a record out of a row. It returns false if a transform dropped the row, or if the error policy skips it.
+// convert fills an empty record from a row. It returns false if a transform dropped the row, or if the error policy skips it.
 // While a schema registry can't be reached, it waits.
 func (t *Task) convert(ctx context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
 	ok, err = t.tryConvert(ctx, row, record)
@@ -60,7 +61,8 @@ func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *k
 		return false, nil
 	}
 
-	*record = kgo.Record{Topic: in.Topic, Partition: in.Partition}
+	record.Topic, record.Partition = in.Topic, in.Partition
+	record.Headers = record.Headers[:0] // an earlier attempt may have added some
 	if in.Millis != connectapi.NoTime {
 		record.Timestamp = time.UnixMilli(in.Millis)
 	}
@@ -69,13 +71,13 @@ func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *k
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.KeyConverter, origin, err)
 	}
-	record.Key = t.keep(key)
+	record.Key = t.memory.keep(key)
 
 	value, err := t.cfg.ValueConverter.Encode(ctx, record, in.Value)
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.ValueConverter, origin, err)
 	}
-	record.Value = t.keep(value)
+	record.Value = t.memory.keep(value)
 
 	for _, h := range in.Headers {
 		encoded, err := t.cfg.HeaderConverter.Encode(ctx, record, h.Value)
@@ -83,31 +85,9 @@ func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *k
 			err = fmt.Errorf("header %s: %w", h.Name, err)
 			return false, t.cfg.ErrorPolicy.Handle(policy.HeaderConverter, origin, err)
 		}
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: t.keep(encoded)})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: t.memory.keep(encoded)})
 	}
 	return true, nil
-}
-
-// bufferSize is the size of the buffers that keep copies into.
-const bufferSize = 256 << 10
-
-// keep copies bytes that must live until the broker has acknowledged their record. Most copies share a buffer, so that
-// not each of them costs an allocation.
-func (t *Task) keep(b []byte) []byte {
-	if b == nil {
-		return nil
-	}
-	if len(b) > bufferSize/4 {
-		return append(make([]byte, 0, len(b)), b...)
-	}
-
-	if cap(t.buffer)-len(t.buffer) < len(b) {
-		t.buffer = make([]byte, 0, bufferSize)
-	}
-	start := len(t.buffer)
-	t.buffer = append(t.buffer, b...)
-
-	return t.buffer[start:len(t.buffer):len(t.buffer)]
 }
 
 // usedTopic is a topic with what its records must keep to.
@@ -190,8 +170,8 @@ func (t *Task) produceRaw(ctx context.Context, row *connectapi.RawRow) error {
 	record := &kgo.Record{
 		Topic:     topic,
 		Partition: row.Route.Partition,
-		Key:       t.keep(row.Key.Encoded()),
-		Value:     t.keep(row.Value.Encoded()),
+		Key:       bytes.Clone(row.Key.Encoded()),
+		Value:     bytes.Clone(row.Value.Encoded()),
 	}
 	if row.Millis != connectapi.NoTime {
 		record.Timestamp = time.UnixMilli(row.Millis)

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -40,7 +41,7 @@ type submittedBatch struct {
 	release     func()
 
 	// pending counts the records that are not acknowledged, and one more until finishSubmission is called.
-	pending int
+	pending atomic.Int64
 }
 
 func newSubmittedBatches() *submittedBatches {
@@ -77,19 +78,15 @@ func (s *submittedBatches) add(id uint64, marks []connectapi.Mark, release func(
 		submittedAt: time.Now(),
 		marks:       marks,
 		release:     release,
-		pending:     1,
 	}
+	b.pending.Store(1)
 	s.batches = append(s.batches, b)
 	s.markCount += len(marks)
 	return b
 }
 
 // addRecord counts one more record that must be acknowledged.
-func (b *submittedBatch) addRecord() {
-	b.all.mu.Lock()
-	b.pending++
-	b.all.mu.Unlock()
-}
+func (b *submittedBatch) addRecord() { b.pending.Add(1) }
 
 // noteAcknowledged is called when the broker has acknowledged one of the records.
 func (b *submittedBatch) noteAcknowledged() { b.decrement() }
@@ -98,24 +95,21 @@ func (b *submittedBatch) noteAcknowledged() { b.decrement() }
 func (b *submittedBatch) finishSubmission() { b.decrement() }
 
 func (b *submittedBatch) decrement() {
-	b.all.mu.Lock()
-	b.pending--
-	isAcknowledged := b.pending == 0
-	if isAcknowledged {
-		b.all.removeAcknowledged()
+	if b.pending.Add(-1) > 0 {
+		return
 	}
-	b.all.mu.Unlock()
 
-	if isAcknowledged {
-		b.release()
-	}
+	b.all.mu.Lock()
+	b.all.removeAcknowledged()
+	b.all.mu.Unlock()
+	b.release()
 }
 
 // removeAcknowledged removes acknowledged batches from the front and keeps their source offsets. The caller holds the
 // lock.
 func (s *submittedBatches) removeAcknowledged() {
 	removed := 0
-	for removed < len(s.batches) && s.batches[removed].pending == 0 {
+	for removed < len(s.batches) && s.batches[removed].pending.Load() == 0 {
 		b := s.batches[removed]
 		for _, mark := range b.marks {
 			s.offsets.apply(mark)

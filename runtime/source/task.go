@@ -93,7 +93,7 @@ type Task struct {
 	// Only the goroutine that produces records uses these:
 	topicRules map[string]*kafka.TopicRules // of the topics that were written to
 	lastTopic  usedTopic                    // that a record was checked for
-	buffer     []byte                       // see keep
+	memory     *recordMemory                // of the batch that is being converted
 	record     transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/repeated"
 )
 
 var unwrapDef = must(connectapi.NewConfigDef(
@@ -119,7 +120,8 @@ func (t *unwrap) Apply(r *Record) (bool, error) {
 // envelope says where the parts of change events with a schema are.
 type envelope struct {
 	schema    *connectapi.Schema
-	op, after int // -1: there is no such field
+	op, after int             // -1: there is no such field
+	between   repeated.Struct // the fields between after and op, which are the same in all events of a snapshot
 }
 
 // split returns the operation of a change event and its new row, which are found in one pass. ok is false for everything
@@ -140,22 +142,33 @@ func (t *unwrap) split(v connectapi.Value) (op string, after connectapi.Value, o
 		return "", after, false
 	}
 
-	r := v.Reader()
-	for i, f := range s.Fields()[:max(t.envelope.op, t.envelope.after)+1] {
-		switch i {
-		case t.envelope.op:
-			text, err := r.Value(f.Schema).Text()
-			if err != nil {
-				return "", after, false
-			}
-			op = text
-		case t.envelope.after:
-			after = r.Value(f.Schema)
-		default:
-			r.Skip(f.Schema)
-		}
+	if t.envelope.after >= 0 && t.envelope.after < t.envelope.op {
+		return t.envelope.split(v)
 	}
-	return op, after, r.Err() == nil
+	field, err := v.Field("op") // the fields are in an unusual order, and Apply looks for after
+	if err == nil {
+		op, err = field.Text()
+	}
+	return op, after, err == nil
+}
+
+// split is unwrap.split for events that have after before op, as those of Debezium do.
+func (e *envelope) split(v connectapi.Value) (op string, after connectapi.Value, ok bool) {
+	fields := e.schema.Fields()
+	var r connectapi.Reader
+	r.Reset(v.Encoded())
+	r.SkipFields(e.schema, 0, e.after)
+	after = r.Value(fields[e.after].Schema)
+
+	rest := r.Rest()
+	if _, length := e.between.Next(rest); length > 0 {
+		r.Advance(length)
+	} else if r.SkipFields(e.schema, e.after+1, e.op); r.Err() == nil {
+		e.between.Remember(rest[:len(rest)-r.Len()], nil)
+	}
+
+	op, err := r.Value(fields[e.op].Schema).Text()
+	return op, after, err == nil && r.Err() == nil
 }
 
 func (t *unwrap) deleted(r *Record) (bool, error) {

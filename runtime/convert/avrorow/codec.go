@@ -4,15 +4,13 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/repeated"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
 // Encoder writes values of a schema as Avro. It is not safe for concurrent use.
 type Encoder struct {
-	text    string
-	root    *step
-	structs repeated.Structs[*step]
+	text string
+	root *step
 }
 
 // NewEncoder returns an encoder for values of a schema.
@@ -22,9 +20,8 @@ func NewEncoder(s *connectapi.Schema, options Options) (*Encoder, error) {
 		return nil, fmt.Errorf("making an Avro schema of %s: %w", s, err)
 	}
 	return &Encoder{
-		text:    text,
-		root:    encodingStep(s, map[*connectapi.Schema]*step{}),
-		structs: repeated.Structs[*step]{},
+		text: text,
+		root: encodingStep(s, map[*connectapi.Schema]*step{}),
 	}, nil
 }
 
@@ -74,9 +71,9 @@ func (e *Encoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
 		return connectapi.AppendBytes(dst, v.Encoded()), nil
 	}
 
-	w := newRewriter(dst, v.Encoded())
+	var w rewriter
+	w.reset(dst, v.Encoded())
 	w.isToAvro = true
-	w.structs = e.structs
 	w.present(e.root)
 	if err := w.check(); err != nil {
 		return dst, fmt.Errorf("writing a value of %s as Avro: %w", s, err)
@@ -93,8 +90,7 @@ func isPlainBytes(s *connectapi.Schema) bool {
 
 // Decoder reads Avro into values. It is not safe for concurrent use.
 type Decoder struct {
-	root    *step
-	structs repeated.Structs[*step]
+	root *step
 }
 
 // NewDecoder returns a decoder for data that was written with an Avro schema.
@@ -104,7 +100,7 @@ func NewDecoder(a *avro.Schema) (*Decoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading an Avro schema as one of Kafka Connect: %w", err)
 	}
-	return &Decoder{root, repeated.Structs[*step]{}}, nil
+	return &Decoder{root}, nil
 }
 
 // Schema returns the schema of the values.
@@ -116,8 +112,8 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 	if isPlainBytes(d.root.schema) && d.root.isCopied() { // and not of the type fixed
 		return data, nil
 	}
-	w := newRewriter((*buffer)[:0], data)
-	w.structs = d.structs
+	var w rewriter
+	w.reset((*buffer)[:0], data)
 	w.value(d.root)
 	if err := w.check(); err != nil {
 		return nil, err
@@ -133,6 +129,10 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 // whole returns a whole value for one that is encoded as part of another one: without the byte that says whether it is
 // null, and without the length of a string or of bytes.
 func whole(s *connectapi.Schema, part []byte) []byte {
+	if !s.Optional() && s.Type() == connectapi.TypeStruct {
+		return part
+	}
+
 	r := connectapi.NewReader(part)
 	if s.Optional() && !r.Union() {
 		return nil

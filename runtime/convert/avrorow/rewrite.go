@@ -18,6 +18,28 @@ type step struct {
 	size    int      // of fixed
 
 	schemaCount int // of the schemas of which this one consists, itself included
+
+	runs []fieldRun       // of a struct
+	last *repeated.Struct // of a struct
+}
+
+// fieldRun is a run of fields that are copied, and the field after them.
+type fieldRun struct {
+	first, end int
+	next       *step // of the field at end, which is rewritten; nil after the last field
+}
+
+// fieldRuns divides the fields of a struct into runs.
+func fieldRuns(fields []*step) []fieldRun {
+	var runs []fieldRun
+	first := 0
+	for i, field := range fields {
+		if !field.isCopied() {
+			runs = append(runs, fieldRun{first, i, field})
+			first = i + 1
+		}
+	}
+	return append(runs, fieldRun{first, len(fields), nil})
 }
 
 type stepKind int
@@ -48,6 +70,10 @@ func (s *step) simplified() *step {
 	if isCopied {
 		return &step{schemaCount: s.schemaCount}
 	}
+
+	if s.kind == structStep {
+		s.runs, s.last = fieldRuns(s.parts), &repeated.Struct{}
+	}
 	return s
 }
 
@@ -67,12 +93,13 @@ type rewriter struct {
 	copied int // src is written up to here
 
 	isToAvro bool
-	structs  repeated.Structs[*step] // nil: none are remembered
 	err      error
 }
 
-func newRewriter(dst, src []byte) *rewriter {
-	return &rewriter{src: src, reader: connectapi.NewReader(src), dst: dst}
+// reset prepares the rewriter for a value.
+func (w *rewriter) reset(dst, src []byte) {
+	w.src, w.dst, w.copied, w.err = src, dst, 0, nil
+	w.reader.Reset(src)
 }
 
 // flush writes everything that was read.
@@ -158,29 +185,26 @@ func (w *rewriter) present(s *step) {
 }
 
 func (w *rewriter) structure(s *step) {
-	last := w.structs.Of(s)
-	if last != nil {
-		w.flush() // so that the result of this struct is a part of its own
-	}
-	start := w.reader.Offset()
-	if rewritten, length := last.Next(w.src[start:]); rewritten != nil {
+	w.flush() // so that the result of this struct is a part of its own
+	start, dstStart := w.reader.Offset(), len(w.dst)
+	if rewritten, length := s.last.Next(w.src[start:]); length > 0 {
 		w.reader.Advance(length)
 		w.skip()
 		w.dst = append(w.dst, rewritten...)
 		return
 	}
 
-	dstStart := len(w.dst)
-	for _, part := range s.parts {
-		w.value(part)
+	for _, run := range s.runs {
+		w.reader.SkipFields(s.schema, run.first, run.end)
+		if run.next != nil {
+			w.value(run.next)
+		}
 		if w.failed() {
 			return
 		}
 	}
-	if last != nil {
-		w.flush()
-		last.Remember(w.src[start:w.reader.Offset()], w.dst[dstStart:])
-	}
+	w.flush()
+	s.last.Remember(w.src[start:w.reader.Offset()], w.dst[dstStart:])
 }
 
 // list rewrites an array or a map. Avro may write the size of a block, which would not be right any more.

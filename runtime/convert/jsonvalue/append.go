@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/repeated"
 )
 
 // maxSize bounds the JSON of one value. The names of fields and the defaults of a schema can make it many times as
@@ -27,13 +26,13 @@ type Format struct {
 	// Of a struct that stands for a union, only the field with a value is written.
 	IsJSONSchema bool
 
-	structs repeated.Structs[*connectapi.Schema]
+	plans map[*connectapi.Schema]*structPlan
 }
 
-// Remembering returns the same format with a memory for repeated structs. The result is for writing or for reading, and not
+// Remembering returns the same format with a memory for its plans of structs. The result is for writing or for reading, and not
 // safe for concurrent use.
 func (f Format) Remembering() Format {
-	f.structs = repeated.Structs[*connectapi.Schema]{}
+	f.plans = map[*connectapi.Schema]*structPlan{}
 	return f
 }
 
@@ -115,25 +114,22 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 	}
 
 	start, rest := len(dst), r.Rest()
-	last := f.structs.Of(s)
-	if text, length := last.Next(rest); text != nil {
+	plan := f.plan(s)
+	if text, length := plan.last.Next(rest); length > 0 {
 		r.Advance(length)
 		return append(dst, text...), r.Err()
 	}
 
 	dst = append(dst, '{')
-	for i, field := range s.Fields() {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(AppendString(dst, field.Name), ':')
-		if dst, err = f.appendPart(dst, field.Schema, r); err != nil {
-			return dst, fmt.Errorf("field %s: %w", field.Name, err)
+	fields := s.Fields()
+	for i, prefix := range plan.prefixes {
+		if dst, err = f.appendPart(append(dst, prefix...), fields[i].Schema, r); err != nil {
+			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
 	}
 	dst = append(dst, '}')
 	if r.Err() == nil {
-		last.Remember(rest[:len(rest)-r.Len()], dst[start:])
+		plan.last.Remember(rest[:len(rest)-r.Len()], dst[start:])
 	}
 	return dst, r.Err()
 }
@@ -218,8 +214,7 @@ func (f Format) appendBytes(dst []byte, s *connectapi.Schema, v []byte) ([]byte,
 		if err != nil {
 			return dst, err
 		}
-		decimal := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(v), Scale: scale}
-		return append(dst, decimal.String()...), nil
+		return appendDecimal(dst, v, scale), nil
 	}
 
 	dst = append(dst, '"')

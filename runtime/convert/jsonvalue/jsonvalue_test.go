@@ -1,7 +1,9 @@
 package jsonvalue_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"math/big"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -198,4 +200,61 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q was encoded wrongly: %v", text, err)
 		}
 	})
+}
+
+func TestNumbersKeepTheirValueOrAreRefused(t *testing.T) {
+	for _, c := range []struct {
+		schema     *connectapi.Schema
+		text, want string // want is empty for an error
+	}{
+		{connectapi.Int64Schema, "9223372036854775807", "9223372036854775807"},
+		{connectapi.Int64Schema, "-9223372036854775808", "-9223372036854775808"},
+		{connectapi.Int64Schema, "9223372036854775808", ""},
+		{connectapi.Int64Schema, "18446744073709551617", ""},
+		{connectapi.Int64Schema, "-1.0", "-1"},
+		{connectapi.Int64Schema, "1.5e3", "1500"},
+		{connectapi.Int64Schema, "1e999999999", ""},
+		{connectapi.Int64Schema, "-", ""},
+		{connectapi.Float32Schema, "1e300", ""},
+		{connectapi.Float32Schema, "3.4028235e+38", "3.4028235e+38"},
+		{connectapi.NewDecimal(8).MustBuild(), "1E-8", `"AQ=="`},
+		{connectapi.NewDecimal(1).MustBuild(), "0.25", ""},
+	} {
+		if got, err := parse(t, c.schema, c.text); got != c.want {
+			t.Errorf("%s became %q (%v), want %q", c.text, got, err, c.want)
+		}
+	}
+}
+
+func TestSmallDecimalsAreConvertedLikeBigNumbers(t *testing.T) {
+	format := jsonvalue.Format{NumericDecimals: true}
+	var parser jsonvalue.Parser
+	for scale := -1; scale < 22; scale++ {
+		s := connectapi.NewDecimal(scale).MustBuild()
+		for bit := range 64 {
+			for _, n := range []int64{1<<bit - 1, 1 << bit, -1 << bit, -1<<bit - 1} {
+				want := connectapi.Decimal{Unscaled: big.NewInt(n), Scale: scale}
+				encoded := connectapi.AppendUnscaled(nil, want.Unscaled)
+
+				text, appendErr := format.Append(nil, connectapi.NewValue(s, encoded))
+				back, parseErr := parser.Parse(nil, s, text)
+
+				if string(text) != want.String() || !bytes.Equal(back, encoded) {
+					t.Fatalf("%s (%x) became %s (%v) and then %x (%v)", want, encoded, text, appendErr, back, parseErr)
+				}
+			}
+		}
+	}
+}
+
+// Reading each object a second time, when its last member turns out to be no field, would take 2^50 steps.
+func TestNestedObjectsWithOtherMembersAreReadQuickly(t *testing.T) {
+	s, text := connectapi.Int32Schema, "1"
+	for range 50 {
+		s, text = connectapi.NewStruct("").Field("a", s).MustBuild(), `{"a":`+text+`,"other":0}`
+	}
+
+	if _, err := parse(t, s, text); err != nil {
+		t.Error(err)
+	}
 }

@@ -18,16 +18,18 @@ type Parser struct {
 	src          []byte
 	pos          int  // in src
 	isKnownValid bool // src was checked as a whole, so that values can be skipped without looking at them closely
+	isUnordered  bool // an object in src did not have exactly the fields of its struct, in their order
 
 	valueStarts []int  // in src, for the fields of the structs that unorderedStruct reads at present
 	scratch     []byte // a decoded string
+	binary      []byte // decoded base64, or a decimal
 
 	entries map[*connectapi.Schema]*connectapi.Schema // the structs that entries of a map look like, by the map's schema
 }
 
 // Parse appends the encoded value for a JSON text to dst, and returns the extended slice. It returns nil for null.
 func (p *Parser) Parse(dst []byte, s *connectapi.Schema, text []byte) ([]byte, error) {
-	p.src, p.pos, p.isKnownValid = text, 0, false
+	p.src, p.pos, p.isKnownValid, p.isUnordered = text, 0, false, false
 	p.valueStarts = p.valueStarts[:0]
 
 	encoded, err := p.whole(dst, s)
@@ -96,10 +98,10 @@ func (p *Parser) present(dst []byte, s *connectapi.Schema) ([]byte, error) {
 		n, err := p.integer(s)
 		return connectapi.AppendInt(dst, n), err
 	case connectapi.TypeFloat32:
-		n, err := p.float(s)
+		n, err := p.float(s, 32)
 		return connectapi.AppendFloat32(dst, float32(n)), err
 	case connectapi.TypeFloat64:
-		n, err := p.float(s)
+		n, err := p.float(s, 64)
 		return connectapi.AppendFloat64(dst, n), err
 	case connectapi.TypeBoolean:
 		if p.literal("true") {
@@ -132,11 +134,11 @@ func (p *Parser) present(dst []byte, s *connectapi.Schema) ([]byte, error) {
 }
 
 // structure reads a struct. Whoever writes JSON from the same schema writes the members in the order of the fields, so
-// that is tried first.
+// that is tried first. Once that has failed it is not tried again: nested structs would double the work on each level.
 func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err error) {
 	start, encodedStart := p.pos, len(dst)
-	last := p.Format.structs.Of(s)
-	if encoded, length := last.Next(p.src[p.pos:]); encoded != nil {
+	plan := p.Format.plan(s)
+	if encoded, length := plan.last.Next(p.src[p.pos:]); length > 0 {
 		p.pos += length
 		return append(dst, encoded...), nil
 	}
@@ -146,8 +148,8 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 
 	fields := s.Fields()
 	for i := range fields {
-		isNext := (i == 0 || p.symbol(',')) && p.name(fields[i].Name)
-		if !isNext {
+		isNext := p.literal(plan.prefixes[i]) || p.spacedName(i, fields[i].Name)
+		if !isNext || p.isUnordered {
 			p.pos = start
 			return p.unorderedStruct(dst[:encodedStart], s)
 		}
@@ -160,7 +162,7 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 		p.pos = start
 		return p.unorderedStruct(dst[:encodedStart], s)
 	}
-	last.Remember(p.src[start:p.pos], dst[encodedStart:])
+	plan.last.Remember(p.src[start:p.pos], dst[encodedStart:])
 	return dst, nil
 }
 
@@ -171,6 +173,7 @@ func (p *Parser) unorderedStruct(dst []byte, s *connectapi.Schema) (_ []byte, er
 		return dst, p.syntaxError()
 	}
 	p.isKnownValid = true
+	p.isUnordered = true
 
 	// Find where the value of each field begins.
 	fields := s.Fields()
@@ -338,8 +341,13 @@ func (p *Parser) literal(text string) bool {
 	return true
 }
 
-// name skips the name of a member and the colon after it, if that is next. It does not recognize names with escapes.
-func (p *Parser) name(name string) bool {
+// spacedName skips what comes before the value of the field at an index, with any white space in it, if that is next.
+// It does not recognize names with escapes.
+func (p *Parser) spacedName(index int, name string) bool {
+	if index > 0 && !p.symbol(',') {
+		return false
+	}
+
 	p.skipSpace()
 	rest := p.src[p.pos:]
 	hasName := len(rest) >= len(name)+2 && rest[0] == '"' && rest[len(name)+1] == '"' && string(rest[1:len(name)+1]) == name

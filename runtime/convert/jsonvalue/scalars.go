@@ -21,17 +21,57 @@ var largestInt = [...]int64{
 // integer reads an integer that fits the type of the schema.
 func (p *Parser) integer(s *connectapi.Schema) (int64, error) {
 	start := p.pos
-	number := p.number()
-	n, err := strconv.ParseInt(string(number), 10, 64)
-	if limit := largestInt[s.Type()]; err != nil || n > limit || n < -limit-1 {
+	n, ok := p.plainInteger()
+	if !ok {
+		n, ok = wholeNumber(p.number())
+	}
+	if limit := largestInt[s.Type()]; !ok || n > limit || n < -limit-1 {
 		p.pos = start
 		return 0, p.mismatch(s)
 	}
 	return n, nil
 }
 
+// plainInteger reads an integer in its usual form. It reads nothing and returns false if anything else is next.
+func (p *Parser) plainInteger() (int64, bool) {
+	const maxDigits = 19 // so many can't overflow a uint64
+	src, first := p.src, p.pos
+	isNegative := p.peek() == '-'
+	if isNegative {
+		first++
+	}
+
+	n, end := uint64(0), first
+	for ; end < len(src) && isDigit(src[end]); end++ {
+		n = n*10 + uint64(src[end]-'0')
+	}
+	hasLeadingZero := end > first+1 && src[first] == '0'
+	goesOn := end < len(src) && (src[end] == '.' || src[end] == 'e' || src[end] == 'E')
+	if end == first || end-first > maxDigits || n > math.MaxInt64 || hasLeadingZero || goesOn {
+		return 0, false
+	}
+
+	p.pos = end
+	if isNegative {
+		return -int64(n), true
+	}
+	return int64(n), true
+}
+
+// wholeNumber returns the value of a JSON number in any form, such as 1.0 or 1e3, if that is an int64.
+func wholeNumber(number []byte) (int64, bool) {
+	d, ok := exactNumber(number)
+	if !ok {
+		return 0, false
+	}
+	d, isExact := d.Rescale(0)
+	return d.Unscaled.Int64(), isExact && d.Unscaled.IsInt64()
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
 // float reads a number, or one of the strings that stand for NaN and the infinities.
-func (p *Parser) float(s *connectapi.Schema) (float64, error) {
+func (p *Parser) float(s *connectapi.Schema, bits int) (float64, error) {
 	switch {
 	case p.literal(`"NaN"`):
 		return math.NaN(), nil
@@ -43,7 +83,7 @@ func (p *Parser) float(s *connectapi.Schema) (float64, error) {
 
 	start := p.pos
 	number := p.number()
-	n, err := strconv.ParseFloat(string(number), 64)
+	n, err := strconv.ParseFloat(string(number), bits)
 	if err != nil {
 		p.pos = start
 		return 0, p.mismatch(s)
@@ -82,11 +122,12 @@ func (p *Parser) number() []byte {
 
 // digits skips digits. It returns false if there are none.
 func (p *Parser) digits() bool {
-	start := p.pos
-	for p.pos < len(p.src) && p.src[p.pos] >= '0' && p.src[p.pos] <= '9' {
-		p.pos++
+	src, start, end := p.src, p.pos, p.pos
+	for end < len(src) && isDigit(src[end]) {
+		end++
 	}
-	return p.pos > start
+	p.pos = end
+	return end > start
 }
 
 // peek returns the next byte, or 0 at the end.
@@ -114,32 +155,11 @@ func (p *Parser) stringOrBytes(s *connectapi.Schema) ([]byte, error) {
 	if err != nil || s.Type() == connectapi.TypeString {
 		return text, err
 	}
-	decoded, err := base64.StdEncoding.AppendDecode(nil, text)
+	p.binary, err = base64.StdEncoding.AppendDecode(p.binary[:0], text)
 	if err != nil {
 		return nil, fmt.Errorf("bytes must be base64: %w", err)
 	}
-	return decoded, nil
-}
-
-// decimal reads a number as a decimal with the scale of the schema.
-func (p *Parser) decimal(s *connectapi.Schema) ([]byte, error) {
-	scale, err := s.Scale()
-	if err != nil {
-		return nil, err
-	}
-
-	start := p.pos
-	number := p.number()
-	d, err := connectapi.ParseDecimal(string(number))
-	if err != nil {
-		p.pos = start
-		return nil, p.mismatch(s)
-	}
-	rescaled, isExact := d.Rescale(scale)
-	if !isExact {
-		return nil, fmt.Errorf("%s has more than the schema's %d digits after the point", number, scale)
-	}
-	return connectapi.AppendUnscaled(nil, rescaled.Unscaled), nil
+	return p.binary, nil
 }
 
 // string reads a string. The result is valid until the next call, and empty, not nil, for an empty string.

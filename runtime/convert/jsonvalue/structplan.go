@@ -1,0 +1,37 @@
+package jsonvalue
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/repeated"
+)
+
+// structPlan is what is prepared once for the values of a struct's schema.
+type structPlan struct {
+	prefixes []string // what comes before the value of each field: `"first":`, and then `,"next":`
+	last     repeated.Struct
+}
+
+// maxPlans bounds the plans that a format keeps.
+const maxPlans = 10_000
+
+// plan returns the plan for a struct. Only a format from Remembering keeps it.
+func (f Format) plan(s *connectapi.Schema) *structPlan {
+	if plan := f.plans[s]; plan != nil {
+		return plan
+	}
+
+	plan := &structPlan{}
+	separator := ""
+	for _, field := range s.Fields() {
+		plan.prefixes = append(plan.prefixes, separator+string(AppendString(nil, field.Name))+":")
+		separator = ","
+	}
+
+	if len(f.plans) >= maxPlans {
+		clear(f.plans)
+	}
+	if f.plans != nil {
+		f.plans[s] = plan
+	}
+	return plan
+}

@@ -1,0 +1,44 @@
+package kafka
+
+import (
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// fetchSizer is a hook of a consumer that makes its fetch limits count decompressed bytes. Brokers count compressed
+// ones, and a megabyte of JSON with schemas becomes fifty, all of which the client keeps in memory.
+type fetchSizer struct {
+	mu     sync.Mutex
+	client *kgo.Client
+
+	// The bytes that were read since the limits were last set:
+	compressed, decompressed int
+}
+
+// maxFetchRatio bounds by how much the limits are lowered.
+const maxFetchRatio = 64
+
+// OnNewClient is called by the client when it is made.
+func (s *fetchSizer) OnNewClient(client *kgo.Client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.client = client
+}
+
+// OnFetchBatchRead is called by the client for each batch.
+func (s *fetchSizer) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.compressed += batch.CompressedBytes
+	s.decompressed += batch.UncompressedBytes
+	if s.decompressed < maxFetchPerBroker || s.client == nil {
+		return
+	}
+
+	ratio := int32(min(max(s.decompressed/max(s.compressed, 1), 1), maxFetchRatio))
+	s.client.UpdateFetchMaxBytes(maxFetchPerBroker/ratio, maxFetchPerPartition/ratio)
+	s.compressed, s.decompressed = 0, 0
+}
