@@ -41,28 +41,44 @@ var unwrap = map[string]string{"transforms": "unwrap", "transforms.unwrap.type":
 // rowsPerFile divides the number of rows, so that the last file ends by itself.
 const rowsPerFile = 100_000
 
-func lakeSection(mysql *testenv.MySQL, rows int) error {
+// lakeSection measures all lines in turn, several times: the speed of a virtual machine changes from minute to minute.
+func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
 	rows -= rows % rowsPerFile
-	printHead(fmt.Sprintf("%d rows from MySQL into Parquet files", rows))
-	for _, c := range converters {
-		if err := toLake(mysql, rows, c.name, c.config); err != nil {
+	printHead(fmt.Sprintf("%d rows from MySQL into Parquet files, median of %d rounds", rows, rounds))
+
+	lines := make([][]result, len(converters)+1)
+	for range rounds {
+		for i, c := range converters {
+			r, err := toLake(mysql, rows, c.name, c.config)
+			if err != nil {
+				return err
+			}
+			lines[i] = append(lines[i], r)
+		}
+		r, err := connectorx(mysql, rows)
+		if err != nil {
 			return err
 		}
+		lines[len(converters)] = append(lines[len(converters)], r)
 	}
-	return connectorx(mysql, rows)
+
+	for _, results := range lines {
+		median(results).print()
+	}
+	return nil
 }
 
-func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]string) error {
+func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]string) (result, error) {
 	s, err := startServer("mysql", "lake")
 	if err != nil {
-		return err
+		return result{}, err
 	}
 	defer s.stop()
 
 	folder := filepath.Join(s.dir, "lake")
 	start := time.Now()
 	if err := s.create("source", sourceConfig(mysql, "orders"), converters); err != nil {
-		return err
+		return result{}, err
 	}
 	err = s.create("lake", map[string]string{
 		"connector.class": "lake",
@@ -71,7 +87,7 @@ func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]s
 		"flush.size":      strconv.Itoa(rowsPerFile),
 	}, unwrap, converters)
 	if err != nil {
-		return err
+		return result{}, err
 	}
 
 	for {
@@ -80,7 +96,7 @@ func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]s
 			break
 		}
 		if time.Since(start) > 5*time.Minute {
-			return fmt.Errorf("only %d files after 5 minutes", len(files))
+			return result{}, fmt.Errorf("only %d files after 5 minutes", len(files))
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -93,10 +109,9 @@ func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]s
 	}
 	s.stop()
 	if r.stored, err = s.logBytes(); err != nil {
-		return err
+		return result{}, err
 	}
-	r.print()
-	return nil
+	return r, os.RemoveAll(s.dir)
 }
 
 // readWithConnectorx reads a table into memory and writes it as one Parquet file.
@@ -110,15 +125,15 @@ after = resource.getrusage(resource.RUSAGE_SELF)
 print(table.num_rows, time.time() - start, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
 `
 
-func connectorx(mysql *testenv.MySQL, rows int) error {
+func connectorx(mysql *testenv.MySQL, rows int) (result, error) {
 	python, err := testenv.Python("pyarrow")
 	if err != nil {
-		return err
+		return result{}, err
 	}
 	if _, err := testenv.Python("connectorx"); err != nil {
 		install := exec.Command(python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "connectorx==0.4.6")
 		if out, err := install.CombinedOutput(); err != nil {
-			return fmt.Errorf("installing connectorx: %w: %s", err, out)
+			return result{}, fmt.Errorf("installing connectorx: %w: %s", err, out)
 		}
 	}
 
@@ -127,19 +142,18 @@ func connectorx(mysql *testenv.MySQL, rows int) error {
 	command.Stderr = os.Stderr
 	out, err := command.Output()
 	if err != nil {
-		return fmt.Errorf("running connectorx: %w", err)
+		return result{}, fmt.Errorf("running connectorx: %w", err)
 	}
 	fields := strings.Fields(string(out))
 	if len(fields) != 3 {
-		return fmt.Errorf("connectorx printed %q", out)
+		return result{}, fmt.Errorf("connectorx printed %q", out)
 	}
 	took, _ := strconv.ParseFloat(fields[1], 64)
 	cpu, _ := strconv.ParseFloat(fields[2], 64)
-	result{
+	return result{
 		name: "connectorx, all rows in memory",
 		rows: rows,
 		took: time.Duration(took * float64(time.Second)),
 		cpu:  time.Duration(cpu * float64(time.Second)),
-	}.print()
-	return nil
+	}, nil
 }

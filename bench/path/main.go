@@ -19,10 +19,11 @@ func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
 	only := flag.String("only", "", "only this section: lake or search")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
+	rounds := flag.Int("rounds", 5, "rounds of the lake's section, of which the median by CPU is shown")
 	flag.Parse()
 	converters = slices.DeleteFunc(converters, func(c converterChoice) bool { return !strings.Contains(c.name, *converter) })
 
-	err := run(*rows, *only)
+	err := run(*rows, max(*rounds, 1), *only)
 	testenv.StopAll()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "path:", err)
@@ -30,7 +31,7 @@ func main() {
 	}
 }
 
-func run(rows int, only string) error {
+func run(rows, rounds int, only string) error {
 	mysql, err := testenv.StartMySQL()
 	if err != nil {
 		return err
@@ -41,19 +42,19 @@ func run(rows int, only string) error {
 	}
 
 	if only != "search" {
-		if err := lakeSection(mysql, rows); err != nil {
+		if err := lakeSection(mysql, rows, rounds); err != nil {
 			return fmt.Errorf("to the lake: %w", err)
 		}
 	}
 	if only != "lake" {
-		if err := searchSection(mysql, rows/5); err != nil {
+		if err := searchSection(mysql, rows); err != nil {
 			return fmt.Errorf("to Elasticsearch: %w", err)
 		}
 	}
 	return nil
 }
 
-// createTable creates shop.orders with ten columns and about 100 bytes a row, and shop.few with a fifth of the rows.
+// createTable creates shop.orders with ten columns and about 100 bytes a row.
 func createTable(mysql *testenv.MySQL, rows int) error {
 	const columns = `(id int primary key auto_increment, customer int not null, status varchar(20) not null, amount decimal(10,2) not null,
 		note varchar(60), created datetime not null, updated timestamp null, quantity smallint not null, weight double, region char(2) not null)`
@@ -66,7 +67,5 @@ func createTable(mysql *testenv.MySQL, rows int) error {
 			select i %% 50000, elt(1 + i %% 4, 'new', 'paid', 'shipped', 'returned'), (i %% 100000) / 100, concat('note for order number ', i),
 				timestamp('2026-01-01') + interval i second, timestamp('2026-01-01') + interval i second, i %% 100, i / 7,
 				elt(1 + i %% 3, 'DE', 'US', 'FR') from n`, rows),
-		"create table shop.few like shop.orders",
-		fmt.Sprintf("insert into shop.few select * from shop.orders where id <= %d", rows/5),
 	)
 }

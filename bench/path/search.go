@@ -20,13 +20,21 @@ func searchSection(mysql *testenv.MySQL, rows int) error {
 	}
 	defer elasticsearch.Stop()
 
+	if _, err := bulkLoop(elasticsearch, "warm-up", rows/4); err != nil { // Java is slow at first
+		return err
+	}
+
 	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted)", rows))
 	for _, c := range converters {
 		if err := toSearch(mysql, elasticsearch, rows, c.name, c.config); err != nil {
 			return err
 		}
 	}
-	return bulkLoop(elasticsearch, rows)
+	loop, err := bulkLoop(elasticsearch, "loop", rows)
+	if err == nil {
+		loop.print()
+	}
+	return err
 }
 
 // countDocuments returns how many documents an index has.
@@ -46,9 +54,9 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 	}
 	defer s.stop()
 
-	const index = "shop.shop.few"
+	const index = "shop.shop.orders"
 	start := time.Now()
-	if err := s.create("source", sourceConfig(mysql, "few"), converters); err != nil {
+	if err := s.create("source", sourceConfig(mysql, "orders"), converters); err != nil {
 		return err
 	}
 	err = s.create("search", map[string]string{
@@ -60,7 +68,6 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 		"transforms.key.type":     "org.apache.kafka.connect.transforms.ExtractField$Key",
 		"transforms.key.field":    "id",
 		"behavior.on.null.values": "DELETE",
-		"linger.ms":               "5",
 	}, converters)
 	if err != nil {
 		return err
@@ -70,7 +77,7 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 		if time.Since(start) > 5*time.Minute {
 			return fmt.Errorf("%s: not all documents are there after 5 minutes", name)
 		}
-		time.Sleep(200 * time.Millisecond)
+		time.Sleep(time.Second) // counting makes Elasticsearch write a segment
 	}
 	result{
 		name:   name,
@@ -84,7 +91,7 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 }
 
 // bulkLoop sends documents like those rows in bulk requests, one after the other. The documents are made before.
-func bulkLoop(elasticsearch *testenv.Elasticsearch, rows int) error {
+func bulkLoop(elasticsearch *testenv.Elasticsearch, index string, rows int) (result, error) {
 	const rowsPerRequest = 2000
 	var requests [][]byte
 	for first := 1; first <= rows; first += rowsPerRequest {
@@ -100,20 +107,35 @@ func bulkLoop(elasticsearch *testenv.Elasticsearch, rows int) error {
 
 	start, cpu := time.Now(), process.CPU(os.Getpid())
 	for _, request := range requests {
-		response, err := http.Post(elasticsearch.URL+"/loop/_bulk", "application/x-ndjson", bytes.NewReader(request)) //nolint:noctx // a benchmark
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(io.Discard, response.Body)
-		response.Body.Close()
-		if err != nil || response.StatusCode != http.StatusOK {
-			return fmt.Errorf("a bulk request: %s %w", response.Status, err)
+		if err := postBulk(elasticsearch.URL+"/"+index+"/_bulk", request); err != nil {
+			return result{}, err
 		}
 	}
 	took := time.Since(start)
-	if got := countDocuments(elasticsearch, "loop"); got != rows {
-		return fmt.Errorf("%d documents instead of %d", got, rows)
+	if got := countDocuments(elasticsearch, index); got != rows {
+		return result{}, fmt.Errorf("%d documents instead of %d", got, rows)
 	}
-	result{name: "a plain bulk loop", rows: rows, took: took, cpu: process.CPU(os.Getpid()) - cpu}.print()
-	return nil
+	return result{name: "a plain bulk loop", rows: rows, took: took, cpu: process.CPU(os.Getpid()) - cpu}, nil
+}
+
+// postBulk sends a bulk request, and again while Elasticsearch is overloaded.
+func postBulk(url string, request []byte) error {
+	const maxAttempts = 600
+	for attempt := 1; ; attempt++ {
+		response, err := http.Post(url, "application/x-ndjson", bytes.NewReader(request)) //nolint:noctx // a benchmark
+		if err != nil {
+			return err
+		}
+		answer, err := io.ReadAll(io.LimitReader(response.Body, 200))
+		_, _ = io.Copy(io.Discard, response.Body)
+		response.Body.Close()
+
+		if err != nil || bytes.Contains(answer, []byte(`"errors":false`)) {
+			return err
+		}
+		if attempt == maxAttempts {
+			return fmt.Errorf("a bulk request: %s: %s", response.Status, answer)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -104,20 +106,34 @@ type result struct {
 	cpu    time.Duration // of the server and the sink's plugin
 	source time.Duration // CPU of the source's plugin
 	stored int64         // bytes in the log
+
+	leastCPU, mostCPU time.Duration // of several rounds
+}
+
+// median returns the result with the median of CPU.
+func median(results []result) result {
+	slices.SortFunc(results, func(a, b result) int { return cmp.Compare(a.cpu, b.cpu) })
+	r := results[len(results)/2]
+	r.leastCPU, r.mostCPU = results[0].cpu, results[len(results)-1].cpu
+	return r
 }
 
 func (r result) print() {
 	perRow := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f µs", float64(d.Nanoseconds())/1000/float64(r.rows))
 	}
-	source, stored := "", ""
+	source, stored, spread := "", "", ""
+	if r.leastCPU < r.mostCPU {
+		spread = fmt.Sprintf("  (CPU from %s to %s)", perRow(r.leastCPU), perRow(r.mostCPU))
+	}
 	if r.source > 0 {
 		source = perRow(r.source)
 	}
 	if r.stored > 0 {
 		stored = fmt.Sprintf("%d MB", r.stored/1e6)
 	}
-	fmt.Printf("  %-34s %9.0f rows/s %10s %10s %8s\n", r.name, float64(r.rows)/r.took.Seconds(), perRow(r.cpu), source, stored)
+	fmt.Printf("  %-34s %9.0f rows/s %10s %10s %8s%s\n",
+		r.name, float64(r.rows)/r.took.Seconds(), perRow(r.cpu), source, stored, spread)
 }
 
 func printHead(title string) {
