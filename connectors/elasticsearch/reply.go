@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"strings"
 )
 
 // cause is the error of an answer or of an item in it.
@@ -34,6 +36,10 @@ type itemReply struct {
 
 // parseReply reads a bulk answer of n items in the order they were sent.
 func parseReply(reply []byte, n int) ([]itemReply, error) {
+	if items, ok := parsePlainReply(string(reply), n); ok {
+		return items, nil
+	}
+
 	var r struct {
 		Errors *bool `json:"errors"`
 		Items  []struct {
@@ -57,6 +63,35 @@ func parseReply(reply []byte, n int) ([]itemReply, error) {
 		out[i] = *it
 	}
 	return out, nil
+}
+
+// parsePlainReply is a faster parseReply for the usual answer: all documents were indexed, and no id has an escape. It
+// returns false for any other.
+func parsePlainReply(reply string, n int) ([]itemReply, bool) {
+	rest, ok := strings.CutPrefix(reply, `{"errors":false,"items":[`)
+	if !ok {
+		return nil, false
+	}
+
+	items := make([]itemReply, n)
+	opening := `{"index":{"_id":"`
+	for i := range items {
+		if rest, ok = strings.CutPrefix(rest, opening); !ok {
+			return nil, false
+		}
+		opening = `,{"index":{"_id":"`
+
+		items[i].ID, rest, _ = strings.Cut(rest, `"`)
+		items[i].Status = http.StatusCreated
+		if rest, ok = strings.CutPrefix(rest, `,"status":201}}`); !ok {
+			items[i].Status = http.StatusOK
+			rest, ok = strings.CutPrefix(rest, `,"status":200}}`)
+		}
+		if !ok || strings.Contains(items[i].ID, `\`) {
+			return nil, false
+		}
+	}
+	return items, rest == "]}"
 }
 
 // errorOf reads the error of an answer that is none to its request; empty if there is nothing to read.

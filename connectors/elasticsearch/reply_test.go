@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -83,6 +84,24 @@ func TestVerdicts(t *testing.T) {
 		}
 		if got := judgeItem(c.op, c.versioned, r); got != c.want {
 			t.Errorf("%s, versioned %v, %d %s: verdict %d, want %d", c.op, c.versioned, c.status, c.kind, got, c.want)
+		}
+	}
+}
+
+func TestOnlyWholePlainRepliesAreReadTheFastWay(t *testing.T) {
+	const reply = `{"errors":false,"items":[{"index":{"_id":"a","status":201}},{"index":{"_id":"b","status":200}}]}`
+	want := []itemReply{{ID: "a", Status: 201}, {ID: "b", Status: 200}}
+	if got, ok := parsePlainReply(reply, 2); !ok || !slices.Equal(got, want) {
+		t.Errorf("got %+v, %t", got, ok)
+	}
+
+	others := []string{strings.Replace(reply, `"a"`, `"\n"`, 1), strings.Replace(reply, "200", "429", 1)}
+	for length := range len(reply) {
+		others = append(others, reply[:length])
+	}
+	for _, other := range others {
+		if _, ok := parsePlainReply(other, 2); ok {
+			t.Errorf("%s was read", other)
 		}
 	}
 }

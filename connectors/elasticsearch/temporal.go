@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // debeziumTime is how names of Debezium's temporal types begin.
@@ -68,7 +68,7 @@ func (n *node) appendTime(dst []byte, v int64) []byte {
 	return strconv.AppendInt(dst, v, 10)
 }
 
-const isoTime = "2006-01-02T15:04:05.999999999Z"
+const isoTime = time.RFC3339Nano
 
 // appendISO appends a point in time as Elasticsearch's strict_date_optional_time reads it: that has years of four digits, so
 // others become milliseconds, which a date reads too.

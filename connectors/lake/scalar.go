@@ -10,7 +10,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // columnError is a value that its column cannot hold.
@@ -49,42 +49,39 @@ func (c *column) scaled(n int64) (int64, error) {
 
 // bytes writes what stands in the value as bytes or a string.
 func (w *rows) bytes(c *column, b []byte, rep, def int) error {
-	var v parquet.Value
 	switch c.kind {
 	case stringKind:
 		if !utf8.Valid(b) {
 			return c.wrong("%.50q is no UTF-8, which readers of the file would refuse", b)
 		}
-		v = parquet.ByteArrayValue(b)
+		w.put(c.first, parquet.ByteArrayValue(b), rep, def)
 	case bytesKind:
-		v = parquet.ByteArrayValue(b)
+		w.put(c.first, parquet.ByteArrayValue(b), rep, def)
 	case zonedKind:
 		t, err := time.Parse(time.RFC3339Nano, string(b))
 		if err != nil {
 			return c.wrong("%.50q is no time with a zone (ISO 8601)", b)
 		}
-		v = parquet.Int64Value(t.UnixMicro())
+		w.put(c.first, parquet.Int64Value(t.UnixMicro()), rep, def)
 	case decimalTextKind:
 		from := len(w.arena)
 		w.arena = append(w.arena, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(b), Scale: c.decimals}.String()...)
-		v = parquet.ByteArrayValue(w.arena[from:])
+		w.put(c.first, parquet.ByteArrayValue(w.arena[from:]), rep, def)
 	default:
 		return w.decimal(c, b, rep, def)
 	}
-	w.put(c.first, v, rep, def)
 	return nil
 }
 
 // decimal writes an unscaled number as Java's BigInteger gives it: big-endian two's complement of any length.
 func (w *rows) decimal(c *column, b []byte, rep, def int) error {
-	fill := byte(0)
+	fill := uint64(0)
 	if len(b) > 0 && b[0] >= 0x80 {
-		fill = 0xff
+		fill = math.MaxUint64
 	}
 	var n [16]byte
-	for i := range n {
-		n[i] = fill
-	}
+	binary.BigEndian.PutUint64(n[:8], fill)
+	binary.BigEndian.PutUint64(n[8:], fill)
 	copy(n[max(0, len(n)-len(b)):], b[max(0, len(b)-len(n)):])
 	low := int64(binary.BigEndian.Uint64(n[8:]))
 	switch {
