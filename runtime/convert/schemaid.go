@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -35,8 +36,7 @@ func (id schemaID) String() string {
 	if !id.hasGUID {
 		return fmt.Sprint(id.number)
 	}
-	text := hex.EncodeToString(id.guid[:])
-	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
+	return uuid.UUID(id.guid).String()
 }
 
 // idHeaders are the headers that can have the ids of schemas, instead of the data itself.

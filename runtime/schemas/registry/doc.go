@@ -4,7 +4,7 @@
 // Every worker has one. All of them read the topic, and each can answer every call:
 //
 //   - view.go has the contents of the topic, as the worker sees them.
-//   - records.go has the format of the topic.
+//   - records.go has the format of the topic, and decode.go reads it.
 //   - change.go writes. A writer takes the transactional id that all registries of a topic share, which ends the right
 //     of the previous writer to write. Then it reads the topic to its end, decides, and writes. If another worker took
 //     the id meanwhile, the write is refused, and it begins again. So ids and versions are given only once.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -108,9 +110,11 @@ func (r *Registry) IDsOfGUID(ctx context.Context, guid string) (map[string]int, 
 func (v *view) schemasByGUID(guid string) map[string]*storedSchema {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
+
+	hash, _ := uuid.Parse(guid) // the zero value is no hash
 	found := map[string]*storedSchema{}
 	for name, context := range v.contexts {
-		if stored := context.byGUID[guid]; stored != nil {
+		if stored := slices.Concat(context.byForeignGUID[guid], context.byHash[schemaHash(hash)]); len(stored) > 0 {
 			found[name] = stored[0]
 		}
 	}

@@ -282,8 +282,8 @@ func (v *view) foreignGUID(context string, id int) string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 
-	if stored := v.schemaByID(context, id); stored != nil && stored.guid != stored.hash.guid() {
-		return stored.guid
+	if stored := v.schemaByID(context, id); stored != nil {
+		return stored.foreignGUID
 	}
 	return ""
 }

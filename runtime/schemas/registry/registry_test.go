@@ -356,6 +356,13 @@ func TestRecordsHaveTheBytesOfOtherRegistries(t *testing.T) {
 	}
 }
 
+func TestGUIDsNeverChange(t *testing.T) {
+	const want = "f5ac0693-5c65-85ee-8ca7-1673aba88780"
+	if got := hashOf(schemas.Schema{Type: schemas.Avro, Text: `"int"`}).guid(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestTooLargeSchemasAreRefused(t *testing.T) {
 	_, clients := kafkatest.NewCluster(t)
 	r := newRegistry(t, clients)

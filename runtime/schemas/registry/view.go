@@ -2,8 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -37,8 +35,8 @@ type contextView struct {
 	lastID int // the highest that was ever given
 
 	// A hash or a GUID has several entries only if the same schema was imported with several ids.
-	byHash map[schemaHash][]*storedSchema
-	byGUID map[string][]*storedSchema
+	byHash        map[schemaHash][]*storedSchema
+	byForeignGUID map[string][]*storedSchema
 
 	// users has the versions that refer to a version, for versions that are referred to.
 	users map[versionKey][]*version
@@ -50,7 +48,10 @@ type version struct {
 	number  int
 	schema  *storedSchema
 	deleted bool
-	record  schemaValue // without the text and the references of the schema, which the field schema has
+
+	// What another registry has stored with the version is kept for the time when its record is written again:
+	md5  string
+	tags json.RawMessage
 }
 
 type versionKey struct {
@@ -61,34 +62,11 @@ type versionKey struct {
 // storedSchema is a schema with its id, which all versions with this schema share.
 type storedSchema struct {
 	schemas.Schema
-	id   int
-	hash schemaHash
-	guid string
+	id          int
+	hash        schemaHash
+	foreignGUID string // given by another registry; otherwise it is empty, and the hash is the GUID
 
 	versionCount int // guarded by view.mu; everything else never changes
-}
-
-// schemaHash identifies a schema by all that belongs to it.
-type schemaHash [16]byte
-
-func hashOf(s schemas.Schema) schemaHash {
-	h := sha256.New()
-	fmt.Fprintf(h, "%s %d\n%s", s.Type, len(s.Text), s.Text)
-	for _, r := range s.References {
-		fmt.Fprintf(h, "\n%q %q %d", r.Name, r.Subject, r.Version)
-	}
-	if len(s.Metadata)+len(s.RuleSet) > 0 {
-		fmt.Fprintf(h, "\n%q %q", s.Metadata, s.RuleSet)
-	}
-	return schemaHash(h.Sum(nil)[:16])
-}
-
-// guid returns the hash in the form of a UUID (version 8: the creator defines the contents).
-func (h schemaHash) guid() string {
-	h[6] = h[6]&0x0f | 0x80
-	h[8] = h[8]&0x3f | 0x80
-	text := hex.EncodeToString(h[:])
-	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
 }
 
 func newView(log *slog.Logger) *view {
@@ -105,11 +83,11 @@ func (v *view) context(name string) *contextView {
 	c := v.contexts[name]
 	if c == nil {
 		c = &contextView{
-			subjects: map[string][]*version{},
-			byID:     map[int]*storedSchema{},
-			byHash:   map[schemaHash][]*storedSchema{},
-			byGUID:   map[string][]*storedSchema{},
-			users:    map[versionKey][]*version{},
+			subjects:      map[string][]*version{},
+			byID:          map[int]*storedSchema{},
+			byHash:        map[schemaHash][]*storedSchema{},
+			byForeignGUID: map[string][]*storedSchema{},
+			users:         map[versionKey][]*version{},
 		}
 		v.contexts[name] = c
 	}
@@ -122,8 +100,7 @@ func (v *view) apply(r *kgo.Record) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	var key recordKey
-	err := json.Unmarshal(r.Key, &key)
+	key, err := decodeKey(r.Key)
 	if err == nil {
 		err = v.applyValue(key, r.Value)
 	}
@@ -141,8 +118,8 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 			v.removeVersion(name, key.Version)
 			return nil
 		}
-		var decoded schemaValue
-		if err := json.Unmarshal(value, &decoded); err != nil {
+		decoded, err := decodeSchemaValue(value)
+		if err != nil {
 			return err
 		}
 		return v.putVersion(name, decoded)
@@ -232,8 +209,14 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 
 	context := v.context(name.context)
 	stored := context.store(value)
-	value.Schema, value.References = "", nil
-	added := &version{subject: name, number: value.Version, schema: stored, deleted: value.Deleted, record: value}
+	added := &version{
+		subject: name,
+		number:  value.Version,
+		schema:  stored,
+		deleted: value.Deleted,
+		md5:     value.MD5,
+		tags:    value.SchemaTags,
+	}
 
 	versions := context.subjects[name.name]
 	i, _ := slices.BinarySearchFunc(versions, added.number, compareNumber)
@@ -284,9 +267,20 @@ func (v *view) deleteVersions(name subjectName, last int) {
 
 // value returns the value of the version's record.
 func (v *version) value() schemaValue {
-	value := v.record
-	value.Schema, value.References = v.schema.Text, v.schema.References
-	return value
+	return schemaValue{
+		Subject:    v.subject.String(),
+		Version:    v.number,
+		ID:         v.schema.id,
+		GUID:       v.schema.foreignGUID,
+		MD5:        v.md5,
+		Type:       v.schema.Type,
+		References: v.schema.References,
+		Metadata:   v.schema.Metadata,
+		RuleSet:    v.schema.RuleSet,
+		Schema:     v.schema.Text,
+		SchemaTags: v.tags,
+		Deleted:    v.deleted,
+	}
 }
 
 func compareNumber(v *version, number int) int { return cmp.Compare(v.number, number) }
@@ -302,29 +296,23 @@ func (c *contextView) store(value schemaValue) *storedSchema {
 		Type:       cmp.Or(value.Type, schemas.Avro),
 		Text:       value.Schema,
 		References: value.References,
-		Metadata:   withoutNull(value.Metadata),
-		RuleSet:    withoutNull(value.RuleSet),
+		Metadata:   value.Metadata,
+		RuleSet:    value.RuleSet,
 	}
 	hash := hashOf(schema)
 	c.lastID = max(c.lastID, value.ID)
 
 	stored := c.byID[value.ID]
 	if stored == nil || stored.hash != hash {
-		stored = &storedSchema{Schema: schema, id: value.ID, hash: hash, guid: cmp.Or(value.GUID, hash.guid())}
+		stored = &storedSchema{Schema: schema, id: value.ID, hash: hash, foreignGUID: value.GUID}
 		c.byID[value.ID] = stored
 		c.byHash[hash] = append(c.byHash[hash], stored)
-		c.byGUID[stored.guid] = append(c.byGUID[stored.guid], stored)
+		if value.GUID != "" {
+			c.byForeignGUID[value.GUID] = append(c.byForeignGUID[value.GUID], stored)
+		}
 	}
 	stored.versionCount++
 	return stored
-}
-
-// withoutNull returns nothing for null, which means the same.
-func withoutNull(text json.RawMessage) json.RawMessage {
-	if string(text) == "null" {
-		return nil
-	}
-	return text
 }
 
 func (v *view) removeVersion(name subjectName, number int) {
@@ -353,7 +341,7 @@ func (c *contextView) release(s *storedSchema) {
 		delete(c.byID, s.id)
 	}
 	removeFrom(c.byHash, s.hash, s)
-	removeFrom(c.byGUID, s.guid, s)
+	removeFrom(c.byForeignGUID, s.foreignGUID, s)
 }
 
 // removeFrom removes an item from the list of a key, and the key with its last item.
@@ -409,7 +397,7 @@ func (v *version) exported() schemas.Version {
 		Subject: v.subject.String(),
 		Version: v.number,
 		ID:      v.schema.id,
-		GUID:    v.schema.guid,
+		GUID:    cmp.Or(v.schema.foreignGUID, v.schema.hash.guid()),
 		Deleted: v.deleted,
 	}
 }
