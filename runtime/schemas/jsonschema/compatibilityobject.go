@@ -111,11 +111,16 @@ func (c comparison) compareAddedProperty(reader, writer *compiler.Schema, name, 
 // restFor returns the schema for a property that an object's schema does not name. It returns nil if every property is
 // allowed (isOpen), or none.
 func restFor(s *compiler.Schema, name string) (rest *compiler.Schema, isOpen bool) {
+	first := "" // of several patterns that match, the first by its text counts, so that the answer is always the same
 	for pattern, schema := range s.PatternProperties {
-		if pattern.MatchString(name) {
-			return schema, false
+		if pattern.MatchString(name) && (rest == nil || pattern.String() < first) {
+			first, rest = pattern.String(), schema
 		}
 	}
+	if rest != nil {
+		return rest, false
+	}
+
 	others := s.AdditionalProperties
 	if others == nil {
 		others = restOf(s.UnevaluatedProperties)

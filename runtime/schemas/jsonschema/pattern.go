@@ -10,7 +10,7 @@ import (
 // it is first used, which is seldom: only the names of properties are compared with patterns.
 type pattern struct {
 	text    string
-	compile func() *regexp.Regexp // returns nil if Go does not know it; then nothing matches
+	compile func() *regexp.Regexp // returns nil if it is too long or Go does not know it; then nothing matches
 }
 
 // maxPatternSize bounds the patterns that are compiled: repetitions make them much larger.

@@ -192,3 +192,13 @@ func TestAChangeInAnOptionalObjectNamesTheProperty(t *testing.T) {
 		t.Errorf("got the problems %v", problems)
 	}
 }
+
+func TestOverlappingPatternsAlwaysGiveTheSameAnswer(t *testing.T) {
+	s := mustParse(t, `{"patternProperties":{"^a":{"title":"first"},"b$":{"title":"second"}}}`)
+
+	for range 100 {
+		if rest, _ := restFor(s.Root, "ab"); rest.Title != "first" {
+			t.Fatalf("got the %s schema", rest.Title)
+		}
+	}
+}

@@ -342,7 +342,9 @@ func TestRecordsHaveTheBytesOfOtherRegistries(t *testing.T) {
 		References: []schemas.Reference{{Name: "x", Subject: "y", Version: 1}},
 	})
 	for got, want := range map[string]string{
-		string(row.Key): `{"keytype":"SCHEMA","subject":"people-value","version":2,"magic":1}`,
+		string(lastIDRow(".", 7).Key):   `{"keytype":"NOOP","subject":"__penstock_last_id","magic":0}`,
+		string(lastIDRow(".", 7).Value): `{"lastId":7}`,
+		string(row.Key):                 `{"keytype":"SCHEMA","subject":"people-value","version":2,"magic":1}`,
 		string(row.Value): `{"subject":"people-value","version":2,"id":7,"references":[{"name":"x","subject":"y","version":1}],` +
 			`"schema":"{\"type\":\"string\",\"doc\":\"<a & b>\"}","deleted":false}`,
 		string(recordKey{Type: levelRecord}.encode()):                    `{"keytype":"CONFIG","magic":0}`,
