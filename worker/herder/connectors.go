@@ -72,42 +72,70 @@ func (h *Herder) PutConfig(
 		return api.ConnectorInfo{}, false, errs.Errorf(errs.Invalid,
 			"Connector name configuration (%s) doesn't match connector name in the URL (%s)", given, name)
 	}
-	return h.validateAndWrite(ctx, name, full)
-}
-
-// PatchConfig changes some keys of a connector's configuration.
-func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists {
-		return api.ConnectorInfo{}, notFoundError(name)
-	}
-
-	config := connector.Config
-	for key, value := range patch {
-		if value == nil {
-			delete(config, key)
-		} else {
-			config[key] = *value
-		}
-	}
-	info, _, err := h.validateAndWrite(ctx, name, config)
-	return info, err
-}
-
-func (h *Herder) validateAndWrite(
-	ctx context.Context, name string, config map[string]string,
-) (info api.ConnectorInfo, created bool, err error) {
-	config["name"] = name
-	if err := h.validate(ctx, config); err != nil {
+	full["name"] = name
+	if err := h.validate(ctx, full); err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
 
-	created, err = h.writeIfChanged(ctx, name, config)
+	created, err = h.writeIfChanged(ctx, name, full)
 	if err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
 	info, err = h.Info(name)
 	return info, created, err
+}
+
+// PatchConfig changes some keys of a connector's configuration.
+func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
+	err := h.updateConfig(ctx, name, func(config map[string]string) error {
+		for key, value := range patch {
+			if value == nil {
+				delete(config, key)
+			} else {
+				config[key] = *value
+			}
+		}
+		config["name"] = name
+		return h.validate(ctx, config)
+	})
+	if err != nil {
+		return api.ConnectorInfo{}, err
+	}
+	return h.Info(name)
+}
+
+// updateConfig lets edit change a copy of a connector's configuration, and writes the result.
+//
+// edit runs outside the write gate, since it may wait for a plugin. If another call changes or deletes the connector
+// meanwhile, nothing is written and updateConfig starts over.
+func (h *Herder) updateConfig(ctx context.Context, name string, edit func(config map[string]string) error) error {
+	for {
+		before, exists := h.cfg.Configs.Get(name)
+		if !exists {
+			return notFoundError(name)
+		}
+		config := maps.Clone(before.Config)
+		if err := edit(config); err != nil {
+			return err
+		}
+
+		isStale := false
+		err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+			now, exists := h.cfg.Configs.Get(name)
+			isStale = !exists || !maps.Equal(now.Config, before.Config)
+			if isStale || maps.Equal(config, before.Config) { // writeIfChanged says why an equal one must not be written
+				return nil
+			}
+			if err := w.PutConnector(ctx, name, config, nil); err != nil {
+				return err
+			}
+			h.log.Info("connector configuration changed", "connector", name)
+			return nil
+		})
+		if err != nil || !isStale {
+			return err
+		}
+	}
 }
 
 // writeIfChanged writes the configuration of a connector, unless the connector has this configuration already.

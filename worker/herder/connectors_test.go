@@ -2,10 +2,12 @@ package herder
 
 import (
 	"context"
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/worker/errs"
 )
 
 // TestAnUnchangedConfigurationIsNotWritten: its record would come after that of the connector's tasks, and a worker that
@@ -33,5 +35,37 @@ func TestAnUnchangedConfigurationIsNotWritten(t *testing.T) {
 	}
 	if created, third := write("b"); created || third == first {
 		t.Error("a changed configuration was not written")
+	}
+}
+
+func TestAnUpdateKeepsAChangeThatWasMadeMeanwhile(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	h := startLeader(t.Context(), t, clients)
+	createConnectors(t.Context(), t, h, map[string]string{"a": "old", "b": "old"}, "c")
+
+	err := h.updateConfig(t.Context(), "c", func(config map[string]string) error {
+		config["a"] = "new"
+		_, err := h.writeIfChanged(t.Context(), "c", map[string]string{"a": "old", "b": "new"})
+		return err
+	})
+
+	got, _ := h.cfg.Configs.Get("c")
+	if want := map[string]string{"a": "new", "b": "new"}; err != nil || !maps.Equal(got.Config, want) {
+		t.Errorf("got %v, %v, want %v", got.Config, err, want)
+	}
+}
+
+func TestAnUpdateDoesNotBringBackADeletedConnector(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	h := startLeader(t.Context(), t, clients)
+	createConnectors(t.Context(), t, h, map[string]string{"a": "old"}, "c")
+
+	err := h.updateConfig(t.Context(), "c", func(config map[string]string) error {
+		config["a"] = "new"
+		return h.Delete(t.Context(), "c")
+	})
+
+	if _, exists := h.cfg.Configs.Get("c"); exists || errs.KindOf(err) != errs.NotFound {
+		t.Errorf("the connector exists: %v, error: %v", exists, err)
 	}
 }
