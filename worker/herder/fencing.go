@@ -70,7 +70,7 @@ func (h *Herder) isFencingDue(connector topics.Connector) bool {
 
 // fenceBeforeStart fences the earlier tasks of those connectors whose new tasks wait for that. It returns at once.
 func (h *Herder) fenceBeforeStart(names ...string) {
-	if !h.cfg.ExactlyOnce {
+	if !h.cfg.ExactlyOnce || h.loop.isStopping() {
 		return
 	}
 	for _, name := range names {
