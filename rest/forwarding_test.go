@@ -39,6 +39,8 @@ func TestWritesAreForwardedToTheLeader(t *testing.T) {
 		{"PUT", existingPath + "/config", `{}`, existingPath + "/config?forward=true"},
 		{"PATCH", existingPath + "/config?forward=true", `{}`, existingPath + "/config?forward=false"},
 		{"DELETE", existingPath, "", existingPath + "?forward=true"},
+		{"DELETE", "/connectors/x%2F", "", "/connectors/x%2F?forward=true"},
+		{"DELETE", "/connectors/x%2F/", "", "/connectors/x%2F?forward=true"},
 		{"PUT", existingPath + "/stop", "", existingPath + "/stop?forward=true"},
 		{"POST", existingPath + "/restart?onlyFailed=True", "", existingPath + "/restart?forward=true&onlyFailed=True"},
 		{"POST", existingPath + "/restart?includeTasks=true", "", existingPath + "/restart?forward=true&includeTasks=true"},

@@ -78,9 +78,10 @@ func isLoopbackHost(hostPort string) bool {
 }
 
 // trimSlash removes a slash from the end of paths, since clients of Kafka Connect send them with and without one.
+// An escaped slash stays: it is part of a name.
 func trimSlash(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.Path, "/") {
+		if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.EscapedPath(), "/") {
 			r.URL.Path = strings.TrimSuffix(r.URL.Path, "/")
 			r.URL.RawPath = strings.TrimSuffix(r.URL.RawPath, "/")
 		}
