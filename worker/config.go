@@ -223,6 +223,8 @@ func (c *Config) validate() error {
 		return errors.New("offset.flush.interval.ms must be above 0")
 	case !areTopicsDifferent:
 		return errors.New("config.storage.topic, offset.storage.topic and status.storage.topic must be three topics")
+	case slices.Contains([]string{c.ConfigTopic.Name, c.OffsetTopic.Name, c.StatusTopic.Name}, c.SchemaTopic.Name):
+		return fmt.Errorf("schema.storage.topic (%s) must differ from the worker's other internal topics", c.SchemaTopic.Name)
 	}
 	return nil
 }

@@ -39,6 +39,7 @@ func TestValuesThatDoNotFitTogetherAreRefused(t *testing.T) {
 		{"session.timeout.ms": "70000"},
 		{"group.id": ""},
 		{"status.storage.topic": "connect-configs"},
+		{"schema.storage.topic": "connect-configs"},
 	} {
 		if _, err := ParseConfig(properties); err == nil {
 			t.Errorf("%v is accepted", properties)
