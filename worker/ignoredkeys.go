@@ -16,6 +16,8 @@ var ignoredKeys = map[string]string{
 	"config.storage.cleanup.policy":    "internal topics are compacted",
 	"offset.storage.cleanup.policy":    "internal topics are compacted",
 	"status.storage.cleanup.policy":    "internal topics are compacted",
+	"schema.storage.cleanup.policy":    "internal topics are compacted",
+	"schema.storage.partitions":        "the schema topic has one partition",
 	"plugin.discovery":                 "plugins are executables; each says what it is",
 	"rest.advertised.listener":         "the first of listeners is told to others, unless rest.advertised.host.name and .port say another address",
 	"listeners.https.":                 "https is not served; put a proxy in front",

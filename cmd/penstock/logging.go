@@ -17,6 +17,7 @@ var loggerNames = []string{
 	"kafka",
 	"rest",
 	"runtime",
+	"schemas",
 	"worker",
 	"worker.group",
 	"worker.herder",

@@ -20,6 +20,8 @@ func (s *settings) print(w io.Writer, p parts) error {
 	given := new(connectapi.ConfigDef).Redact(s.values)
 	keys := maps.Clone(defaults)
 	maps.Copy(keys, given)
+	converterKeys := s.converterKeys()
+	escaper := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
 
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		value, origin := defaults[key], "a default"
@@ -28,12 +30,12 @@ func (s *settings) print(w io.Writer, p parts) error {
 		}
 		_, hasDefault := defaults[key]
 		hasMadeWorker := key == "join" && s.hasJoined
-		if !hasDefault && !hasMadeWorker && !hasOpenPrefix(key) {
+		isOfConverter := p.worker && slices.Contains(converterKeys, key)
+		if !hasDefault && !hasMadeWorker && !isOfConverter && !hasOpenPrefix(key) {
 			origin += ", and nothing reads it"
 		}
 
-		escaped := strings.ReplaceAll(value, `\`, `\\`)
-		if _, err := fmt.Fprintf(w, "# from %s\n%s=%s\n", origin, key, escaped); err != nil {
+		if _, err := fmt.Fprintf(w, "# from %s\n%s=%s\n", origin, key, escaper.Replace(value)); err != nil {
 			return err
 		}
 	}

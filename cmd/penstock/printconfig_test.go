@@ -84,3 +84,23 @@ func TestPrintConfigMarksOnlyKeysThatNothingReads(t *testing.T) {
 		t.Errorf("a broker, which does not read join, printed\n%s%v", output, err)
 	}
 }
+
+func TestPrintConfigKnowsTheKeysOfConverters(t *testing.T) {
+	file := writeFile(t, "w.properties", "value.converter.schemas.enable=false\n")
+
+	output, err := runCommand("worker", "--print-config", "--config", file)
+
+	if err != nil || strings.Contains(output, "nothing reads it") {
+		t.Errorf("printed %q, %v", output, err)
+	}
+}
+
+func TestPrintConfigKeepsAValueOnOneLine(t *testing.T) {
+	const line = `ssl.truststore.certificates=first\r\nsecond`
+
+	output, err := runCommand("worker", "--print-config", "--config", writeFile(t, "w.properties", line))
+
+	if err != nil || !strings.Contains(output, line) {
+		t.Errorf("printed %q, %v", output, err)
+	}
+}

@@ -133,16 +133,42 @@ func readConfigFile(file string) (map[string]string, error) {
 		}
 		return values, nil
 	case ".yaml", ".yml":
-		var tree map[string]any
-		if err := yaml.Unmarshal(content, &tree); err != nil {
+		values, err := parseYAML(content)
+		if err != nil {
 			return nil, fmt.Errorf("reading the configuration %s: %w", file, err)
 		}
-		values := map[string]string{}
-		flatten("", tree, values)
 		return values, nil
 	default:
 		return nil, fmt.Errorf("reading the configuration %s: its name must end in .properties or .yaml, not %q",
 			file, extension)
+	}
+}
+
+func parseYAML(content []byte) (map[string]string, error) {
+	var document yaml.Node
+	if err := yaml.Unmarshal(content, &document); err != nil {
+		return nil, err
+	}
+	keepAsText(&document)
+
+	var tree map[string]any
+	if err := document.Decode(&tree); err != nil {
+		return nil, err
+	}
+	values := map[string]string{}
+	flatten("", tree, values)
+	return values, nil
+}
+
+// keepAsText marks all numbers and dates in a YAML node as strings, so that they stay as they were written. Otherwise
+// the password 012345 would be read as an octal number, and become 5349.
+func keepAsText(n *yaml.Node) {
+	switch n.Tag {
+	case "!!int", "!!float", "!!timestamp":
+		n.Tag = "!!str"
+	}
+	for _, child := range n.Content {
+		keepAsText(child)
 	}
 }
 
@@ -175,6 +201,7 @@ var openPrefixes = []string{
 	"config.storage.",
 	"offset.storage.",
 	"status.storage.",
+	"schema.storage.",
 	"security.",
 	"ssl.",
 	"sasl.",

@@ -96,6 +96,7 @@ func TestUnknownKeysAreReportedWithTheNearestKnownOne(t *testing.T) {
 		"x":                 {"x (from a flag) is not a known key"},
 		"producer.anything": nil,
 
+		"schema.storage.segment.bytes":        nil,
 		"value.converter.schemas.enable":      nil,
 		"value.converter.schema.regsitry.url": {"value.converter.schema.regsitry.url (from a flag) is not a known key; did you mean value.converter.schema.registry.url?"},
 		"group.id":                            nil,
@@ -130,5 +131,25 @@ func TestTheBundledBrokerGetsOneReplicaUnlessTheUserChoseOtherwise(t *testing.T)
 	got := []int16{cfg.ConfigTopic.Replication, cfg.OffsetTopic.Replication, cfg.StatusTopic.Replication}
 	if want := []int16{1, 3, 1}; !slices.Equal(got, want) {
 		t.Errorf("the replication factors are %v, want %v", got, want)
+	}
+}
+
+func TestYAMLValuesStayAsTheyWereWritten(t *testing.T) {
+	for content, want := range map[string]map[string]string{
+		"":                          {},
+		"ssl.key.password: 012345":  {"ssl.key.password": "012345"},
+		"group.id: 2026-01-02":      {"group.id": "2026-01-02"},
+		"a: &x [1.10, 12e3]\nb: *x": {"a": "1.10,12e3", "b": "1.10,12e3"},
+	} {
+		got, err := readConfigFile(writeFile(t, "x.yaml", content))
+		if d := cmp.Diff(want, got); err != nil || d != "" {
+			t.Errorf("%q: %v %s", content, err, d)
+		}
+	}
+}
+
+func TestTheLoggerOfTheSchemaRegistryExists(t *testing.T) {
+	if _, levels, err := newLogger("info", "text"); err != nil || !levels.Exists("schemas") {
+		t.Errorf("there is no logger schemas; error: %v", err)
 	}
 }
