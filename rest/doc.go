@@ -1,6 +1,6 @@
-// Package rest serves the REST interface of Kafka Connect, and also /health and /metrics. It turns
-// requests into calls of the [Worker] interface, and their results into JSON. Errors of a worker have a kind
-// (package worker/errs), which decides the HTTP status of the answer.
+// Package rest serves the REST interface of Kafka Connect, that of Confluent's schema registry (schemas.go), and also
+// /health and /metrics. It turns requests into calls of the [Worker] interface, and their results into JSON. Errors of a
+// worker have a kind (package worker/errs), which decides the HTTP status of the answer.
 //
 // Some calls must be answered by a certain worker: only the leader writes configurations, and only the owner
 // of a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while
@@ -9,8 +9,10 @@
 // Differences from Kafka Connect are there to help users, and stay compatible. Malformed JSON is answered
 // with 400 and the place of the mistake, not with 500. Reads never fail because of a rebalance.
 //
-// Every error has the body {"error_code", "message"}, and the same HTTP status as error_code. Only /health
-// answers with its own body if the worker is not healthy. A call that changes something is refused if a browser
-// sends it from a page of another origin, unless the worker's configuration allows that. The size of headers and
-// bodies and the time of each call are bounded.
+// Every error has the body {"error_code", "message"}, and the same HTTP status as error_code. The schema registry
+// has longer codes, of which the first three digits are the status. Only /health answers with its own body if the worker
+// is not healthy.
+//
+// A call that changes something is refused if a browser sends it from a page of another origin, unless the worker's
+// configuration allows that. The size of headers and bodies and the time of each call are bounded.
 package rest

@@ -47,7 +47,7 @@ func (s *Server) toLeader(ctx context.Context, _ *gin.Context) (workerURL string
 // toOwner is the route of restarts: they go to the owner of the connector or the task. A restart that
 // concerns several of them goes to the leader.
 func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string, err error) {
-	id := api.TaskID{Connector: pathParam(c, "name"), Task: -1}
+	id := api.TaskID{Connector: pathParam(c, "name"), Task: -1} // -1: the connector itself
 	if c.Param("task") != "" {
 		task, err := strconv.Atoi(pathParam(c, "task"))
 		if err != nil {

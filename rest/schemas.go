@@ -71,7 +71,7 @@ func (h schemaServer) route(group *gin.RouterGroup) {
 	post("/subjects/:subject/versions", h.registerSchema)
 	get("/subjects/:subject/versions/:version", h.getVersion)
 	get("/subjects/:subject/versions/:version/schema", h.getVersionText)
-	get("/subjects/:subject/versions/:version/referencedby", h.getUsers)
+	get("/subjects/:subject/versions/:version/referencedby", h.getReferencedBy)
 	del("/subjects/:subject/versions/:version", h.deleteVersion)
 
 	post("/compatibility/subjects/:subject/versions", h.checkCompatibility)
@@ -319,6 +319,9 @@ func intQuery(c *gin.Context, name string, byDefault int) (int, error) {
 	return n, nil
 }
 
+// anyID makes [registry.Registry.Locate] find a subject whatever schemas it has.
+const anyID = 0
+
 // locate returns the subject in the query, in the context in which it has the id.
 func (h schemaServer) locate(ctx context.Context, c *gin.Context, id int) string {
 	return h.registry.Locate(ctx, inContext(c, c.Query("subject")), id)
@@ -447,7 +450,7 @@ func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, er
 	if options.Deleted, err = boolQuery(c, "deleted"); err != nil {
 		return nil, err
 	}
-	v, err := h.registry.FindSchema(ctx, h.registry.Locate(ctx, subjectParam(c), 0), schema, options)
+	v, err := h.registry.FindSchema(ctx, h.registry.Locate(ctx, subjectParam(c), anyID), schema, options)
 	return answerVersion(v), err
 }
 
@@ -529,7 +532,7 @@ func (h schemaServer) findVersion(ctx context.Context, c *gin.Context) (schemas.
 	if err != nil {
 		return schemas.Version{}, err
 	}
-	return h.registry.FindVersion(ctx, h.registry.Locate(ctx, subjectParam(c), 0), number, withDeleted)
+	return h.registry.FindVersion(ctx, h.registry.Locate(ctx, subjectParam(c), anyID), number, withDeleted)
 }
 
 func (h schemaServer) getVersion(ctx context.Context, c *gin.Context) (any, error) {
@@ -550,7 +553,7 @@ func (h schemaServer) getVersionText(ctx context.Context, c *gin.Context) (any, 
 	return rawSchema(text), err
 }
 
-func (h schemaServer) getUsers(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaServer) getReferencedBy(ctx context.Context, c *gin.Context) (any, error) {
 	number, err := versionParam(c)
 	if err != nil {
 		return nil, err

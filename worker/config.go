@@ -43,7 +43,8 @@ type Config struct {
 	// read their settings from it.
 	Properties map[string]string
 
-	// UnsetConverters has key.converter and value.converter if no key was given that begins like that.
+	// UnsetConverters has key.converter and value.converter if no key was given that begins like that. For these the
+	// worker uses the converters that the group has recorded in the config topic, if there are any.
 	UnsetConverters []string
 }
 
@@ -109,8 +110,6 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)
 	}
 
-	// Connectors that name no converter get those of the worker. Without this check the first task that needs
-	// one would fail.
 	for _, key := range []string{"key.converter", "value.converter"} {
 		if !hasKeyWithPrefix(properties, key) {
 			c.UnsetConverters = append(c.UnsetConverters, key)
@@ -119,6 +118,9 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
 		c.Properties[key] = values.text(key)
 	}
+
+	// Connectors that name no converter get those of the worker. Without this check the first task that needs
+	// one would fail.
 	if err := runtime.CheckConverters(c.Properties); err != nil {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)
 	}

@@ -48,7 +48,7 @@ func (w *Worker) openTopics(ctx context.Context) (opened *internalTopics, err er
 	w.startup = "reading the internal topics"
 	w.mu.Unlock()
 	log := w.logger("worker.topics")
-	listener := topics.ConfigListener{Changed: w.ConfigChanged, LogLevelRequested: w.opts.OnLogLevel}
+	listener := topics.ConfigListener{Changed: w.ConfigChanged, LogLevelRequested: w.opts.LogLevelRequested}
 	var opening errgroup.Group
 	opening.Go(func() (err error) {
 		t.configs, err = topics.OpenConfig(ctx, w.clients, w.cfg.ConfigTopic, log, listener)

@@ -45,9 +45,9 @@ type Options struct {
 	// configuration says nothing about converters. Nil: those of Kafka Connect.
 	NewGroupConverters map[string]string
 
-	// OnLogLevel is called when somebody asked every worker of the group to change the level of a logger. It
+	// LogLevelRequested is called when somebody asked every worker of the group to change the level of a logger. It
 	// may be nil.
-	OnLogLevel func(logger, level string)
+	LogLevelRequested func(logger, level string)
 }
 
 // Worker is a worker of a worker group. Most calls of the REST interface are answered by its herder.
@@ -130,7 +130,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer topics.close()
 	w.lastSchemaID.open(topics.offsets)
 
-	converters, err := topics.configs.Converters(ctx, w.opts.NewGroupConverters)
+	converters, err := topics.configs.LoadOrRecordConverters(ctx, w.opts.NewGroupConverters)
 	if err != nil {
 		return fmt.Errorf("recording the converters of a new group: %w", err)
 	}
@@ -195,8 +195,8 @@ func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
 	}, w.clients, w.logger("worker.group"))
 }
 
-// defaults returns the worker's configuration with the converters that the group has recorded. Those that the configuration
-// names come first.
+// defaults returns the worker's configuration with the converters that the group has recorded. A converter about
+// which the configuration says anything gets none of the recorded keys.
 func (w *Worker) defaults(recorded map[string]string) map[string]string {
 	defaults := maps.Clone(w.cfg.Properties)
 	for key, value := range recorded {
@@ -246,10 +246,10 @@ func (w *Worker) Health(ctx context.Context) (started bool, err error) {
 	}
 
 	started, err = w.Herder.Health(ctx)
-	if delay := member.RebalanceDelay(); err == nil && delay > 0 {
+	if took := member.OverdueRebalance(); err == nil && took > 0 {
 		err = fmt.Errorf("group %s has been rebalancing for %v, longer than rebalance.timeout.ms: a member does not answer, "+
 			"and until it is removed after its own session timeout, connectors and tasks that are new do not start",
-			w.cfg.Group, delay.Round(time.Second))
+			w.cfg.Group, took.Round(time.Second))
 	}
 	return started, cmp.Or(err, w.schemas.Problem())
 }

@@ -51,9 +51,9 @@ func nameLevel(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// changeLogLevel changes the level of a logger because a user has asked all workers of the group for it. If the user has
+// logLevelRequested changes the level of a logger because a user has asked all workers of the group for it. If the user has
 // asked a worker of Kafka Connect, the logger or the level may not exist here. Then nothing changes.
-func (n *node) changeLogLevel(logger, levelName string) {
+func (n *node) logLevelRequested(logger, levelName string) {
 	level, ok := logging.ParseLevel(levelName)
 	if !ok || !n.levels.Exists(logger) {
 		n.log.Debug("a requested log level means nothing here", "name", logger, "level", levelName)

@@ -41,11 +41,11 @@ func logCommand() *cobra.Command {
 	return command
 }
 
-// logTool does the work of a command. It prints its results to out. log is for the messages of the broker's packages.
-type logTool func(ctx context.Context, out io.Writer, log *slog.Logger) error
+// toolFunc does the work of a command. It prints its results to out. log is for warnings, and goes to stderr.
+type toolFunc func(ctx context.Context, out io.Writer, log *slog.Logger) error
 
 // run runs the tool for its command, until it is done or the user interrupts it.
-func (tool logTool) run(command *cobra.Command, _ []string) error {
+func (tool toolFunc) run(command *cobra.Command, _ []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	log := slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -53,7 +53,7 @@ func (tool logTool) run(command *cobra.Command, _ []string) error {
 }
 
 func verifyCommand(dataDir *string) *cobra.Command {
-	tool := logTool(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
+	tool := toolFunc(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
 		return verify(ctx, out, log, *dataDir)
 	})
 	return &cobra.Command{
@@ -68,7 +68,7 @@ something is damaged or missing.`,
 
 func repairCommand(dataDir *string) *cobra.Command {
 	var isConfirmed bool
-	tool := logTool(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
+	tool := toolFunc(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
 		if isConfirmed {
 			return repairLog(ctx, out, log, *dataDir)
 		}
@@ -95,7 +95,7 @@ Without --yes it changes nothing and only shows what is damaged.`,
 }
 
 func reindexCommand(dataDir *string) *cobra.Command {
-	tool := logTool(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
+	tool := toolFunc(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
 		if err := broker.Reindex(ctx, *dataDir, log); err != nil {
 			return fmt.Errorf("reindexing %s: %w", *dataDir, err)
 		}
@@ -113,7 +113,7 @@ or missing; this is for when an index is suspected to be wrong. A damaged log is
 }
 
 func restoredCommand(dataDir *string) *cobra.Command {
-	tool := logTool(func(_ context.Context, out io.Writer, log *slog.Logger) error {
+	tool := toolFunc(func(_ context.Context, out io.Writer, log *slog.Logger) error {
 		if err := repair.MarkRestored(*dataDir, datadir.Options{}, log); err != nil {
 			return fmt.Errorf("marking %s as restored: %w", *dataDir, err)
 		}
@@ -198,7 +198,7 @@ func repairLog(ctx context.Context, out io.Writer, log *slog.Logger, dataDir str
 	if err != nil {
 		return fmt.Errorf("repairing %s: %w", dataDir, err)
 	}
-	if result.History == 0 {
+	if result.History == 0 { // a repair would have begun a new history
 		fmt.Fprintln(out, "nothing is damaged")
 	} else {
 		fmt.Fprintf(out, "the index was rebuilt; history is now %d\n", result.History)

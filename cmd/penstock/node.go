@@ -65,6 +65,9 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", "30s")); err != nil {
 		return fmt.Errorf("shutdown.timeout: %w", err)
 	}
+	if err := n.readRESTConfig(); err != nil {
+		return err
+	}
 	tuneMemory(p)
 
 	defer func() { err = errors.Join(err, n.close()) }()
@@ -190,12 +193,12 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		properties["plugin.path"] = defaultPluginPath()
 	}
 	options := worker.Options{
-		WorkerID:   advertisedAddress(properties, n.restConfig.Listeners[0].Addr()),
-		Version:    version,
-		Commit:     commit(),
-		Log:        n.log,
-		Registry:   n.metrics,
-		OnLogLevel: n.changeLogLevel,
+		WorkerID:          advertisedAddress(properties, n.restConfig.Listeners[0].Addr()),
+		Version:           version,
+		Commit:            commit(),
+		Log:               n.log,
+		Registry:          n.metrics,
+		LogLevelRequested: n.logLevelRequested,
 	}
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()

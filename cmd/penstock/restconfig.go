@@ -9,9 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// openListeners opens the listeners of the REST interface, and reads its configuration. A node without a
-// worker has a listener only if one is configured.
-func (n *node) openListeners(p parts) (err error) {
+// readRESTConfig sets n.restConfig, except for the listeners and the schema registry.
+func (n *node) readRESTConfig() (err error) {
 	values := n.settings.values
 	n.restConfig = rest.Config{
 		Log:     n.log.With("logger", "rest"),
@@ -22,7 +21,13 @@ func (n *node) openListeners(p parts) (err error) {
 			Methods: kafka.SplitList(strings.ToUpper(values["access.control.allow.methods"])),
 		},
 	}
+	n.restConfig.Headers, err = rest.ParseHeaders(values["response.http.headers.config"])
+	return err
+}
 
+// openListeners opens the listeners of the REST interface, and adds them to n.restConfig. A node without a worker has a
+// listener only if one is configured.
+func (n *node) openListeners(p parts) (err error) {
 	defaultAddress := ""
 	if p.worker {
 		defaultAddress = "127.0.0.1:8083"
@@ -32,11 +37,9 @@ func (n *node) openListeners(p parts) (err error) {
 			return err
 		}
 	}
-	if n.restConfig.Headers, err = rest.ParseHeaders(values["response.http.headers.config"]); err != nil {
-		return err
-	}
 
-	addresses, isGiven := values["admin.listeners"]
+	// Without admin.listeners, /admin is served with everything else. With an empty value it is not served at all.
+	addresses, isGiven := n.settings.values["admin.listeners"]
 	n.restConfig.SeparateAdmin = isGiven && p.worker
 	if n.restConfig.SeparateAdmin && strings.TrimSpace(addresses) != "" {
 		if n.restConfig.AdminListeners, err = rest.Listen(addresses); err != nil {

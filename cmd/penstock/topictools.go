@@ -29,11 +29,11 @@ func topicCommand() *cobra.Command {
 
 // consumption says what `penstock topic consume` prints.
 type consumption struct {
-	brokers    string
-	registry   string
-	topic      string
-	readTopic  kafka.ReadOptions
-	hasHeaders bool
+	brokers       string
+	registry      string
+	topic         string
+	readOptions   kafka.ReadOptions
+	printsHeaders bool
 }
 
 func consumeCommand() *cobra.Command {
@@ -49,12 +49,12 @@ schema, Avro, JSON Schema, Protobuf, text, or other bytes, which are shown as ba
 	flags := command.Flags()
 	flags.StringVar(&c.brokers, "bootstrap-servers", "127.0.0.1:9092", "some brokers, host:port, comma separated")
 	flags.StringVar(&c.registry, "schema-registry", "http://127.0.0.1:8083", "URL of the schema registry, which is part of every worker")
-	flags.Int64Var(&c.readTopic.Last, "last", 0, "only so many records of each partition, counted from its end (default: all)")
-	flags.BoolVar(&c.readTopic.Follow, "follow", false, "go on with new records until you press Ctrl-C")
-	flags.BoolVar(&c.hasHeaders, "headers", false, "print the headers, too")
+	flags.Int64Var(&c.readOptions.Last, "last", 0, "only so many records of each partition, counted from its end (default: all)")
+	flags.BoolVar(&c.readOptions.Follow, "follow", false, "go on with new records until you press Ctrl-C")
+	flags.BoolVar(&c.printsHeaders, "headers", false, "print the headers, too")
 
-	command.RunE = logTool(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
-		if flags.Changed("last") && c.readTopic.Last < 1 {
+	command.RunE = toolFunc(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
+		if flags.Changed("last") && c.readOptions.Last < 1 {
 			return errors.New("--last must be at least 1")
 		}
 		c.topic = command.Flags().Arg(0)
@@ -103,7 +103,7 @@ func (c consumption) run(ctx context.Context, out io.Writer, log *slog.Logger) e
 	buffered := bufio.NewWriter(out)
 	lines := json.NewEncoder(terminalWriter{buffered})
 	lines.SetEscapeHTML(false)
-	err = clients.ReadTopic(ctx, admin, c.topic, c.readTopic, func(r *kgo.Record) error {
+	err = clients.ReadTopic(ctx, admin, c.topic, c.readOptions, func(r *kgo.Record) error {
 		if r == nil { // the end of a fetch
 			return buffered.Flush()
 		}
@@ -140,7 +140,7 @@ func (c consumption) printed(ctx context.Context, reader *convert.Reader, r *kgo
 		Key:       reader.JSON(ctx, r, convert.Key, r.Key),
 		Value:     reader.JSON(ctx, r, convert.Value, r.Value),
 	}
-	if c.hasHeaders {
+	if c.printsHeaders {
 		for _, h := range r.Headers {
 			line.Headers = append(line.Headers, printedHeader{h.Key, reader.JSON(ctx, r, convert.Header, h.Value)})
 		}

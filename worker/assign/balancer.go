@@ -8,7 +8,7 @@ import (
 // balancer spreads units of one kind, connectors or tasks, over the members.
 type balancer struct {
 	members  []*member
-	reserved map[Unit]string
+	reserved map[Unit]string // the member that should get a unit; "" keeps the unit from all members
 }
 
 // member is a member with the units that it will have.
@@ -33,6 +33,8 @@ func (m *member) take(l load) {
 
 // handOut gives units that nobody runs to members: first the reserved ones, then the others, each to the
 // member with the least work. Heavy units come first, since light ones can fill the differences afterwards.
+//
+// A unit that is reserved for "" matches no member and goes to nobody. That keeps it for a worker that has crashed.
 func (b *balancer) handOut(free []load) {
 	slices.SortStableFunc(free, func(x, y load) int { return cmp.Compare(y.weight, x.weight) })
 

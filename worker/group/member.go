@@ -94,8 +94,8 @@ type Member struct {
 
 	// The fields below belong to the goroutine of Run, and to joinAndSync while Run waits for it.
 	started       time.Time
-	id            string
-	generation    int32
+	id            string        // "" asks the coordinator for a new one
+	generation    int32         // -1 without a membership
 	wasMember     bool          // it has got an assignment at least once since it started
 	hasAssignment bool          // OnAssigned was called, and OnLost was not called since
 	running       []assign.Unit // in the order in which they were assigned
@@ -127,9 +127,9 @@ func New(cfg Config, clients *kafka.Clients, log *slog.Logger) (*Member, error) 
 // Rejoin asks for a rebalance, because connectors or tasks came or went. It never blocks.
 func (m *Member) Rejoin() { m.rejoin.Set() }
 
-// RebalanceDelay returns how long the group has been rebalancing, if that is longer than the rebalance timeout;
+// OverdueRebalance returns how long the group has been rebalancing, if that is longer than the rebalance timeout;
 // otherwise it returns 0.
-func (m *Member) RebalanceDelay() time.Duration {
+func (m *Member) OverdueRebalance() time.Duration {
 	began := m.rebalancingSince.Load()
 	if began == 0 {
 		return 0

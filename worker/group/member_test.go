@@ -180,13 +180,13 @@ func TestALongRebalanceIsReported(t *testing.T) {
 	view := &fakeView{configured: map[string]assign.Work{"x": {Tasks: 1}}}
 	worker := startWorker(t, clients, view, "http://a/", 5*time.Second)
 	eventually(t, "the worker has its work", func() bool { return worker.countUnits() == 2 })
-	if delay := worker.member.RebalanceDelay(); delay != 0 {
+	if delay := worker.member.OverdueRebalance(); delay != 0 {
 		t.Errorf("a group at rest is said to have been rebalancing for %v", delay)
 	}
 
 	joinSilently(t, clients)
 	worker.member.Rejoin()
-	eventually(t, "the delay is reported", func() bool { return worker.member.RebalanceDelay() > 5*time.Second })
+	eventually(t, "the delay is reported", func() bool { return worker.member.OverdueRebalance() > 5*time.Second })
 }
 
 // TestAWorkerThatIsStillJoiningLeavesItsGroup has a member that keeps the first rebalance of a worker from ending.

@@ -24,14 +24,14 @@ func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
 		if ctx.Err() == nil {
 			h.log.Warn("reading the config topic to its end before a rebalance failed", "error", err)
 		}
-		return h.gate.stableOffset.Load()
+		return h.taskGate.stableOffset.Load()
 	}
 	configOffset = h.cfg.Configs.Offset()
 
 	// The loop has received all changes up to this offset before it runs this function.
 	stopped := make(chan struct{})
 	h.loop.post(func() {
-		changed := h.gate.takeChanged()
+		changed := h.taskGate.takeChanged()
 		runners := h.runners.of(changed)
 		go func() {
 			waitStopped(runners)
@@ -43,7 +43,7 @@ func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
 			select {
 			case <-stopped:
 			default:
-				h.loop.post(func() { h.gate.putBack(changed) })
+				h.loop.post(func() { h.taskGate.putBack(changed) })
 			}
 		})
 	})
@@ -54,7 +54,7 @@ func (h *Herder) BeforeJoin(ctx context.Context) (configOffset int64) {
 	case <-ctx.Done():
 	case <-h.loop.ended:
 	}
-	return h.gate.stableOffset.Load()
+	return h.taskGate.stableOffset.Load()
 }
 
 // OnAssigned is called at the end of a rebalance. It returns when the tasks have stopped that were revoked.
@@ -80,7 +80,7 @@ func (h *Herder) OnAssigned(ctx context.Context, a group.Assignment) {
 // but closes the channel stopped when the revoked tasks have stopped.
 func (h *Herder) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
 	h.membership.assigned(a)
-	h.gate.raiseStableOffset(a.StableOffset)
+	h.taskGate.raiseStableOffset(a.StableOffset)
 	// A group that was deleted at the broker counts generations from 1 again, but readers ignore states of
 	// lower generations than they have seen.
 	h.statusWriter.joined(max(a.Generation, h.cfg.Statuses.HighestGeneration()))
@@ -113,7 +113,7 @@ func (h *Herder) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
 		h.fenceBeforeStart(h.cfg.Configs.Names()...)
 		h.fenceRemovedTasks()
 	}
-	h.fencer.forgetStable(h.isStable)
+	h.fencing.forgetStable(h.isStable)
 
 	h.closeWhenStopped(stopped, revoked)
 }
@@ -121,7 +121,7 @@ func (h *Herder) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
 // isStable reports whether the earlier tasks of a connector have stopped on all workers.
 func (h *Herder) isStable(name string) bool {
 	connector, _ := h.cfg.Configs.Get(name)
-	return !h.gate.holdsBack(connector)
+	return !h.taskGate.holdsBack(connector)
 }
 
 // OnLost is called when this worker is no member of its group any more. It stops everything, with hardly any time to
@@ -141,7 +141,7 @@ func (h *Herder) OnLost(_ context.Context, cause error) {
 		}
 		clear(h.units)
 		for name := range h.runners.active {
-			h.publisher.forget(name)
+			h.generated.forget(name)
 			h.updateRunner(name)
 		}
 		h.closeWhenStopped(stopped, revoked)

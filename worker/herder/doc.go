@@ -11,8 +11,9 @@
 //   - writeGate lets one write at a time go to the config topic, and owns the right to write what only the leader may
 //     write.
 //   - taskGate keeps new tasks of a connector from starting while earlier ones still stop on other workers.
-//   - taskPublisher has the leader write the task configurations that a connector here has generated.
-//   - producerFencer notes for which connectors the leader has to fence the producers of earlier tasks.
+//   - generatedTaskSet holds the task configurations that the connectors here have generated. The herder sends them to
+//     the leader whenever the config topic does not have them (publishTasksIfDue).
+//   - fencingState notes for which connectors the leader has to fence the producers of earlier tasks.
 //   - statusWriter writes states to the status topic.
 //
 // Configurations and states are read from local views of the topics, without waiting. A call that changes a

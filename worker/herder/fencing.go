@@ -34,22 +34,22 @@ const (
 	fencingRetryWait = time.Second
 )
 
-// producerFencer notes what is to be fenced. It belongs to the goroutine of the event loop.
-type producerFencer struct {
+// fencingState notes what is to be fenced. It belongs to the goroutine of the event loop.
+type fencingState struct {
 	inProgress  map[string]bool // connectors whose earlier tasks are being fenced before new ones start
 	tasksBefore map[string]int  // the most tasks that a connector has had since its tasks were last stable, see isStable
 }
 
-func newProducerFencer() producerFencer {
-	return producerFencer{inProgress: map[string]bool{}, tasksBefore: map[string]int{}}
+func newFencingState() fencingState {
+	return fencingState{inProgress: map[string]bool{}, tasksBefore: map[string]int{}}
 }
 
-func (f producerFencer) tasksCommitted(connector string, tasksBefore int) {
+func (f fencingState) tasksCommitted(connector string, tasksBefore int) {
 	f.tasksBefore[connector] = max(f.tasksBefore[connector], tasksBefore)
 }
 
 // forgetStable forgets the connectors whose earlier tasks have stopped on all workers.
-func (f producerFencer) forgetStable(isStable func(connector string) bool) {
+func (f fencingState) forgetStable(isStable func(connector string) bool) {
 	maps.DeleteFunc(f.tasksBefore, func(connector string, _ int) bool { return isStable(connector) })
 }
 
@@ -64,7 +64,7 @@ func (h *Herder) awaitsFencing(connector topics.Connector) bool {
 func (h *Herder) isFencingDue(connector topics.Connector) bool {
 	return connector.NeedsFencing &&
 		len(connector.Tasks) > 0 &&
-		!h.gate.holdsBack(connector) &&
+		!h.taskGate.holdsBack(connector) &&
 		h.typeOf(connector.Config) != "sink"
 }
 
@@ -75,8 +75,8 @@ func (h *Herder) fenceBeforeStart(names ...string) {
 	}
 	for _, name := range names {
 		connector, exists := h.cfg.Configs.Get(name)
-		if exists && !h.fencer.inProgress[name] && h.isFencingDue(connector) {
-			h.fencer.inProgress[name] = true
+		if exists && !h.fencing.inProgress[name] && h.isFencingDue(connector) {
+			h.fencing.inProgress[name] = true
 			go h.fenceUntilDone(name)
 		}
 	}
@@ -85,13 +85,14 @@ func (h *Herder) fenceBeforeStart(names ...string) {
 // fenceUntilDone fences the earlier tasks of a connector, as long as this worker leads and the connector needs it.
 func (h *Herder) fenceUntilDone(name string) {
 	defer h.loop.post(func() {
-		delete(h.fencer.inProgress, name)
+		delete(h.fencing.inProgress, name)
 		if h.membership.leads() {
 			h.fenceBeforeStart(name) // more tasks may have been committed meanwhile
 		}
 	})
 
 	for !h.loop.isStopping() {
+		// An empty URL means that this worker leads.
 		if leaderURL, err := h.Leader(h.loop.ctx); err != nil || leaderURL != "" {
 			return // the new leader does it
 		}
@@ -138,10 +139,10 @@ func (h *Herder) fenceRemovedTasks() {
 	if h.cfg.ExactlyOnce {
 		return
 	}
-	for name, tasksBefore := range h.fencer.tasksBefore {
+	for name, tasksBefore := range h.fencing.tasksBefore {
 		connector, exists := h.cfg.Configs.Get(name)
 		hasRemovedTasks := exists && tasksBefore > len(connector.Tasks)
-		if hasRemovedTasks && !h.gate.holdsBack(connector) && h.typeOf(connector.Config) == "source" {
+		if hasRemovedTasks && !h.taskGate.holdsBack(connector) && h.typeOf(connector.Config) == "source" {
 			go h.fenceTasksFrom(name, tasksBefore-1)
 		}
 	}

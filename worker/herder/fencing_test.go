@@ -18,7 +18,7 @@ func TestAStoppingLeaderBeginsNoFencing(t *testing.T) {
 	if err := h.writeTasks(t.Context(), "c", []map[string]string{{}}); err != nil {
 		t.Fatal(err)
 	}
-	h.gate.raiseStableOffset(h.cfg.Configs.Offset())
+	h.taskGate.raiseStableOffset(h.cfg.Configs.Offset())
 	h.loop.stop()
 	<-h.loop.ended
 	registry, err := plugins.New([]string{t.TempDir()}, discardLog)
@@ -31,7 +31,7 @@ func TestAStoppingLeaderBeginsNoFencing(t *testing.T) {
 
 	h.fenceBeforeStart("c")
 
-	if h.fencer.inProgress["c"] {
+	if h.fencing.inProgress["c"] {
 		t.Error("fencing has begun")
 	}
 }

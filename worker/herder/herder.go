@@ -32,7 +32,8 @@ type Config struct {
 	FencerClient *kgo.Client  // sends the requests that fence producers
 	Signing      peer.Signing // of calls between workers
 
-	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced.
+	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced. It is
+	// also set while exactly-once support is only preparing.
 	ExactlyOnce bool
 
 	Lease     func() error // returns nil while this worker may act on its assignment; see group.Member.Lease
@@ -57,9 +58,9 @@ type Herder struct {
 	// The fields below belong to the goroutine of loop.
 	units      unitSet // the connectors and tasks that are assigned to this worker
 	runners    runnerSet
-	gate       *taskGate
-	publisher  taskPublisher
-	fencer     producerFencer
+	taskGate   *taskGate
+	generated  generatedTaskSet
+	fencing    fencingState
 	keyRenewal *time.Timer       // of the session key, while this worker leads
 	weights    map[string]string // by connector: the weight of its tasks, as it was last configured
 }
@@ -81,9 +82,9 @@ func New(log *slog.Logger) *Herder {
 		peers:     peer.NewClient(),
 		units:     unitSet{},
 		runners:   newRunnerSet(),
-		gate:      newTaskGate(),
-		publisher: taskPublisher{},
-		fencer:    newProducerFencer(),
+		taskGate:  newTaskGate(),
+		generated: generatedTaskSet{},
+		fencing:   newFencingState(),
 		weights:   map[string]string{},
 	}
 }
@@ -141,10 +142,10 @@ func (h *Herder) applyChange(change topics.Change) {
 		}
 
 	case topics.TasksCommitted:
-		h.gate.tasksChanged(name)
-		h.fencer.tasksCommitted(name, change.TasksBefore)
+		h.taskGate.tasksChanged(name)
+		h.fencing.tasksCommitted(name, change.TasksBefore)
 		h.updateRunner(name)
-		if h.gate.isWaiting(name) || h.needsAssignment(name) {
+		if h.taskGate.isWaiting(name) || h.needsAssignment(name) {
 			h.cfg.Rebalance()
 		}
 

@@ -73,7 +73,7 @@ func (h *Herder) updateRunner(name string) {
 	desired := h.computeDesiredState(name)
 	for _, task := range desired.Tasks {
 		if task.MustWait {
-			h.gate.noteWaiting(name)
+			h.taskGate.noteWaiting(name)
 		}
 	}
 
@@ -105,7 +105,7 @@ func (h *Herder) computeDesiredState(name string) runtime.DesiredState {
 	}
 
 	desired.RunConnector = h.units.hasConnector(name)
-	mustWait := h.gate.holdsBack(connector)
+	mustWait := h.taskGate.holdsBack(connector)
 	for task, config := range connector.Tasks {
 		if !h.units.hasTask(name, task) || h.awaitsFencing(connector) {
 			continue
@@ -118,8 +118,8 @@ func (h *Herder) computeDesiredState(name string) runtime.DesiredState {
 // deleted stops what runs here of a deleted connector. The worker to which the connector itself was assigned also
 // deletes its states.
 func (h *Herder) deleted(name string) {
-	h.publisher.forget(name)
-	h.gate.tasksChanged(name)
+	h.generated.forget(name)
+	h.taskGate.tasksChanged(name)
 
 	ranConnector := h.units.hasConnector(name)
 	runner := h.runners.active[name]

@@ -266,13 +266,13 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 func (w *statusWriter) writeContext() (context.Context, context.CancelFunc) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), w.writeTimeout)
-	keepTimeout := context.AfterFunc(w.closing, func() {
+	stopWatching := context.AfterFunc(w.closing, func() {
 		if wait.Sleep(ctx, time.Until(began.Add(lastWriteTimeout))) {
 			cancel()
 		}
 	})
 	return ctx, func() {
-		keepTimeout()
+		stopWatching()
 		cancel()
 	}
 }

@@ -21,10 +21,10 @@ import (
 // publishTimeout bounds one attempt to publish the tasks of a connector.
 const publishTimeout = 30 * time.Second
 
-// taskPublisher has, for each connector that runs on this worker, the task configurations that it has
+// generatedTaskSet has, for each connector that runs on this worker, the task configurations that it has
 // generated last. They are published by writing them to the config topic, which only the leader may do. It
 // belongs to the goroutine of the event loop.
-type taskPublisher map[string]*generatedTasks
+type generatedTaskSet map[string]*generatedTasks
 
 // generatedTasks are the task configurations that a connector has generated from a configuration.
 type generatedTasks struct {
@@ -36,7 +36,7 @@ type generatedTasks struct {
 
 // forget is called when a connector does not run on this worker any more. Wherever it runs next it generates
 // its tasks anew.
-func (p taskPublisher) forget(connector string) { delete(p, connector) }
+func (s generatedTaskSet) forget(connector string) { delete(s, connector) }
 
 // tasksGenerated is called by a runner when its connector has generated tasks.
 func (h *Herder) tasksGenerated(name string, from map[string]string, tasks []map[string]string) {
@@ -46,7 +46,7 @@ func (h *Herder) tasksGenerated(name string, from map[string]string, tasks []map
 	}
 
 	h.loop.post(func() {
-		h.publisher[name] = generated
+		h.generated[name] = generated
 		h.publishTasksIfDue(name)
 	})
 }
@@ -70,13 +70,13 @@ func storedTaskConfig(connector, task map[string]string) map[string]string {
 // That is so when they are new, when the last attempt failed, or when others were committed since: stopping a
 // connector commits that it has none.
 func (h *Herder) publishTasksIfDue(name string) {
-	generated := h.publisher[name]
+	generated := h.generated[name]
 	if generated == nil || h.loop.isStopping() {
 		return
 	}
 	connector, exists := h.cfg.Configs.Get(name)
 	if !exists || !h.units.hasConnector(name) {
-		h.publisher.forget(name)
+		h.generated.forget(name)
 		return
 	}
 

@@ -88,7 +88,7 @@ type Config struct {
 	stagedTasks  map[string]map[int]map[string]string
 
 	sessionKey peer.Key
-	converters map[string]string // see Converters
+	converters map[string]string // see LoadOrRecordConverters
 }
 
 // OpenConfig opens the config topic, which must have exactly one partition, and reads it to its end. The

@@ -7,12 +7,12 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
-// Converters returns the keys of the converters that this group's connectors use if neither they nor the worker name any.
-// They were recorded when the group first started, so that its records stay readable when new groups get others. The result
-// is empty for groups that are older than this record.
+// LoadOrRecordConverters returns the keys of the converters that this group's connectors use if neither they nor the
+// worker name any. They were recorded when the group first started, so that its records stay readable when new groups get
+// others. The result is empty if none were recorded then.
 //
 // forNewGroup is what is recorded if the group is new, which means that the topic never had a record.
-func (c *Config) Converters(ctx context.Context, forNewGroup map[string]string) (map[string]string, error) {
+func (c *Config) LoadOrRecordConverters(ctx context.Context, forNewGroup map[string]string) (map[string]string, error) {
 	if isNew := c.Offset() == 0; isNew && len(forNewGroup) > 0 {
 		record := table.Record{Key: []byte(convertersKey), Value: encodeProperties(forNewGroup)}
 		if err := c.table.WriteApplied(ctx, record); err != nil {
