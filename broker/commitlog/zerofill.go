@@ -1,8 +1,10 @@
 package commitlog
 
 import (
+	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/internal/wait"
@@ -22,6 +24,8 @@ type zeroFiller struct {
 	filled      int64 // zeros were written up to here
 	averageSize int64 // of sync batches, smoothed
 	isWriting   bool
+
+	hasStepFailed bool // the last one; only the goroutine that writes zeros uses it
 
 	wake wait.Signal
 	quit chan struct{}
@@ -113,11 +117,16 @@ func (z *zeroFiller) isStopping() bool {
 func (l *Log) fillStep() bool {
 	s, from, to, ok := l.zeroFill.nextStep(l.options.FillAhead)
 	if !ok {
+		if l.zeroFill.hasStepFailed { // its zeros are no longer needed, so appends must not wait for them
+			l.zeroFill.hasStepFailed = false
+			l.noteFillResult(nil)
+		}
 		return false
 	}
 
 	err := l.writeAndSyncZeros(s, from, to)
 	l.zeroFill.endStep(s, to, err)
+	l.zeroFill.hasStepFailed = err != nil
 	return l.noteFillResult(err)
 }
 
@@ -141,7 +150,7 @@ func (l *Log) writeAndSyncZeros(s *segment, from, to int64) error {
 }
 
 // noteFillResult reports whether a step has succeeded. If space is missing, appends are refused until a later
-// step succeeds. Any other error ends writing.
+// step succeeds or none is needed. An error that may mean a broken disk ends writing.
 func (l *Log) noteFillResult(err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,6 +168,8 @@ func (l *Log) noteFillResult(err error) bool {
 			l.logger.Warn("the log cannot grow; appends are refused until there is space", "error", err)
 		}
 		l.space = spaceState{err: &SpaceError{err}, lastAttempt: l.options.Now(), isFillingBlocked: true}
+	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+	// Too many files are open. Nothing was written, and the log works without zeros.
 	case l.state != writerClosed:
 		l.fail(err)
 	}

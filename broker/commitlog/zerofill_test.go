@@ -3,6 +3,7 @@ package commitlog
 import (
 	"errors"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/penstockio/penstock/broker/disk"
@@ -60,4 +61,47 @@ func TestZeroFillerDoesNotHideAFailedWrite(t *testing.T) {
 	if _, err := h.put("lost"); !errors.Is(err, disk.ErrIO) {
 		t.Fatalf("an append whose bytes did not reach the disk returned %v", err)
 	}
+}
+
+// beginWithZeroFill returns a log that writes zeros when the test calls fillStep.
+func beginWithZeroFill(t *testing.T, d disk.FS) *harness {
+	t.Helper()
+	h, err := open(t, d, Checkpoint{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.options.FillAhead = 1 << 20
+	if err := h.start(); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func TestAppendsGoOnWhenZerosThatFoundNoSpaceAreNoLongerNeeded(t *testing.T) {
+	d := disk.NewMem()
+	h := beginWithZeroFill(t, d)
+	d.SetFault(func(disk.Op, string) error { return disk.ErrNoSpace })
+	h.fillStep()
+	d.SetFault(nil)
+	if !h.IsOutOfSpace() {
+		t.Fatal("the full disk was not noticed")
+	}
+
+	h.zeroFill.averageSize = largestFilledBatch + 1 // as after a large sync batch that was still pending
+	h.fillStep()
+
+	h.must("accepted")
+}
+
+// noDescriptors can't open existing files.
+type noDescriptors struct{ *disk.Mem }
+
+func (noDescriptors) Open(string) (disk.File, error) { return nil, syscall.EMFILE }
+
+func TestZeroFillerWithoutAFileDescriptorDoesNotFenceTheLog(t *testing.T) {
+	h := beginWithZeroFill(t, noDescriptors{disk.NewMem()})
+
+	h.fillStep()
+
+	h.must("accepted")
 }
