@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
 )
 
@@ -81,7 +80,7 @@ func (l *Log) VerifySegment(first int64, pause func(n int) error) (Report, error
 		return Report{}, nil
 	}
 	if err == nil {
-		v.confirmDamage(s.end())
+		v.confirmDamage()
 	}
 	if len(r.Damage) > 0 {
 		s.forgetChecked()
@@ -99,16 +98,12 @@ type verifier struct {
 	visit     func(Frame)
 	pause     func(n int) error
 	epoch     uint32
-	suspected *Damage
+	suspected []Damage // since the last valid frame, one for each segment
 }
 
-// confirmDamage reports the suspected damage, if there is any, since valid frames follow at a position.
-func (v *verifier) confirmDamage(to int64) {
-	if v.suspected == nil {
-		return
-	}
-	v.suspected.To = to
-	v.report.Damage = append(v.report.Damage, *v.suspected)
+// confirmDamage reports the suspected damage, if there is any, since valid frames follow it or should.
+func (v *verifier) confirmDamage() {
+	v.report.Damage = append(v.report.Damage, v.suspected...)
 	v.suspected = nil
 }
 
@@ -140,7 +135,7 @@ func (v *verifier) verifySegment(s *segment) error {
 			continue
 		}
 
-		v.confirmDamage(min(position, v.suspectedEnd()))
+		v.confirmDamage()
 		if what := h.unsupported(); what != "" {
 			return &UnsupportedError{File: s.path, Position: position, What: what}
 		}
@@ -158,25 +153,13 @@ func (v *verifier) verifySegment(s *segment) error {
 // suspectDamage notes that no valid frame begins at a position and returns where the next one in the segment
 // does, -1 if there is none.
 func (v *verifier) suspectDamage(sc *scanner, position int64, reason string) (next int64, err error) {
-	s := sc.segment
-	if v.suspected == nil {
-		v.suspected = &Damage{File: s.path, From: position, Reason: reason}
-	}
-
 	next, err = v.nextFrame(sc, position+frameAlign)
-	if err == nil && next < 0 && v.suspected.File == s.path {
-		v.suspected.To = s.end()
+	to := next
+	if next < 0 {
+		to = sc.segment.end()
 	}
+	v.suspected = append(v.suspected, Damage{File: sc.segment.path, From: position, To: to, Reason: reason})
 	return next, err
-}
-
-// suspectedEnd returns where the suspected damage ends if it reaches the end of its segment, and otherwise the highest
-// possible position.
-func (v *verifier) suspectedEnd() int64 {
-	if v.suspected != nil && v.suspected.To > 0 {
-		return v.suspected.To
-	}
-	return math.MaxInt64
 }
 
 func (v *verifier) count(h *frameHeader, position int64, payload []byte) {
@@ -233,22 +216,23 @@ func (v *verifier) judgeEnd() error {
 		return nil
 	}
 
+	from := v.suspected[0].From
 	rest := newRemainder()
 	sc := &scanner{fs: v.log.fs}
 	for _, s := range v.log.segments {
-		if s.end() <= v.suspected.From {
+		if s.end() <= from {
 			continue
 		}
 		sc.enter(s)
-		if err := sc.search(max(s.first, v.suspected.From), v.epoch, &rest); err != nil {
+		if err := sc.search(max(s.first, from), v.epoch, &rest); err != nil {
 			return err
 		}
 	}
 
-	if rest.synced > v.suspected.From {
-		v.confirmDamage(v.suspected.To)
-	} else if rest.dataEnd > v.suspected.From {
-		v.report.Torn = rest.dataEnd - v.suspected.From
+	if rest.synced > from {
+		v.confirmDamage()
+	} else if rest.dataEnd > from {
+		v.report.Torn = rest.dataEnd - from
 	}
 	return nil
 }

@@ -413,3 +413,33 @@ func TestDamageDoesNotStopMaintenance(t *testing.T) {
 		t.Errorf("the other queue has %d records behind the damage, want 91", got)
 	}
 }
+
+func TestRepairTakesOutDamageThatSpansTwoSegments(t *testing.T) {
+	o, d := filledDirectory(t)
+	_, segments := frames(t, o, commitlog.KindData, 2)
+	first, second := segments[0], segments[1]
+	overwrite(t, d, segmentFile(first), fileOffset(first, first.End-8), "nonsense")
+	overwrite(t, d, segmentFile(second), fileOffset(second, second.First), "nonsense")
+
+	result := repairDirectory(t, o)
+
+	if problems := verifyDirectory(t, o).Problems; len(problems) > 0 {
+		t.Fatalf("after the repair there are problems: %v", problems)
+	}
+	checkOnlyLostAreMissing(t, start(t, "/data", o), result.Lost)
+}
+
+func TestTwoRepairsWithoutAStartBetweenGiveNoOffsetTwice(t *testing.T) {
+	o, d := filledDirectory(t)
+	for _, n := range []int{39, 12} {
+		f := findFrame(t, o, commitlog.KindData, 2, n)
+		overwrite(t, d, f.file(), f.offset()+1000, "X")
+		repairDirectory(t, o)
+	}
+
+	offset := put(t, start(t, "/data", o), 2, newBatch(t, 1, "new"))
+
+	if offset != 40 {
+		t.Fatalf("the next record is at offset %d, want 40", offset)
+	}
+}

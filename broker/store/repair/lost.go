@@ -40,7 +40,12 @@ func (r *Result) findLostRanges(ctx context.Context, dir *datadir.Dir, knownEnds
 			r.Lost = append(r.Lost, LostRange{q, end, knownEnds[q]})
 		}
 	}
-	dir.Meta.MinNextOffsets = queues.endsToKeep(knownEnds)
+
+	ends := queues.endsToKeep(knownEnds)
+	for q, end := range dir.Meta.MinNextOffsets { // of an earlier repair, if the broker has not started since
+		ends[q] = max(ends[q], end)
+	}
+	dir.Meta.MinNextOffsets = ends
 	return nil
 }
 
