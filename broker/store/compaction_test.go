@@ -220,3 +220,21 @@ func TestNewPolicyIsCompactedSoon(t *testing.T) {
 		}
 	}
 }
+
+func TestRaisedMinCompactionLagProtectsRecordsThatWaitAlready(t *testing.T) {
+	s, now := startWithClock(t, func(o *Options) { o.Maintenance.MinCompactionBytes = 1 << 20 })
+	p := compacted
+	open(t, s, p, 1)
+	for _, age := range []int64{5, 4, 1, 1, 0} {
+		put(t, s, 1, newKeyedBatch(t, now.UnixMilli()-age*hourMs, "k", "v"))
+	}
+	compactNow(t, s) // it finds too few bytes
+
+	p.MinCompactionLagMs, p.MaxCompactionLagMs = 2*hourMs, 3*hourMs
+	open(t, s, p, 1)
+	compactNow(t, s)
+
+	if got, want := keptOffsets(t, s, 1), []int64{1, 2, 3, 4}; !slices.Equal(got, want) {
+		t.Fatalf("offsets %v are kept, want %v", got, want)
+	}
+}

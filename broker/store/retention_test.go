@@ -177,3 +177,17 @@ func TestClockThatIsSetBack(t *testing.T) {
 		t.Fatalf("expired records are kept: %+v, %v", bounds, err)
 	}
 }
+
+func TestRecordsWithoutTimestampExpireByTheTimeOfTheirAppend(t *testing.T) {
+	s, now := startWithClock(t)
+	open(t, s, Policy{Delete: true, RetentionMs: hourMs, RetentionBytes: -1}, 1)
+	put(t, s, 1, newKeyedBatch(t, -1, "k", "old"))
+	*now = now.Add(2 * time.Hour)
+	put(t, s, 1, newKeyedBatch(t, -1, "k", "new"))
+
+	retain(t, s)
+
+	if bounds, err := s.Bounds(1); err != nil || bounds.LogStart != 1 {
+		t.Fatalf("the bounds are %+v, want the log start 1: %v", bounds, err)
+	}
+}

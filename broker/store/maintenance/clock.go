@@ -31,15 +31,19 @@ func (c *clock) now() int64 {
 
 // batchTime returns the time from which the age of a batch is counted: the highest timestamp in its queue up to this
 // batch. If a producer's clock was ahead, that is in the future and would keep all later batches too long. Then it is
-// the time of the append.
+// the time of the append. So it is if no record has a timestamp (-1), since those would expire at once.
 func (c *common) batchTime(e *index.Entry, now int64) (int64, error) {
-	if e.MaxTime <= now {
+	hasTimestamp := e.MaxTime >= 0
+	if hasTimestamp && e.MaxTime <= now {
 		return e.MaxTime, nil
 	}
 
 	appended, err := c.Batches.AppendTime(e)
 	if errors.Is(err, commitlog.ErrGone) || errors.As(err, new(*commitlog.CorruptError)) {
-		return e.MaxTime, nil // relocated meanwhile, or damaged: kept for now
+		return max(e.MaxTime, now), nil // relocated meanwhile, or damaged: kept for now
+	}
+	if !hasTimestamp {
+		return appended, err
 	}
 	return min(appended, e.MaxTime), err
 }

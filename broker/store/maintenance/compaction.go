@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/penstockio/penstock/broker/compact"
 	"github.com/penstockio/penstock/broker/queue"
@@ -49,6 +50,11 @@ func (l *queueLook) hasExpiredTombstones(now int64) bool {
 
 // run compacts the queues whose policy asks for it and that have enough to gain.
 func (c *compactor) run(ctx context.Context) error {
+	maps.DeleteFunc(c.looks, func(q queue.ID, _ queueLook) bool {
+		_, _, exists := c.Queues.Get(q)
+		return !exists
+	})
+
 	now := c.clock.now()
 	var errs []error
 	for _, q := range c.Queues.IDs() {
@@ -74,6 +80,9 @@ func (c *compactor) compactIfDue(ctx context.Context, q queue.ID, now int64) err
 		return nil
 	}
 
+	if last.policy.MinCompactionLagMs != p.MinCompactionLagMs {
+		last.backlog = backlog{} // it may hold records that are too young now
+	}
 	backlog, err := c.measureBacklog(last.backlog, q, p, now)
 	if err != nil {
 		return err
