@@ -15,11 +15,14 @@
 // The frames that are placed form append groups: usually one, which the last frame ends. They go into the current sync
 // batch, in memory. One goroutine writes a sync batch to the file and calls fdatasync; meanwhile new groups gather in
 // the next batch. So one fdatasync covers what many clients have appended. The caller of Start learns through Hooks
-// what was written and what is durable.
+// what was written and what is durable. "Synced" and "durable" mean the same: an fdatasync has covered it.
+//
+// A sync batch usually begins with a synced frame, which states up to where the log was durable before. By that,
+// recovery tells damage from the incomplete end that a crash leaves.
 //
 // # Invariants
 //
-//	I1. A position that was reported as written, synced or durable stays so while the log is open.
+//	I1. A position that was reported as written or durable stays so while the log is open.
 //	I2. An append group lies in one segment. After a crash it is there as a whole or not at all.
 //	I3. Begin reserves the space. If it fails, nothing was changed.
 //	I4. After a failed write or fdatasync nothing is written or acknowledged any more, until the log is opened

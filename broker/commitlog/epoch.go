@@ -10,10 +10,10 @@ type Reason uint8
 
 // The reasons in an epoch frame.
 const (
-	ReasonStart Reason = iota + 1
-	ReasonPromote
-	ReasonRestore
-	ReasonRepair
+	ReasonStart   Reason = 1
+	ReasonPromote Reason = 2 // reserved
+	ReasonRestore Reason = 3 // reserved
+	ReasonRepair  Reason = 4
 )
 
 // EpochRecord is the payload of an epoch frame. Each start writes one before anything else is appended.
@@ -23,7 +23,7 @@ type EpochRecord struct {
 	PreviousEnd int64 // where the log ended when the epoch began; all of it was synced
 	Node        [16]byte
 	Reason      Reason
-	History     uint32
+	History     uint32 // see datadir.Meta.History
 }
 
 const (

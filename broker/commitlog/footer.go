@@ -27,7 +27,8 @@ const (
 )
 
 // footer collects the summary of the segment that is being written. It grows with each new queue, and so does
-// the space that must stay free for it at the segment's end.
+// the space that must stay free for it at the segment's end. Footers are part of the format, but this version does not
+// read them.
 type footer struct {
 	entries      []FooterEntry
 	indexByQueue map[uint32]int

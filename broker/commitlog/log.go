@@ -32,7 +32,7 @@ type Options struct {
 
 	// Zeros are written ahead of the log's end, because that makes an fdatasync cheaper. FillAfter is how
 	// many bytes must have been written since the start before it begins, FillAhead how far ahead the zeros go. With
-	// 0 no zeros are written.
+	// a FillAhead of 0 no zeros are written.
 	FillAfter int64
 	FillAhead int64
 
@@ -65,8 +65,7 @@ type Log struct {
 	segments   []*segment // by position
 	blankFiles []string   // segment files without a header, found by load
 
-	// Positions up to which the log was written, synced, and is safe. On a single node synced data is safe.
-	written, synced, durable atomic.Int64
+	durable atomic.Int64 // the position up to which the log is on disk
 
 	writer
 }
@@ -237,11 +236,5 @@ func (l *Log) First() int64 {
 	return l.segments[0].first
 }
 
-// Written returns the position up to which the log was handed to the operating system.
-func (l *Log) Written() int64 { return l.written.Load() }
-
-// Synced returns the position up to which the log is on disk.
-func (l *Log) Synced() int64 { return l.synced.Load() }
-
-// Durable returns the position up to which the log is safe. On a single node it is the same as Synced.
+// Durable returns the position up to which the log is on disk.
 func (l *Log) Durable() int64 { return l.durable.Load() }

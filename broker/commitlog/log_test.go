@@ -574,7 +574,7 @@ func TestFailedSync(t *testing.T) {
 			d := disk.NewMem()
 			h := begin(t, d)
 			h.must("first")
-			synced := h.Synced()
+			synced := h.Durable()
 			fail := true
 			d.SetFault(func(o disk.Op, _ string) error {
 				if o == op && fail {
@@ -590,7 +590,7 @@ func TestFailedSync(t *testing.T) {
 			if _, err := h.put("third"); !errors.As(err, &failed) || !errors.As(h.Health(), &failed) {
 				t.Fatalf("appending after a failure: %v, health %v", err, h.Health())
 			}
-			if h.Synced() != synced {
+			if h.Durable() != synced {
 				t.Fatal("the synced mark moved")
 			}
 			h.Close()

@@ -6,13 +6,17 @@ import (
 	"slices"
 )
 
-// Checkpoint is a position up to which the index is complete. It is the end of an append group.
+// Checkpoint is a position up to which the index is complete. It is the end of an append group. The zero value
+// means that there is no checkpoint.
 type Checkpoint struct {
 	Position int64
 	Epoch    uint32 // writer epoch there
 	Time     int64  // of the last frame before it
 	Closed   bool   // the frame before it is that of a clean stop
-	Last     bool   // no later writer epoch was given out; with Closed this means that nobody has written since
+
+	// IsLatestEpoch is true if the log was not opened for writing again after Epoch. If Closed is true as well, nothing
+	// can follow the checkpoint, and Recover does not search there.
+	IsLatestEpoch bool
 }
 
 // Recovery is the result of Recover.
@@ -23,7 +27,11 @@ type Recovery struct {
 	Cut                  int64  // how many bytes were cut off after the end, up to the last that was not zero
 	Lost                 string // the file that keeps them, "" if there were none
 	EndsBeforeCheckpoint bool   // the end is before the checkpoint, so the index must be built again
-	CompleteFrom         int64  // no segment is missing from here on
+
+	// CompleteFrom is the position from which Recover has read the log up to End without a gap: where it began to read,
+	// or where the log goes on after the last missing segment. Only without a checkpoint does it begin at the oldest
+	// segment for certain. Then a value above 0 means that segments are missing.
+	CompleteFrom int64
 }
 
 // recoveryScan walks over the frames of a log to find its end.
@@ -112,8 +120,6 @@ func (l *Log) syncLastBytes(end int64) error {
 // setEnd sets where the recovered log ends. All of it is durable.
 func (l *Log) setEnd(end int64) {
 	l.nextPosition = end
-	l.written.Store(end)
-	l.synced.Store(end)
 	l.durable.Store(end)
 }
 
@@ -287,7 +293,7 @@ func (scan *recoveryScan) pass(h *frameHeader) {
 // clean stop.
 func (l *Log) searchRest(scan *recoveryScan, cp Checkpoint) (remainder, error) {
 	rest := newRemainder()
-	if cp.Last && scan.afterClose && scan.position == cp.Position {
+	if cp.IsLatestEpoch && scan.afterClose && scan.position == cp.Position {
 		return rest, nil
 	}
 

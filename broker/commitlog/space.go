@@ -16,7 +16,7 @@ const spaceRetryInterval = 100 * time.Millisecond
 // A log that is full of data which retention would delete must still take the frames that say so. So the last
 // part of each segment is kept for them. A snapshot, without which segments can't be removed, may use half of
 // that part. When that is used up, the log goes on in a short segment, if necessary with the disk space that is kept in
-// reserve, but data is still refused.
+// reserve. While the reserve is in use, the store refuses data.
 type Purpose int
 
 const (

@@ -95,7 +95,7 @@ func (l *Log) beginEpoch(rec Recovery, e EpochRecord) error {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.failure == nil && l.synced.Load() < end {
+	for l.failure == nil && l.durable.Load() < end {
 		l.memoryReleased.Wait()
 	}
 	return l.failure
@@ -205,14 +205,13 @@ func (l *Log) writeBatch(b *SyncBatch) error {
 		return fmt.Errorf("opening %s: %w", b.segment.path, err)
 	}
 
-	b.completeSyncedFrame(l.synced.Load())
+	b.completeSyncedFrame(l.durable.Load())
 	l.zeroFill.claim(b.segment, b.Start, b.End)
 	for _, p := range b.pieces {
 		if _, err := f.WriteAt(p.buf, b.segment.fileOffset(p.position)); err != nil {
 			return fmt.Errorf("writing %d bytes to %s at log position %d: %w", len(p.buf), b.segment.path, p.position, err)
 		}
 	}
-	l.written.Store(b.End)
 	l.hooks.Written(b)
 
 	begun := time.Now()
@@ -228,8 +227,7 @@ func (l *Log) writeBatch(b *SyncBatch) error {
 			l.markChecked(b.segment, frame.Position, len(frame.Payload))
 		}
 	}
-	l.synced.Store(b.End)
-	l.durable.Store(b.End) // on a single node what is synced is safe
+	l.durable.Store(b.End)
 	l.hooks.Synced(b)
 
 	l.mu.Lock()

@@ -32,9 +32,9 @@ func (k *Keys) Learn(b batch.Batch) bool {
 
 // Pass cleans batches after their keys were learned. It takes them in the order of their offsets.
 type Pass struct {
-	Keys      *Keys
-	Now       int64 // Unix ms
-	Tombstone int64 // delete.retention.ms: how long tombstones and markers stay after they were first met
+	Keys              *Keys
+	Now               int64 // Unix ms
+	DeleteRetentionMs int64 // delete.retention.ms: how long tombstones and markers stay after they were first met
 
 	// Horizon is the earliest time at which one of the tombstones and markers that have stayed may be removed, 0 if
 	// there is none.
@@ -83,7 +83,7 @@ func (p *Pass) Clean(b batch.Batch, isAborted bool) (Outcome, batch.Batch, error
 	newHorizon := int64(0) // 0: the batch needs none, or has one already
 	if keepsTombstones {
 		if !hasHorizon {
-			newHorizon = p.horizonAfter(p.Tombstone)
+			newHorizon = p.horizonAfter(p.DeleteRetentionMs)
 			horizon = newHorizon
 		}
 		p.noteHorizon(horizon)
@@ -113,7 +113,7 @@ func (p *Pass) cleanMarker(b batch.Batch) (Outcome, batch.Batch, error) {
 	if err != nil || len(records) == 0 {
 		return Same, nil, nil
 	}
-	horizon = p.horizonAfter(max(p.Tombstone, minMarkerRetention))
+	horizon = p.horizonAfter(max(p.DeleteRetentionMs, minMarkerRetention))
 	p.noteHorizon(horizon)
 	return rewrite(b, records, horizon)
 }
@@ -147,7 +147,7 @@ func (p *Pass) noteHorizon(horizon int64) {
 }
 
 // rewrite returns a batch with the given records of b. horizon is the time at which its tombstones or its
-// marker may go, 0 for none.
+// marker may go, 0 if it needs none or has one already.
 func rewrite(b batch.Batch, records []batch.Raw, horizon int64) (Outcome, batch.Batch, error) {
 	w := b.Rewrite(horizon)
 	for _, r := range records {

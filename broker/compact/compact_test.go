@@ -113,7 +113,7 @@ func TestClean(t *testing.T) {
 				k.Learn(build(t, &batch.Builder{}, 100, c.later...))
 			}
 			before := slices.Clone(b)
-			p := &Pass{Keys: k, Now: now, Tombstone: c.tomb}
+			p := &Pass{Keys: k, Now: now, DeleteRetentionMs: c.tomb}
 			got, out, err := p.Clean(b, c.aborted)
 			if err != nil || got != c.want {
 				t.Fatalf("%d, %v, want %d", got, err, c.want)
@@ -171,7 +171,7 @@ func TestAppendTimeStays(t *testing.T) {
 	b.SetAppendTime(77_777)
 	k := NewKeys(1 << 20)
 	k.Learn(b)
-	_, out, err := (&Pass{Keys: k, Now: 1, Tombstone: 10}).Clean(b, false)
+	_, out, err := (&Pass{Keys: k, Now: 1, DeleteRetentionMs: 10}).Clean(b, false)
 	if err != nil || show(t, out) != "11:a=2@77777 12:b=-@77777" {
 		t.Fatal(show(t, out), err)
 	}
@@ -230,7 +230,7 @@ func TestPassesAgainstModel(t *testing.T) {
 			for end < len(log) && k.Learn(log[end]) {
 				end++
 			}
-			p := &Pass{Keys: k, Now: int64(done), Tombstone: int64(rng.IntN(100))}
+			p := &Pass{Keys: k, Now: int64(done), DeleteRetentionMs: int64(rng.IntN(100))}
 			var cleaned []batch.Batch
 			kept := 0
 			for i, b := range log[:end] {
@@ -283,7 +283,7 @@ func FuzzClean(f *testing.F) {
 		b := batch.Batch(p)
 		k := NewKeys(1 << 12)
 		k.Learn(b)
-		got, out, err := (&Pass{Keys: k, Now: 10, Tombstone: 5}).Clean(b, false)
+		got, out, err := (&Pass{Keys: k, Now: 10, DeleteRetentionMs: 5}).Clean(b, false)
 		if err != nil || got != Changed {
 			return
 		}

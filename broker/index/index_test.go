@@ -38,9 +38,11 @@ func open(t testing.TB, fs vfs.FS) *DB {
 
 func TestGolden(t *testing.T) {
 	head := Head{
-		LogStart: 5, Next: 1000, LocalStart: 5, TierEnd: -1, Epoch: 2, Bytes: 123456, MaxTime: 1_700_000_000_000, MaxTimeAt: 998,
-		AppendTime: true, Compact: true, Aborts: true, RetainMs: -1, RetainSize: 1 << 30,
-		Cleaned: 600, MinLag: 1, MaxLag: 1 << 62, Tombstone: 86_400_000, Dirty: 500,
+		LogStart: 5, Next: 1000, LocalStart: 5, TierEnd: -1, Epoch: 2, Bytes: 123456,
+		MaxTime: 1_700_000_000_000, MaxTimeOffset: 998,
+		LogAppendTime: true, Compact: true, HasAborts: true, RetentionMs: -1, RetentionBytes: 1 << 30,
+		CompactedTo: 600, MinCompactionLagMs: 1, MaxCompactionLagMs: 1 << 62,
+		DeleteRetentionMs: 86_400_000, MinDirtyPermille: 500,
 	}
 	cp := Checkpoint{
 		LogUUID: [16]byte{1, 2, 3}, History: 1, Position: 1 << 28, Epoch: 7, Time: 1_700_000_000_000, Closed: true, Format: Format, Cold: 1 << 20,

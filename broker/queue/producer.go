@@ -123,10 +123,10 @@ func (p *Producer) nextSequence() int32 {
 	return batch.AddSequence(p.Batches[p.N-1].Last, 1)
 }
 
-// Add remembers a batch that was appended. answeredTime is the append time that the producer is told, -1 for
+// Add remembers a batch that was appended. logAppendTime is the append time that the producer is told, -1 for
 // none. A marker ends the open transaction. If the batch or marker has a new epoch, the batches of the old one are
 // forgotten.
-func (p *Producer) Add(b batch.Batch, base, answeredTime, now int64) {
+func (p *Producer) Add(b batch.Batch, base, logAppendTime, now int64) {
 	if p.Epoch != b.ProducerEpoch() {
 		p.N = 0
 	}
@@ -143,7 +143,7 @@ func (p *Producer) Add(b batch.Batch, base, answeredTime, now int64) {
 		copy(p.Batches[:], p.Batches[1:])
 		p.N--
 	}
-	p.Batches[p.N] = Sequence{First: b.BaseSequence(), Last: b.LastSequence(), Base: base, Time: answeredTime}
+	p.Batches[p.N] = Sequence{First: b.BaseSequence(), Last: b.LastSequence(), Base: base, Time: logAppendTime}
 	p.N++
 }
 

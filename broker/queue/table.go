@@ -80,8 +80,8 @@ func (t *Table) Get(q ID) (State, Policy, bool) {
 	return s, t.policies[s.policy], true
 }
 
-// Stable returns a queue's state and its last stable offset, and false if there is no such queue.
-func (t *Table) Stable(q ID) (s State, lastStable int64, ok bool) {
+// GetWithLastStable returns a queue's state and its last stable offset, and false if there is no such queue.
+func (t *Table) GetWithLastStable(q ID) (s State, lastStable int64, ok bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 
@@ -122,18 +122,6 @@ func (t *Table) Advance(q ID, oldestOpen int64, change func(*State)) (from, to i
 		delete(t.oldestOpen, q)
 	}
 	return from, t.lastStableOffset(q, s)
-}
-
-// Update changes a queue's state. It reports whether there is such a queue. change must be quick.
-func (t *Table) Update(q ID, change func(*State)) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	slot, ok := t.slots[q]
-	if ok {
-		change(t.at(slot))
-	}
-	return ok
 }
 
 // SetPolicy changes a queue's policy. It reports whether there is such a queue.

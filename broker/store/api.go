@@ -32,6 +32,7 @@ type API interface {
 	// closed.
 	Wait(ctx context.Context, minBytes int, at ...Cursor) error
 	// Watch calls f each time that queues got new records which can be read. f must neither block nor keep the slice.
+	// Only tests call it.
 	Watch(f func([]Advance))
 
 	// Bounds returns the offsets at which a queue begins and ends.

@@ -108,7 +108,7 @@ func (a *applier) applyExpired(f commitlog.Frame) error {
 		return fmt.Errorf("applying the expired producers at log position %d: %w", f.Position, err)
 	}
 	for _, id := range ids {
-		a.producers[producerKey{queue.ID(f.Queue), id}] = queue.Producer{}
+		a.producers[producerKey{queue.ID(f.Queue), id}] = queue.Producer{} // writeProducers deletes its key
 	}
 	return nil
 }

@@ -28,17 +28,17 @@ type queueRecord struct {
 }
 
 const (
-	fieldOperation protowire.Number = iota + 1
-	fieldLogAppendTime
-	fieldRetentionMs
-	fieldRetentionBytes
-	fieldCompact
-	fieldDelete
-	fieldMinCompactionLag
-	fieldMaxCompactionLag
-	fieldDeleteRetention
-	fieldMinDirty
-	fieldNextOffset
+	fieldOperation        protowire.Number = 1
+	fieldLogAppendTime    protowire.Number = 2
+	fieldRetentionMs      protowire.Number = 3
+	fieldRetentionBytes   protowire.Number = 4
+	fieldCompact          protowire.Number = 5
+	fieldDelete           protowire.Number = 6
+	fieldMinCompactionLag protowire.Number = 7
+	fieldMaxCompactionLag protowire.Number = 8
+	fieldDeleteRetention  protowire.Number = 9
+	fieldMinDirty         protowire.Number = 10
+	fieldNextOffset       protowire.Number = 11
 )
 
 func (r *queueRecord) encode() []byte {

@@ -28,7 +28,7 @@ var frameRoom [commitlog.HeaderSize]byte
 
 // Bounds returns the offsets at which a queue begins and ends, see [API].
 func (s *Store) Bounds(q queue.ID) (Bounds, error) {
-	state, lastStable, ok := s.queues.Stable(q)
+	state, lastStable, ok := s.queues.GetWithLastStable(q)
 	if !ok {
 		return Bounds{}, ErrNoQueue
 	}
@@ -94,7 +94,7 @@ func (s *Store) Read(ctx context.Context, budget int, at ...Cursor) (*Result, er
 
 // beginPart answers what needs no batch: the queue's bounds, or why the cursor is invalid.
 func (s *Store) beginPart(c Cursor) Part {
-	state, lastStable, ok := s.queues.Stable(c.Queue)
+	state, lastStable, ok := s.queues.GetWithLastStable(c.Queue)
 	if !ok {
 		return Part{Bounds: Bounds{LogStart: -1, LastStable: -1, HighWatermark: -1, End: -1}, Err: ErrNoQueue}
 	}

@@ -35,7 +35,7 @@ func (s *Store) recoverAndLoad(ctx context.Context) error {
 	if err := s.recoverColdLog(&r); err != nil {
 		return err
 	}
-	if err := s.rebuildIfSegmentsAreMissing(&r); err != nil {
+	if err := s.resetIndexIfSegmentsAreMissing(&r); err != nil {
 		return err
 	}
 
@@ -45,14 +45,15 @@ func (s *Store) recoverAndLoad(ctx context.Context) error {
 	return s.openForWriting(&r)
 }
 
-// recoverLog finds the end of the main log and cuts off what a crash left after it.
+// recoverLog finds the end of the main log and cuts off what a crash left after it. If the log is shorter than the
+// index says, it also throws the index away.
 func (s *Store) recoverLog(r *recovered) (err error) {
 	r.log, err = s.dir.Log.Recover(commitlog.Checkpoint{
-		Position: r.indexed.Position,
-		Epoch:    r.indexed.Epoch,
-		Time:     r.indexed.Time,
-		Closed:   r.indexed.Closed,
-		Last:     r.indexed.Epoch == s.dir.Meta.Epoch,
+		Position:      r.indexed.Position,
+		Epoch:         r.indexed.Epoch,
+		Time:          r.indexed.Time,
+		Closed:        r.indexed.Closed,
+		IsLatestEpoch: r.indexed.Epoch == s.dir.Meta.Epoch,
 	})
 	if err != nil {
 		return s.explainRefusal("log", err)
@@ -60,7 +61,7 @@ func (s *Store) recoverLog(r *recovered) (err error) {
 	s.logCutEnd("log", r.log)
 
 	if r.log.EndsBeforeCheckpoint {
-		if err := s.truncatedBelowIndex(r, "log", r.log.End, r.indexed.Position); err != nil {
+		if err := s.beginHistoryAfterLoss(r, "log", r.log.End, r.indexed.Position); err != nil {
 			return err
 		}
 		if r.log, err = s.dir.Log.Recover(commitlog.Checkpoint{}); err != nil {
@@ -79,7 +80,7 @@ func (s *Store) recoverColdLog(r *recovered) (err error) {
 	s.logCutEnd("cold log", r.coldLog)
 
 	if r.coldLog.EndsBeforeCheckpoint {
-		if err := s.truncatedBelowIndex(r, "cold log", r.coldLog.End, r.indexed.Cold); err != nil {
+		if err := s.beginHistoryAfterLoss(r, "cold log", r.coldLog.End, r.indexed.Cold); err != nil {
 			return err
 		}
 		if r.coldLog, err = s.dir.ColdLog.Recover(commitlog.Checkpoint{}); err != nil {
@@ -89,12 +90,10 @@ func (s *Store) recoverColdLog(r *recovered) (err error) {
 	return nil
 }
 
-// rebuildIfSegmentsAreMissing throws the index away if log segments are missing that were never applied to it. Then it
-// is built again from a snapshot, and the whole log has to be scanned for that.
-func (s *Store) rebuildIfSegmentsAreMissing(r *recovered) (err error) {
-	isOldIndex := r.indexed.Position > 0 && r.indexed.Position < r.log.CompleteFrom
-	isNewIndex := r.indexed.Position == 0 && r.log.CompleteFrom > 0
-	if !isOldIndex && !isNewIndex {
+// resetIndexIfSegmentsAreMissing throws the index away if log segments may be missing that were never applied to it. It
+// then scans the whole log again, so that r.log.CompleteFrom tells load whether it needs a snapshot to build the index.
+func (s *Store) resetIndexIfSegmentsAreMissing(r *recovered) (err error) {
+	if r.indexed.Position >= r.log.CompleteFrom {
 		return nil
 	}
 
@@ -125,9 +124,9 @@ func (s *Store) explainRefusal(name string, err error) error {
 	return fmt.Errorf("recovering the %s in %s: %w", name, s.dir.Path, err)
 }
 
-// truncatedBelowIndex deals with a log that ends before the position up to which the index had applied it: storage lost
-// synced bytes. The index is thrown away, and a new history begins.
-func (s *Store) truncatedBelowIndex(r *recovered, name string, end, indexed int64) error {
+// beginHistoryAfterLoss is called for a log that ends before the position up to which the index had applied it: storage
+// lost synced bytes. It reports that through Health, begins a new history, throws the index away and clears r.indexed.
+func (s *Store) beginHistoryAfterLoss(r *recovered, name string, end, indexed int64) error {
 	loss := fmt.Errorf("the %s ends at %d, before the %d the index had seen: "+
 		"bytes that were synced are gone; the index was rebuilt",
 		name, end, indexed)

@@ -129,11 +129,11 @@ func (a *applier) replayProducer(f commitlog.Frame) error {
 		}
 		state = known.Producer
 	}
-	answered := int64(-1)
+	logAppendTime := int64(-1) // the queue keeps the producer's timestamps
 	if b.AppendTime() {
-		answered = b.MaxTime()
+		logAppendTime = b.MaxTime()
 	}
-	state.Add(b, b.BaseOffset(), answered, f.Time)
+	state.Add(b, b.BaseOffset(), logAppendTime, f.Time)
 	a.producers[key] = state
 	return nil
 }

@@ -192,14 +192,14 @@ func (s *sequencer) checkProducer(key producerKey, b batch.Batch, r *AppendResul
 // remember adds a batch that is about to be placed to the state of its producer.
 func (s *sequencer) remember(p *placement, b batch.Batch) {
 	now := s.log.Now()
-	answered := int64(-1)
+	logAppendTime := int64(-1) // the queue keeps the producer's timestamps
 	if p.patch.AppendTime {
-		answered = now
+		logAppendTime = now
 	}
-	p.producer.Add(b, p.patch.BaseOffset, answered, now)
+	p.producer.Add(b, p.patch.BaseOffset, logAppendTime, now)
 	s.producers.put(p.key, p.producer, s.log.Position(), s.applied.Load())
 
-	after := *p.producer
+	after := *p.producer // a copy, since the producer's next batch changes the cached state
 	p.producer = &after
 }
 

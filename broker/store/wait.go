@@ -179,7 +179,7 @@ func (s *Store) addWaiter(w *waiter, at []Cursor) (ends []int64, isValid bool, e
 	ends, isValid = make([]int64, len(at)), true
 	for i, c := range at {
 		s.waiters.pauseLock(i)
-		state, lastStable, ok := s.queues.Stable(c.Queue)
+		state, lastStable, ok := s.queues.GetWithLastStable(c.Queue)
 		if !ok || c.Offset < state.LogStart || c.Offset > state.NextOffset {
 			isValid = false
 		}

@@ -151,7 +151,7 @@ func (b *backlog) nextLook(p queue.Policy) int64 {
 // measureBacklog adds up what may be compacted. It goes on where the last measurement ended.
 func (c *compactor) measureBacklog(last backlog, q queue.ID, p queue.Policy, now int64) (backlog, error) {
 	b := last
-	state, lastStable, ok := c.Queues.Stable(q)
+	state, lastStable, ok := c.Queues.GetWithLastStable(q)
 	if !ok {
 		return b, nil // dropped meanwhile
 	}

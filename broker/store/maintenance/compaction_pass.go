@@ -49,7 +49,7 @@ func (c *compaction) run(ctx context.Context) (tombstonesExpire int64, err error
 		if err != nil {
 			return 0, err
 		}
-		pass := &compact.Pass{Keys: c.keys, Now: c.now, Tombstone: c.policy.DeleteRetentionMs}
+		pass := &compact.Pass{Keys: c.keys, Now: c.now, DeleteRetentionMs: c.policy.DeleteRetentionMs}
 		if err := c.removeOldRecords(ctx, pass, state.LogStart, learnedTo); err != nil {
 			return 0, err
 		}

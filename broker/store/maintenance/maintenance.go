@@ -254,6 +254,7 @@ func (m *Maintainer) Compact(ctx context.Context) error { return m.compactor.run
 func (m *Maintainer) ReclaimSpace(ctx context.Context) error { return m.reclaimer.run(ctx) }
 
 // Snapshot writes a snapshot into the log.
+// Only tests call it.
 func (m *Maintainer) Snapshot(ctx context.Context) error { return m.snapshots.write(ctx) }
 
 // Scrub reads and checks everything once.

@@ -89,7 +89,7 @@ func (r *relocator) append(ctx context.Context, p *pendingRelocation, purpose co
 	if err := r.openColdLog(); err != nil {
 		return err
 	}
-	if p.AsOf == 0 {
+	if p.AsOf == 0 { // only repeated removals have one already: that of the relocations which they repeat
 		p.AsOf = r.Live.AppliedPosition()
 	}
 	if len(p.moved) == 0 {

@@ -90,7 +90,7 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 	if !hasTimeLimit && !exceedsSize {
 		return move, false, nil
 	}
-	_, lastStable, ok := r.Queues.Stable(q)
+	_, lastStable, ok := r.Queues.GetWithLastStable(q)
 	if !ok {
 		return move, false, nil // dropped meanwhile
 	}

@@ -27,8 +27,8 @@ func (r *Reader) Add(f commitlog.Frame) (complete *Relocation, missing int, err 
 
 	case commitlog.KindRelocationCommit:
 		complete, r.open = r.open, nil
-		number, batches, err := decodeCommit(f.Payload)
-		if err != nil || complete == nil || complete.Start != number {
+		start, batches, err := decodeCommit(f.Payload)
+		if err != nil || complete == nil || complete.Start != start {
 			return nil, 0, err
 		}
 		return complete, int(batches) - len(complete.Batches), nil

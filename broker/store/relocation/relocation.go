@@ -47,7 +47,7 @@ const recordVersion = 1
 
 // Fields of the begin record and the commit record.
 const (
-	fieldNumber         = 1 // of both
+	fieldStart          = 1 // of both
 	fieldAsOf           = 2
 	fieldReplaced       = 3 // repeated: 1 queue, 2 first, 3 last offset
 	fieldCompactedTo    = 4 // repeated: 1 queue, 2 offset
@@ -59,7 +59,7 @@ const (
 // EncodeBegin returns the payload of the frame that begins the relocation. Its size does not depend on Start, which is
 // only known when the space in the log is reserved.
 func (r *Relocation) EncodeBegin() []byte {
-	b := statemachine.AppendFixed64([]byte{recordVersion}, fieldNumber, r.Start)
+	b := statemachine.AppendFixed64([]byte{recordVersion}, fieldStart, r.Start)
 	b = statemachine.AppendNumber(b, fieldAsOf, uint64(r.AsOf))
 	for _, x := range r.Replaced {
 		b = statemachine.AppendNumbers(b, fieldReplaced, uint64(x.Queue), uint64(x.First), uint64(x.Last))
@@ -73,9 +73,9 @@ func (r *Relocation) EncodeBegin() []byte {
 	return b
 }
 
-// EncodeCommit returns the payload of the last frame of a relocation with so many batches.
-func EncodeCommit(number uint64, batches int) []byte {
-	b := statemachine.AppendFixed64([]byte{recordVersion}, fieldNumber, number)
+// EncodeCommit returns the payload of the last frame of the relocation with this Start and so many batches.
+func EncodeCommit(start uint64, batches int) []byte {
+	b := statemachine.AppendFixed64([]byte{recordVersion}, fieldStart, start)
 	return statemachine.AppendNumber(b, fieldBatches, uint64(batches))
 }
 
@@ -85,7 +85,7 @@ func DecodeBegin(payload []byte) (*Relocation, error) {
 	r := &Relocation{}
 	err := statemachine.DecodeAnyRecord(payload, func(f statemachine.Field) error {
 		switch f.Number {
-		case fieldNumber:
+		case fieldStart:
 			r.Start = f.Value
 		case fieldAsOf:
 			r.AsOf = int64(f.Value)
@@ -121,12 +121,12 @@ func DecodeBegin(payload []byte) (*Relocation, error) {
 	return r, nil
 }
 
-// decodeCommit returns the number of the relocation that ends, and how many batches were written with it.
-func decodeCommit(payload []byte) (number, batches uint64, err error) {
+// decodeCommit returns the Start of the relocation that ends, and how many batches were written with it.
+func decodeCommit(payload []byte) (start, batches uint64, err error) {
 	err = statemachine.DecodeAnyRecord(payload, func(f statemachine.Field) error {
 		switch f.Number {
-		case fieldNumber:
-			number = f.Value
+		case fieldStart:
+			start = f.Value
 		case fieldBatches:
 			batches = f.Value
 		}
@@ -135,7 +135,7 @@ func decodeCommit(payload []byte) (number, batches uint64, err error) {
 	if err != nil {
 		return 0, 0, fmt.Errorf("decoding the end of a relocation: %w", err)
 	}
-	return number, batches, nil
+	return start, batches, nil
 }
 
 // decodeNumbers returns the fields 1 to 3 of a message of numbers.
