@@ -147,6 +147,8 @@ func (l *Log) loadSegment(path string) (*segment, error) {
 			return nil, err
 		}
 		return nil, errBlankHeader
+	case errors.Is(err, errNewerSegment):
+		return nil, fmt.Errorf("opening %s: %w", path, err)
 	case err != nil:
 		return l.segmentWithoutHeader(path, first, err)
 	case s.logUUID != l.options.LogUUID:

@@ -2,10 +2,12 @@ package commitlog
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -694,4 +696,19 @@ func FuzzFrame(f *testing.F) {
 			h.Close()
 		}
 	})
+}
+
+func TestSegmentOfANewerVersionIsNotTakenForDamaged(t *testing.T) {
+	d := disk.NewMem()
+	h := begin(t, d)
+	h.must("one")
+	h.Close()
+	header := make([]byte, 60)
+	copy(header, segmentMagic[:])
+	binary.BigEndian.PutUint16(header[8:], segmentFormat+1)
+	overwrite(t, d, segments(t, d)[0], 0, binary.BigEndian.AppendUint32(header, crc32.Checksum(header, castagnoli)))
+
+	if _, err := open(t, d, Checkpoint{}); !errors.Is(err, errNewerSegment) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -75,16 +75,19 @@ func decodeSegmentHeader(b []byte) (segmentHeader, error) {
 	hasValidBounds := h.capacity > 0 && h.capacity%frameAlign == 0 && h.first >= 0 && h.first%frameAlign == 0
 	switch {
 	case format != segmentFormat:
-		return h, fmt.Errorf("format %d is not known", format)
+		return h, fmt.Errorf("%w: its format is %d", errNewerSegment, format)
 	case h.store > StoreCold:
-		return h, fmt.Errorf("store %d (2 is the tier) is not supported by this version", h.store)
+		return h, fmt.Errorf("%w: its store is %d", errNewerSegment, h.store)
 	case cipher != 0 || flags != 0:
-		return h, errors.New("its cipher or flags are not known")
+		return h, fmt.Errorf("%w: its cipher or flags are not known", errNewerSegment)
 	case !hasValidBounds:
 		return h, errors.New("its bounds make no sense")
 	}
 	return h, nil
 }
+
+// errNewerSegment is about a header that is intact, so it must not be repaired.
+var errNewerSegment = errors.New("the segment was written by a newer version of Penstock")
 
 // segment is one file of the log. The file is opened when it is first needed.
 type segment struct {

@@ -180,6 +180,15 @@ func (d *DB) Iter(from, to []byte) (*Iterator, error) {
 	return &Iterator{it}, nil
 }
 
+// Fork returns an iterator over other keys that sees the index as this one does. It has to be closed.
+func (it *Iterator) Fork(from, to []byte) (*Iterator, error) {
+	forked, err := it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: from, UpperBound: to}})
+	if err != nil {
+		return nil, fmt.Errorf("iterating over the index: %w", err)
+	}
+	return &Iterator{forked}, nil
+}
+
 // Snapshot is the index as it was at one moment. It has to be closed.
 type Snapshot struct{ *pebble.Snapshot }
 

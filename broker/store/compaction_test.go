@@ -177,7 +177,7 @@ func TestTombstonesExpire(t *testing.T) {
 		if got := keptOffsets(t, s, 1); !slices.Equal(got, []int64{1, 3, 4}) {
 			t.Fatalf("offsets %v are kept, want the tombstone, the marker and the last record", got)
 		}
-		if aborted, err := s.abortedTransactions(1, 0, 10); err != nil || len(aborted) != 1 {
+		if aborted, err := abortedBelow(s, 1, 10); err != nil || len(aborted) != 1 {
 			t.Fatalf("aborted transactions are %v: %v", aborted, err)
 		}
 	}
@@ -189,7 +189,7 @@ func TestTombstonesExpire(t *testing.T) {
 	if got := keptOffsets(t, s, 1); !slices.Equal(got, []int64{4}) {
 		t.Fatalf("after two hours offsets %v are kept, want the last one", got)
 	}
-	if aborted, err := s.abortedTransactions(1, 0, 10); err != nil || len(aborted) != 0 {
+	if aborted, err := abortedBelow(s, 1, 10); err != nil || len(aborted) != 0 {
 		t.Fatalf("after two hours aborted transactions are %v: %v", aborted, err)
 	}
 }

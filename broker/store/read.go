@@ -146,7 +146,7 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	readTo, p.Err = r.addBatches(c, end)
 	if c.ReadCommitted && readTo > c.Offset {
 		var err error
-		if p.Aborted, err = r.store.abortedTransactions(c.Queue, c.Offset, readTo); err != nil {
+		if p.Aborted, err = r.abortedTransactions(c.Queue, c.Offset, readTo); err != nil {
 			p.Err = err
 			r.undo(bufferStart, r.partStart)
 		}
@@ -172,6 +172,9 @@ func (r *reading) addBatches(c Cursor, end int64) (readTo int64, err error) {
 		var added bool
 		added, err = r.addBatch(c, e)
 		if errors.Is(err, commitlog.ErrGone) && relocations < maxLookups {
+			if c.ReadCommitted && readTo >= 0 {
+				return readTo, nil // abortedTransactions needs the iterator that found these batches
+			}
 			relocations++
 			r.it.Release()
 			ok, err = r.it.Seek(c.Queue, next)

@@ -11,15 +11,16 @@ import (
 )
 
 // abortedTransactions returns the aborted transactions that overlap the offsets from one up to another
-// (exclusive), by their first offset.
-func (s *Store) abortedTransactions(q queue.ID, from, to int64) (aborted []AbortedTransaction, err error) {
-	if state, _, _ := s.queues.Get(q); !state.HasAborts {
+// (exclusive), by their first offset. It sees the index as it was when the batches were looked up: retention or
+// compaction may have removed a transaction since, and its records would then pass for committed ones.
+func (r *reading) abortedTransactions(q queue.ID, from, to int64) (aborted []AbortedTransaction, err error) {
+	if state, _, exists := r.store.queues.Get(q); exists && !state.HasAborts {
 		return nil, nil
 	}
 
 	// The keys are the offsets of markers.
 	_, end := index.QueueRange(index.PrefixAborted, uint32(q))
-	it, err := s.batches.Index.Iter(index.AbortedKey(uint32(q), from), end)
+	it, err := r.it.Fork(index.AbortedKey(uint32(q), from), end)
 	if err != nil {
 		return nil, err
 	}

@@ -250,7 +250,7 @@ func TestDeletingIntoAnOpenTransaction(t *testing.T) {
 	if err != nil || bounds.LogStart != 5 || bounds.LastStable != 5 || bounds.HighWatermark != 9 {
 		t.Fatalf("the bounds are %+v: %v", bounds, err)
 	}
-	if aborted, err := s.abortedTransactions(1, 0, 9); err != nil || len(aborted) != 0 {
+	if aborted, err := abortedBelow(s, 1, 9); err != nil || len(aborted) != 0 {
 		t.Fatalf("aborted transactions are %v: %v", aborted, err)
 	}
 
@@ -368,4 +368,35 @@ func TestAppendCheck(t *testing.T) {
 	if offset, err := tryPut(t, s, 1, newTransactionalBatch(t, 7, 0, 1, 1)); err != nil || offset != 3 {
 		t.Fatalf("the refused batch left a trace: the next one is at %d, want 3: %v", offset, err)
 	}
+}
+
+func TestRecordsThatAreDeletedDuringAReadStayAborted(t *testing.T) {
+	s, _ := startWithClock(t)
+	open(t, s, Policy{Delete: true, RetentionMs: -1, RetentionBytes: -1}, 1)
+	put(t, s, 1, newTransactionalBatch(t, 7, 0, 0, 1))
+	put(t, s, 1, newMarker(7, 0, false))
+	r := &reading{store: s, it: s.batches.Iterator()}
+	defer r.it.Release()
+	if found, err := r.it.Seek(1, 0); !found {
+		t.Fatal("the batch was not found: ", err)
+	}
+
+	if _, err := s.DeleteRecords(1, -1); err != nil {
+		t.Fatal(err)
+	}
+
+	aborted, err := r.abortedTransactions(1, 0, 2)
+	if err != nil || !slices.Equal(aborted, []AbortedTransaction{{7, 0}}) {
+		t.Errorf("the aborted transactions are %v, %v", aborted, err)
+	}
+}
+
+// abortedBelow returns the aborted transactions of a queue that begin below an offset.
+func abortedBelow(s *Store, q queue.ID, end int64) ([]AbortedTransaction, error) {
+	r := &reading{store: s, it: s.batches.Iterator()}
+	defer r.it.Release()
+	if _, err := r.it.Seek(q, 0); err != nil {
+		return nil, err
+	}
+	return r.abortedTransactions(q, 0, end)
 }

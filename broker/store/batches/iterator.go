@@ -40,6 +40,9 @@ func (i *Iterator) Seek(q queue.ID, offset int64) (bool, error) {
 // Next goes to the queue's next batch. It reports whether there is one.
 func (i *Iterator) Next() (bool, error) { return i.load(i.it.Next()) }
 
+// Fork returns an iterator over other keys of the index, as they were at the first Seek, which must have been called.
+func (i *Iterator) Fork(from, to []byte) (*index.Iterator, error) { return i.it.Fork(from, to) }
+
 func (i *Iterator) load(found bool) (bool, error) {
 	if !found {
 		return false, i.it.Error()
