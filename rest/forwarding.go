@@ -181,7 +181,7 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 		return response{}, f.noAnswer(ctx, err, "Forwarding the request to "+workerURL+" failed")
 	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxBodySize))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, answer.Body, maxBodySize))
 	if err != nil {
 		return response{}, f.noAnswer(ctx, err, "Reading the answer of "+workerURL+" failed")
 	}

@@ -131,6 +131,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	w.lastSchemaID.open(topics.offsets)
 
 	converters, err := topics.configs.LoadOrRecordConverters(ctx, w.opts.NewGroupConverters)
+	if ctx.Err() != nil {
+		return nil // it was stopped before it had started
+	}
 	if err != nil {
 		return fmt.Errorf("recording the converters of a new group: %w", err)
 	}

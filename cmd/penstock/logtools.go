@@ -30,7 +30,18 @@ func logCommand() *cobra.Command {
   penstock log reindex   rebuilds the index from the log
   penstock log restored  has to be called after going back to a snapshot of the whole disk`,
 	}
-	dataDir := command.PersistentFlags().String("data-dir", "./penstock-data", "folder of the broker's data")
+	dataDir := command.PersistentFlags().String("data-dir", "",
+		"folder of the broker's data (default: from PENSTOCK_DATA_DIR or PENSTOCK_CONFIG, or ./penstock-data)")
+	command.PersistentPreRunE = func(*cobra.Command, []string) error {
+		if *dataDir != "" {
+			return nil
+		}
+		s, err := loadSettings("", os.Environ(), nil, knownKeys())
+		if err == nil {
+			*dataDir = s.get("data-dir", "penstock-data")
+		}
+		return err
+	}
 
 	command.AddCommand(
 		verifyCommand(dataDir),

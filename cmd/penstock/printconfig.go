@@ -35,7 +35,12 @@ func (s *settings) print(w io.Writer, p parts) error {
 			origin += ", and nothing reads it"
 		}
 
-		if _, err := fmt.Fprintf(w, "# from %s\n%s=%s\n", origin, key, escaper.Replace(value)); err != nil {
+		text := fmt.Sprintf("# from %s\n%s=%s\n", origin, key, escaper.Replace(value))
+		isConverter := key == "key.converter" || key == "value.converter"
+		if isConverter && len(s.withPrefix(key)) == 0 { // a value would change the format of records
+			text = fmt.Sprintf("# %s is the one that the group recorded at its first start\n", key)
+		}
+		if _, err := io.WriteString(w, text); err != nil {
 			return err
 		}
 	}

@@ -104,3 +104,20 @@ func TestPrintConfigKeepsAValueOnOneLine(t *testing.T) {
 		t.Errorf("printed %q, %v", output, err)
 	}
 }
+
+func TestPrintedConfigurationKeepsTheConvertersOfTheGroup(t *testing.T) {
+	output, err := runCommand("server", "--print-config")
+
+	if err != nil || strings.Contains(output, "\nvalue.converter=") {
+		t.Errorf("printed %q, %v", output, err)
+	}
+}
+
+func TestLogToolsFindTheDataWhereTheServerDoes(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "elsewhere")
+	t.Setenv("PENSTOCK_DATA_DIR", dir)
+
+	if _, err := runCommand("log", "verify"); err == nil || !strings.Contains(err.Error(), dir) {
+		t.Errorf("got %v, want an error about %s", err, dir)
+	}
+}
