@@ -152,7 +152,7 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		InitialRebalanceDelay: values.duration(initialRebalanceDelayMs),
 		MaxSize:               int(values.number(groupMaxSize)),
 		MaxMemory:             values.number(groupMaxMemory),
-		OffsetsRetention:      time.Duration(values.number(offsetsRetentionMinutes)) * time.Minute,
+		OffsetsRetention:      values.minutes(offsetsRetentionMinutes),
 	}, log, registerer)
 	b.topics.OnDelete(func(t *topic.Topic) { b.groups.DeleteTopicOffsets(t.ID) })
 

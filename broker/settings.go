@@ -393,6 +393,12 @@ func (s settings) duration(name string) time.Duration {
 	return time.Duration(s.number(name)) * time.Millisecond
 }
 
+// minutes returns the value of a setting that is a number of minutes. Users write 2147483647 for "forever", which is
+// more than the 292 years that a Duration can hold.
+func (s settings) minutes(name string) time.Duration {
+	return min(time.Duration(s.number(name)), math.MaxInt64/time.Minute) * time.Minute
+}
+
 // limits returns the limits for the connections of each listener.
 func (s settings) limits() kafka.Limits {
 	limits := kafka.DefaultLimits()

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestEachSettingIsListedOnce(t *testing.T) {
@@ -25,5 +26,16 @@ func TestSegmentSizeIsASettingOfTheBroker(t *testing.T) {
 	_, err := resolveSettings(map[string]string{segmentBytes: "14"}, slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), "from 65536 to") {
 		t.Errorf("segments of 14 bytes: %v", err)
+	}
+}
+
+func TestLongestOffsetsRetentionDoesNotOverflow(t *testing.T) {
+	values, err := resolveSettings(map[string]string{offsetsRetentionMinutes: "2147483647"}, discardLogs())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if got := values.minutes(offsetsRetentionMinutes); got < 100*365*24*time.Hour {
+		t.Errorf("offsets are kept for %v", got)
 	}
 }
