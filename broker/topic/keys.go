@@ -146,6 +146,7 @@ var Keys = []Key{
 		Type:      Int,
 		Default:   "16777216",
 		BrokerKey: "message.max.bytes",
+		min:       1, // Kafka allows 0, but batch.Rules would take it for "not set"
 		max:       math.MaxInt32,
 		Doc:       "The largest record batch, after compression, that is accepted.",
 	},

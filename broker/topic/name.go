@@ -22,16 +22,16 @@ func CheckName(name string) error {
 			len(name), MaxNameLength, kerr.InvalidTopicException)
 	}
 
-	for i := range len(name) {
-		if !isAllowedInName(name[i]) {
+	for _, c := range name {
+		if !isAllowedInName(c) {
 			return fmt.Errorf("topic name %q holds %q; allowed are a-z, A-Z, 0-9, '.', '_' and '-': %w",
-				name, name[i], kerr.InvalidTopicException)
+				name, c, kerr.InvalidTopicException)
 		}
 	}
 	return nil
 }
 
-func isAllowedInName(c byte) bool {
+func isAllowedInName(c rune) bool {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
 		return true

@@ -138,3 +138,15 @@ func TestQueueOfPartition(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidCharacterOfANameIsShownWhole(t *testing.T) {
+	if err := CheckName("bär"); err == nil || !strings.Contains(err.Error(), "'ä'") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestMaxMessageBytesOfZeroIsRefused(t *testing.T) {
+	if CheckSetting(MaxMessageBytes, "0") == nil {
+		t.Error("it was accepted")
+	}
+}
