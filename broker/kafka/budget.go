@@ -161,12 +161,15 @@ func (s *share) release(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	usedBefore := b.used
 	b.resize(s, -n)
 	if len(b.waiters) == 0 {
 		return
 	}
 
-	b.lastRelease = time.Now()
+	if b.used < usedBefore { // a release within the allowance, as after every heartbeat, frees nothing for others
+		b.lastRelease = time.Now()
+	}
 	b.sortWaiters()
 	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
 		if !b.canGrow(w.share, w.n) {

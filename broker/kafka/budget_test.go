@@ -160,3 +160,34 @@ func TestWaitingForMemoryEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestSmallRequestsDoNotHideThatSharesWaitForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget(1000, 10)
+		shares := []*share{b.newShare(ignoreMakeRoom), b.newShare(ignoreMakeRoom)}
+		for _, s := range shares {
+			b.resize(s, 400)
+		}
+		var served atomic.Int32
+		for _, s := range shares {
+			go func() {
+				defer s.close()
+				if s.reserve(t.Context(), 100) == nil {
+					served.Add(1)
+				}
+			}()
+		}
+
+		heartbeats := b.newShare(ignoreMakeRoom)
+		for began := time.Now(); time.Since(began) < 2*b.deadlockTimeout; time.Sleep(time.Second) {
+			if err := heartbeats.reserve(t.Context(), 10); err != nil {
+				t.Fatal(err)
+			}
+			heartbeats.release(10)
+		}
+
+		if n := served.Load(); n != 1 {
+			t.Errorf("%d shares were served, want 1", n)
+		}
+	})
+}
