@@ -37,13 +37,12 @@ type response struct {
 }
 
 // reserveResponse reserves memory for a response that can be much larger than its request, and waits until there is
-// some. Handlers call it before they make the response. If it returns false, there is no memory. Then the handler must
-// return at once, and the connection ends.
+// some. Handlers call it before they make the response. If it returns false, there is no memory. Then the response is
+// not sent and the connection ends, so the handler should return. Further calls return false, too.
 func (r *request) reserveResponse(bytes int64) bool {
-	if bytes <= 0 {
-		return true
+	if bytes > 0 && r.failure == nil {
+		r.failure = r.memory.growResponse(bytes)
 	}
-	r.failure = r.memory.growResponse(bytes)
 	return r.failure == nil
 }
 
