@@ -36,7 +36,7 @@ type Config struct {
 	Settings map[string]string // Kafka's broker settings; see Keys
 
 	rebuildIndex bool             // throw the index away and build it again
-	authorizer   kafka.Authorizer // nil: everything is allowed
+	authorizer   kafka.Authorizer // for tests; nil: everything is allowed
 	disk         disk.FS          // for tests; nil: the operating system's file system
 	indexFS      vfs.FS           // for tests; nil: the operating system's file system
 }

@@ -172,7 +172,7 @@ func checkRecords(b Batch, r Rules) (latest int64, err error) {
 		switch {
 		case rec.OffsetDelta != n:
 			return &Error{CodeInvalidRecord, int(n), fmt.Sprintf("its offset delta is %d", rec.OffsetDelta)}
-		case r.Compacted && !rec.HasKey && !b.Control():
+		case r.Compacted && !rec.HasKey:
 			return &Error{CodeInvalidRecord, int(n), "it has no key, which a compacted topic needs"}
 		}
 		if err := r.checkTime(rec.Time); err != nil {

@@ -192,6 +192,8 @@ var javaSnappyMagic = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const javaSnappyHeaderSize = 16
 
+// snappy also accepts the extensions of S2, as snappy.Decode does, although other libraries can't read them.
+// snappy.DecodeStrict would refuse them, but is slower.
 func (d *decompression) snappy(src []byte) error {
 	if len(src) >= javaSnappyHeaderSize && bytes.HasPrefix(src, javaSnappyMagic) {
 		blocks := &javaSnappyReader{compressed: src[javaSnappyHeaderSize:]}

@@ -4,6 +4,13 @@
 // The broker stores the records of a batch as the producer has sent them, compressed or not. Only compaction writes
 // them anew, with Rewriter. The package knows neither queues nor the log.
 //
+// There are three ways to read records:
+//
+//   - Walk skips keys, values and headers, and decompresses large batches as a stream. Check and the store use it. It
+//     has two parsers, which must agree: plainRecord is fast and reads most records, recordReader.next reads the rest.
+//   - EachRaw also gives keys and values, for compaction. It holds all records in memory. Its parser is decodeRaw.
+//   - Records copies what EachRaw gives, and decodes the headers. It is for tests.
+//
 // Invariants:
 //
 //	I1. After Check has succeeded, all methods of the batch read within its bounds, and its checksum is right.

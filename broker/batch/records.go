@@ -22,7 +22,7 @@ type Record struct {
 	Headers    []Header
 }
 
-// Records returns all records of a batch. It is for batches that the broker itself needs, and for tests. It
+// Records returns all records of a batch. Only tests call it, also those of other packages. It
 // fails if compressed records need more than limit bytes when they are decompressed. The error is an *Error.
 func (b Batch) Records(limit int64) ([]Record, error) {
 	var records []Record

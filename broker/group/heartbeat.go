@@ -27,10 +27,10 @@ func (c *Coordinator) Heartbeat(groupID string, generation int32, memberID, inst
 
 	switch g.state {
 	case PreparingRebalance:
-		g.renewSession(m)
+		g.restartSessionUnlessWaiting(m)
 		return kerr.RebalanceInProgress
 	case CompletingRebalance, Stable:
-		g.renewSession(m)
+		g.restartSessionUnlessWaiting(m)
 		return nil
 	default:
 		return kerr.UnknownMemberID

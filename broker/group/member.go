@@ -139,9 +139,9 @@ func (m *member) refuse(reason error) {
 // restartSession gives a member its full session timeout again.
 func (g *group) restartSession(m *member) { g.startSession(m, m.sessionTimeout) }
 
-// renewSession is called when a member has sent a request. It restarts the session, unless another request of the
-// member waits for other members: then the session is restarted when that request is answered.
-func (g *group) renewSession(m *member) {
+// restartSessionUnlessWaiting is called when a member has sent a request. If another request of the member waits for
+// other members, the session is restarted only when that request is answered.
+func (g *group) restartSessionUnlessWaiting(m *member) {
 	if !m.isAwaitingJoin() && !m.isAwaitingSync() {
 		g.restartSession(m)
 	}

@@ -28,28 +28,28 @@ const noProducer = -1
 type transactionOutcome uint8
 
 const (
-	transactionOpen transactionOutcome = iota
-	transactionCommitted
-	transactionAborted
+	noOutcome            transactionOutcome = 0 // the transaction is still open, or there is none (noProducer)
+	transactionCommitted transactionOutcome = 1
+	transactionAborted   transactionOutcome = 2
 )
 
 // The fields of committed offsets, as docs/formats/metadata.md describes them.
 const (
-	fieldCommitGroupID protowire.Number = iota + 1
-	fieldCommitTime
-	fieldCommitOffset
-	fieldCommitProducerID // plus one
-	fieldCommitOutcome
+	fieldCommitGroupID    protowire.Number = 1
+	fieldCommitTime       protowire.Number = 2
+	fieldCommitOffset     protowire.Number = 3
+	fieldCommitProducerID protowire.Number = 4 // holds the value plus one, so that a missing field means -1
+	fieldCommitOutcome    protowire.Number = 5
 )
 
 // The fields of the offset of one partition.
 const (
-	fieldOffsetTopic protowire.Number = iota + 1
-	fieldOffsetPartition
-	fieldOffsetOffset
-	fieldOffsetLeaderEpoch // plus one
-	fieldOffsetMetadata
-	fieldOffsetIsDeleted
+	fieldOffsetTopic       protowire.Number = 1
+	fieldOffsetPartition   protowire.Number = 2
+	fieldOffsetOffset      protowire.Number = 3
+	fieldOffsetLeaderEpoch protowire.Number = 4 // holds the value plus one, so that a missing field means -1
+	fieldOffsetMetadata    protowire.Number = 5
+	fieldOffsetIsDeleted   protowire.Number = 6
 )
 
 // appendOffsets appends a record of the group's offsets. The caller holds the group's lock.
@@ -60,9 +60,9 @@ func (g *group) appendOffsets(r *offsetRecord) *store.PendingAppend {
 // encode returns the payload of a commitlog.KindOffset frame.
 func (r *offsetRecord) encode() []byte {
 	b := statemachine.AppendString([]byte{recordVersion}, fieldCommitGroupID, r.groupID)
-	b = statemachine.AppendUint(b, fieldCommitTime, uint64(r.timeMs))
-	b = statemachine.AppendUint(b, fieldCommitProducerID, uint64(r.producerID+1))
-	b = statemachine.AppendUint(b, fieldCommitOutcome, uint64(r.outcome))
+	b = statemachine.AppendNumberUnlessZero(b, fieldCommitTime, uint64(r.timeMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldCommitProducerID, uint64(r.producerID+1))
+	b = statemachine.AppendNumberUnlessZero(b, fieldCommitOutcome, uint64(r.outcome))
 
 	var message []byte // reused for every offset
 	for i := range r.offsets {
@@ -74,9 +74,9 @@ func (r *offsetRecord) encode() []byte {
 
 func (o *PartitionOffset) appendTo(b []byte) []byte {
 	b = statemachine.AppendBytes(b, fieldOffsetTopic, o.Topic[:])
-	b = statemachine.AppendUint(b, fieldOffsetPartition, uint64(o.Partition))
-	b = statemachine.AppendUint(b, fieldOffsetOffset, uint64(o.Offset))
-	b = statemachine.AppendUint(b, fieldOffsetLeaderEpoch, uint64(o.LeaderEpoch+1))
+	b = statemachine.AppendNumberUnlessZero(b, fieldOffsetPartition, uint64(o.Partition))
+	b = statemachine.AppendNumberUnlessZero(b, fieldOffsetOffset, uint64(o.Offset))
+	b = statemachine.AppendNumberUnlessZero(b, fieldOffsetLeaderEpoch, uint64(o.LeaderEpoch+1))
 	b = statemachine.AppendString(b, fieldOffsetMetadata, o.Metadata)
 	return statemachine.AppendBool(b, fieldOffsetIsDeleted, o.isDeleted)
 }
@@ -117,7 +117,7 @@ func (r *offsetRecord) check() error {
 	if r.groupID == "" {
 		return errors.New("no group id")
 	}
-	if r.producerID < noProducer || r.producerID == noProducer && r.outcome != transactionOpen {
+	if r.producerID < noProducer || r.producerID == noProducer && r.outcome != noOutcome {
 		return fmt.Errorf("a transaction with outcome %d has the invalid producer id %d", r.outcome, r.producerID)
 	}
 	return nil

@@ -68,7 +68,7 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	}
 	defer g.unlockOrRemove()
 
-	if err := g.checkCommit(r); err != nil {
+	if err := g.admitCommit(r); err != nil {
 		return nil, err
 	}
 	if err := checkOffsetMemory(c, r.Offsets, g.offsets); err != nil {
@@ -80,8 +80,9 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	return g.appendCommit(r.Offsets), nil
 }
 
-// checkCommit returns an error if the sender may not commit offsets now.
-func (g *group) checkCommit(r CommitRequest) error {
+// admitCommit returns an error if the sender may not commit offsets now. A commit that is admitted also counts as a
+// heartbeat of its member.
+func (g *group) admitCommit(r CommitRequest) error {
 	if r.Generation < 0 && g.state == Empty {
 		return nil // the client chooses its partitions itself, and uses the group only to store offsets
 	}
@@ -99,7 +100,7 @@ func (g *group) checkCommit(r CommitRequest) error {
 	if g.state == CompletingRebalance {
 		return kerr.RebalanceInProgress
 	}
-	g.renewSession(m)
+	g.restartSessionUnlessWaiting(m)
 	return nil
 }
 

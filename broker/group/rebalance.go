@@ -48,7 +48,7 @@ func (g *group) cancelSync(reason error) {
 		m.assignment = nil
 		g.countMemory(m)
 		m.answerSync(SyncResult{Err: reason})
-		g.renewSession(m)
+		g.restartSessionUnlessWaiting(m)
 	}
 }
 

@@ -32,21 +32,21 @@ const (
 
 // The fields of a member.
 const (
-	fieldMemberID protowire.Number = iota + 1
-	fieldMemberInstanceID
-	fieldMemberClientID
-	fieldMemberClientHost
-	fieldMemberRebalanceTimeout
-	fieldMemberSessionTimeout
-	fieldMemberProtocol
-	fieldMemberAssignment
-	fieldMemberIsInProcess
+	fieldMemberID               protowire.Number = 1
+	fieldMemberInstanceID       protowire.Number = 2
+	fieldMemberClientID         protowire.Number = 3
+	fieldMemberClientHost       protowire.Number = 4
+	fieldMemberRebalanceTimeout protowire.Number = 5
+	fieldMemberSessionTimeout   protowire.Number = 6
+	fieldMemberProtocol         protowire.Number = 7
+	fieldMemberAssignment       protowire.Number = 8
+	fieldMemberIsInProcess      protowire.Number = 9
 )
 
 // The fields of a protocol.
 const (
-	fieldProtocolName protowire.Number = iota + 1
-	fieldProtocolMetadata
+	fieldProtocolName     protowire.Number = 1
+	fieldProtocolMetadata protowire.Number = 2
 )
 
 // appendRecord appends the state of the group. The caller holds the group's lock.
@@ -70,10 +70,10 @@ func (g *group) encode() []byte {
 	b := statemachine.AppendString([]byte{recordVersion}, fieldGroupID, g.id)
 	b = statemachine.AppendString(b, fieldGroupType, classicGroupType)
 	b = statemachine.AppendString(b, fieldGroupProtocolType, g.protocolType)
-	b = statemachine.AppendUint(b, fieldGroupGeneration, uint64(uint32(g.generation)))
+	b = statemachine.AppendNumberUnlessZero(b, fieldGroupGeneration, uint64(uint32(g.generation)))
 	b = statemachine.AppendString(b, fieldGroupProtocol, g.protocol)
 	b = statemachine.AppendString(b, fieldGroupLeaderID, g.leaderID)
-	b = statemachine.AppendUint(b, fieldGroupEmptySince, uint64(g.emptySinceMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldGroupEmptySince, uint64(g.emptySinceMs))
 	for _, m := range g.membersInOrder() {
 		b = statemachine.AppendBytes(b, fieldGroupMember, m.encode())
 	}
@@ -91,8 +91,8 @@ func (m *member) encode() []byte {
 	b = statemachine.AppendString(b, fieldMemberInstanceID, m.instanceID)
 	b = statemachine.AppendString(b, fieldMemberClientID, m.clientID)
 	b = statemachine.AppendString(b, fieldMemberClientHost, m.clientHost)
-	b = statemachine.AppendUint(b, fieldMemberRebalanceTimeout, uint64(m.rebalanceTimeout.Milliseconds()))
-	b = statemachine.AppendUint(b, fieldMemberSessionTimeout, uint64(m.sessionTimeout.Milliseconds()))
+	b = statemachine.AppendNumberUnlessZero(b, fieldMemberRebalanceTimeout, uint64(m.rebalanceTimeout.Milliseconds()))
+	b = statemachine.AppendNumberUnlessZero(b, fieldMemberSessionTimeout, uint64(m.sessionTimeout.Milliseconds()))
 	for _, p := range m.protocols {
 		b = statemachine.AppendBytes(b, fieldMemberProtocol, p.encode())
 	}

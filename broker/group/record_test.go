@@ -98,7 +98,7 @@ func TestOffsetRecordBytes(t *testing.T) {
 			offsets:    sampleOffsets(),
 			producerID: noProducer,
 		},
-		"txn-open.bin":      transactional(transactionOpen),
+		"txn-open.bin":      transactional(noOutcome),
 		"txn-committed.bin": transactional(transactionCommitted),
 		"txn-aborted.bin":   transactional(transactionAborted),
 	} {

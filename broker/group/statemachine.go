@@ -145,6 +145,10 @@ func (m offsetStateMachine) Apply(f commitlog.Frame, b *index.Batch) error {
 	return nil
 }
 
+// replayedSequence is the commit sequence of all commits from before the start. They are applied in order, so they need
+// no numbers of their own. Every new commit has a higher one: see nextCommitSequence.
+const replayedSequence = 0
+
 // replay applies a record to the offsets of a group. If the group has no offsets afterwards and no record of its own,
 // it does not exist any more.
 func (m offsetStateMachine) replay(r *offsetRecord) {
@@ -161,11 +165,11 @@ func (m offsetStateMachine) replay(r *offsetRecord) {
 	g.mu.Lock()
 	switch {
 	case r.producerID == noProducer:
-		g.applyCommit(r.offsets, r.timeMs, 0)
-	case r.outcome == transactionOpen:
+		g.applyCommit(r.offsets, r.timeMs, replayedSequence)
+	case r.outcome == noOutcome:
 		g.addPendingOffsets(r.producerID, r.offsets)
 	default:
-		g.endTransaction(r, 0)
+		g.endTransaction(r, replayedSequence)
 	}
 	isGone := !g.hasOffsets() && !g.isRecorded
 	g.mu.Unlock()
@@ -185,7 +189,7 @@ func (r *offsetRecord) writeToIndex(i int, b *index.Batch) error {
 
 	if r.producerID != noProducer {
 		pendingKey := pendingOffsetKey(r.groupID, r.producerID, offset)
-		if r.outcome == transactionOpen && !offset.isDeleted {
+		if r.outcome == noOutcome && !offset.isDeleted {
 			return b.Set(pendingKey, single.encode())
 		}
 		if err := b.Delete(pendingKey); err != nil {
@@ -194,7 +198,7 @@ func (r *offsetRecord) writeToIndex(i int, b *index.Batch) error {
 		if r.outcome != transactionCommitted {
 			return nil
 		}
-		single.producerID, single.outcome = noProducer, transactionOpen
+		single.producerID, single.outcome = noProducer, noOutcome // from now on it is an ordinary committed offset
 	}
 
 	if offset.isDeleted {

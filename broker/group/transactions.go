@@ -30,7 +30,7 @@ func (c *Coordinator) CommitTransactionalOffsets(
 	}
 	defer g.unlockOrRemove()
 
-	if err := g.checkTransactionalCommit(r); err != nil {
+	if err := g.admitTransactionalCommit(r); err != nil {
 		return nil, err
 	}
 	// The committed offsets stay beside the pending ones until the transaction ends.
@@ -62,9 +62,9 @@ func (c *Coordinator) CommitTransactionalOffsets(
 	return waitDurable, nil
 }
 
-// checkTransactionalCommit returns an error if the sender is not the member that it says it is (KIP-447).
-// Older clients name no member.
-func (g *group) checkTransactionalCommit(r CommitRequest) error {
+// admitTransactionalCommit returns an error if the sender is not the member that it says it is (KIP-447).
+// Older clients name no member. A commit that is admitted also counts as a heartbeat of its member.
+func (g *group) admitTransactionalCommit(r CommitRequest) error {
 	if r.Generation < 0 && r.MemberID == "" && r.InstanceID == "" {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (g *group) checkTransactionalCommit(r CommitRequest) error {
 	if r.Generation != g.generation {
 		return kerr.IllegalGeneration
 	}
-	g.renewSession(m)
+	g.restartSessionUnlessWaiting(m)
 	return nil
 }
 

@@ -413,7 +413,7 @@ func (s *Server) configResourceNames(r *request, resourceType kmsg.ConfigResourc
 	case kmsg.ConfigResourceTypeTopic:
 		topics := s.topics.All()
 		if !r.reserveResponse(int64(len(topics)) * listedNameBytes) {
-			return nil, nil
+			return nil, nil // nothing is sent: the connection ends
 		}
 		names := make([]string, len(topics))
 		for i, t := range topics {

@@ -45,7 +45,8 @@ const (
 // clusterName is the name of the only resource of type ClusterResource.
 const clusterName = "kafka-cluster"
 
-// Authorizer decides what a session may do. It must be quick and safe for concurrent use.
+// Authorizer decides what a session may do. It must be quick and safe for concurrent use. So far the broker
+// always uses AllowAll, except in tests.
 type Authorizer interface {
 	Allow(s *Session, op Operation, r Resource, name string) bool
 }

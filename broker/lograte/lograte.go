@@ -48,7 +48,7 @@ func (l *Limiter) next(now time.Time) (skipped int, ok bool) {
 	return skipped, true
 }
 
-// Skipped returns how many lines were skipped since the last one that was logged.
+// Skipped returns how many lines were skipped since the last one that was logged. Only tests call it.
 func (l *Limiter) Skipped() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -80,10 +80,10 @@ func consumeField(message []byte) (field Field, size int, err error) {
 	return field, size, nil
 }
 
-// AppendUint, AppendBool and AppendString leave out a field that is zero, false or empty, as Protocol Buffers do.
+// The next three functions leave out a field that is zero, false or empty, as Protocol Buffers do.
 
-// AppendUint appends a varint field, unless it is zero.
-func AppendUint(b []byte, number protowire.Number, v uint64) []byte {
+// AppendNumberUnlessZero appends a varint field, unless it is zero.
+func AppendNumberUnlessZero(b []byte, number protowire.Number, v uint64) []byte {
 	if v == 0 {
 		return b
 	}

@@ -46,29 +46,29 @@ const recordVersion = 1
 
 // The fields of a topic's record, as docs/formats/metadata.md describes them.
 const (
-	fieldID protowire.Number = iota + 1
-	fieldNamespace
-	fieldName
-	fieldPartitionRange
-	fieldReadablePartitions
-	fieldWritablePartitions
-	fieldSetting
-	fieldCreateTime
-	fieldIsDeleted
+	fieldID                 protowire.Number = 1
+	fieldNamespace          protowire.Number = 2
+	fieldName               protowire.Number = 3
+	fieldPartitionRange     protowire.Number = 4
+	fieldReadablePartitions protowire.Number = 5
+	fieldWritablePartitions protowire.Number = 6
+	fieldSetting            protowire.Number = 7
+	fieldCreateTime         protowire.Number = 8
+	fieldIsDeleted          protowire.Number = 9
 )
 
 // The fields of a partition range.
 const (
-	fieldRangeFirstPartition protowire.Number = iota + 1
-	fieldRangeCount
-	fieldRangeFirstQueue
-	fieldRangeLeaderEpoch
+	fieldRangeFirstPartition protowire.Number = 1
+	fieldRangeCount          protowire.Number = 2
+	fieldRangeFirstQueue     protowire.Number = 3
+	fieldRangeLeaderEpoch    protowire.Number = 4
 )
 
 // The fields of a setting.
 const (
-	fieldSettingName protowire.Number = iota + 1
-	fieldSettingValue
+	fieldSettingName  protowire.Number = 1
+	fieldSettingValue protowire.Number = 2
 )
 
 // encode returns the payload of a commitlog.KindTopic frame.
@@ -80,21 +80,21 @@ func (r *Record) encode() []byte {
 	for _, partitions := range r.PartitionRanges {
 		b = statemachine.AppendBytes(b, fieldPartitionRange, partitions.encode())
 	}
-	b = statemachine.AppendUint(b, fieldReadablePartitions, uint64(r.ReadablePartitions))
-	b = statemachine.AppendUint(b, fieldWritablePartitions, uint64(r.WritablePartitions))
+	b = statemachine.AppendNumberUnlessZero(b, fieldReadablePartitions, uint64(r.ReadablePartitions))
+	b = statemachine.AppendNumberUnlessZero(b, fieldWritablePartitions, uint64(r.WritablePartitions))
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		b = statemachine.AppendBytes(b, fieldSetting, encodeSetting(name, r.Settings[name]))
 	}
-	b = statemachine.AppendUint(b, fieldCreateTime, uint64(r.CreateTimeMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldCreateTime, uint64(r.CreateTimeMs))
 	b = statemachine.AppendBool(b, fieldIsDeleted, r.IsDeleted)
 	return append(b, r.unknownFields...)
 }
 
 func (r PartitionRange) encode() []byte {
-	b := statemachine.AppendUint(nil, fieldRangeFirstPartition, uint64(r.FirstPartition))
-	b = statemachine.AppendUint(b, fieldRangeCount, uint64(r.Count))
-	b = statemachine.AppendUint(b, fieldRangeFirstQueue, uint64(r.FirstQueue))
-	return statemachine.AppendUint(b, fieldRangeLeaderEpoch, uint64(r.LeaderEpoch))
+	b := statemachine.AppendNumberUnlessZero(nil, fieldRangeFirstPartition, uint64(r.FirstPartition))
+	b = statemachine.AppendNumberUnlessZero(b, fieldRangeCount, uint64(r.Count))
+	b = statemachine.AppendNumberUnlessZero(b, fieldRangeFirstQueue, uint64(r.FirstQueue))
+	return statemachine.AppendNumberUnlessZero(b, fieldRangeLeaderEpoch, uint64(r.LeaderEpoch))
 }
 
 func encodeSetting(name, value string) []byte {

@@ -23,9 +23,9 @@ import (
 // Config has the limits of transactions. The comments name the broker's settings, which are Kafka's.
 type Config struct {
 	MaxTimeoutMs              int32         // transaction.max.timeout.ms
-	CheckInterval             time.Duration // transaction.abort.timed.out.transaction.cleanup.interval.ms
-	TransactionalIDExpiration time.Duration // transactional.id.expiration.ms
-	ProducerExpiration        time.Duration // producer.id.expiration.ms
+	CheckInterval             time.Duration // transaction.abort.timed.out.transaction.cleanup.interval.ms; 0: no checks
+	TransactionalIDExpiration time.Duration // transactional.id.expiration.ms; 0: never
+	ProducerExpiration        time.Duration // producer.id.expiration.ms; 0: never
 
 	MaxAppendBytes      int // a larger end of a transaction is appended in several parts; 0: 512 KiB
 	MaxTransactionalIDs int // 0: 200,000

@@ -50,6 +50,7 @@ func (c *Coordinator) createTransactionalID(
 ) (created Producer, exists bool, err error) {
 	id := producer.TransactionalID
 	if producer.ProducerID >= 0 {
+		// The transactional id has probably expired. Kafka gives such a producer a new producer id. Here it is fenced.
 		return Producer{}, false, fmt.Errorf("transactional id %q is not held by producer %d: %w",
 			id, producer.ProducerID, kerr.ProducerFenced)
 	}

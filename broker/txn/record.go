@@ -53,25 +53,25 @@ type Record struct {
 
 // The fields of a transactional id's record, as docs/formats/metadata.md describes them.
 const (
-	fieldTransactionalID protowire.Number = iota + 1
-	fieldProducerID
-	fieldEpoch
-	fieldPreviousEpoch // plus one
-	fieldTimeout
-	fieldState
-	fieldPartition
-	fieldGroup
-	fieldStartTime
-	fieldUpdateTime
-	fieldPreviousProducerID // plus one
-	fieldIsDeleted
+	fieldTransactionalID    protowire.Number = 1
+	fieldProducerID         protowire.Number = 2
+	fieldEpoch              protowire.Number = 3
+	fieldPreviousEpoch      protowire.Number = 4 // holds the value plus one, so that a missing field means -1
+	fieldTimeout            protowire.Number = 5
+	fieldState              protowire.Number = 6
+	fieldPartition          protowire.Number = 7
+	fieldGroup              protowire.Number = 8
+	fieldStartTime          protowire.Number = 9
+	fieldUpdateTime         protowire.Number = 10
+	fieldPreviousProducerID protowire.Number = 11 // holds the value plus one, so that a missing field means -1
+	fieldIsDeleted          protowire.Number = 12
 )
 
 // The fields of a partition.
 const (
-	fieldPartitionTopic protowire.Number = iota + 1
-	fieldPartitionNumber
-	fieldPartitionQueue
+	fieldPartitionTopic  protowire.Number = 1
+	fieldPartitionNumber protowire.Number = 2
+	fieldPartitionQueue  protowire.Number = 3
 )
 
 // encode returns the payload of a commitlog.KindTxn frame.
@@ -81,11 +81,11 @@ func (r *Record) encode() []byte {
 		return statemachine.AppendBool(b, fieldIsDeleted, true)
 	}
 
-	b = statemachine.AppendUint(b, fieldProducerID, uint64(r.ProducerID))
-	b = statemachine.AppendUint(b, fieldEpoch, uint64(r.Epoch))
-	b = statemachine.AppendUint(b, fieldPreviousEpoch, uint64(r.PreviousEpoch+1))
-	b = statemachine.AppendUint(b, fieldTimeout, uint64(r.TimeoutMs))
-	b = statemachine.AppendUint(b, fieldState, uint64(r.State))
+	b = statemachine.AppendNumberUnlessZero(b, fieldProducerID, uint64(r.ProducerID))
+	b = statemachine.AppendNumberUnlessZero(b, fieldEpoch, uint64(r.Epoch))
+	b = statemachine.AppendNumberUnlessZero(b, fieldPreviousEpoch, uint64(r.PreviousEpoch+1))
+	b = statemachine.AppendNumberUnlessZero(b, fieldTimeout, uint64(r.TimeoutMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldState, uint64(r.State))
 	var message []byte // reused for every partition
 	for i := range r.Partitions {
 		message = r.Partitions[i].appendTo(message[:0])
@@ -94,16 +94,16 @@ func (r *Record) encode() []byte {
 	for _, g := range r.Groups {
 		b = statemachine.AppendBytes(b, fieldGroup, []byte(g))
 	}
-	b = statemachine.AppendUint(b, fieldStartTime, uint64(r.StartTimeMs))
-	b = statemachine.AppendUint(b, fieldUpdateTime, uint64(r.UpdateTimeMs))
-	b = statemachine.AppendUint(b, fieldPreviousProducerID, uint64(r.PreviousProducerID+1))
+	b = statemachine.AppendNumberUnlessZero(b, fieldStartTime, uint64(r.StartTimeMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldUpdateTime, uint64(r.UpdateTimeMs))
+	b = statemachine.AppendNumberUnlessZero(b, fieldPreviousProducerID, uint64(r.PreviousProducerID+1))
 	return append(b, r.unknownFields...)
 }
 
 func (p *Partition) appendTo(b []byte) []byte {
 	b = statemachine.AppendBytes(b, fieldPartitionTopic, p.Topic[:])
-	b = statemachine.AppendUint(b, fieldPartitionNumber, uint64(p.Partition))
-	return statemachine.AppendUint(b, fieldPartitionQueue, uint64(p.Queue))
+	b = statemachine.AppendNumberUnlessZero(b, fieldPartitionNumber, uint64(p.Partition))
+	return statemachine.AppendNumberUnlessZero(b, fieldPartitionQueue, uint64(p.Queue))
 }
 
 // decodeRecord reads the payload of a commitlog.KindTxn frame.
@@ -190,7 +190,7 @@ const fieldReservedUntil protowire.Number = 1
 // encodeReservation returns the payload of a commitlog.KindProducer frame: producer ids below reservedUntil
 // are reserved.
 func encodeReservation(reservedUntil int64) []byte {
-	return statemachine.AppendUint([]byte{recordVersion}, fieldReservedUntil, uint64(reservedUntil))
+	return statemachine.AppendNumberUnlessZero([]byte{recordVersion}, fieldReservedUntil, uint64(reservedUntil))
 }
 
 func decodeReservation(payload []byte) (reservedUntil int64, err error) {

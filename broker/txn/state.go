@@ -7,17 +7,17 @@ type State uint8
 
 // The states. The package's documentation has the transitions.
 const (
-	Empty          State = iota // the holder has not begun a transaction yet
-	Ongoing                     // a transaction is open
-	PrepareCommit               // the transaction is being committed
-	PrepareAbort                // the transaction is being aborted
-	CompleteCommit              // the last transaction was committed
-	CompleteAbort               // the last transaction was aborted
-	Dead                        // the transactional id was forgotten
+	Empty          State = 0 // the holder has not begun a transaction yet
+	Ongoing        State = 1 // a transaction is open
+	PrepareCommit  State = 2 // the transaction is being committed
+	PrepareAbort   State = 3 // the transaction is being aborted
+	CompleteCommit State = 4 // the last transaction was committed
+	CompleteAbort  State = 5 // the last transaction was aborted
+	Dead           State = 6 // the transactional id was forgotten
 
 	// PrepareEpochFence is Kafka's state between fencing a producer and aborting its transaction. This broker does both
 	// in one step, so no transactional id is ever in this state. It exists because clients can filter by it.
-	PrepareEpochFence
+	PrepareEpochFence State = 7
 )
 
 var stateNames = []string{
