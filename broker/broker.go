@@ -36,7 +36,7 @@ type Config struct {
 	Settings map[string]string // Kafka's broker settings; see Keys
 
 	rebuildIndex bool             // throw the index away and build it again
-	authorizer   kafka.Authorizer // nil: everything is allowed
+	authorizer   kafka.Authorizer // for tests; nil: everything is allowed
 	disk         disk.FS          // for tests; nil: the operating system's file system
 	indexFS      vfs.FS           // for tests; nil: the operating system's file system
 }
@@ -152,7 +152,7 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		InitialRebalanceDelay: values.duration(initialRebalanceDelayMs),
 		MaxSize:               int(values.number(groupMaxSize)),
 		MaxMemory:             values.number(groupMaxMemory),
-		OffsetsRetention:      time.Duration(values.number(offsetsRetentionMinutes)) * time.Minute,
+		OffsetsRetention:      values.minutes(offsetsRetentionMinutes),
 	}, log, registerer)
 	b.topics.OnDelete(func(t *topic.Topic) { b.groups.DeleteTopicOffsets(t.ID) })
 
