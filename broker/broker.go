@@ -51,6 +51,8 @@ type Broker struct {
 	txns      *txn.Coordinator
 	server    *kafka.Server
 
+	isRebuilding bool // it runs for Reindex or Repair, which don't know the user's settings
+
 	listeners []boundListener
 	endpoints map[string]kafka.Endpoint // the advertised address of each listener, by its name
 	limits    kafka.Limits              // the same for every listener
@@ -90,7 +92,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 		return nil, err
 	}
 
-	b := &Broker{log: log.With("component", "broker"), limits: values.limits()}
+	b := &Broker{log: log.With("component", "broker"), limits: values.limits(), isRebuilding: cfg.rebuildIndex}
 	if b.listeners, err = listen(cfg.Listeners); err != nil {
 		return nil, err
 	}
@@ -205,6 +207,11 @@ func (b *Broker) Start(ctx context.Context) error {
 		return fmt.Errorf("starting the broker: %w", err)
 	}
 	b.topics.Start()
+	if !b.isRebuilding {
+		if err := b.topics.UpdatePolicies(); err != nil { // the broker must also start on a full disk
+			b.log.Error("topics keep their earlier retention and compaction until the next start", "error", err)
+		}
+	}
 	b.groups.Start(func(id topic.ID) (string, bool) {
 		if t := b.topics.GetByID(id); t != nil {
 			return t.Name, true

@@ -356,6 +356,11 @@ type settings struct {
 // resolveSettings checks the settings that the user has set, and adds the defaults of the others. It logs a warning
 // for each name that does not exist.
 func resolveSettings(given map[string]string, log *slog.Logger) (settings, error) {
+	given, err := withRetentionInMs(given)
+	if err != nil {
+		return settings{}, err
+	}
+
 	s := settings{values: map[string]string{}, given: map[string]string{}}
 	for i := range Keys {
 		key := &Keys[i]
@@ -377,6 +382,29 @@ func resolveSettings(given map[string]string, log *slog.Logger) (settings, error
 		}
 	}
 	return s, nil
+}
+
+// withRetentionInMs returns the settings with log.retention.ms in the place of log.retention.minutes and
+// log.retention.hours. As in Kafka, the smallest unit counts if several are set.
+func withRetentionInMs(given map[string]string) (map[string]string, error) {
+	given = maps.Clone(given)
+	for _, key := range []struct {
+		name string
+		unit time.Duration
+	}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}} {
+		value, isGiven := given[key.name]
+		delete(given, key.name)
+		if !isGiven || given["log.retention.ms"] != "" {
+			continue
+		}
+
+		n, err := strconv.ParseInt(value, 10, 32)
+		if err != nil {
+			return nil, fmt.Errorf("the broker setting %s=%s must be a whole number, or -1 for no limit", key.name, value)
+		}
+		given["log.retention.ms"] = strconv.FormatInt(max(n*key.unit.Milliseconds(), -1), 10)
+	}
+	return given, nil
 }
 
 // number returns the value of a setting that is a number.

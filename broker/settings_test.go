@@ -39,3 +39,40 @@ func TestLongestOffsetsRetentionDoesNotOverflow(t *testing.T) {
 		t.Errorf("offsets are kept for %v", got)
 	}
 }
+
+func TestChangedDefaultAppliesToExistingTopics(t *testing.T) {
+	dir := t.TempDir()
+	b := startBroker(t, dir, nil)
+	createTopic(t, b, "default", 1)
+	createTopic(t, b, "own", 1, "retention.ms", "5000")
+	check := func(when string) {
+		for name, want := range map[string]int64{"default": -1, "own": 5000} {
+			q, _ := b.topics.Get(name).Queue(0)
+			if p, _ := b.store.Policy(q); p.RetentionMs != want {
+				t.Errorf("%s, topic %s has a retention of %d ms, want %d", when, name, p.RetentionMs, want)
+			}
+		}
+	}
+
+	stopBroker(t, b)
+	b = startBroker(t, dir, map[string]string{"log.retention.ms": "-1"})
+	check("after a restart")
+
+	stopBroker(t, b)
+	b = startBrokerWith(t, Config{DataDir: dir, rebuildIndex: true})
+	check("after rebuilding the index")
+}
+
+func TestRetentionCanBeSetInHoursOrMinutes(t *testing.T) {
+	for want, given := range map[string]map[string]string{
+		"-1":      {"log.retention.hours": "-1"},
+		"7200000": {"log.retention.hours": "2"},
+		"60000":   {"log.retention.hours": "2", "log.retention.minutes": "1"},
+		"5":       {"log.retention.hours": "2", "log.retention.ms": "5"},
+	} {
+		s, err := resolveSettings(given, slog.New(slog.DiscardHandler))
+		if got := s.given["log.retention.ms"]; got != want || err != nil {
+			t.Errorf("%v became %s ms (%v), want %s", given, got, err, want)
+		}
+	}
+}

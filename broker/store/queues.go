@@ -22,6 +22,12 @@ func (s *Store) OpenQueues(p Policy, queues ...queue.ID) error {
 	return s.appendRecord(commitlog.ForData, commitlog.KindQueue, record.encode(), queues...)
 }
 
+// Policy returns the policy of a queue, and false if there is no such queue.
+func (s *Store) Policy(q queue.ID) (Policy, bool) {
+	_, p, ok := s.queues.Get(q)
+	return p, ok
+}
+
 // AppendOpenEntries adds entries that make queues, or give them another policy. With them, queues can be made in the
 // same append as the metadata that names them. They can be used when the append is durable.
 func AppendOpenEntries(entries []Entry, p Policy, queues ...queue.ID) []Entry {

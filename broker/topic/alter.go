@@ -103,3 +103,25 @@ func (r *Registry) AlterSettings(
 	r.publish(altered)
 	return nil
 }
+
+// UpdatePolicies gives all queues the policy that follows from their topic's configuration. The store keeps policies
+// with the defaults filled in, so they are outdated after a restart with other defaults. Call it after Start and before
+// the first change.
+func (r *Registry) UpdatePolicies() error {
+	var entries []store.Entry
+	for _, t := range r.All() {
+		wanted := t.Config.policy()
+		outdated := slices.DeleteFunc(t.queues(), func(q queue.ID) bool {
+			stored, exists := r.store.Policy(q)
+			return !exists || stored == wanted
+		})
+		entries = store.AppendOpenEntries(entries, wanted, outdated...)
+	}
+
+	for part := range slices.Chunk(entries, maxEntriesPerAppend) {
+		if err := r.appendAndWait(part); err != nil {
+			return fmt.Errorf("applying the broker's defaults to existing topics: %w", err)
+		}
+	}
+	return nil
+}

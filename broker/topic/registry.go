@@ -33,6 +33,7 @@ type Store interface {
 	Append(s store.Durability, entries ...store.Entry) *store.PendingAppend
 	DropQueues(queues ...queue.ID) error
 	RetryFailedDrops() error
+	Policy(q queue.ID) (store.Policy, bool)
 	Register(m store.StateMachine, p index.Prefix, kinds ...commitlog.Kind)
 }
 
