@@ -100,8 +100,8 @@ type SourceTask interface {
 	// Read waits for data, adds rows and positions to b, and returns. It should return soon after there is some data,
 	// and at once when ctx ends. Rows that were added before an error are still sent.
 	//
-	// After io.EOF the task has no more data, ever. Any other error fails the task; see [Retry] for errors
-	// that may go away.
+	// After io.EOF the task has no more data, ever. Any other error fails the task, even one that wraps io.EOF; see
+	// [Retry] for errors that may go away.
 	Read(ctx context.Context, b *Batch) error
 
 	// Close is called once, after the last Read and Ack. If Read does not return after its ctx has ended, the task is

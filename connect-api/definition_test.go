@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"testing"
 	"time"
 )
@@ -65,6 +66,8 @@ func TestWrappedErrorsKeepTheirKind(t *testing.T) {
 		{fmt.Errorf("reading: %w", Retry(cause, time.Second)), Transient},
 		{&ValueError{Problem: "x"}, Data},
 		{NotConnectedError(cause), NotConnected},
+		{io.EOF, EndOfInput},
+		{fmt.Errorf("reading from a connection: %w", io.EOF), System},
 	} {
 		if kind := KindOf(c.err); kind != c.want {
 			t.Errorf("%v is of kind %s, want %s", c.err, kind, c.want)

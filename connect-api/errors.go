@@ -9,6 +9,7 @@ import (
 // Kind is what an error means for a task.
 type Kind uint8
 
+// The order of the kinds is part of the plugin protocol.
 const (
 	System       Kind = iota // the task has failed; the kind of all errors that are not marked otherwise
 	Config                   // a value in the configuration is wrong
@@ -71,6 +72,8 @@ func NotConnectedError(err error) error {
 
 // AsError returns any error as an *Error with its kind, and nil for nil. An error that wraps an *Error has
 // its kind, a [ValueError] is of kind Data, io.EOF of kind EndOfInput, and all others of kind System.
+//
+// An error that only wraps io.EOF is of kind System: clients of HTTP and databases return one when a connection breaks.
 func AsError(err error) *Error {
 	if err == nil {
 		return nil
@@ -90,7 +93,7 @@ func AsError(err error) *Error {
 	switch {
 	case errors.As(err, &valueErr):
 		return &Error{Kind: Data, Err: err}
-	case errors.Is(err, io.EOF):
+	case err == io.EOF: //nolint:errorlint // see above
 		return &Error{Kind: EndOfInput, Err: err}
 	}
 	return &Error{Kind: System, Err: err}

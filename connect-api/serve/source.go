@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"time"
 
@@ -275,7 +274,7 @@ func (t *sourceTask) waitForRead() bool {
 // the last acknowledgement, or when that takes too long.
 func (t *sourceTask) finish() error {
 	if err := t.readError; err != nil {
-		if !errors.Is(err, io.EOF) {
+		if connectapi.KindOf(err) != connectapi.EndOfInput {
 			return &taskError{err}
 		}
 

@@ -2,6 +2,9 @@ package serve
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -82,4 +85,26 @@ func TestEndingAReadOfATopicEarlyReturnsItsCredit(t *testing.T) {
 			t.Errorf("the worker got a credit of %d bytes, want %d", credit, want)
 		}
 	})
+}
+
+func TestOnlyTheEndOfInputLeavesTheTaskOpen(t *testing.T) {
+	for _, c := range []struct {
+		readError   error
+		wantFailure bool
+	}{
+		{io.EOF, false},
+		{&connectapi.Error{Kind: connectapi.EndOfInput, Err: errors.New("the snapshot is over")}, false},
+		{fmt.Errorf("reading from a connection: %w", io.EOF), true},
+		{connectapi.NotConnectedError(io.EOF), true},
+	} {
+		task := newSourceTask(100, 100)
+		task.ctx, task.stream, task.readError = t.Context(), &fakeStream{}, c.readError
+		close(task.stopRequested)
+
+		err := task.finish()
+
+		if hasFailed := err != nil; hasFailed != c.wantFailure {
+			t.Errorf("after %q the task has failed: %v, want %v", c.readError, hasFailed, c.wantFailure)
+		}
+	}
 }
