@@ -2,6 +2,7 @@ package serve
 
 import (
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,6 +40,7 @@ func (r *reporter) report(waitingFor string, metrics map[string]float64) {
 		r.metrics = map[string]float64{}
 	}
 	maps.Copy(r.metrics, metrics)
+	waitingFor = strings.ToValidUTF8(waitingFor, "\uFFFD") // protobuf refuses other strings, which ends the stream
 	r.pending = &connectpb.Report{WaitingFor: waitingFor, Metrics: maps.Clone(r.metrics)}
 
 	delay := reportInterval - time.Since(r.sentAt)

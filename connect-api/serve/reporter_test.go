@@ -4,6 +4,8 @@ import (
 	"maps"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/penstockio/penstock/connect-api/connectpb"
 )
 
@@ -17,5 +19,16 @@ func TestEveryReportHasAllMetrics(t *testing.T) {
 
 	if want := map[string]float64{"rows": 2, "files": 1}; last.WaitingFor != "a lock" || !maps.Equal(last.Metrics, want) {
 		t.Errorf("the last report is %v, want the metrics %v", last, want)
+	}
+}
+
+func TestReportWithInvalidUTF8CanBeSent(t *testing.T) {
+	var sent *connectpb.Report
+	r := &reporter{send: func(m *connectpb.Report) { sent = m }}
+
+	r.report("a lock on caf\xe9", nil)
+
+	if _, err := proto.Marshal(sent); err != nil {
+		t.Error(err)
 	}
 }

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
@@ -141,10 +142,10 @@ func EncodeFindings(findings []connectapi.Finding) []*connectpb.Finding {
 	for _, f := range findings {
 		messages = append(messages, &connectpb.Finding{
 			Key:         f.Key,
-			Errors:      f.Errors,
+			Errors:      cutAll(f.Errors, maxText),
 			Recommended: f.Recommended,
 			Hidden:      f.Hidden,
-			Warnings:    f.Warnings,
+			Warnings:    cutAll(f.Warnings, maxText),
 		})
 	}
 	return messages
@@ -156,18 +157,20 @@ func DecodeFindings(messages []*connectpb.Finding) []connectapi.Finding {
 	for _, m := range messages {
 		findings = append(findings, connectapi.Finding{
 			Key:         m.Key,
-			Errors:      cutAll(m.Errors),
+			Errors:      cutAll(m.Errors, maxReceivedText),
 			Recommended: m.Recommended,
 			Hidden:      m.Hidden,
-			Warnings:    cutAll(m.Warnings),
+			Warnings:    cutAll(m.Warnings, maxReceivedText),
 		})
 	}
 	return findings
 }
 
-func cutAll(texts []string) []string {
+// cutAll returns the result of cut for each text.
+func cutAll(texts []string, maxBytes int) []string {
+	texts = slices.Clone(texts)
 	for i := range texts {
-		texts[i] = cut(texts[i], maxReceivedText)
+		texts[i] = cut(texts[i], maxBytes)
 	}
 	return texts
 }
