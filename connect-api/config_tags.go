@@ -3,6 +3,7 @@ package connectapi
 import (
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"strconv"
 	"strings"
@@ -244,7 +245,9 @@ func setConfigField(field reflect.Value, value any) {
 	default:
 		n, _ := toInt(value)
 		if field.Type() == durationType {
-			n *= int64(time.Millisecond)
+			// In Kafka's configurations the largest LONG often stands for no limit. It must not overflow.
+			const maxMillis = int64(math.MaxInt64 / time.Millisecond)
+			n = min(max(n, -maxMillis), maxMillis) * int64(time.Millisecond)
 		}
 		field.SetInt(n)
 	}

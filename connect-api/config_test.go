@@ -205,3 +205,13 @@ func TestTagsThatDoNotFitTheirFieldAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestHugeDurationDoesNotOverflow(t *testing.T) {
+	values := map[string]string{"file": "f", "wait.ms": "9223372036854775807"}
+
+	cfg, err := DecodeConfig[sampleConfig](sampleDef(t), values)
+
+	if century := 100 * 365 * 24 * time.Hour; err != nil || cfg.Wait < century {
+		t.Errorf("got %v, %v, want more than a century", cfg.Wait, err)
+	}
+}
