@@ -150,7 +150,7 @@ func (p *Process) Watch(ctx context.Context, connector string, config map[string
 // receiveChanges calls onChange for the messages of a plugin until the stream ends, and returns why it did. Several
 // messages of the stream within the watchChangeInterval count as one, since new configurations restart the connector's
 // tasks.
-func receiveChanges(stream connectpb.Connector_WatchClient, onChange func()) error {
+func receiveChanges(stream connectpb.Connector_WatchClient, onChange func()) (err error) {
 	changed, ended := wait.NewSignal(), make(chan error, 1)
 	go func() {
 		for {
@@ -159,6 +159,13 @@ func receiveChanges(stream connectpb.Connector_WatchClient, onChange func()) err
 				return
 			}
 			changed.Set()
+		}
+	}()
+
+	// A connector may report a change and stop watching at once.
+	defer func() {
+		if errors.Is(err, io.EOF) && len(changed) > 0 {
+			onChange()
 		}
 	}()
 
