@@ -85,7 +85,9 @@ type sourceTask struct {
 	maxLines  int // in a batch
 	reader    *lineReader
 	watcher   *watcher
-	isWaiting bool // it has reported that it waits for lines
+
+	isWaiting bool   // it has reported that it waits for lines
+	waitsFor  string // the reason that it has given then
 }
 
 func openSource(cfg SourceConfig, ctx connectapi.SourceContext) (*sourceTask, error) {
@@ -127,9 +129,9 @@ func (s *sourceTask) Read(ctx context.Context, batch *connectapi.Batch) error {
 			return err
 		}
 
-		if !s.isWaiting {
-			s.isWaiting = true
-			s.report(s.reader.waitsFor(), s.reader.offset)
+		if waitsFor := s.reader.waitsFor(); !s.isWaiting || waitsFor != s.waitsFor {
+			s.isWaiting, s.waitsFor = true, waitsFor
+			s.report(waitsFor, s.reader.offset)
 		}
 		if !s.watcher.wait(ctx, s.reader.pollInterval()) {
 			return nil

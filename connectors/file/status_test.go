@@ -1,0 +1,45 @@
+package file
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/penstockio/penstock/connect-api"
+)
+
+// statusContext keeps what a task has last reported that it waits for.
+type statusContext struct {
+	connectapi.SourceContext
+	waitingFor string
+}
+
+func (*statusContext) Log() *slog.Logger                                     { return slog.New(slog.DiscardHandler) }
+func (*statusContext) Committed() map[connectapi.Partition]connectapi.Offset { return nil }
+func (c *statusContext) Report(waitingFor string, _ map[string]float64)      { c.waitingFor = waitingFor }
+
+func TestSourceReportsANewReasonForWaiting(t *testing.T) {
+	path, status := filepath.Join(t.TempDir(), "log"), &statusContext{}
+	task, err := openSource(SourceConfig{File: path, Batch: 1, MaxLine: 1024}, status)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer task.Close(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so that Read looks at the file once, and does not wait
+	checkWaitsFor := func(want string) {
+		t.Helper()
+		if err := task.Read(ctx, connectapi.NewBatch(nil)); err != nil || status.waitingFor != want {
+			t.Fatalf("the task waits for %q, want %q (error: %v)", status.waitingFor, want, err)
+		}
+	}
+	checkWaitsFor("the file to be created")
+
+	if err := os.WriteFile(path, []byte("half a li"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	checkWaitsFor("the end of the last line")
+}
