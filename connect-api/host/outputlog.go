@@ -1,9 +1,7 @@
 package host
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"io"
 	"log/slog"
 	"strings"
@@ -50,16 +48,10 @@ func newOutputLog(log *slog.Logger, stderrLines *lastLines) *outputLog {
 }
 
 // copyLines logs everything that a reader returns, line by line, until it ends.
-func (o *outputLog) copyLines(r *bufio.Reader, from output) {
-	for {
-		line, err := r.ReadSlice('\n')
-		if line = bytes.TrimRight(line, "\r\n"); len(line) > 0 {
-			o.logLine(line, from)
-		}
-		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			return
-		}
-	}
+func (o *outputLog) copyLines(r io.Reader, from output) {
+	w := &lineWriter{log: o, output: from}
+	_, _ = io.Copy(w, r) // it only fails when the pipe is closed
+	w.endLine()
 }
 
 // logLine logs a line, unless there were too many. The last lines of stderr are also kept for errors, even
@@ -122,8 +114,8 @@ func (o *outputLog) reportDropped() {
 	}
 }
 
-// lineWriter logs the output that go-plugin receives over gRPC, from plugins that let go-plugin replace their
-// os.Stdout and os.Stderr.
+// lineWriter splits the output of a plugin into lines and logs them. The output comes from the process's pipes, or over
+// gRPC if the plugin lets go-plugin replace its os.Stdout and os.Stderr.
 type lineWriter struct {
 	log        *outputLog
 	output     output
@@ -136,22 +128,27 @@ var _ io.Writer = (*lineWriter)(nil)
 func (w *lineWriter) Write(b []byte) (int, error) {
 	written := len(b)
 	for len(b) > 0 {
-		end := bytes.IndexByte(b, '\n')
-		if end < 0 && len(w.unfinished)+len(b) < maxLineBytes {
-			w.unfinished = append(w.unfinished, b...)
-			break
+		room := maxLineBytes - len(w.unfinished)
+		part, _, hasNewline := bytes.Cut(b[:min(len(b), room)], []byte{'\n'})
+		w.unfinished = append(w.unfinished, part...)
+		b = b[len(part):]
+		if hasNewline {
+			b = b[1:]
 		}
 
-		rest := b[len(b):] // a line that is too long ends here
-		if end >= 0 {
-			b, rest = b[:end], b[end+1:]
+		if hasNewline || len(w.unfinished) == maxLineBytes {
+			w.endLine()
 		}
-		if line := append(w.unfinished, b...); len(line) > 0 {
-			w.log.logLine(line, w.output)
-		}
-		b, w.unfinished = rest, w.unfinished[:0]
 	}
 	return written, nil
+}
+
+// endLine logs the unfinished line, unless it is empty.
+func (w *lineWriter) endLine() {
+	if line := bytes.TrimRight(w.unfinished, "\r"); len(line) > 0 {
+		w.log.logLine(line, w.output)
+	}
+	w.unfinished = w.unfinished[:0]
 }
 
 // lastLines keeps the last lines that were added.

@@ -184,7 +184,7 @@ func (p *Process) launch() (firstLine <-chan string, err error) {
 
 	first := make(chan string, 1)
 	p.readers.Go(func() { p.readStdout(stdout, first) })
-	p.readers.Go(func() { p.output.copyLines(bufio.NewReaderSize(stderr, maxLineBytes), stderrOutput) })
+	p.readers.Go(func() { p.output.copyLines(stderr, stderrOutput) })
 	go p.waitForExit(stdout, stderr)
 	return first, nil
 }
