@@ -186,7 +186,7 @@ func (b *Batch) Detach(newBuffer []byte) []byte {
 	return rows
 }
 
-// Merge moves everything from o to the end of b. Both must use the same catalog. If their times have
+// Merge moves everything from o to the end of b. Their rows must come from the same catalog. If their times have
 // different bases, it does nothing and returns false.
 func (b *Batch) Merge(o *Batch) bool {
 	isEmpty := b.count == 0 && len(b.marks) == 0

@@ -92,16 +92,17 @@ type Offsets map[TopicPartition]int64
 
 // Mark is a position or a transaction mark in a [Batch].
 type Mark struct {
-	RowsBefore  int // number of rows of the batch that come before it
-	Partition   Partition
-	Offset      Offset // empty: forget the partition
-	AckOnly     bool   // see Batch.AckOnly
+	RowsBefore  int       // number of rows of the batch that come before it
+	Partition   Partition // empty in the mark of a transaction
+	Offset      Offset    // empty: forget the partition
+	AckOnly     bool      // see Batch.AckOnly
 	Transaction Transaction
 }
 
 // Transaction is the meaning of a [Mark] for transactions.
 type Transaction uint8
 
+// The order of the marks is part of the plugin protocol.
 const (
 	NoMark     Transaction = iota // the mark is a position
 	BeginMark                     // a transaction begins

@@ -53,7 +53,7 @@ func (w *Rows) Err() error {
 }
 
 // Next reads the next row into row, and returns false at the end or after an error. For speed, row should be
-// the same variable for all rows.
+// the same variable for all rows. It caches the last route by its id, so it must not be reused with another directory.
 func (w *Rows) Next(row *RawRow) bool {
 	if w.r.err != nil {
 		return false

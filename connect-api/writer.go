@@ -327,7 +327,7 @@ func (w *Writer) Value(v Value) {
 }
 
 // Any writes a Go value, see [Append]. If nothing was written yet and the value is a struct, it becomes the
-// whole value. Nil is null.
+// whole value. Nil is null, and counts as a struct here: use Null if only the first field of a struct is null.
 func (w *Writer) Any(value any) {
 	if w.err != nil {
 		return

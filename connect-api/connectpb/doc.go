@@ -7,7 +7,7 @@
 //
 // The parts:
 //
-//   - frame.go: Frame, and who owns its memory
+//   - frame.go: Frame; the documentation of package serve explains who owns the memory of its rows
 //   - codec.go: the codec
 //   - batch.go and nextoffset.go: the encoding of a batch, written by hand
 //   - limits.go: how large a received message may be

@@ -66,6 +66,8 @@
 // for Revoked. To stop, it flushes in the same way, calls Stop, and goes on with Recv until it returns
 // io.EOF.
 //
+// The documentation of package serve explains who owns the memory of rows on both sides.
+//
 // # Files
 //
 //   - process.go, launch.go, processtree_*.go: the process, from its start to its end

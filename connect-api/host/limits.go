@@ -18,8 +18,8 @@ import (
 // people are cut instead, so that the reason of a failure is never lost. outputlog.go has the limits of
 // stdout and stderr.
 const (
-	maxMessageBytes     = 16 << 20    // of a message that is no batch, such as a description or a schema
-	maxMessageMemory    = 64 << 20    // about what such a message may take when it is decoded, in bytes
+	maxNonBatchBytes    = 16 << 20    // of a message that is no batch, such as a description or a schema
+	maxNonBatchMemory   = 64 << 20    // about what such a message may take when it is decoded, in bytes
 	maxHeaderBytes      = 512 << 10   // of the status of a call, which contains the text of its error up to three times
 	maxConnectors       = 100         // of a binary
 	maxConfigKeys       = 5000        // of a connector
@@ -42,7 +42,7 @@ var (
 	maxPartitionMemory = 128 << 20
 )
 
-var receiveLimits = connectpb.Limits{Bytes: maxMessageBytes, Memory: maxMessageMemory}
+var receiveLimits = connectpb.Limits{Bytes: maxNonBatchBytes, Memory: maxNonBatchMemory}
 
 // decodingError returns why gRPC could not decode an answer, which includes that it exceeds a limit. It
 // returns false for other errors.

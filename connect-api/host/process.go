@@ -32,8 +32,8 @@ type Options struct {
 	Env  []string     // KEY=VALUE; the plugin gets these variables and those of the protocol, and no others (I2)
 	Log  *slog.Logger // gets the output of the plugin; nil: slog.Default()
 
-	// Dir is an existing folder of mode 0700, in which a folder for the plugin's socket is made. Its path
-	// must be short. Empty: the system's folder for temporary files.
+	// Dir is an existing folder of mode 0700, in which a folder for the plugin's socket and temporary files is made.
+	// Its path must be short. Empty: the system's folder for temporary files.
 	Dir string
 
 	StartTimeout time.Duration // until the plugin answers; 0: 30 s
@@ -72,7 +72,7 @@ func (o *Options) setDefaults() error {
 type Process struct {
 	opts      Options
 	log       *slog.Logger
-	socketDir string // contains the plugin's socket
+	socketDir string // contains the plugin's socket, and is its TMPDIR
 	cmd       *exec.Cmd
 	tree      *processTree
 	output    *outputLog
@@ -132,7 +132,8 @@ func Start(ctx context.Context, opts Options) (*Process, error) {
 	return p, nil
 }
 
-// makeSocketDir makes a folder for this process alone, since a killed process leaves its socket behind.
+// makeSocketDir makes a folder for this process alone, since a killed process leaves its socket behind. The folder is
+// also the plugin's TMPDIR, so its temporary files take space in Options.Dir, and Stop removes them.
 func (p *Process) makeSocketDir() (err error) {
 	prefix := "p" // short, because the path of a unix socket has at most about 100 bytes
 	if p.opts.Dir == "" {

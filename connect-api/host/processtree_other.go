@@ -14,7 +14,8 @@ func processAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }
 
-// processTree kills the processes in the plugin's process group. On Linux it finds others, too.
+// processTree kills the processes in the plugin's process group. On Linux it finds others, too. Here only
+// killSnapshot does anything; processtree_linux.go explains the methods.
 type processTree struct{}
 
 func newProcessTree(*slog.Logger) *processTree {

@@ -61,7 +61,7 @@ func (s *sharedSlots) release(numbers []uint32) error {
 		s.free = append(s.free, number)
 	}
 
-	_ = s.region.Hide() // the plugin has mapped the memory, so the file can be closed
+	_ = s.region.CloseFile() // the plugin has mapped the memory, so the file can be closed
 	return nil
 }
 
@@ -107,11 +107,11 @@ func (s *sharedSlots) discardUnused() {
 	}
 }
 
-// hide closes the file of the shared memory, if that has not been done yet.
-func (s *sharedSlots) hide() {
+// closeFile closes the file of the shared memory, if that has not been done yet.
+func (s *sharedSlots) closeFile() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.region != nil {
-		_ = s.region.Hide()
+		_ = s.region.CloseFile()
 	}
 }

@@ -18,7 +18,7 @@ func newSlots(t *testing.T, released ...uint32) *sharedSlots {
 	if offer == nil || offer.Slots != slotCount || offer.SlotBytes < slotSize {
 		t.Fatalf("the offer is %v", offer)
 	}
-	t.Cleanup(s.hide)
+	t.Cleanup(s.closeFile)
 	if err := s.release(released); err != nil {
 		t.Fatal(err)
 	}

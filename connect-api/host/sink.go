@@ -54,7 +54,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 			Shared:          s.slots.create(p.log),
 		}}})
 	if err != nil {
-		s.slots.hide()
+		s.slots.closeFile()
 		return nil, err
 	}
 
@@ -219,6 +219,8 @@ func (s *Sink) Lost(partitions []connectapi.TopicPartition) error {
 
 // Flush asks what is durable. With all, the task must make everything durable that it has. It is answered by Flushed,
 // which comes after a Durable if there are durable offsets.
+//
+// Since it is called regularly, it also frees the shared memory of a task that was idle since the last call (I4).
 func (s *Sink) Flush(all bool) error {
 	s.slots.discardUnused()
 	return s.send(&connectpb.ToSink{Msg: &connectpb.ToSink_Flush{Flush: &connectpb.Flush{All: all}}})
@@ -237,5 +239,5 @@ func (s *Sink) Stop() error {
 func (s *Sink) Close() {
 	s.close()
 	s.canceller.stop()
-	s.slots.hide()
+	s.slots.closeFile()
 }

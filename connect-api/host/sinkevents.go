@@ -25,7 +25,8 @@ type Flushed struct{}
 // Revoked answers Revoke and Lost.
 type Revoked struct{ Partitions []connectapi.TopicPartition }
 
-// Seek asks for records from other offsets. The caller assigns the partitions again, with these offsets.
+// Seek asks for records from other offsets. The caller assigns the partitions again, with these offsets. Package serve
+// never sends it; plugins that implement the protocol themselves may.
 type Seek struct{ To connectapi.Offsets }
 
 // CommitRequested asks for a Flush before the commit interval is over.

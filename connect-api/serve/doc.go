@@ -15,7 +15,25 @@
 // takes long, another goroutine reads ahead (messagereader.go). Rows come in messages or in shared memory
 // (sharedrows.go).
 //
-// Invariants
+// # Who owns the memory of rows
+//
+// The rows of a batch are in a buffer of the pool connectpb.Buffers, or in a slot of shared memory. That memory has one
+// owner at a time. On the way to a sink, the owners are:
+//
+//  1. The worker's host.SinkBatch, while it is filled. Send moves the rows into a connectpb.Frame. The codec returns a
+//     buffer to the pool when it was written to the socket. Of a slot, only the number is sent.
+//  2. In the plugin, the received Frame if the rows came through the socket, and sharedRows if they are in a slot. The
+//     task's connectapi.Records only borrows the rows until Write returns.
+//  3. After Write, the pool again (Frame.Release), or the worker, which gets the slot back with the next credit.
+//
+// A task that calls Records.Retain changes the last step. A buffer is left to the garbage collector (Frame.KeepRows).
+// Rows in a slot are copied. But if the task has already seen them, it keeps the slot forever (I7), and sharedRows
+// copies the rows of all later slots.
+//
+// Sources use no shared memory. Their rows move from the batch that Read fills to the sendQueue, and from there to a
+// Frame and the codec. In the worker they belong to a host.SourceBatch until its Release.
+//
+// # Invariants
 //
 //	I1  Only the handshake is written to the pipe that the worker has given the process as stdout. Everything else that
 //	    the process prints goes to stderr, and so into the worker's log.

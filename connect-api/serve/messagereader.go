@@ -25,6 +25,11 @@ const (
 // But the worker must be able to send as long as it has credit, even while the task needs a long time for a
 // write. So a timer looks at a busy task. If it is still busy with the same message at the next look, the
 // timer's goroutine reads ahead, until the task asks for another message.
+//
+// Messages keep their order because only the holder of the lock reading receives from the stream, and next empties
+// readAhead before it does so. Nobody waits for that lock: its holder may be blocked until the worker sends again, while
+// readAhead already has a message for the task. The atomics only decide when reading ahead starts and stops. If one is
+// out of date, that happens a little earlier or later.
 type messageReader struct {
 	task     *taskStream
 	newFrame func() *connectpb.Frame
@@ -32,14 +37,14 @@ type messageReader struct {
 
 	reading        sync.Mutex            // held by the goroutine that reads the stream
 	readAhead      chan *connectpb.Frame // messages that next returns before it reads the stream
-	readAheadEnded wait.Signal
+	readAheadEnded wait.Signal           // the timer's goroutine has unlocked reading
 
 	isWaiting    atomic.Bool   // the task waits in next
 	messageCount atomic.Uint64 // number of messages that next has returned
 
-	timer          *time.Timer // calls checkTask
-	isTimerRunning atomic.Bool
-	lastCheckCount uint64 // messageCount when checkTask was last called; only checkTask uses it
+	timer          *time.Timer   // calls checkTask
+	isTimerRunning atomic.Bool   // saves next from resetting the timer for every message
+	lastCheckCount atomic.Uint64 // messageCount at the last call of checkTask; two calls can overlap
 }
 
 func (r *messageReader) init(t *taskStream, newFrame func() *connectpb.Frame) {
@@ -80,7 +85,7 @@ func (r *messageReader) waitForMessage() *connectpb.Frame {
 		default:
 		}
 		if r.reading.TryLock() {
-			return r.read()
+			return r.readAndUnlock()
 		}
 
 		// The timer's goroutine is still reading. It ends after the message for which it waits.
@@ -94,8 +99,8 @@ func (r *messageReader) waitForMessage() *connectpb.Frame {
 	}
 }
 
-// read reads the stream. The caller has locked reading, and read unlocks it.
-func (r *messageReader) read() *connectpb.Frame {
+// readAndUnlock returns the next message. The caller has locked reading.
+func (r *messageReader) readAndUnlock() *connectpb.Frame {
 	defer r.reading.Unlock()
 	select {
 	case f := <-r.readAhead: // it came just before reading was locked
@@ -121,8 +126,7 @@ func (r *messageReader) checkTask() {
 	}
 
 	count := r.messageCount.Load()
-	if count != r.lastCheckCount {
-		r.lastCheckCount = count
+	if count != r.lastCheckCount.Swap(count) {
 		r.startTimer()
 		return
 	}

@@ -34,7 +34,7 @@ type sendQueue struct {
 
 func (q *sendQueue) init(maxBatchBytes int) {
 	q.maxBatchBytes = maxBatchBytes
-	q.batch = connectapi.NewBatch(nil)
+	q.batch = connectapi.NewBatch(nil) // it needs no catalog, since it only gets rows that are encoded
 	q.changed, q.taken = wait.NewSignal(), wait.NewSignal()
 }
 

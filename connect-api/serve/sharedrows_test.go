@@ -21,7 +21,7 @@ func openSharedRows(t *testing.T, slotCount int) (*sharedRows, *sharedmemory.Reg
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = worker.Hide() })
+	t.Cleanup(func() { _ = worker.CloseFile() })
 
 	s := &sharedRows{}
 	s.open(&connectpb.Shared{

@@ -32,7 +32,7 @@ type sinkTask struct {
 	// Only the goroutine that handles messages uses these:
 	directory     *connectapi.Directory // of routes and schemas
 	records       connectapi.Records    // of the current batch
-	nextOffsets   connectapi.Offsets    // after the last batch, for all partitions that are assigned
+	nextOffsets   connectapi.Offsets    // after the last batch, for all partitions that are assigned; -1: none yet
 	sharedRows    sharedRows
 	releasedBytes int // rows that have left memory, and whose credit the worker has not got back yet
 }

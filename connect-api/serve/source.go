@@ -236,6 +236,7 @@ func isEmpty(b *connectapi.Batch) bool {
 	return b.Len() == 0 && len(b.Marks()) == 0
 }
 
+// isPanic reports whether an error has a stack trace, which callConnector gives to that of a panic.
 func isPanic(err error) bool {
 	e := connectapi.AsError(err)
 	return e != nil && e.Trace != ""

@@ -9,8 +9,8 @@ type Region struct {
 	memory    []byte
 
 	// Only set in the process that created the region:
-	path      string
-	closeFile func() error // nil: it is closed
+	path    string
+	closeFD func() error // nil: it is closed
 }
 
 // maxRegionSize bounds sizes that come from the other process.
@@ -33,19 +33,20 @@ func (r *Region) SlotSize() int {
 	return r.slotSize
 }
 
-// Path returns the path under which another process of the same user can open the region, until Hide is called.
+// Path returns the path under which another process of the same user can open the region, until CloseFile is called.
 func (r *Region) Path() string {
 	return r.path
 }
 
-// Hide closes the file, so that no other process can open the region any more. Both processes can still access it.
-func (r *Region) Hide() error {
-	if r.closeFile == nil {
+// CloseFile closes the file descriptor to which Path refers. The creator of the region calls it when the other process
+// has opened the region, or never will. The memory stays mapped in both processes. Further calls do nothing.
+func (r *Region) CloseFile() error {
+	if r.closeFD == nil {
 		return nil
 	}
-	closeFile := r.closeFile
-	r.closeFile = nil
-	return closeFile()
+	closeFD := r.closeFD
+	r.closeFD = nil
+	return closeFD()
 }
 
 // Slot returns the memory of a slot. Slots are numbered from 1. It returns nil if there is no such slot, or

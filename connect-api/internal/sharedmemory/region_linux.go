@@ -27,7 +27,7 @@ func Create(slotCount, slotSize int) (*Region, error) {
 		slotCount: slotCount,
 		slotSize:  slotSize,
 		path:      fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), fd),
-		closeFile: func() error { return unix.Close(fd) },
+		closeFD:   func() error { return unix.Close(fd) },
 	}
 
 	err = unix.Ftruncate(fd, int64(slotCount)*int64(slotSize))
@@ -38,7 +38,7 @@ func Create(slotCount, slotSize int) (*Region, error) {
 		r.memory, err = mapFile(fd, slotCount*slotSize)
 	}
 	if err != nil {
-		_ = r.Hide()
+		_ = r.CloseFile()
 		return nil, fmt.Errorf("making shared memory of %d slots of %d bytes: %w", slotCount, slotSize, err)
 	}
 

@@ -17,7 +17,7 @@ func newRegion(t *testing.T, slotCount, slotSize int) (creator, opener *sharedme
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = creator.Hide() })
+	t.Cleanup(func() { _ = creator.CloseFile() })
 	opener, err = sharedmemory.Open(creator.Path(), slotCount, creator.SlotSize())
 	if err != nil {
 		t.Fatal(err)
@@ -77,12 +77,12 @@ func TestHiddenRegionStaysShared(t *testing.T) {
 	creator, opener := newRegion(t, 3, 4096)
 	path := creator.Path()
 
-	if err := creator.Hide(); err != nil {
+	if err := creator.CloseFile(); err != nil {
 		t.Fatal(err)
 	}
 
 	if _, err := sharedmemory.Open(path, 3, creator.SlotSize()); err == nil {
-		t.Error("the region could be opened after Hide")
+		t.Error("the region could be opened after CloseFile")
 	}
 	creator.Slot(2)[1] = 'z'
 	if opener.Slot(2)[1] != 'z' {
