@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"time"
 
@@ -237,6 +236,7 @@ func isEmpty(b *connectapi.Batch) bool {
 	return b.Len() == 0 && len(b.Marks()) == 0
 }
 
+// isPanic reports whether an error has a stack trace, which callConnector gives to that of a panic.
 func isPanic(err error) bool {
 	e := connectapi.AsError(err)
 	return e != nil && e.Trace != ""
@@ -275,7 +275,7 @@ func (t *sourceTask) waitForRead() bool {
 // the last acknowledgement, or when that takes too long.
 func (t *sourceTask) finish() error {
 	if err := t.readError; err != nil {
-		if !errors.Is(err, io.EOF) {
+		if connectapi.KindOf(err) != connectapi.EndOfInput {
 			return &taskError{err}
 		}
 
