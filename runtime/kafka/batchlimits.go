@@ -21,9 +21,9 @@ const (
 type BatchLimits struct {
 	largest int // for any topic
 
-	// isForCompressed is set if the user chose largest for compressed batches. Their size is only known when they are
-	// made, so the limits of topics are left to the broker.
-	isForCompressed bool
+	// ignoresTopicLimits is set if the user has set both max.request.size and a compression. A topic's limit counts
+	// compressed bytes, which are not known beforehand, so only the broker checks it then.
+	ignoresTopicLimits bool
 
 	mu      sync.Mutex
 	byTopic map[string]int
@@ -45,7 +45,7 @@ func (c *Clients) BatchLimits(overrides map[string]string) (*BatchLimits, error)
 	}
 	limits.largest = int(n)
 	compression := settings["compression.type"]
-	limits.isForCompressed = compression != "" && compression != "none"
+	limits.ignoresTopicLimits = compression != "" && compression != "none"
 	return limits, nil
 }
 
@@ -62,7 +62,7 @@ func (l *BatchLimits) Of(topic string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if n := l.byTopic[topic]; n > 0 && !l.isForCompressed {
+	if n := l.byTopic[topic]; n > 0 && !l.ignoresTopicLimits {
 		return min(l.largest, n)
 	}
 	return l.largest

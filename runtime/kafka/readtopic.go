@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/wait"
@@ -23,7 +24,9 @@ type ReadOptions struct {
 
 // ReadTopic calls each with every record of a topic. It ends where the topic ended when it was called, or with Follow only
 // when ctx ends. After the records of each fetch it calls each with nil, because it may take long until the next ones come.
-// A topic that does not exist counts as empty.
+//
+// The last fetch may bring records that were written after the call. A transaction that was open at the call is waited
+// for. A topic that does not exist counts as empty. With Last, partitions that are created later are not read.
 func (c *Clients) ReadTopic(
 	ctx context.Context, admin *kadm.Client, topic string, options ReadOptions, each func(*kgo.Record) error,
 ) error {
@@ -129,21 +132,30 @@ func (c *Clients) readRanges(
 	return nil
 }
 
-// listRanges returns where the partitions of a topic begin and end.
+// listRanges returns where the partitions of a topic begin and end. A topic that does not exist has none.
 func listRanges(ctx context.Context, admin *kadm.Client, topic string) (map[int32]offsetRange, error) {
 	ends, err := admin.ListEndOffsets(ctx, topic)
+	const wholeTopic = -1 // the partition under which kadm lists an error of the topic
+	if err == nil && errors.Is(ends[topic][wholeTopic].Err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	}
+	if err == nil {
+		err = ends.Error()
+	}
 	if err != nil {
 		return nil, err
 	}
 	starts, err := admin.ListStartOffsets(ctx, topic)
+	if err == nil {
+		err = starts.Error()
+	}
 	if err != nil {
 		return nil, err
 	}
 
 	ranges := map[int32]offsetRange{}
 	ends.Each(func(end kadm.ListedOffset) {
-		start, ok := starts.Lookup(end.Topic, end.Partition)
-		if ok && end.Err == nil {
+		if start, ok := starts.Lookup(end.Topic, end.Partition); ok {
 			ranges[end.Partition] = offsetRange{start.Offset, end.Offset}
 		}
 	})

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -44,6 +47,31 @@ func TestLastCountsRecordsAndNotOffsets(t *testing.T) {
 		})
 		if got != want || err != nil {
 			t.Errorf("the last %d records are %q (%v), want %q", last, got, err, want)
+		}
+	}
+}
+
+func TestOnlyAMissingTopicIsReadAsEmpty(t *testing.T) {
+	cluster, clients := kafkatest.NewCluster(t, kfake.SeedTopics(1, "broken"))
+	cluster.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{
+			Topic:      "broken",
+			Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}},
+		}}
+		return resp, nil, true
+	})
+	admin, err := clients.Admin("test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+
+	for topic, want := range map[string]error{"missing": nil, "broken": kerr.UnknownServerError} {
+		err := clients.ReadTopic(t.Context(), admin, topic, kafka.ReadOptions{}, func(*kgo.Record) error { return nil })
+		if !errors.Is(err, want) {
+			t.Errorf("reading the %s topic: got %v, want %v", topic, err, want)
 		}
 	}
 }

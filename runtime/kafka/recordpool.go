@@ -11,6 +11,9 @@ import (
 
 // recordPool keeps the memory into which consumers decompress and decode batches. kgo.Record.Recycle puts it back.
 // Without it the garbage collector's work on records is a third of what a sink costs.
+//
+// All clients share one decompressor, so all take its buffers from here. Only sinks put memory back; the records of
+// other clients may be kept.
 type recordPool struct {
 	records slicePool[kgo.Record]
 	bytes   slicePool[byte]
