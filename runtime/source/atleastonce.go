@@ -105,7 +105,7 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 		if !ok {
 			continue
 		}
-		if ok, err := t.isAccepted(ctx, record, now); err != nil {
+		if ok, err := t.ensureTopicAndCheck(ctx, record, now); err != nil {
 			return err
 		} else if !ok {
 			continue

@@ -276,7 +276,7 @@ func (l *exactlyOnceLoop) applyMark(ctx context.Context, mark connectapi.Mark) e
 	return nil // the first record begins a transaction, whether the plugin marked that or not
 }
 
-// produceRow produces the record of a row, which begins a transaction if none is open.
+// produceRow converts a row, and produces its record.
 func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow) error {
 	l.cfg.Metrics.polled.Inc()
 	if row.Route.Raw {
@@ -288,10 +288,14 @@ func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow
 	if err != nil || !ok {
 		return err
 	}
-	if ok, err := l.isAccepted(ctx, record, time.Now()); err != nil || !ok {
+	if ok, err := l.ensureTopicAndCheck(ctx, record, time.Now()); err != nil || !ok {
 		return err
 	}
+	return l.produceRecord(ctx, record)
+}
 
+// produceRecord produces a record into the transaction, which it begins if none is open.
+func (l *exactlyOnceLoop) produceRecord(ctx context.Context, record *kgo.Record) error {
 	if err := l.begin(); err != nil {
 		return err
 	}
@@ -302,6 +306,7 @@ func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow
 		case err == nil:
 			l.countAcknowledged(record)
 			record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
+		case errors.Is(err, kgo.ErrAborting): // abortTransaction has dropped it before it was sent
 		case ctx.Err() == nil:
 			l.fail(explainFencing(produceError(record, err)))
 		}

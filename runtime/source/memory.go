@@ -57,7 +57,7 @@ func (m *recordMemory) newRecord() *kgo.Record {
 	return &slot.record
 }
 
-// keep returns a copy of bytes.
+// keep returns a copy of b that is valid until release. Nil stays nil, and empty stays empty.
 func (m *recordMemory) keep(b []byte) []byte {
 	const chunkSize = len(byteChunk{})
 	if len(b) == 0 || len(b) > chunkSize/4 {
@@ -79,7 +79,8 @@ func (m *recordMemory) keep(b []byte) []byte {
 	return kept
 }
 
-// release lets other batches use the memory. Without this call it is left to the garbage collector.
+// release lets other batches use the memory. The producer must be done with all records. Without this call the
+// memory is left to the garbage collector.
 func (m *recordMemory) release() {
 	for _, chunk := range m.recordChunks {
 		clear(chunk[:])

@@ -97,10 +97,11 @@ type usedTopic struct {
 	maxBatchBytes int
 }
 
-// isAccepted reports whether the record's topic takes it. If not, the error policy decides: an error fails the task.
+// ensureTopicAndCheck creates the record's topic if need be, and reports whether the topic takes the record. If not, the
+// error policy decides: an error fails the task.
 // now is the time, or that of a short while ago: the clock is not read for every record.
-func (t *Task) isAccepted(ctx context.Context, record *kgo.Record, now time.Time) (bool, error) {
-	if record.Topic != t.lastTopic.name {
+func (t *Task) ensureTopicAndCheck(ctx context.Context, record *kgo.Record, now time.Time) (bool, error) {
+	if record.Topic != t.lastTopic.name || t.lastTopic.rules == nil {
 		rules, err := t.ensureTopic(ctx, record.Topic)
 		if err != nil {
 			return false, err
@@ -121,7 +122,7 @@ func (t *Task) ensureTopic(ctx context.Context, topic string) (*kafka.TopicRules
 		return rules, nil
 	}
 
-	endWait := t.waitForTopic(topic)
+	endWait := t.beginTopicWait(topic)
 	rules, err := t.cfg.Topics.Ensure(ctx, topic)
 	endWait()
 	if err != nil {
@@ -138,7 +139,7 @@ func (t *Task) ensureRawTopic(ctx context.Context, route *connectapi.Route) erro
 		return nil
 	}
 
-	endWait := t.waitForTopic(route.Topic)
+	endWait := t.beginTopicWait(route.Topic)
 	rules, err := t.cfg.Topics.EnsureRaw(ctx, route.Topic, route.TopicConfig)
 	endWait()
 	if err != nil {
@@ -149,8 +150,8 @@ func (t *Task) ensureRawTopic(ctx context.Context, route *connectapi.Route) erro
 	return nil
 }
 
-// waitForTopic notes for the task's status that it waits for a topic, until the result is called.
-func (t *Task) waitForTopic(topic string) (end func()) {
+// beginTopicWait notes for the task's status that it waits for a topic, until the result is called.
+func (t *Task) beginTopicWait(topic string) (end func()) {
 	return t.waits.Begin("the broker to make or describe topic " + topic)
 }
 
@@ -190,8 +191,9 @@ func (t *Task) countAcknowledged(record *kgo.Record) {
 	t.cfg.OnTopicUsed(record.Topic)
 }
 
-// produceError describes why a record could not be produced. Records that their topic does not take were found before,
-// by isAccepted. So this is never the fault of a single record, and errors.tolerance does not apply.
+// produceError describes why a record could not be produced. errors.tolerance does not apply: the broker refuses whole
+// batches, so this record need not be the one at fault. ensureTopicAndCheck finds such records beforehand, except those
+// that are too large after compression, see [kafka.BatchLimits].
 func produceError(record *kgo.Record, err error) error {
 	switch {
 	case kafka.IsTopicRecreated(err):
@@ -200,7 +202,9 @@ func produceError(record *kgo.Record, err error) error {
 
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("producing a batch to topic %s: %w: its max.message.bytes was lowered meanwhile, "+
-			"or the settings of the topic could not be read (the right to describe its configuration is missing)",
+			"or the settings of the topic could not be read (the right to describe its configuration is missing), "+
+			"or max.request.size and compression.type are both set and the compressed batch is too large: "+
+			"raise max.message.bytes of the topic, or lower max.request.size",
 			record.Topic, err)
 	}
 
