@@ -115,3 +115,22 @@ func TestLatestVersionCanBeDeletedAgainAndAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestReferenceFromAnotherContextProtectsTheVersionThatItNames(t *testing.T) {
+	r := registryWith(t)
+	id := schemas.Schema{Type: schemas.Avro, Text: `{"type":"fixed","name":"ID","size":4}`}
+	mustRegister(t, r, "id", id)
+	mustRegister(t, r, ":.shared:id", id)
+	mustRegister(t, r, "ids", schemas.Schema{
+		Type:       schemas.Avro,
+		Text:       `{"type":"array","items":"ID"}`,
+		References: []schemas.Reference{{Name: "ID", Subject: ":.shared:id", Version: 1}},
+	})
+
+	_, err := r.DeleteSubject(t.Context(), ":.shared:id", false)
+
+	wantCode(t, err, schemas.ReferenceExists)
+	deleteForGood(t, r, "id")
+	deleteForGood(t, r, "ids")
+	deleteForGood(t, r, ":.shared:id")
+}

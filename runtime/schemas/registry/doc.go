@@ -10,7 +10,7 @@
 //     the id meanwhile, the write is refused, and it begins again. So ids and versions are given only once.
 //   - register.go, delete.go and settings.go are the calls that change something, lookup.go those that do not.
 //   - lastid.go keeps ids from being given again after the topic was lost.
-//   - subject.go has the names of subjects and contexts.
+//   - subject.go has the names of subjects and contexts, level.go the compatibility levels, and mode.go the modes.
 //
 // A context is a part of the registry with its own subjects and ids. Without one in its name, a subject belongs to the
 // default context.

@@ -37,7 +37,7 @@ func (r *Registry) skipLostIDs(ctx context.Context) error {
 
 	r.view.mu.Lock()
 	defer r.view.mu.Unlock()
-	if c := r.view.context(DefaultContext); c.lastID < stored {
+	if c := r.view.ensureContext(DefaultContext); c.lastID < stored {
 		r.log.Error("the schema registry's topic has lost schemas; records with their ids can't be read until they are imported",
 			"topic", r.spec.Name, "first_lost_id", c.lastID+1, "last_lost_id", stored)
 		c.lastID = stored

@@ -70,25 +70,3 @@ func appendDescriptions(dst []string, problems []schemas.Problem, reader, writer
 
 // joinProblems returns problems as Confluent's registry writes them.
 func joinProblems(problems []string) string { return "[" + strings.Join(problems, ", ") + "]" }
-
-// Mode says what can be done with a subject.
-type Mode string
-
-// The modes.
-const (
-	ReadWrite        Mode = "READWRITE"
-	ReadOnly         Mode = "READONLY"
-	ReadOnlyOverride Mode = "READONLY_OVERRIDE" // as a global mode it wins over those of subjects
-	Import           Mode = "IMPORT"            // schemas are registered with given ids, and are not checked
-)
-
-var modes = []Mode{ReadWrite, ReadOnly, ReadOnlyOverride, Import}
-
-func parseMode(text string) (Mode, error) {
-	mode := Mode(strings.ToUpper(text))
-	if !slices.Contains(modes, mode) {
-		return "", schemas.Errorf(schemas.InvalidMode,
-			"Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, and IMPORT")
-	}
-	return mode, nil
-}

@@ -302,11 +302,7 @@ func (v *view) usersOf(used *version) []int {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids := []int{}
-	context := v.contexts[used.subject.context]
-	if context == nil {
-		return ids
-	}
-	for _, user := range context.users[versionKey{used.subject.name, used.number}] {
+	for _, user := range v.users[versionKey{used.subject, used.number}] {
 		if !user.deleted {
 			ids = append(ids, user.schema.id)
 		}

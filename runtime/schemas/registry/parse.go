@@ -79,11 +79,7 @@ func noReferenceError(r schemas.Reference) error {
 // referenced returns the version to which a reference leads, or nil if there is none. The version may be deleted: a schema
 // that uses it still needs it.
 func (v *view) referenced(context string, r schemas.Reference) *version {
-	name := parseSubject(r.Subject)
-	if name.context == DefaultContext {
-		name.context = context
-	}
-	versions := v.versionsLocked(name)
+	versions := v.versionsLocked(referencedKey(context, r).subject)
 	if r.Version == schemas.Latest {
 		versions = live(versions)
 		if len(versions) == 0 {

@@ -23,6 +23,9 @@ type view struct {
 	contexts map[string]*contextView
 	levels   map[subjectName]Level
 	modes    map[subjectName]Mode
+
+	// users has the versions that refer to a version, for versions that are referred to.
+	users map[versionKey][]*version
 }
 
 // contextView has the subjects and the ids of a context.
@@ -37,9 +40,6 @@ type contextView struct {
 	// A hash or a GUID has several entries only if the same schema was imported with several ids.
 	byHash        map[schemaHash][]*storedSchema
 	byForeignGUID map[string][]*storedSchema
-
-	// users has the versions that refer to a version, for versions that are referred to.
-	users map[versionKey][]*version
 }
 
 // version is a version of a subject. It never changes: another record replaces it.
@@ -55,7 +55,7 @@ type version struct {
 }
 
 type versionKey struct {
-	subject string // without the context
+	subject subjectName
 	number  int
 }
 
@@ -75,11 +75,12 @@ func newView(log *slog.Logger) *view {
 		contexts: map[string]*contextView{},
 		levels:   map[subjectName]Level{},
 		modes:    map[subjectName]Mode{},
+		users:    map[versionKey][]*version{},
 	}
 }
 
-// context returns a context, which is created if it is new.
-func (v *view) context(name string) *contextView {
+// ensureContext returns a context, which is created if it is new. The caller holds the write lock.
+func (v *view) ensureContext(name string) *contextView {
 	c := v.contexts[name]
 	if c == nil {
 		c = &contextView{
@@ -87,7 +88,6 @@ func (v *view) context(name string) *contextView {
 			byID:          map[int]*storedSchema{},
 			byHash:        map[schemaHash][]*storedSchema{},
 			byForeignGUID: map[string][]*storedSchema{},
-			users:         map[versionKey][]*version{},
 		}
 		v.contexts[name] = c
 	}
@@ -172,7 +172,7 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 	case noopRecord:
 		var decoded lastIDValue
 		if name.name == lastIDSubject && json.Unmarshal(value, &decoded) == nil {
-			context := v.context(name.context)
+			context := v.ensureContext(name.context)
 			context.lastID = max(context.lastID, int(decoded.LastID))
 		}
 		return nil
@@ -207,7 +207,7 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	}
 	v.removeVersion(name, value.Version)
 
-	context := v.context(name.context)
+	context := v.ensureContext(name.context)
 	stored := context.store(value)
 	added := &version{
 		subject: name,
@@ -222,8 +222,8 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	i, _ := slices.BinarySearchFunc(versions, added.number, compareNumber)
 	context.subjects[name.name] = slices.Insert(versions, i, added)
 	for _, r := range stored.References {
-		key := context.referenced(r)
-		context.users[key] = append(context.users[key], added)
+		key := referencedKey(name.context, r)
+		v.users[key] = append(v.users[key], added)
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 func (v *view) removeDeleted(name subjectName) {
 	candidates := slices.Clone(v.versionsLocked(name))
 	if name.isContext() {
-		candidates = slices.Concat(slices.Collect(maps.Values(v.context(name.context).subjects))...)
+		candidates = slices.Concat(slices.Collect(maps.Values(v.ensureContext(name.context).subjects))...)
 	}
 
 	for _, version := range candidates {
@@ -285,9 +285,14 @@ func (v *version) value() schemaValue {
 
 func compareNumber(v *version, number int) int { return cmp.Compare(v.number, number) }
 
-// referenced returns the key of the version to which a reference leads. References stay within their context.
-func (c *contextView) referenced(r schemas.Reference) versionKey {
-	return versionKey{parseSubject(r.Subject).name, r.Version}
+// referencedKey returns the key of the version to which a reference leads. If its subject names no context, it is in
+// that of the schema which has the reference.
+func referencedKey(context string, r schemas.Reference) versionKey {
+	name := parseSubject(r.Subject)
+	if name.context == DefaultContext {
+		name.context = context
+	}
+	return versionKey{name, r.Version}
 }
 
 // store returns the schema of a version. Versions with the same id share it.
@@ -326,7 +331,7 @@ func (v *view) removeVersion(name subjectName, number int) {
 
 	removeFrom(context.subjects, name.name, removed)
 	for _, r := range removed.schema.References {
-		removeFrom(context.users, context.referenced(r), removed)
+		removeFrom(v.users, referencedKey(name.context, r), removed)
 	}
 	context.release(removed.schema)
 }
