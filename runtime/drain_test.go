@@ -147,3 +147,19 @@ func TestSinkStopsWhileItWaitsToJoinItsGroup(t *testing.T) {
 	runner.Set(DesiredState{Config: cfg, Target: TargetStarted})
 	waitDrained(t, runner)
 }
+
+func TestCloseCutsOffAStuckTaskAtOnceWhenMembershipIsLost(t *testing.T) {
+	r := newTestRuntime(t)
+	r.cfg.DrainTimeout = 20 * time.Second
+	runner, cfg := startStuckSource(r)
+	desired := r.desired(cfg, TargetStarted)
+	desired.MembershipLost = true
+	runner.Set(desired)
+
+	start := time.Now()
+	runner.Close()
+
+	if took := time.Since(start); took >= r.cfg.DrainTimeout {
+		t.Errorf("the task had %v to drain", took)
+	}
+}

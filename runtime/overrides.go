@@ -11,8 +11,9 @@ import (
 // OverridePolicy says which settings of its Kafka clients a connector may override (KIP-458). The zero value allows
 // all.
 type OverridePolicy struct {
-	name     string
-	settings []string // the allowed ones; nil: all
+	name         string
+	isRestricted bool
+	allowed      []string // the settings that a restricted policy allows
 }
 
 // principalSettings are the ones that the policy Principal allows: they decide who a client is.
@@ -28,11 +29,11 @@ func NewOverridePolicy(class string, allowlist []string) (OverridePolicy, error)
 	case "All", "":
 		return OverridePolicy{}, nil
 	case "None":
-		return OverridePolicy{name: name, settings: []string{}}, nil
+		return OverridePolicy{name: name, isRestricted: true}, nil
 	case "Principal":
-		return OverridePolicy{name: name, settings: principalSettings}, nil
+		return OverridePolicy{name: name, isRestricted: true, allowed: principalSettings}, nil
 	case "Allowlist":
-		return OverridePolicy{name: name, settings: append([]string{}, allowlist...)}, nil
+		return OverridePolicy{name: name, isRestricted: true, allowed: slices.Clone(allowlist)}, nil
 	}
 	return OverridePolicy{}, fmt.Errorf("Invalid value %s for configuration connector.client.config.override.policy: "+
 		"must be All, None, Principal or Allowlist", class)
@@ -40,7 +41,7 @@ func NewOverridePolicy(class string, allowlist []string) (OverridePolicy, error)
 
 // refused returns an error for each key of a connector's configuration that the policy refuses.
 func (p OverridePolicy) refused(cfg map[string]string) map[string]error {
-	if p.settings == nil {
+	if !p.isRestricted {
 		return nil
 	}
 
@@ -48,7 +49,7 @@ func (p OverridePolicy) refused(cfg map[string]string) map[string]error {
 	for key := range cfg {
 		for _, client := range []string{"producer", "consumer", "admin"} {
 			setting, isOverride := strings.CutPrefix(key, client+".override.")
-			if isOverride && !slices.Contains(p.settings, setting) {
+			if isOverride && !slices.Contains(p.allowed, setting) {
 				refused[key] = fmt.Errorf("The '%s' policy does not allow '%s' to be overridden in the connector configuration.",
 					p.name, setting)
 			}

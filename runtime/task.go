@@ -125,7 +125,8 @@ func (r *Runner) isReplaceable(t *task) bool {
 }
 
 func (r *Runner) startTask(id int, spec TaskSpec) {
-	ctx, cancel := context.WithCancelCause(r.ctx)
+	// The task does not end with r.ctx. shutDown stops it, with the cause that decides how long it may drain.
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.ctx))
 	t := &task{
 		id:      id,
 		spec:    spec,
