@@ -50,7 +50,7 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 		t.revocations.answer(e)
 
 	case *host.Seek:
-		t.seeks.add(t.partitions.onlyAssigned(e.To))
+		t.seeks.add(e.To)
 
 	case *host.CommitRequested:
 		t.commitRequested.Set()

@@ -74,3 +74,13 @@ func TestPanicOfAConverterFailsOnlyTheTask(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestSeekInAPartitionThatWasRevokedMeanwhileIsDropped(t *testing.T) {
+	task := &Task{partitions: partitions{states: map[connectapi.TopicPartition]*partitionState{}}} // it has no plugin to tell
+
+	err := task.seek(t.Context(), connectapi.Offsets{{Topic: "t"}: 5})
+
+	if assigned := task.partitions.committedOrStart(); err != nil || len(assigned) > 0 {
+		t.Errorf("the task has the partitions %v (%v), want none", assigned, err)
+	}
+}

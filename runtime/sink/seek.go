@@ -44,8 +44,12 @@ func (s *pendingSeeks) take(interrupt context.CancelFunc) connectapi.Offsets {
 	return offsets
 }
 
-// seek reads on from where the plugin wants to.
+// seek reads on from where the plugin wants to, in the partitions that the task still has.
 func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
+	offsets = t.partitions.onlyAssigned(offsets)
+	if len(offsets) == 0 {
+		return nil
+	}
 	t.partitions.start(offsets)
 
 	next := map[string]map[int32]kgo.EpochOffset{}
