@@ -51,8 +51,8 @@ func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
 	defer t.waits.Begin("the plugin to write the records it has")()
 	select {
 	case <-flushed:
-	case <-t.failed.Done():
-		return errors.New("the task has failed")
+	case <-t.work.Done():
+		return context.Cause(t.work)
 	case <-t.stream.Done():
 		return errors.New("the plugin's stream has ended")
 	case <-ctx.Done():

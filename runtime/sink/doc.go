@@ -10,7 +10,7 @@
 //   - commitLoop (commit.go) lets the plugin flush, and commits its durable offsets.
 //   - discoverTopics (task.go) looks for new topics until the task gets its first partitions.
 //   - measureLag (lag.go) measures how many records the group has yet to commit.
-//   - closeStreamAfterDrainTimeout (stop.go) cuts the task off if it takes too long to stop.
+//   - closeStreamWithin (stop.go) begins when reading ends, and cuts the task off if it takes too long to drain.
 //   - The consumer's own goroutine calls the functions in rebalance.go when partitions come and go.
 //
 // What they share about the partitions is in partitions.go. eventLoop passes the plugin's answers on through requests.go.

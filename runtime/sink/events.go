@@ -10,23 +10,20 @@ import (
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
-// eventLoop handles what the plugin reports until its stream ends.
+// eventLoop handles what the plugin reports until its stream ends, and returns why. It never returns nil.
 func (t *Task) eventLoop(ctx context.Context) error {
 	for {
 		event, err := t.stream.Recv(ctx)
-		if errors.Is(err, io.EOF) {
-			if !t.isStopping.Load() {
-				t.fail(errors.New("the plugin closed the task although nobody had asked it to"))
-			}
-			return nil
+		switch {
+		case errors.Is(err, io.EOF) && t.isStopping.Load():
+			return errDrained
+		case errors.Is(err, io.EOF):
+			return errors.New("the plugin closed the task although nobody had asked it to")
+		case err != nil:
+			return err
 		}
-		if err == nil {
-			err = t.handleEvent(ctx, event)
-		}
-		if err != nil {
-			if ctx.Err() == nil {
-				t.fail(err)
-			}
+
+		if err := t.handleEvent(ctx, event); err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,7 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 	corrected, err := t.checkCommittedOffsets(ctx, offsets) // for topics that were recreated, trimmed or restored
 	if err != nil {
 		if errors.As(err, new(*positionError)) {
-			t.fail(err)
+			t.endWork(err)
 		}
 		return offsets, err
 	}
@@ -48,8 +48,8 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 
 	start, err := t.assign(ctx, proposed)
 	if err != nil {
-		if ctx.Err() == nil && t.work.Err() == nil && !t.isStopping.Load() {
-			t.fail(fmt.Errorf("assigning %d partitions: %w", len(proposed), err))
+		if ctx.Err() == nil && !t.hasEnded() && !t.isStopping.Load() {
+			t.endWork(fmt.Errorf("assigning %d partitions: %w", len(proposed), err))
 		}
 		return offsets, err
 	}

@@ -63,7 +63,7 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 
 	start, err := t.assign(ctx, offsets)
 	if err != nil {
-		return err
+		return t.unlessStreamEnded(err)
 	}
 	t.partitions.start(start)
 	return nil

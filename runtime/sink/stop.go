@@ -2,63 +2,44 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-
-	"github.com/penstockio/penstock/internal/wait"
 )
 
-// drain lets the plugin write what it has, commits that, and lets the plugin close the task (I2). It does nothing if
-// a failure has ended the task already. ctx is the context of Run, which the drain timeout depends on.
-func (t *Task) drain(ctx, work context.Context) error {
-	if wait.IsClosed(t.failed.Done()) || wait.IsClosed(work.Done()) {
-		return nil
+// errDrained is the cause with which Task.work ends when the plugin has closed the task as it was asked to.
+var errDrained = errors.New("the task has drained")
+
+// drain lets the plugin write what it has, commits that, and asks the plugin to close the task (I2). It reports whether
+// the commit succeeded. If not, the cause of t.work tells why.
+func (t *Task) drain() (isCommitted bool) {
+	if t.hasEnded() {
+		return false
 	}
-	timeout := t.cfg.DrainTimeout(ctx)
-	drainCtx, cancel := context.WithTimeout(work, timeout)
-	defer cancel()
 
-	// A plugin that receives nothing any more would block even Flush. closeStreamAfterDrainTimeout does the same, but
-	// only for a task that was stopped, not for one that fails.
-	defer context.AfterFunc(drainCtx, t.stream.Close)()
-
-	if err := t.flushAndCommit(drainCtx, flushAll); err != nil {
-		if drainCtx.Err() == nil && !wait.IsClosed(t.stream.Done()) {
-			return fmt.Errorf("draining the task failed; what was not committed is read again: %w", err)
+	if err := t.flushAndCommit(t.work, flushAll); err != nil {
+		if !t.hasEnded() { // otherwise err is only a consequence
+			t.endWork(fmt.Errorf("draining the task failed; what was not committed is read again: %w", err))
 		}
-		return fmt.Errorf("the task did not drain within %v and was cut off; "+
-			"what was not committed is read again: %w", timeout, err)
+		return false
 	}
 
 	t.isStopping.Store(true)
-	if err := t.stream.Stop(); err != nil {
-		return nil // the plugin is gone, but everything is committed
-	}
-	select {
-	case <-t.stream.Done():
-	case <-drainCtx.Done():
-	}
-	return nil
+	_ = t.stream.Stop() // if the stream is broken, eventLoop learns why
+	return true
 }
 
-// closeStreamAfterDrainTimeout closes the plugin's stream if the task has not drained within the timeout after ctx
-// ended. A plugin that receives nothing any more would block the task's sends otherwise.
-func (t *Task) closeStreamAfterDrainTimeout(ctx context.Context, drained <-chan struct{}) {
+// closeStreamWithin closes the plugin's stream when t.work ends, and cuts the task off if that takes longer than the
+// timeout. Only closing the stream ends a send to a plugin that receives nothing any more.
+func (t *Task) closeStreamWithin(timeout time.Duration) {
 	select {
-	case <-ctx.Done():
-	case <-drained:
-		return
+	case <-t.work.Done():
+	case <-time.After(timeout):
+		t.endWork(fmt.Errorf("the task did not drain within %v and was cut off; what was not committed is read again", timeout))
 	}
-
-	timer := time.NewTimer(t.cfg.DrainTimeout(ctx))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		t.stream.Close()
-	case <-drained:
-	}
+	t.stream.Close()
 }
 
 const (
@@ -70,8 +51,8 @@ const (
 	leaveTimeout = 2 * time.Second
 )
 
-// closeClient closes the client. The task keeps its place in the group until leaveGroup is called or its session times
-// out.
+// closeClient closes the client. One with a group.instance.id does not leave its group by that, so Run calls leaveGroup
+// afterwards, also before a restart.
 func (t *Task) closeClient() {
 	timer := time.AfterFunc(closeTimeout, t.dropClient)
 	t.client.CloseAllowingRebalance()

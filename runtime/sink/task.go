@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -34,7 +35,7 @@ type Config struct {
 	Clients           *kafka.Clients
 	ConsumerOverrides map[string]string // the connector's keys consumer.override.*, without that prefix
 	Group             string            // consumer group
-	InstanceID        string            // group.instance.id; by it a restarted task gets its partitions back
+	InstanceID        string            // group.instance.id; by it a task takes the place of one that crashed
 	SessionTimeout    time.Duration     // unless the settings for consumers have another
 
 	Transforms      *transform.Chain
@@ -64,8 +65,10 @@ type Task struct {
 	resetPolicy resetPolicy
 	partitions  partitions
 
-	// work outlives the context of Run, so that a stopped task can drain. It ends after that, or when eventLoop fails.
-	work context.Context
+	// work outlives the context of Run, so that a stopped task can drain. Its cause is why the task has ended:
+	// errDrained, or the first failure after which nothing more can be committed.
+	work    context.Context
+	endWork context.CancelCauseFunc
 
 	client      *kgo.Client
 	clientReady chan struct{}      // closed when client is set: its callbacks may be called before that
@@ -80,8 +83,6 @@ type Task struct {
 
 	committing sync.Mutex // held by flushAndCommit
 
-	failed     context.Context // ends with the first failure, which is its cause
-	fail       context.CancelCauseFunc
 	isStopping atomic.Bool // the plugin was asked to close the task
 
 	hasPartitions     chan struct{} // closed when the first partitions are assigned
@@ -106,7 +107,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		hasPartitions:   make(chan struct{}),
 		converter:       newRecordConverter(),
 	}
-	t.failed, t.fail = context.WithCancelCause(context.Background())
+	t.work, t.endWork = context.WithCancelCause(context.Background())
 
 	var err error
 	t.stream, err = cfg.Process.OpenSink(ctx, host.SinkOptions{
@@ -161,16 +162,9 @@ func (t *Task) sessionOptions() []kgo.Opt {
 	return opts
 }
 
-// Run moves records until ctx ends or the task fails. Then it drains, if the plugin still works: the plugin flushes, and
-// its durable offsets are committed. Run returns nil after a clean stop, or else why the task failed.
-//
-// In the end the task leaves its consumer group, also after a failure. Only a stopped task whose drain failed stays a
-// member until its session times out: the broker may be away, and the time for stopping is used up.
+// Run moves records until ctx ends or the task fails. Then it drains, if the plugin still works, and leaves its consumer
+// group. It returns nil after a clean stop, or else why the task failed.
 func (t *Task) Run(ctx context.Context) error {
-	work, endWork := context.WithCancel(context.WithoutCancel(ctx))
-	defer endWork()
-	t.work = work
-
 	client, err := t.newConsumer()
 	if err != nil {
 		t.dropClient()
@@ -181,53 +175,39 @@ func (t *Task) Run(ctx context.Context) error {
 	close(t.clientReady)
 
 	var goroutines sync.WaitGroup
-	eventLoopEnded := make(chan error, 1)
-	goroutines.Go(func() {
-		err := t.eventLoop(work)
-		eventLoopEnded <- err
-		if err != nil {
-			endWork()
-		}
-	})
+	goroutines.Go(func() { t.endWork(t.eventLoop(t.work)) })
 
-	// Reading ends earlier than work: the task writes and commits what it has read.
+	// Read until the task is stopped or fails.
 	reading, stopReading := context.WithCancel(ctx)
-	defer stopReading()
-	defer context.AfterFunc(t.failed, stopReading)()
-	defer context.AfterFunc(work, stopReading)()
+	context.AfterFunc(t.work, stopReading)
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
-
-	drained := make(chan struct{})
-	goroutines.Go(func() { t.closeStreamAfterDrainTimeout(ctx, drained) })
-
-	err = t.fetchLoop(reading)
-	stopReading()
-	var drainErr error // of a stopped task
-	if ctx.Err() != nil {
-		drainErr = t.drain(ctx, work)
-	} else if err != nil {
-		_ = t.drain(ctx, work) // records before the one that failed are written and committed
-		t.fail(err)
+	goroutines.Go(func() {
+		<-reading.Done()
+		t.closeStreamWithin(t.cfg.DrainTimeout(ctx))
+	})
+	readErr := t.fetchLoop(reading)
+	isStopped := ctx.Err() != nil
+	if isStopped || t.hasEnded() {
+		readErr = nil // fetchLoop was only interrupted
 	}
-	close(drained)
+	stopReading()
 
-	t.stream.Close()
-	endWork()
+	// Drain, also after a read error: the records before it are not at fault.
+	isCommitted := t.drain()
 	goroutines.Wait()
+
+	// A stopped task that could not commit does not try to leave: the broker may be away, and its time is used up.
 	t.closeClient()
-	if drainErr == nil {
+	if isCommitted || !isStopped {
 		t.leaveGroup()
 	}
 
-	if failure := context.Cause(t.failed); failure != nil {
-		return failure
+	if cause := context.Cause(t.work); readErr == nil && !errors.Is(cause, errDrained) {
+		return cause
 	}
-	if err := <-eventLoopEnded; err != nil && ctx.Err() == nil {
-		return err
-	}
-	return drainErr
+	return readErr
 }
 
 // discoverTopics looks for new topics twice a second until the first partitions are assigned, for 30 seconds at most: a
