@@ -33,7 +33,6 @@ func TestJSONIsWrittenWithTheLatestSchema(t *testing.T) {
 		c := registeredConverterFor(t, r, "JsonSchemaConverter", cfg)
 
 		got, err := c.Encode(t.Context(), &kgo.Record{Topic: "customers"}, row)
-
 		if err != nil {
 			got = []byte(err.Error())
 		}
