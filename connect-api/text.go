@@ -31,11 +31,23 @@ func (v Value) AppendText(dst []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	return appendText(dst, v.schema, decoded), nil
+
+	text := appendText(dst[len(dst):], v.schema, decoded)
+	if len(text) > maxTextSize {
+		return dst, DataError(fmt.Errorf("the text of the value is longer than %d MiB", maxTextSize>>20))
+	}
+	return append(dst, text...), nil
 }
 
-// appendText appends a decoded value as text.
+// maxTextSize bounds the text of a value. The names of fields can make it a thousand times as long as the value.
+const maxTextSize = 128 << 20
+
+// appendText appends a decoded value as text. It leaves out values once dst is longer than maxTextSize.
 func appendText(dst []byte, s *Schema, value any) []byte {
+	if len(dst) > maxTextSize {
+		return dst
+	}
+
 	switch v := value.(type) {
 	case nil:
 		return append(dst, "null"...)
@@ -77,9 +89,13 @@ func appendText(dst []byte, s *Schema, value any) []byte {
 
 	case map[any]any: // the keys can't be compared, so the entries are sorted as text
 		entries := make([]string, 0, len(v))
+		start := len(dst)
 		for key, element := range v {
-			entries = append(entries, string(appendText(fmt.Append(nil, key, "="), s.elem, element)))
+			entryStart := len(dst)
+			dst = appendText(fmt.Append(dst, key, "="), s.elem, element)
+			entries = append(entries, string(dst[entryStart:]))
 		}
+		dst = dst[:start]
 		slices.Sort(entries)
 		dst = append(dst, '{')
 		for i, entry := range entries {

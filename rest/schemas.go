@@ -333,7 +333,7 @@ func (h schemaServer) findByID(ctx context.Context, c *gin.Context) (int, schema
 	if err != nil {
 		return 0, schemas.Schema{}, schemas.Errorf(schemas.SchemaNotFound, "Schema %s not found", pathParam(c, "id"))
 	}
-	schema, err := h.registry.ByID(ctx, id, h.locate(ctx, c, id))
+	schema, err := h.registry.FindByID(ctx, id, h.locate(ctx, c, id))
 	return id, schema, err
 }
 

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -292,7 +293,7 @@ func sinkProblems(cfg map[string]string, workerGroup string) map[string][]string
 		}
 	}
 
-	if group := consumerGroup(cfg["name"], cfg); group == workerGroup {
+	if group := cmp.Or(cfg[consumerGroupKey], "connect-"+cfg["name"]); group == workerGroup {
 		problems["name"] = append(problems["name"],
 			fmt.Sprintf("Consumer group %s would be that of the workers themselves: choose another name.", group))
 	}

@@ -35,6 +35,7 @@ type observer struct {
 	task            observable
 	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
 	onWait          func(waiting.Reason) // called when what the task waits for changes
+	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
 
@@ -127,6 +128,7 @@ func (o *observer) currentWait(pluginWaitsFor string, now time.Time) waiting.Rea
 	if now.Sub(reason.Since) < minReportedWait {
 		return waiting.Reason{}
 	}
+	reason.For = o.hideSecrets(reason.For)
 	return reason
 }
 

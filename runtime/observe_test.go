@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,10 +31,11 @@ func observeWaits(t *testing.T) (reported *[]waiting.Reason, at func(second int,
 	task := &fakeTask{}
 	reported = &[]waiting.Reason{}
 	o := &observer{
-		task:    task,
-		onWait:  func(reason waiting.Reason) { *reported = append(*reported, reason) },
-		metrics: newMetrics(prometheus.NewRegistry()).task("c", 0),
-		log:     slog.New(slog.DiscardHandler),
+		task:        task,
+		onWait:      func(reason waiting.Reason) { *reported = append(*reported, reason) },
+		hideSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
+		metrics:     newMetrics(prometheus.NewRegistry()).task("c", 0),
+		log:         slog.New(slog.DiscardHandler),
 	}
 
 	return reported, func(second int, plugin, waitsFor string, since int) {
@@ -75,5 +77,15 @@ func TestChangingReasonsOfAWaitAreReportedNowAndThen(t *testing.T) {
 	}
 	if d := cmp.Diff(want, *reported); d != "" {
 		t.Error(d)
+	}
+}
+
+func TestReasonsOfWaitsShowNoSecret(t *testing.T) {
+	reported, at := observeWaits(t)
+
+	at(60, "", "the file 5ecret", 0)
+
+	if len(*reported) != 1 || (*reported)[0].For != "the file ${env:X}" {
+		t.Fatalf("reported %v", *reported)
 	}
 }

@@ -79,3 +79,13 @@ func TestUnknownOverridePolicyIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestConsumerGroupOfTheWorkerCountsUnlessItIsOverridden(t *testing.T) {
+	r := &Runtime{cfg: Config{Defaults: map[string]string{"consumer.group.id": "shared"}}}
+
+	for want, cfg := range map[string]map[string]string{"shared": nil, "own": {consumerGroupKey: "own"}} {
+		if got := r.consumerGroup("c", cfg); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -174,6 +174,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		task:            running,
 		declaredMetrics: t.class.Metrics,
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
+		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
 	}

@@ -213,7 +213,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 
 		Clients:           b.rt.clients,
 		ConsumerOverrides: kafka.Overrides(b.connectorConfig, "consumer"),
-		Group:             consumerGroup(b.connector, b.connectorConfig),
+		Group:             b.rt.consumerGroup(b.connector, b.connectorConfig),
 		InstanceID:        fmt.Sprintf("%s-%s-%d", b.rt.cfg.Group, b.connector, b.task.id),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,
 
@@ -239,14 +239,14 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 
 const consumerGroupKey = "consumer.override.group.id"
 
-func consumerGroup(connector string, cfg map[string]string) string {
-	return cmp.Or(cfg[consumerGroupKey], "connect-"+connector)
+func (r *Runtime) consumerGroup(connector string, cfg map[string]string) string {
+	return cmp.Or(cfg[consumerGroupKey], r.cfg.Defaults["consumer.group.id"], "connect-"+connector)
 }
 
 // ConsumerGroup returns the consumer group of a sink connector, whose configuration may hold references.
 func (r *Runtime) ConsumerGroup(connector string, cfg map[string]string) (string, error) {
 	resolved, err := r.cfg.Providers.Resolve(map[string]string{consumerGroupKey: cfg[consumerGroupKey]})
-	return consumerGroup(connector, resolved.Values), err
+	return r.consumerGroup(connector, resolved.Values), err
 }
 
 // converters are those of one connector.

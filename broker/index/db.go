@@ -181,8 +181,8 @@ func (d *DB) Iter(from, to []byte) (*Iterator, error) {
 }
 
 // Fork returns an iterator over other keys that sees the index as this one does. It has to be closed.
-func (it *Iterator) Fork(from, to []byte) (*Iterator, error) {
-	forked, err := it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: from, UpperBound: to}})
+func (i *Iterator) Fork(from, to []byte) (*Iterator, error) {
+	forked, err := i.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: from, UpperBound: to}})
 	if err != nil {
 		return nil, fmt.Errorf("iterating over the index: %w", err)
 	}

@@ -7,8 +7,9 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // SinkConfig is the configuration of file-sink. Its key is that of FileStreamSink.
@@ -59,7 +60,18 @@ func openSink(cfg SinkConfig, ctx connectapi.SinkContext) (*sinkTask, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("looking at the end of file %s: %w", cfg.File, err), f.Close())
 	}
+
+	syncFolder(filepath.Dir(cfg.File))
 	return &sinkTask{path: cfg.File, file: f, next: connectapi.Offsets{}}, nil
+}
+
+// syncFolder makes the name of a new file durable. That is not possible everywhere, as in /dev or in a folder that
+// may not be read, so errors are ignored.
+func syncFolder(path string) {
+	if folder, err := os.Open(path); err == nil {
+		_ = folder.Sync()
+		folder.Close()
+	}
 }
 
 // endsWithoutNewline reports whether the last line of a file is not complete, as after a crash.

@@ -11,6 +11,7 @@ var otherKeys = []connectapi.OtherKey{
 	{Pattern: `snapshot\.include\.collection\.list`, Refused: "a snapshot always reads all captured tables for now; use table.include.list"},
 	{Pattern: `snapshot\.select\.statement\.overrides(\..*)?`, Refused: "a snapshot always reads whole tables for now"},
 	{Pattern: `gtid\.source\.(includes|excludes)`, Refused: "events of all servers are read for now"},
+	{Pattern: `compression\.type`, Ignored: "use producer.override.compression.type"},
 	{Pattern: `converters|[^.]+\.type`, Refused: "Java converters can't run here"},
 	{Pattern: `(database|table|column)\.(whitelist|blacklist)`, Refused: "this name is gone from Debezium, too; use the key that ends with include.list or exclude.list"},
 	{Pattern: `database\.ssl\.(keystore|truststore).*`, Refused: "key stores of Java are not read; name the authority's PEM file in database.ssl.ca"},

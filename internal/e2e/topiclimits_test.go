@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -47,6 +48,30 @@ func TestOnlyRecordsAtFaultAreSkipped(t *testing.T) {
 		if !strings.Contains(trace, says) {
 			t.Errorf("the trace does not say %q: %s", says, trace)
 		}
+	}
+}
+
+func TestSmallRecordsFitTheirTopicWhenLargeCompressedOnesAreAllowed(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	settings := map[string]*string{"max.message.bytes": new("20000")}
+	if _, err := kadm.NewClient(client(t, s)).CreateTopic(t.Context(), 1, 1, settings, "small"); err != nil {
+		t.Fatal(err)
+	}
+	var lines strings.Builder
+	for range 10_000 {
+		lines.WriteString(rand.Text() + "\n")
+	}
+	lines.WriteString(strings.Repeat("x", 100_000) + "\n")
+	file := filepath.Join(s.Dir, "lines")
+	write(t, file, lines.String())
+
+	cfg := fileSource(file, "small")
+	cfg["producer.override.max.request.size"], cfg["producer.override.compression.type"] = "10000000", "lz4"
+	s.Create(t, "small", cfg)
+
+	if got := joinValues(newTap(t, s, "small").count(t, time.Minute, 10_001)); got != lines.String() {
+		t.Error("the topic does not hold the lines of the file")
 	}
 }
 

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"encoding/pem"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -122,6 +123,34 @@ func TestReaderShowsAvroThatCannotBeARow(t *testing.T) {
 	for range 2 {
 		if got := reader.JSON(t.Context(), &kgo.Record{}, Value, []byte{0, 0, 0, 0, 1, 2, 0}); string(got) != `{"next":{"L":{"next":null}}}` {
 			t.Errorf("got %s", got)
+		}
+	}
+}
+
+func TestSchemasAreFoundInTheContextOfTheirTopic(t *testing.T) {
+	r := newRegistry(t)
+	for context, topic := range map[string]string{"": "stock", ":.other:": "pay"} { // both get the ids 1 and 2
+		part := schemas.Schema{Type: schemas.Avro, Text: `{"type":"record","name":"P","fields":[{"name":"` + topic + `","type":"int"}]}`}
+		whole := schemas.Schema{
+			Type:       schemas.Avro,
+			Text:       `{"type":"record","name":"W","fields":[{"name":"p","type":"P"}]}`,
+			References: []schemas.Reference{{Name: "P", Subject: "part", Version: 1}},
+		}
+		_, partErr := r.Register(t.Context(), context+"part", part, schemas.RegisterOptions{})
+		_, wholeErr := r.Register(t.Context(), context+topic+"-value", whole, schemas.RegisterOptions{})
+		if err := errors.Join(partErr, wholeErr); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := registeredConverterFor(t, r, "AvroConverter", nil)
+
+	for _, topic := range []string{"stock", "pay"} {
+		v, err := c.Decode(t.Context(), &kgo.Record{Topic: topic}, []byte{0, 0, 0, 0, 2, 10})
+		if err == nil {
+			_, err = v.Field("p", topic)
+		}
+		if err != nil {
+			t.Errorf("topic %s: %v", topic, err)
 		}
 	}
 }

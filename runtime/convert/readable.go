@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"unicode/utf8"
 
-	"github.com/linkedin/goavro/v2"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
@@ -21,9 +20,9 @@ type Reader struct {
 	registry   schemas.Registry // nil: there is none, or it does not answer
 	log        *slog.Logger
 	converters map[readerKey]Converter
-	types      lastUsed[schemaID, schemas.Type] // "" if the schema was not found
-	warned     lastUsed[schemaID, struct{}]
-	avroCodecs lastUsed[schemaID, *goavro.Codec]
+	types      lastUsed[schemaUse, schemas.Type] // "" if the schema was not found
+	warned     lastUsed[schemaUse, struct{}]
+	avroCodecs lastUsed[schemaUse, *avroCodec]
 	parser     jsonvalue.Parser
 }
 
@@ -39,9 +38,9 @@ func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 		registry:   registry,
 		log:        log,
 		converters: map[readerKey]Converter{},
-		types:      newLastUsed[schemaID, schemas.Type](maxCachedSchemas),
-		avroCodecs: newLastUsed[schemaID, *goavro.Codec](maxCachedSchemas),
-		warned:     newLastUsed[schemaID, struct{}](maxCachedSchemas),
+		types:      newLastUsed[schemaUse, schemas.Type](maxCachedSchemas),
+		avroCodecs: newLastUsed[schemaUse, *avroCodec](maxCachedSchemas),
+		warned:     newLastUsed[schemaUse, struct{}](maxCachedSchemas),
 	}
 }
 
@@ -61,7 +60,7 @@ func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data [
 	switch {
 	case err == nil && isEnvelope(members):
 		return members[1].Value
-	case err == nil:
+	case err == nil && utf8.Valid(data):
 		return data
 	case utf8.Valid(data) && !bytes.ContainsRune(data, 0): // text has no zero bytes
 		return jsonvalue.AppendString(nil, data)
@@ -79,7 +78,8 @@ func isEnvelope(members []jsonvalue.Member) bool {
 
 // registered returns the JSON of data that was written with a schema in the registry, or nil if that can't be read.
 func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
-	id, payload, err := idHeaders{name: idHeaderName(kind)}.find(record, data)
+	found, payload, err := idHeaders{name: idHeaderName(kind)}.find(record, data)
+	id := schemaUse{found, record.Topic, kind}
 	if err != nil {
 		r.warn(record, id, err)
 		return nil
@@ -140,7 +140,7 @@ func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, 
 }
 
 // warn logs the first error of each schema.
-func (r *Reader) warn(record *kgo.Record, id schemaID, err error) {
+func (r *Reader) warn(record *kgo.Record, id schemaUse, err error) {
 	if IsRegistryUnavailable(err) {
 		r.log.Warn("records with the id of a schema are shown as they are: the registry does not answer", "error", err)
 		r.registry = nil

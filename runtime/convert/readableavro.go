@@ -2,7 +2,6 @@ package convert
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/linkedin/goavro/v2"
 
@@ -10,13 +9,14 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
-func init() {
-	goavro.MaxBlockCount = 1 << 20 // it allocates as many elements as the data announces
+type avroCodec struct {
+	*goavro.Codec
+	schema *avro.Schema
 }
 
 // anyAvro returns Avro's own JSON encoding of data. It uses a general library, which also reads what can't be a row,
 // such as records that contain themselves.
-func (r *Reader) anyAvro(ctx context.Context, id schemaID, payload []byte) ([]byte, error) {
+func (r *Reader) anyAvro(ctx context.Context, id schemaUse, payload []byte) ([]byte, error) {
 	codec, ok := r.avroCodecs.get(id)
 	if !ok {
 		var err error
@@ -26,17 +26,17 @@ func (r *Reader) anyAvro(ctx context.Context, id schemaID, payload []byte) ([]by
 		r.avroCodecs.put(id, codec)
 	}
 
-	native, rest, err := codec.NativeFromBinary(payload)
-	if err != nil {
+	if err := codec.schema.CheckData(payload); err != nil {
 		return nil, err
 	}
-	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d bytes too many", len(rest))
+	native, _, err := codec.NativeFromBinary(payload)
+	if err != nil {
+		return nil, err
 	}
 	return codec.TextualFromNative(nil, native)
 }
 
-func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaID) (*goavro.Codec, error) {
+func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) (*avroCodec, error) {
 	schema, err := id.fetch(ctx, registry)
 	if err != nil {
 		return nil, err
@@ -54,5 +54,6 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaID) (
 	if err != nil {
 		return nil, err
 	}
-	return goavro.NewCodec(resolved)
+	codec, err := goavro.NewCodec(resolved)
+	return &avroCodec{codec, parsed}, err
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -73,7 +74,7 @@ type registeredConverter struct {
 	options           schemas.RegisterOptions
 
 	encoders lastUsed[encoderKey, *registeredEncoder]
-	decoders lastUsed[schemaID, decoder]
+	decoders lastUsed[schemaUse, decoder]
 	encoded  []byte
 	decoded  []byte
 }
@@ -116,7 +117,7 @@ func newRegistered(options Options, cfg map[string]any, format schemaFormat) (Co
 			AcceptIncompatible: cfg["auto.register.incompatible.schemas"].(bool),
 		},
 		encoders: newLastUsed[encoderKey, *registeredEncoder](maxCachedSchemas),
-		decoders: newLastUsed[schemaID, decoder](maxCachedSchemas),
+		decoders: newLastUsed[schemaUse, decoder](maxCachedSchemas),
 	}
 	c.usesLatestVersion = cfg["use.latest.version"].(bool) && !c.registersSchemas
 
@@ -305,12 +306,14 @@ func (c *registeredConverter) Decode(ctx context.Context, record *kgo.Record, da
 		err = fmt.Errorf("reading a %s of topic %s as %s: %w", c.kind, record.Topic, c.format.schemaType(), err)
 		return connectapi.Value{}, connectapi.DataError(err)
 	}
-	d, ok := c.decoders.get(id)
+	use := schemaUse{id, record.Topic, c.kind}
+	d, ok := c.decoders.get(use)
 	if !ok {
 		if d, err = c.newDecoder(ctx, record.Topic, id); err != nil {
 			return connectapi.Value{}, err
 		}
-		c.decoders.put(id, d)
+		use.topic = strings.Clone(use.topic) // I4
+		c.decoders.put(use, d)
 	}
 
 	encoded, err := d.Decode(&c.decoded, payload)
@@ -333,7 +336,7 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 		return nil, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))
 	}
 
-	schema, err := id.fetch(ctx, c.registry)
+	schema, err := schemaUse{id, topic, c.kind}.fetch(ctx, c.registry)
 	if err != nil {
 		return fail(err)
 	}

@@ -24,12 +24,26 @@ type schemaID struct {
 	guid    [16]byte
 }
 
-// fetch returns the schema with this id.
-func (id schemaID) fetch(ctx context.Context, registry schemas.Registry) (schemas.Schema, error) {
-	if id.hasGUID {
-		return registry.ByGUID(ctx, id.String())
+// schemaUse is a schema id in the keys or the values of a topic. Each context of a registry counts ids of its own, and
+// the registry finds the right one by the topic's subject.
+type schemaUse struct {
+	schemaID
+	topic string
+	kind  Kind
+}
+
+// fetch returns the schema.
+func (u schemaUse) fetch(ctx context.Context, registry schemas.Registry) (schemas.Schema, error) {
+	if u.hasGUID {
+		return registry.ByGUID(ctx, u.String())
 	}
-	return registry.ByID(ctx, id.number, "")
+
+	subject, _ := topicName(u.topic, u.kind, nil)
+	schema, err := registry.ByID(ctx, u.number, subject)
+	if schemas.CodeOf(err) == schemas.SchemaNotFound || isNotFound(err) { // the writer may name subjects in another way
+		return registry.ByID(ctx, u.number, "")
+	}
+	return schema, err
 }
 
 func (id schemaID) String() string {

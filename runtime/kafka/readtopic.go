@@ -20,17 +20,19 @@ const readRetryPause = 100 * time.Millisecond
 type ReadOptions struct {
 	Follow bool  // go on at the end of the topic, until ctx ends
 	Last   int64 // only so many records of each partition, counted from its end; 0: all
+
+	SkipsOpenTransactions bool // end before a transaction that is open at the call, instead of waiting for it
 }
 
 // ReadTopic calls each with every record of a topic. It ends where the topic ended when it was called, or with Follow only
 // when ctx ends. After the records of each fetch it calls each with nil, because it may take long until the next ones come.
 //
-// The last fetch may bring records that were written after the call. A transaction that was open at the call is waited
-// for. A topic that does not exist counts as empty. With Last, partitions that are created later are not read.
+// The last fetch may bring records that were written after the call. A topic that does not exist counts as empty.
+// With Last, partitions that are created later are not read.
 func (c *Clients) ReadTopic(
 	ctx context.Context, admin *kadm.Client, topic string, options ReadOptions, each func(*kgo.Record) error,
 ) error {
-	ranges, err := listRanges(ctx, admin, topic)
+	ranges, err := listRanges(ctx, admin, topic, options)
 	if err != nil {
 		return fmt.Errorf("reading topic %s: %w", topic, err)
 	}
@@ -96,6 +98,7 @@ func (c *Clients) readRanges(
 	}
 	client, err := c.Internal("read-"+topic,
 		selection,
+		kgo.MetadataMaxAge(5*time.Second),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords()) // the last record may be one, and its offset shows that the end was reached
@@ -133,8 +136,13 @@ func (c *Clients) readRanges(
 }
 
 // listRanges returns where the partitions of a topic begin and end. A topic that does not exist has none.
-func listRanges(ctx context.Context, admin *kadm.Client, topic string) (map[int32]offsetRange, error) {
-	ends, err := admin.ListEndOffsets(ctx, topic)
+func listRanges(ctx context.Context, admin *kadm.Client, topic string, options ReadOptions) (map[int32]offsetRange, error) {
+	listEnds := admin.ListEndOffsets
+	if options.SkipsOpenTransactions {
+		listEnds = admin.ListCommittedOffsets
+	}
+
+	ends, err := listEnds(ctx, topic)
 	const wholeTopic = -1 // the partition under which kadm lists an error of the topic
 	if err == nil && errors.Is(ends[topic][wholeTopic].Err, kerr.UnknownTopicOrPartition) {
 		return nil, nil

@@ -37,9 +37,14 @@ func TestLastCountsRecordsAndNotOffsets(t *testing.T) {
 		}
 	}
 
+	err = errors.Join(producer.BeginTransaction(), producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+	if err != nil { // this transaction stays open
+		t.Fatal(err)
+	}
+
 	for last, want := range map[int64]string{1: "d", 3: "bcd", 100: "abcd"} {
 		got := ""
-		err := clients.ReadTopic(t.Context(), admin, "t", kafka.ReadOptions{Last: last}, func(r *kgo.Record) error {
+		err := clients.ReadTopic(t.Context(), admin, "t", kafka.ReadOptions{Last: last, SkipsOpenTransactions: true}, func(r *kgo.Record) error {
 			if r != nil {
 				got += string(r.Value)
 			}

@@ -31,7 +31,7 @@ type TopicRules struct {
 // Check returns an error if the broker would refuse the record now, or if the record needs a larger batch than
 // maxBatchBytes, see [BatchLimits].
 func (r *TopicRules) Check(record *kgo.Record, maxBatchBytes int, now time.Time) error {
-	if size := batchSize(record); size > maxBatchBytes {
+	if size := BatchSize(record); size > maxBatchBytes {
 		return fmt.Errorf("%w: it takes %d bytes, the limit is %d: to let it through, "+
 			"raise producer.override.max.request.size of the connector, "+
 			"and max.message.bytes of topic %s or message.max.bytes of the broker",
@@ -61,8 +61,8 @@ func (r *TopicRules) Check(record *kgo.Record, maxBatchBytes int, now time.Time)
 // client library counts, too.
 const batchHeaderSize = 61 + 4
 
-// batchSize returns the size of an uncompressed batch that holds only this record.
-func batchSize(record *kgo.Record) int {
+// BatchSize returns the size of an uncompressed batch that holds only this record.
+func BatchSize(record *kgo.Record) int {
 	sizeOf := func(b []byte) int {
 		if b == nil {
 			return 1

@@ -28,13 +28,14 @@ type schemaPair[S comparable] struct{ reader, writer S }
 func Compare[S comparable](reader, writer S, compare func(c *Comparison[S], reader, writer S, path string)) []Problem {
 	c := &Comparison[S]{checked: map[schemaPair[S]]bool{}, failed: map[schemaPair[S]]bool{}, compare: compare}
 	c.Compare(reader, writer, "")
-	if c.isTooComplex() {
+	if c.IsTooComplex() {
 		return []Problem{{Kind: "TOO_COMPLEX", Text: "The schemas are too complex to be compared"}}
 	}
 	return c.problems
 }
 
-func (c *Comparison[S]) isTooComplex() bool { return c.steps >= maxComparisonSteps }
+// IsTooComplex reports whether the comparison has given up, so that no more work is of use.
+func (c *Comparison[S]) IsTooComplex() bool { return c.steps >= maxComparisonSteps }
 
 // Add adds a problem. In the text, {reader} and {writer} stand for what the schemas are called.
 func (c *Comparison[S]) Add(kind, path, format string, args ...any) {
@@ -55,7 +56,7 @@ func shortened(text string, size int) string {
 // Compare adds the problems of a pair, unless that was done before.
 func (c *Comparison[S]) Compare(reader, writer S, path string) {
 	pair := schemaPair[S]{reader, writer}
-	if c.checked[pair] || c.isTooComplex() {
+	if c.checked[pair] || c.IsTooComplex() {
 		return
 	}
 
@@ -69,14 +70,14 @@ func (c *Comparison[S]) Compare(reader, writer S, path string) {
 func (c *Comparison[S]) CanRead(reader, writer S) bool {
 	c.steps++
 	pair := schemaPair[S]{reader, writer}
-	if c.failed[pair] || c.isTooComplex() {
+	if c.failed[pair] || c.IsTooComplex() {
 		return false
 	}
 
 	kept, problemCount, pairCount := len(c.problems), c.problemCount, len(c.order)
 	c.Compare(reader, writer, "")
 	if c.problemCount == problemCount {
-		return !c.isTooComplex()
+		return !c.IsTooComplex()
 	}
 
 	// Forget the pairs of this attempt. Their problems must be found again where they count.

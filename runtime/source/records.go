@@ -113,7 +113,26 @@ func (t *Task) ensureTopicAndCheck(ctx context.Context, record *kgo.Record, now 
 		err = fmt.Errorf("producing the record with key %s: %w", shortened(record.Key), err)
 		return false, t.cfg.ErrorPolicy.Handle(policy.KafkaProduce, connectapi.Origin{Topic: record.Topic, Offset: -1}, err)
 	}
+	if limit := t.lastTopic.rules.MaxBatchBytes; limit > 0 && limit < t.lastTopic.maxBatchBytes {
+		return true, t.keepBatchBelow(ctx, limit, record)
+	}
 	return true, nil
+}
+
+// keepBatchBelow is for producers whose batches may be larger than their topic allows, so that a large record gets
+// through if it compresses well. Small records must not add up to such a batch, so it sends those before the record
+// if need be.
+func (t *Task) keepBatchBelow(ctx context.Context, limit int, record *kgo.Record) error {
+	size := kafka.BatchSize(record)
+	if t.unflushedBytes += size; t.unflushedBytes <= limit {
+		return nil
+	}
+
+	t.unflushedBytes = size
+	if t.cfg.ExactlyOnce != nil {
+		return t.cfg.TransactionalProducer.Flush(ctx)
+	}
+	return t.cfg.Producer.Flush(ctx)
 }
 
 // ensureTopic creates the topic of a record before the first record for it, and returns which records the topic takes.
@@ -203,7 +222,7 @@ func produceError(record *kgo.Record, err error) error {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("producing a batch to topic %s: %w: its max.message.bytes was lowered meanwhile, "+
 			"or the settings of the topic could not be read (the right to describe its configuration is missing), "+
-			"or max.request.size and compression.type are both set and the compressed batch is too large: "+
+			"or max.request.size and compression.type are both set and a compressed record is too large: "+
 			"raise max.message.bytes of the topic, or lower max.request.size",
 			record.Topic, err)
 	}

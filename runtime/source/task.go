@@ -91,10 +91,11 @@ type Task struct {
 	acknowledgedRecords atomic.Uint64
 
 	// Only the goroutine that produces records uses these:
-	topicRules map[string]*kafka.TopicRules // of the topics that were written to
-	lastTopic  usedTopic                    // that a record was checked for
-	memory     *recordMemory                // of the batch that is being converted
-	record     transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
+	topicRules     map[string]*kafka.TopicRules // of the topics that were written to
+	lastTopic      usedTopic                    // that a record was checked for
+	unflushedBytes int                          // see keepBatchBelow
+	memory         *recordMemory                // of the batch that is being converted
+	record         transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
 }
 
 // Open fences earlier instances of the task, reads the committed source offsets, and opens the task in its plugin.

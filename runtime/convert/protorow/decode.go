@@ -136,6 +136,7 @@ func (d *Decoder) message(dst []byte, m *message, data []byte, depth int) ([]byt
 	if err := d.findFields(m, data); err != nil {
 		return dst, err
 	}
+	d.found = d.found[:first+len(withoutReplacedMembers(m, d.found[first:]))]
 	byPosition := func(a, b occurrence) int { return cmp.Compare(a.position, b.position) }
 	if found := d.found[first:]; !slices.IsSortedFunc(found, byPosition) {
 		slices.SortStableFunc(found, byPosition)
@@ -153,6 +154,23 @@ func (d *Decoder) message(dst []byte, m *message, data []byte, depth int) ([]byt
 		}
 	}
 	return dst, nil
+}
+
+// withoutReplacedMembers removes the members of a oneof that another one follows: only the last one is set.
+func withoutReplacedMembers(m *message, found []occurrence) []occurrence {
+	const replaced = -1
+	last := map[int]int{} // the position of the last member, by the index of the oneof
+	for i, o := range slices.Backward(found) {
+		oneof := m.fields[o.position].oneof
+		if oneof == nil {
+			continue
+		}
+		if position, isSet := last[oneof.Index()]; isSet && position != o.position {
+			found[i].position = replaced
+		}
+		last[oneof.Index()] = found[i].position
+	}
+	return slices.DeleteFunc(found, func(o occurrence) bool { return o.position == replaced })
 }
 
 // findFields appends the known fields of a message to d.found.
@@ -240,9 +258,33 @@ func (d *Decoder) elements(dst []byte, f *field, start, end, depth int) (_ []byt
 		}
 	}
 	if count > 0 {
+		if f.key != nil && count > 1 {
+			var entries []byte
+			entries, count = withoutReplacedEntries(f, dst[countAt:], count)
+			dst = append(dst[:countAt], entries...)
+		}
 		dst = slices.Insert(dst, countAt, connectapi.AppendBlock(nil, count)...)
 	}
 	return connectapi.AppendEnd(dst), nil
+}
+
+// withoutReplacedEntries returns the encoded entries of a map with only the last value of each key, and their number.
+func withoutReplacedEntries(f *field, encoded []byte, count int) ([]byte, int) {
+	var entries [][]byte
+	positions := map[string]int{} // in entries, by key
+	r := connectapi.NewReader(encoded)
+	for range count {
+		start := r.Offset()
+		key := string(r.Value(f.key.schema).Encoded())
+		r.Skip(f.value.schema)
+
+		if _, isKnown := positions[key]; !isKnown {
+			positions[key] = len(entries)
+			entries = append(entries, nil)
+		}
+		entries[positions[key]] = encoded[start:r.Offset()]
+	}
+	return slices.Concat(entries...), len(entries)
 }
 
 // packed appends the numbers of a list that has one tag for all of them.

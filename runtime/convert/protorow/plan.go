@@ -27,7 +27,8 @@ type field struct {
 	schema *connectapi.Schema
 	value  value // of the field, or of the elements of a list or a map
 	isList bool
-	key    *value // of the keys of a map; nil for everything else
+	oneof  protoreflect.OneofDescriptor // of which the field is a member; nil if it is none, or the only one
+	key    *value                       // of the keys of a map; nil for everything else
 }
 
 // value says how a single value is encoded.
@@ -89,6 +90,9 @@ func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 func (p *planner) field(d protoreflect.FieldDescriptor) (field, error) {
 	doc, params := metaOf(d.Options())
 	f := field{number: d.Number(), isList: d.IsList()}
+	if oneof := d.ContainingOneof(); oneof != nil && oneof.Fields().Len() > 1 {
+		f.oneof = oneof
+	}
 	var builder *connectapi.Builder
 	isOptional := d.HasPresence()
 	switch {

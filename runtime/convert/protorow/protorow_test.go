@@ -265,3 +265,18 @@ func TestDecimalsOfOtherClientsAreText(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestTheLastMemberOfAOneofAndTheLastValueOfAKeyWin(t *testing.T) {
+	decoder := NewDecoder(parse(t, `syntax = "proto3"; message M { oneof o { int32 a = 1; int32 b = 2; } map<int32, int32> m = 3; }`))
+	const members, entries = "\x10\x01\x08\x02", "\x1a\x04\x08\x01\x10\x01" + "\x1a\x04\x08\x05\x10\x06" + "\x1a\x04\x08\x01\x10\x02"
+
+	decoded, err := decoder.Decode(new([]byte), []byte("\x00"+members+entries))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := jsonvalue.Format{}.Append(nil, connectapi.NewValue(decoder.Schema(), decoded))
+	if want := `{"a":2,"b":null,"m":[[1,2],[5,6]]}`; string(got) != want {
+		t.Errorf("got %s (%v), want %s", got, err, want)
+	}
+}

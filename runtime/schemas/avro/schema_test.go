@@ -202,3 +202,26 @@ func TestAmbiguousAliasesAreIncompatible(t *testing.T) {
 		t.Errorf("the problems are %v", problems)
 	}
 }
+
+func TestDataThatStandsForEndlessValuesIsRefused(t *testing.T) {
+	for _, c := range []struct {
+		fieldType, data string
+		isValid         bool
+	}{
+		{`"N"`, "", false},
+		{`{"type":"map","values":"N"}`, strings.Repeat("\x80\x80\x80\x01\x00", 100), false},
+		{`{"type":"array","items":"null"}`, "\x80\x80\x80\x80\x80\x01\x00", false},
+		{`["null","N"]`, "\x04", false},
+		{`"string"`, "\x04a", false},
+		{`{"type":"map","values":"N"}`, "\x02\x02k\x00\x00", true},
+	} {
+		s, err := Parse(`{"type":"record","name":"N","fields":[{"name":"n","type":`+c.fieldType+`}]}`, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if err := s.CheckData([]byte(c.data)); (err == nil) != c.isValid {
+			t.Errorf("%s with %.20q: got %v", c.fieldType, c.data, err)
+		}
+	}
+}

@@ -71,6 +71,10 @@ func (c comparison) canReadAny(reader part, writers []part) bool {
 // with.
 func (c comparison) compareCombinations(readerCriterion, writerCriterion condition, readers, writers []part, path string) {
 	readers, writers = c.distinct(readers), c.distinct(writers)
+	if c.IsTooComplex() {
+		return
+	}
+
 	switch { // with one part, all kinds of combinations are the same
 	case len(writers) == 1:
 		writerCriterion = readerCriterion
@@ -118,6 +122,9 @@ func (c comparison) compareChangedParts(readers, writers []part, path string) {
 func (c comparison) distinct(parts []part) []part {
 	var kept []part
 	for _, p := range parts {
+		if c.IsTooComplex() {
+			break
+		}
 		isKnown := slices.ContainsFunc(kept, func(other part) bool { return c.CanRead(p, other) && c.CanRead(other, p) })
 		if !isKnown {
 			kept = append(kept, p)

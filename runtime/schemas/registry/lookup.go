@@ -51,8 +51,24 @@ func (r *Registry) Locate(ctx context.Context, subject string, id int) string {
 	return subject
 }
 
-// ByID implements [schemas.Registry].
+// ByID implements [schemas.Registry]. It looks in the context in which the subject has the id.
 func (r *Registry) ByID(ctx context.Context, id int, subject string) (schemas.Schema, error) {
+	subject = r.Locate(ctx, subject, id)
+	found, err := r.FindByID(ctx, id, subject)
+	return qualified(found, parseSubject(subject).context), err
+}
+
+// qualified returns a schema whose references name their context, so that a converter can follow them.
+func qualified(s schemas.Schema, context string) schemas.Schema {
+	s.References = slices.Clone(s.References)
+	for i := range s.References {
+		s.References[i].Subject = Qualify(context, s.References[i].Subject)
+	}
+	return s
+}
+
+// FindByID returns the schema with an id in the context that the subject names.
+func (r *Registry) FindByID(ctx context.Context, id int, subject string) (schemas.Schema, error) {
 	var found schemas.Schema
 	err := r.lookup(ctx, func() error {
 		r.view.mu.RLock()
@@ -81,8 +97,10 @@ func (r *Registry) LastID(subject string) int { return r.view.lastID(parseSubjec
 func (r *Registry) ByGUID(ctx context.Context, guid string) (schemas.Schema, error) {
 	var found schemas.Schema
 	err := r.lookup(ctx, func() error {
-		for _, stored := range r.view.schemasByGUID(guid) {
-			found = stored.Schema
+		all := r.view.schemasByGUID(guid)
+		if len(all) > 0 {
+			first := slices.Min(slices.Collect(maps.Keys(all))) // the default context, if that has it
+			found = qualified(all[first].Schema, first)
 			return nil
 		}
 		return schemas.Errorf(schemas.SchemaNotFound, "Schema %s not found", guid)
@@ -123,7 +141,7 @@ func (v *view) schemasByGUID(guid string) map[string]*storedSchema {
 
 // UsersOfID returns the versions that have the schema with an id.
 func (r *Registry) UsersOfID(ctx context.Context, id int, subject string, withDeleted bool) ([]schemas.Version, error) {
-	if _, err := r.ByID(ctx, id, subject); err != nil {
+	if _, err := r.FindByID(ctx, id, subject); err != nil {
 		return nil, err
 	}
 
@@ -135,7 +153,9 @@ func (r *Registry) UsersOfID(ctx context.Context, id int, subject string, withDe
 
 // ByVersion implements [schemas.Registry].
 func (r *Registry) ByVersion(ctx context.Context, subject string, number int) (schemas.Version, error) {
-	return r.FindVersion(ctx, subject, number, false)
+	found, err := r.FindVersion(ctx, subject, number, false)
+	found.Schema = qualified(found.Schema, parseSubject(subject).context)
+	return found, err
 }
 
 // FindVersion returns a version of a subject, which may be [schemas.Latest].

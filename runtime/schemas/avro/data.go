@@ -1,0 +1,106 @@
+package avro
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// Limits of CheckData. Some values take no bytes, and a record can contain itself, so short data can stand for any
+// number of values.
+const (
+	maxDataDepth  = 1000
+	maxDataValues = 1 << 20
+)
+
+var errMalformedData = errors.New("the data does not fit its schema")
+
+// CheckData returns an error unless data is exactly one value of the schema, of a size that is safe to decode with a
+// library that believes the counts in it.
+func (s *Schema) CheckData(data []byte) error {
+	c := dataChecker{rest: data}
+	c.value(s, 0)
+	if c.err == nil && len(c.rest) > 0 {
+		return fmt.Errorf("%d bytes too many", len(c.rest))
+	}
+	return c.err
+}
+
+// dataChecker walks through data. It does nothing after an error.
+type dataChecker struct {
+	rest   []byte
+	values int
+	err    error
+}
+
+func (c *dataChecker) value(s *Schema, depth int) {
+	if c.err != nil {
+		return
+	}
+	if c.values++; c.values > maxDataValues || depth > maxDataDepth {
+		c.err = fmt.Errorf("the data has more than %d values, or is nested deeper than %d", maxDataValues, maxDataDepth)
+		return
+	}
+
+	switch s.Kind {
+	case Boolean:
+		c.skip(1)
+	case Float:
+		c.skip(4)
+	case Double:
+		c.skip(8)
+	case Fixed:
+		c.skip(int64(s.Size))
+	case Int, Long, Enum:
+		c.number()
+	case String, Bytes:
+		c.skip(c.number())
+	case Array, Map:
+		c.blocks(s, depth)
+	case Record:
+		for _, f := range s.Fields {
+			c.value(f.Type, depth+1)
+		}
+	case Union:
+		branch := c.number()
+		if branch < 0 || branch >= int64(len(s.Branches)) {
+			c.err = errMalformedData
+			return
+		}
+		c.value(s.Branches[branch], depth+1)
+	}
+}
+
+func (c *dataChecker) blocks(s *Schema, depth int) {
+	for count := c.number(); count != 0 && c.err == nil; count = c.number() {
+		if count < 0 { // the size of the block follows
+			count = -count
+			c.number()
+		}
+		for ; count != 0 && c.err == nil; count-- {
+			if s.Kind == Map {
+				c.skip(c.number())
+			}
+			c.value(s.Elem, depth+1)
+		}
+	}
+}
+
+func (c *dataChecker) number() int64 {
+	n, size := binary.Varint(c.rest)
+	if size == 0 {
+		size = -1 // the data has ended
+	}
+	c.skip(int64(size))
+	return n
+}
+
+func (c *dataChecker) skip(size int64) {
+	switch {
+	case c.err != nil:
+	case size < 0 || size > int64(len(c.rest)):
+		c.err = errMalformedData
+	default:
+		c.rest = c.rest[size:]
+	}
+}
