@@ -35,12 +35,13 @@ compile: tools/bin/gotestsum ## compile what the tests need, which takes some mi
 	@CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $(PACKAGES))
 	@CGO_ENABLED=0 $(GO) build -trimpath $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./internal/e2e/... ./cmd/... ./connectors/...)
 
+# go vet is part of make lint.
 unit: tools/bin/gotestsum ## unit tests with the race detector
-	CGO_ENABLED=1 tools/bin/gotestsum --format pkgname -- -race -timeout 20m $(PACKAGES)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m $(PACKAGES)
 
 # They are built with the flags of the binaries that they start, so that each package is compiled only once.
 integration: tools/bin/gotestsum ## suites against real servers and killed processes
-	CGO_ENABLED=0 tools/bin/gotestsum --format testname -- -trimpath -timeout 20m -count 1 -parallel 4 ./internal/e2e/...
+	CGO_ENABLED=0 tools/bin/gotestsum --format testname -- -trimpath -vet=off -timeout 20m -count 1 -parallel 4 ./internal/e2e/...
 
 # Random tests begin with the same seed each time in make test, with another in these; testenv.Seed logs it.
 chaos clients: export PENSTOCK_TEST_SEED = $(shell date +%s%N)

@@ -50,7 +50,7 @@ func BuildIn(t testing.TB, dir, pkg string) string {
 
 	// The number keeps packages apart whose folders have the same name: most are called "plugin".
 	executable := filepath.Join(builds.dir, fmt.Sprintf("%s-%d", filepath.Base(pkg), len(builds.executables)))
-	cmd := exec.Command("go", "build", "-o", executable, pkg)
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", executable, pkg)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {

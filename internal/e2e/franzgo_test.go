@@ -20,7 +20,7 @@ func TestFranzGoOwn(t *testing.T) {
 	b.Start(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", "test", "-count", "1", "-timeout", "5m", "-skip", "Share|TestConsumeRegex$|Fuzz", "github.com/twmb/franz-go/pkg/kgo")
+	cmd := exec.CommandContext(ctx, "go", "test", "-trimpath", "-vet=off", "-count", "1", "-timeout", "5m", "-skip", "Share|TestConsumeRegex$|Fuzz", "github.com/twmb/franz-go/pkg/kgo")
 	cmd.Dir = testenv.Root()
 	cmd.Env = append(os.Environ(), "KGO_SEEDS="+b.Addr, "KGO_TEST_RF=1", "KGO_TEST_RECORDS="+cmp.Or(os.Getenv("KGO_TEST_RECORDS"), "5000"))
 	if out, err := cmd.CombinedOutput(); err != nil {

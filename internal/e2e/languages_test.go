@@ -130,7 +130,7 @@ func python(ctx context.Context, t *testing.T, which string) func(...string) *ex
 func saramaProgram(ctx context.Context, t *testing.T) func(...string) *exec.Cmd {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "sarama")
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", bin, ".")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-w", "-o", bin, ".")
 	cmd.Dir = filepath.Join(testenv.Root(), "internal/e2e/testdata/sarama")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("building the Sarama program: %v\n%s", err, out)

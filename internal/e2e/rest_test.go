@@ -144,8 +144,8 @@ func TestRESTShapes(t *testing.T) {
 	in := filepath.Join(s.Dir, "in.txt")
 	write(t, in, "one\n")
 	worker := strings.TrimPrefix(s.REST, "http://")
-	a := call(t, s, "POST", "/connectors", fmt.Sprintf(`{"name":"a","config":{"connector.class":"FileStreamSource","file":%q,"topic":"t","tasks.max":1,"key.converter.schemas.enable":false}}`, in))
-	cfg := fmt.Sprintf(`{"connector.class":"FileStreamSource","file":%q,"key.converter.schemas.enable":"false","name":"a","tasks.max":"1","topic":"t"}`, in)
+	a := call(t, s, "POST", "/connectors", fmt.Sprintf(`{"name":"a","config":{"connector.class":"FileStreamSource","file":%q,"topic":"t","tasks.max":1,"errors.log.enable":false}}`, in))
+	cfg := fmt.Sprintf(`{"connector.class":"FileStreamSource","errors.log.enable":"false","file":%q,"name":"a","tasks.max":"1","topic":"t"}`, in)
 	if want := `{"name":"a","config":` + cfg + `,"tasks":[],"type":"source"}`; a.body != want {
 		t.Errorf("create answered %s\nnot %s", a.body, want)
 	}

@@ -95,7 +95,7 @@ func (c *JavaConnect) launch(t testing.TB) {
 	script := filepath.Join(Root(), "internal/testenv/parts/kafka/start-connect.sh")
 
 	cmd := exec.Command("bash", script, kafkaLib(t), c.Dir, c.broker, strconv.Itoa(c.port), filepath.Join(c.Dir, "plugins"))
-	cmd.Env = append(os.Environ(), "CONNECT_EXTRA=offset.flush.interval.ms=1000")
+	cmd.Env = append(os.Environ(), "CONNECT_EXTRA=offset.flush.interval.ms=1000\nplugin.discovery=service_load", shortLivedJava)
 	var err error
 	if c.process, err = start(filepath.Join(c.Dir, "log"), cmd); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func KafkaTool(ctx context.Context, t testing.TB, class string, args ...string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return exec.CommandContext(ctx, java, append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", lib + "/*", class}, args...)...)
+	return exec.CommandContext(ctx, java, append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", lib + "/*", class}, args...)...)
 }
 
 // kafkaLib returns the folder with Apache Kafka's jars.
@@ -74,7 +74,7 @@ func StartKafka(t testing.TB, settings ...string) string {
 	lib, dir := kafkaLib(t), t.TempDir()
 	port := freePorts(2) // Kafka's controller listens on the second one
 	cmd := exec.Command("bash", filepath.Join(Root(), "internal/testenv/parts/kafka/start-broker.sh"), lib, dir, strconv.Itoa(port))
-	cmd.Env = append(os.Environ(), "KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m")
+	cmd.Env = append(os.Environ(), "KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava)
 	p, err := start(filepath.Join(dir, "log"), cmd)
 	if err != nil {
 		t.Fatal(err)
@@ -89,3 +89,6 @@ func StartKafka(t testing.TB, settings ...string) string {
 	}
 	return addr
 }
+
+// shortLivedJava is an environment variable for Java servers of tests. They end before the optimizing compiler pays off.
+const shortLivedJava = "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
