@@ -115,7 +115,9 @@ func describeJSONError(err error, body []byte, offset int64, v any) *api.Error {
 func jsonType(kind string) string {
 	kind, _, _ = strings.Cut(kind, " ")
 	switch kind {
-	case "array":
+	case "int", "int32", "int64":
+		return "a whole number"
+	case "array", "slice":
 		return "an array"
 	case "object", "map", "struct":
 		return "an object"

@@ -43,7 +43,7 @@ func (r *Runner) ensureProcess(desired DesiredState) bool {
 	if p.running != nil && desired.connectorClass() != p.className {
 		for _, t := range r.tasks {
 			if t.phase.isAlive() {
-				t.stop(eventRestart, desired.MembershipLost)
+				t.stop(desired.MembershipLost)
 			}
 		}
 		if r.hasLiveTasks() {

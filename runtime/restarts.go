@@ -80,7 +80,8 @@ func (r *Runner) requestRestart(ctx context.Context, restart func(done chan<- er
 // restartTask stops a task that runs, and starts it as soon as it has ended. Its earlier failures don't count any more.
 func (r *Runner) restartTask(id int) {
 	if t, ok := r.tasks[id]; ok {
-		t.stop(eventRestart, r.desiredState().MembershipLost)
+		t.stop(r.desiredState().MembershipLost)
+		t.handle(eventRestart) // in case it has ended already
 	}
 	delete(r.taskRetries, id)
 	r.statuses.reportAgain(id)

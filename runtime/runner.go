@@ -226,7 +226,7 @@ func (r *Runner) shutDown() {
 	desired := r.desiredState()
 	for id, t := range r.tasks {
 		if t.phase.isAlive() {
-			t.stop(eventUnwanted, desired.MembershipLost)
+			t.stop(desired.MembershipLost)
 		} else {
 			delete(r.tasks, id)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
-// task is one start of a task on this worker. Only the loop's goroutine uses its phase and what is below it.
+// task is one start of a task on this worker.
 type task struct {
 	id      int
 	spec    TaskSpec
@@ -23,6 +23,7 @@ type task struct {
 	cancel  context.CancelCauseFunc // stops the task
 	ended   chan struct{}           // closed when the loop knows that it has ended
 
+	// Only the loop's goroutine uses these:
 	phase    taskPhase
 	openedAt time.Time      // when the plugin opened it; zero: never
 	waits    waiting.Reason // what it waits for
@@ -30,9 +31,10 @@ type task struct {
 
 func (t *task) handle(event taskEvent) { t.phase = t.phase.next(event) }
 
-// stop lets a task that is alive drain. It does not wait for that. The event tells what comes afterwards.
-func (t *task) stop(event taskEvent, isMembershipLost bool) {
-	t.handle(event)
+// stop lets a task that is alive drain. It does not wait for that. When the task has ended, a new one is started
+// if the desired state has it, so this also restarts a task.
+func (t *task) stop(isMembershipLost bool) {
+	t.handle(eventStop)
 
 	var cause error
 	if isMembershipLost {
@@ -59,10 +61,7 @@ func (r *Runner) hasLiveTasks() bool {
 func (r *Runner) stopUnwantedTasks(desired DesiredState) {
 	for id, t := range r.tasks {
 		switch {
-		case desired.wants(t):
-			if t.phase == phaseStopping { // wanted again before it has ended
-				t.handle(eventRestart)
-			}
+		case desired.wants(t): // it stays
 
 		case !t.phase.isAlive():
 			delete(r.tasks, id)
@@ -70,12 +69,8 @@ func (r *Runner) stopUnwantedTasks(desired DesiredState) {
 			r.statuses.forget(id)
 
 		default:
-			event := eventUnwanted
-			if desired.wantsTask(id) {
-				event = eventRestart
-			}
 			delete(r.taskRetries, id)
-			t.stop(event, desired.MembershipLost)
+			t.stop(desired.MembershipLost)
 		}
 	}
 
@@ -152,7 +147,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	if err := errors.Join(connectorErr, taskErr); err != nil {
 		return fmt.Errorf("starting the task: %w", err)
 	}
-	defer func() { err = connectorConfig.Error(taskConfig.Error(err)) }() // without values that references stand for
+	defer func() { err = connectorConfig.Error(taskConfig.Error(err)) }() // redacts secrets
 
 	log := r.log.With("task", t.id)
 	builder := taskBuilder{
@@ -228,7 +223,7 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 	defer close(t.ended)
 	isClosing := r.ctx.Err() != nil
 	isWanted := r.desiredState().wantsTask(t.id)
-	wasStopped := t.phase == phaseStopping || t.phase == phaseRestarting
+	wasStopped := t.phase == phaseStopping
 	hasProcessDied := wait.IsClosed(t.process.Done())
 
 	switch {

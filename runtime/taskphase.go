@@ -6,14 +6,12 @@ package runtime
 //
 // Each of these phases may lead to one of the following:
 //
-//	stopping      it drains                    ──> it is removed
-//	restarting    it drains                    ──> a new task takes its place
+//	stopping      it drains                    ──> it is removed; if it is still wanted, a new task takes its place
 //	replaceable   it has ended                 ──> a new task takes its place as soon as possible
 //	failed        it has ended with an error   ──> a new task takes its place when its retry is due
 //	finished      it has ended by itself       ──> it stays until it is unwanted
 //
-// A task that is stopping becomes restarting if it is wanted again. One that has failed or finished becomes replaceable
-// when a user restarts it, or when its plugin process dies.
+// A task that has failed or finished becomes replaceable when a user restarts it, or when its plugin process dies.
 type taskPhase int
 
 const (
@@ -21,7 +19,6 @@ const (
 	phaseRunning
 	phasePaused
 	phaseStopping
-	phaseRestarting
 
 	phaseReplaceable
 	phaseFailed
@@ -35,8 +32,8 @@ const (
 	eventOpened      taskEvent = iota // the plugin has opened it
 	eventPause                        // the user pauses the connector
 	eventResume                       // the user resumes the connector
-	eventUnwanted                     // it should not run here any more
-	eventRestart                      // it should be started again, perhaps with another configuration
+	eventStop                         // it should drain and end
+	eventRestart                      // it has ended, and should be started again
 	eventFailed                       // it has ended with an error
 	eventFinished                     // it has ended by itself
 	eventProcessDied                  // it has ended, and its plugin process has died
@@ -60,15 +57,14 @@ func (p taskPhase) next(event taskEvent) taskPhase {
 		if p == phasePaused {
 			return phaseRunning
 		}
-	case eventUnwanted:
+	case eventStop:
 		if p.isAlive() {
 			return phaseStopping
 		}
 	case eventRestart:
-		if p.isAlive() {
-			return phaseRestarting
+		if !p.isAlive() {
+			return phaseReplaceable
 		}
-		return phaseReplaceable
 	case eventFailed:
 		return phaseFailed
 	case eventFinished:

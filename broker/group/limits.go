@@ -61,12 +61,14 @@ func (r *JoinRequest) check() error {
 	return nil
 }
 
-// memory estimates how many bytes the member takes that the request describes. The client id counts several times,
-// because the member id contains it as well.
+// memory estimates how many bytes the member takes that the request describes. The client id counts three times:
+// once for itself, once as part of the member id, and once more to be safe.
 func (r *JoinRequest) memory() int64 {
+	const protocolCost = 40 // of the struct, also if it is empty
+
 	n := int64(memberCost + len(r.InstanceID) + 3*len(r.Client.ID) + len(r.ProtocolType))
 	for _, p := range r.Protocols {
-		n += int64(len(p.Name) + len(p.Metadata))
+		n += int64(protocolCost + len(p.Name) + len(p.Metadata))
 	}
 	return n
 }

@@ -225,3 +225,13 @@ func TestLargeAssignmentsAreRefused(t *testing.T) {
 		t.Errorf("%v", synced.Err)
 	}
 }
+
+func TestEmptyProtocolsCountAsMemory(t *testing.T) {
+	c, _ := open(t, t.TempDir(), testConfig())
+	r := joinRequest("g", "")
+	r.Protocols = append(r.Protocols, make([]Protocol, 700_000)...)
+
+	if joined := c.Join(t.Context(), r); !errors.Is(joined.Err, ErrLimit) {
+		t.Errorf("got %v", joined.Err)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/index"
 )
 
 // TestMissingSegmentIsReported: with its index, the store starts without a segment, and health names the file.
@@ -41,6 +42,22 @@ func TestMissingSegmentIsReported(t *testing.T) {
 	}
 	if p := result.Parts[1]; p.Err != nil {
 		t.Errorf("reading a later record: %v", p.Err)
+	}
+}
+
+func TestScrubKeepsDamageInTheSegmentThatItDoesNotRead(t *testing.T) {
+	o, _ := filledDirectory(t)
+	s := start(t, "/data", o)
+	current, _ := s.dir.Log.SegmentOf(s.dir.Log.Durable() - 1)
+	file := s.dir.SegmentPath(index.StoreMain, current.First)
+	s.damage.Note(commitlog.Damage{File: file, From: current.First, Reason: "a reader has found it"})
+
+	if err := s.maintenance.Scrub(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := s.Health(); !isDamage(err, file) {
+		t.Errorf("health is %v", err)
 	}
 }
 

@@ -124,7 +124,7 @@ func creditBytes(m *connectpb.Credit) (int, error) {
 	return int(m.GetBytes()), nil
 }
 
-// shorten returns a text for people with at most maxBytes bytes, and how many were left out.
+// shorten cuts a text for people after maxBytes bytes, and appends a note that says how many were left out.
 func shorten(text string, maxBytes int) string {
 	if len(text) <= maxBytes {
 		return text

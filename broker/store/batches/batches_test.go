@@ -122,7 +122,7 @@ func TestDamageIsRememberedOnce(t *testing.T) {
 		t.Fatalf("%d places are known, want 2: %v", d.Count(), d.Err())
 	}
 
-	d.Replace(nil)
+	d.Replace(nil, nil)
 	if err := d.Err(); err != nil {
 		t.Fatalf("after everything was found in order: %v", errors.Unwrap(err))
 	}

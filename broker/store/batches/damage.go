@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/penstockio/penstock/broker/commitlog"
@@ -68,13 +70,13 @@ func (d *Damage) NoteUnreadable(err error, e *index.Entry) bool {
 	return true
 }
 
-// Replace forgets all places but those found when everything was checked. So damage in segments that were deleted since
-// is forgotten.
-func (d *Damage) Replace(found []commitlog.Damage) {
+// Replace forgets all places but those that a scrub has found, and those in files that it did not check. So damage in
+// segments that were deleted since is forgotten.
+func (d *Damage) Replace(found []commitlog.Damage, uncheckedFiles []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	clear(d.places)
+	maps.DeleteFunc(d.places, func(at place, _ commitlog.Damage) bool { return !slices.Contains(uncheckedFiles, at.file) })
 	for _, x := range found {
 		if len(d.places) < MaxDamagedPlaces {
 			d.places[place{x.File, x.From}] = x

@@ -20,7 +20,7 @@
 //     snapshot's is in the snapshot.
 //  3. What a relocation removed stays removed: before a cold segment is deleted, its removals are repeated in a new
 //     relocation for as long as the main log may still hold the records.
-//  4. Every job can be stopped in the middle, and goes on after a restart.
+//  4. Every job can be stopped in the middle, and goes on after a restart. Only scrubbing begins again from the start.
 //  5. A batch that can't be read is left where it is, and its segment with it. No job fails because of it. In the cold
 //     log all later segments stay, too, since they are deleted in order.
 //

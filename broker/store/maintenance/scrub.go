@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/store/batches"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // scrubInterval is the time from the beginning of one check to that of the next. A check takes longer if there is more
@@ -31,12 +32,7 @@ func (s *scrubber) repeat(ctx context.Context) {
 				"error", err)
 		}
 
-		timer := time.NewTimer(max(scrubInterval-time.Since(began), time.Minute))
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		}
-		timer.Stop()
+		wait.Sleep(ctx, max(scrubInterval-time.Since(began), time.Minute))
 	}
 }
 
@@ -47,6 +43,7 @@ func (s *scrubber) run(ctx context.Context) error {
 	}
 
 	found := s.missingSegments()
+	mainEnd, coldEnd := s.Dir.Log.Durable(), s.Dir.ColdLog.Durable()
 	for _, log := range []*commitlog.Log{s.Dir.Log, s.Dir.ColdLog} {
 		for _, segment := range fullSegments(log, log.Durable()) {
 			report, err := log.VerifySegment(segment.First, pace)
@@ -69,9 +66,19 @@ func (s *scrubber) run(ctx context.Context) error {
 		return err
 	}
 
-	s.Damage.Replace(found)
+	s.Damage.Replace(found, append(s.filesFrom(index.StoreMain, mainEnd), s.filesFrom(index.StoreCold, coldEnd)...))
 	s.metrics.lastScrub.SetToCurrentTime()
 	return nil
+}
+
+// filesFrom returns the files of the segments that were not full when a log ended at a position.
+func (s *scrubber) filesFrom(store uint8, end int64) (files []string) {
+	for _, segment := range s.Batches.LogOf(store).Segments() {
+		if segment.End >= end {
+			files = append(files, s.Dir.SegmentPath(store, segment.First))
+		}
+	}
+	return files
 }
 
 // missingSegments returns the segments whose file is not there though batches live in them. The logs alone can't tell

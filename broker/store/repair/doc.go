@@ -6,7 +6,7 @@
 // for data that went back to an earlier state in a way that the broker can't notice.
 //
 // LossCheck is for a store that builds the index again at its start. The store refuses to start if records are gone that
-// were neither deleted nor given up by a repair.
+// were neither deleted nor given up by a repair. After a repair it notices only some new losses, see isAccepted.
 //
 // Invariants:
 //

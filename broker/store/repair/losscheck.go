@@ -123,18 +123,18 @@ func (c *LossCheck) Finish() error {
 
 // addGap notes that offsets are missing before an entry, or before the end of the queue if there is none. It is a loss
 // if a missing segment explains it and no repair has accepted it.
-func (c *LossCheck) addGap(to int64, before *index.Entry) {
+func (c *LossCheck) addGap(to int64, next *index.Entry) {
 	if c.found != nil {
 		return
 	}
 	if c.isAccepted() {
-		c.logger.Warn("records are missing, as a repair accepted",
+		c.logger.Warn("records are missing, probably those whose loss a repair accepted",
 			"queue", c.current.id, "from", c.current.next, "to", to-1)
 		return
 	}
 
 	for _, m := range c.missing {
-		if !c.mayExplain(m, before) {
+		if !c.mayExplain(m, next) {
 			continue
 		}
 		c.found = &commitlog.CorruptError{
@@ -149,12 +149,13 @@ func (c *LossCheck) addGap(to int64, before *index.Entry) {
 	}
 }
 
-// isAccepted reports whether a repair has accepted the gap after the last entry. It has not if that entry was appended
-// after the repair.
+// isAccepted reports whether the gap after the last entry counts as accepted by a repair. A repair does not list gaps.
+// It only stores where the main log ended then, so a gap is known to be newer only if the entry before it lies beyond
+// that position. All other gaps pass with a warning, even if they are newer.
 func (c *LossCheck) isAccepted() bool {
 	accepted, last := c.dir.Meta.AcceptedLossEnd, &c.current.last
-	isBehind := c.current.hasLast && last.Store == index.StoreMain && last.Position >= accepted
-	return accepted > 0 && !isBehind
+	isAfterRepair := c.current.hasLast && last.Store == index.StoreMain && last.Position >= accepted
+	return accepted > 0 && !isAfterRepair
 }
 
 // mayExplain reports whether missing segments may have held the batches between the last entry and the next one, which
