@@ -95,7 +95,7 @@ func (b *Batch) Position(p Partition, o Offset) {
 
 // AckOnly is like Position, but the worker does not store the offset. It only passes it to [Acker.Ack] when
 // all rows before it are durable. That is meant for sources which themselves remember what was acknowledged,
-// such as message queues.
+// such as message queues. Such a source repeats rows after a crash before Ack, so it can't be exactly-once.
 func (b *Batch) AckOnly(p Partition, o Offset) {
 	b.marks = append(b.marks, Mark{RowsBefore: b.count, Partition: p, Offset: o, AckOnly: true})
 }

@@ -14,7 +14,8 @@ type flushState struct {
 	done <-chan struct{} // closed when the last flush has ended; nil before the first
 }
 
-// Flush writes what is in memory to disk and waits until that is done.
+// Flush writes what is in memory to disk and waits until that is done. That shortens the replay after a crash. It is
+// also required before a log segment is deleted, because its frames can't be replayed afterwards.
 func (d *DB) Flush(ctx context.Context) error {
 	for { // a flush that was under way already may not cover everything, so another one has to follow
 		done, isNew, err := d.beginFlush()

@@ -55,10 +55,13 @@ func (d Defaults) resolve(own map[string]string) Config {
 		v, _ := d.Get(LookupKey(name))
 		return v
 	}
-	// Values were checked when they were set, so they can be parsed. If one can't after all, it counts as zero: the
-	// broker must be able to start.
+	// Values were checked when they were set, so they can be parsed. If one can't after all, it counts as -1: the
+	// broker must be able to start, and a retention of 0 would delete everything.
 	number := func(name string) int64 {
-		n, _ := strconv.ParseInt(value(name), 10, 64)
+		n, err := strconv.ParseInt(value(name), 10, 64)
+		if err != nil {
+			return -1
+		}
 		return n
 	}
 	dirtyRatio, _ := strconv.ParseFloat(value(MinCleanableDirtyRatio), 64)

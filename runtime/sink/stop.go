@@ -51,8 +51,7 @@ const (
 	leaveTimeout = 2 * time.Second
 )
 
-// closeClient closes the client. One with a group.instance.id does not leave its group by that, so Run calls leaveGroup
-// afterwards, also before a restart.
+// closeClient closes the client. One with a group.instance.id does not leave its group by that; that takes leaveGroup.
 func (t *Task) closeClient() {
 	timer := time.AfterFunc(closeTimeout, t.dropClient)
 	t.client.CloseAllowingRebalance()

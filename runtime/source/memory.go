@@ -10,6 +10,8 @@ import (
 // recordMemory is the memory for the records of one batch, which must live until the broker has acknowledged them.
 // Allocating it anew would cost as much as converting them, so large batches use chunks that earlier ones have released.
 // Small batches allocate what they need: thousands of them may wait for the broker at once.
+//
+// Only at-least-once tasks release chunks. Exactly-once tasks don't track when a batch is acknowledged.
 type recordMemory struct {
 	rowsLeft int // how many more records the batch may need
 
@@ -31,7 +33,8 @@ type (
 	byteChunk   [64 << 10]byte
 )
 
-// maxChunks bounds the chunks of either kind that a batch holds. Converters can make a batch any number of times as large.
+// maxChunks bounds the chunks of either kind that a batch holds.
+// The records of a batch can be far larger than its rows, for example with a schema in each.
 const maxChunks = 512
 
 var (

@@ -135,7 +135,8 @@ type committable struct {
 	lastBatch uint64 // all batches up to this one can be acknowledged; 0: none
 }
 
-// takeCommittable returns what became committable since the last call.
+// takeCommittable returns the source offsets that became committable since the last call, and the last acknowledged
+// batch, which may be the same as then.
 func (s *submittedBatches) takeCommittable() committable {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +146,8 @@ func (s *submittedBatches) takeCommittable() committable {
 	return c
 }
 
-// putBack returns source offsets that could not be committed. Newer offsets of the same partitions win.
+// putBack returns source offsets that could not be committed. Newer offsets of the same partitions win. The task
+// is about to end then, but without them one more commit would acknowledge their batches to the plugin (I2).
 func (s *submittedBatches) putBack(c committable) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
