@@ -75,6 +75,11 @@ func schemaOfType(t reflect.Type, name string, depth int) (*Schema, error) {
 		return NewMap(keys, values).Build()
 
 	case reflect.Struct:
+		if t.NumField() > 0 && len(structFieldsOf(t)) == 0 {
+			return nil, fmt.Errorf("type %s has no exported field, so its content would be lost: "+
+				"use a string, or build the schema with NewStruct", t)
+		}
+
 		builder := NewStruct(name)
 		for _, f := range structFieldsOf(t) {
 			if f.badOption != "" {
@@ -128,7 +133,8 @@ func structFieldsOf(t reflect.Type) []structField {
 	return fields
 }
 
-// representsStruct reports whether a Go value stands for a whole struct, or for null.
+// representsStruct reports whether a Go value stands for a whole struct, and not for its first field. Writer.Any
+// takes both. Nil counts as a whole struct that is null.
 func representsStruct(value any) bool {
 	switch value.(type) {
 	case nil, *Struct, map[string]any:

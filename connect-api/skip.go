@@ -246,7 +246,7 @@ func (r *Reader) SkipFields(s *Schema, first, end int) {
 
 // skipSlowly is Skip without skipFast.
 func (r *Reader) skipSlowly(s *Schema) {
-	if s.optional && !r.Union() {
+	if s.optional && !r.Union() { // it is null
 		return
 	}
 	r.skipSlowlyPresent(s)

@@ -269,3 +269,9 @@ func TestErrorsNameTheValueThatHasTheWrongType(t *testing.T) {
 		}
 	}
 }
+
+func TestSchemaOfRefusesTypesWhoseContentIsHidden(t *testing.T) {
+	if s, err := SchemaOf[struct{ Amount big.Int }]("s"); err == nil {
+		t.Errorf("got %s", s)
+	}
+}

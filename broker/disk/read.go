@@ -65,7 +65,8 @@ func (f osFile) Misses() uint64 { return f.misses.Load() }
 
 // Cached uses the system call cachestat, which Linux has since 6.5. On older kernels it always returns false.
 func (f osFile) Cached(off int64, n int) (isCached bool) {
-	// The answer decides whether a batch is sent from its file. That needs sendfile, and a count of the misses.
+	// The answer decides whether a batch is sent from its file. That needs sendfile. It also needs the count of
+	// cache misses: the log does not send unchecked what the kernel may have read from the disk since its last check.
 	if !canReadWithoutWaiting.Load() || !canSendFiles.Load() {
 		return false
 	}

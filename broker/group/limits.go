@@ -11,9 +11,9 @@ import (
 // Config.MaxMemory limits the members and offsets of all groups together. What is there when the broker starts stays,
 // even if it is above the limits: only growth is refused.
 const (
-	maxNameLength = 1024     // of the names of groups, instances, protocols and protocol types
-	maxMemberSize = 1 << 20  // of one member, without its assignment
-	maxGroupSize  = 16 << 20 // of all members of a group together, with their assignments
+	maxNameLength  = 1024     // of the names of groups, instances, protocols and protocol types
+	maxMemberBytes = 1 << 20  // of one member, without its assignment
+	maxGroupBytes  = 16 << 20 // of all members of a group together, with their assignments
 )
 
 // The memory that each thing takes, besides the strings and bytes that clients send.
@@ -54,9 +54,9 @@ func (r *JoinRequest) check() error {
 			ErrLimit, r.Group, longestName, maxNameLength, kerr.InvalidRequest)
 	}
 
-	if size := r.memory(); size > maxMemberSize {
+	if size := r.memory(); size > maxMemberBytes {
 		return fmt.Errorf("%w: a member of group %q describes itself with %d bytes, the limit is %d: %w",
-			ErrLimit, r.Group, size, maxMemberSize, kerr.InvalidRequest)
+			ErrLimit, r.Group, size, maxMemberBytes, kerr.InvalidRequest)
 	}
 	return nil
 }
@@ -146,17 +146,18 @@ func (g *group) checkMemberMemory(added int64) error {
 	if added <= 0 {
 		return nil
 	}
-	if g.memberMemory+added > maxGroupSize {
+	if g.memberMemory+added > maxGroupBytes {
 		return fmt.Errorf("%w: the members of group %q take %d bytes and would take %d more, above %d: %w",
-			ErrLimit, g.id, g.memberMemory, added, maxGroupSize, kerr.GroupMaxSizeReached)
+			ErrLimit, g.id, g.memberMemory, added, maxGroupBytes, kerr.GroupMaxSizeReached)
 	}
 	return g.coordinator.checkMemory(added, kerr.GroupMaxSizeReached)
 }
 
-// checkOffsetMemory returns an error if there is no memory for the offsets of a commit. They replace those in replaced:
-// a commit that takes no more memory than these is always possible.
+// checkOffsetMemory returns an error if there is no memory for the offsets of a commit. current holds the group's
+// committed offsets, or the pending ones of a transaction. A commit that takes no more memory than the offsets it
+// replaces there is always possible.
 func checkOffsetMemory[O interface{ memory() int64 }](
-	c *Coordinator, offsets []PartitionOffset, replaced partitionMap[O],
+	c *Coordinator, offsets []PartitionOffset, current partitionMap[O],
 ) error {
 	var total int64
 	for i := range offsets {
@@ -175,7 +176,7 @@ func checkOffsetMemory[O interface{ memory() int64 }](
 	for t, partitions := range last {
 		for partition, memory := range partitions {
 			added += memory
-			if old, exists := replaced.get(t, partition); exists {
+			if old, exists := current.get(t, partition); exists {
 				added -= old.memory()
 			}
 		}

@@ -56,13 +56,13 @@ func TestLargeMembersAreRefused(t *testing.T) {
 		"instance id":   {func(r *JoinRequest) { r.InstanceID = longName }, kerr.InvalidRequest},
 		"protocol name": {func(r *JoinRequest) { r.Protocols[0].Name = longName }, kerr.InvalidRequest},
 		"metadata": {
-			func(r *JoinRequest) { r.Protocols[0].Metadata = make([]byte, maxMemberSize) },
+			func(r *JoinRequest) { r.Protocols[0].Metadata = make([]byte, maxMemberBytes) },
 			kerr.InvalidRequest,
 		},
 		"metadata and very many protocols": {
 			func(r *JoinRequest) {
 				r.Protocols = make([]Protocol, 40_000)
-				r.Protocols[0].Metadata = make([]byte, maxMemberSize)
+				r.Protocols[0].Metadata = make([]byte, maxMemberBytes)
 			},
 			kerr.InvalidRequest,
 		},
@@ -218,7 +218,7 @@ func TestLargeAssignmentsAreRefused(t *testing.T) {
 		Group:       "g",
 		Generation:  joined.Generation,
 		MemberID:    joined.MemberID,
-		Assignments: map[string][]byte{joined.MemberID: make([]byte, maxGroupSize)},
+		Assignments: map[string][]byte{joined.MemberID: make([]byte, maxGroupBytes)},
 	})
 
 	if !errors.Is(synced.Err, kerr.GroupMaxSizeReached) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 )
 
@@ -230,6 +230,13 @@ func (st *sourceTest) testStopWaitsForLastAck(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
+	const patience = 100 * time.Millisecond // a task that does not wait ends its stream at once
+	if b, err := s.Recv(contextFor(t, patience)); err == io.EOF {
+		t.Fatal("the task was closed before its batches were acknowledged")
+	} else if err == nil {
+		unacknowledged = append(unacknowledged, b)
+	}
+
 	next := st.resumeAt
 	for _, b := range unacknowledged {
 		next = st.handleBatch(t, s, b, next)

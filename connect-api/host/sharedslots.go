@@ -54,7 +54,7 @@ func (s *sharedSlots) release(numbers []uint32) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, number := range numbers {
-		if s.region.Slot(number) == nil || s.slots[number].isOurs {
+		if s.region.Slot(number) == nil || s.slots[number].isOurs { // a nil region has no slots
 			return fmt.Errorf("it granted slot %d of shared memory, which was not its own", number)
 		}
 		s.slots[number].isOurs = true

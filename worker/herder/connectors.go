@@ -196,7 +196,7 @@ func validationError(err error) error {
 	case errors.Is(err, runtime.ErrNoClass), errors.As(err, &tooManyKeys):
 		return errs.Errorf(errs.Invalid, "%v", err)
 	case errors.As(err, &unknownClass):
-		return errs.Errorf(errs.Failed, "%v", err)
+		return errs.Errorf(errs.Failed, "%v", err) // not NotFound, which would mean that the connector is missing
 	}
 	return err
 }

@@ -154,7 +154,8 @@ func (m *membership) awaitBroker(ctx context.Context) {
 }
 
 // awaitRejoined waits while the worker is about to become a member again. It returns an error if the worker is out
-// of its group for an unknown time, or is no member again when ctx ends.
+// of its group for an unknown time, or has still not rejoined when ctx ends. A worker that has never joined has lost
+// nothing to wait for, so it passes.
 func (m *membership) awaitRejoined(ctx context.Context) error {
 	for {
 		state, cause := m.get()
