@@ -201,6 +201,7 @@ func (b *bodyReader) read(reserve func(n int64) error) ([]byte, error) {
 				memory = b.memory
 			}
 			if err := b.reserveUpTo(memory, reserve); err != nil {
+				requestBuffers.Give(data)
 				return nil, err
 			}
 			data = requestBuffers.Grow(data, capacity)

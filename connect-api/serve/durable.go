@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
@@ -98,7 +98,7 @@ func (r *durableReporter) addFailed(record *connectapi.Record, err error) {
 }
 
 // send sends offsets. The failed records below them come first, since the worker has to handle them before it
-// commits the offsets.
+// commits the offsets. Callers outside this type call sendPending first, so that no older offsets follow these.
 func (r *durableReporter) send(offsets connectapi.Offsets) error {
 	r.failedMu.Lock()
 	failed := r.failed

@@ -87,8 +87,10 @@ func setDefault[T comparable](option *T, value T) {
 	}
 }
 
-// coldSegmentBytes returns the size of the cold log's segments that bounds its append groups to a quarter of it. The
-// largest batch of the main log must fit, with the frames around it. Compaction may have made it a little longer.
+// coldSegmentBytes returns the upper bound for a segment of the cold log; coldFileBytes is the usual size.
+//
+// A log takes at most a quarter of this bound in one append. The bound is above that of the main log because the main
+// log's largest batch must fit, with the frames around it, even if compaction has made it a little longer.
 func (o *Options) coldSegmentBytes() int64 {
 	return o.SegmentBytes + o.SegmentBytes/8 + 4096
 }
