@@ -2,11 +2,14 @@ package rest
 
 import (
 	"log/slog"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/client"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 )
 
@@ -118,5 +121,41 @@ func TestSchemaCalls(t *testing.T) {
 		if answer.Code != step.status || !strings.Contains(answer.Body.String(), step.want) {
 			t.Errorf("%s %s: got %d %s, want %d with %s", step.call, step.body, answer.Code, answer.Body, step.status, step.want)
 		}
+	}
+}
+
+// TestClientLeavesLevelsAsTheyWere: a converter that accepts incompatible schemas must not turn the check off for others.
+func TestClientLeavesLevelsAsTheyWere(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	stored := registry.New(clients, kafka.TopicSpec{Name: registry.DefaultTopic, Replication: 1}, slog.New(slog.DiscardHandler))
+	t.Cleanup(stored.Close)
+	config := newConfig(t)
+	config.Schemas = stored
+	server := httptest.NewServer(New(config, &fakeWorker{isReady: true, isStarted: true}).endpoints[0].Handler)
+	t.Cleanup(server.Close)
+	external, err := client.New(client.Config{URLs: []string{server.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	register := func(text string, options schemas.RegisterOptions) error {
+		_, err := external.Register(t.Context(), "a", schemas.Schema{Type: schemas.Avro, Text: text}, options)
+		return err
+	}
+	tolerant := schemas.RegisterOptions{AcceptIncompatible: true}
+
+	for _, text := range []string{`"int"`, `"string"`} {
+		if err := register(text, tolerant); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := register(`"boolean"`, schemas.RegisterOptions{}); schemas.CodeOf(err) != schemas.Incompatible {
+		t.Errorf("a strict registration after a tolerant one returned %v, want a refusal", err)
+	}
+
+	if _, err := stored.SetLevel(t.Context(), "a", "FULL"); err != nil {
+		t.Fatal(err)
+	}
+	if err := register(`"double"`, tolerant); schemas.CodeOf(err) != schemas.Incompatible {
+		t.Errorf("a tolerant registration under the subject's own level returned %v, want a refusal", err)
 	}
 }

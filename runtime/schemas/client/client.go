@@ -33,7 +33,7 @@ type Config struct {
 	Timeout time.Duration // of a call; 0: 15 s
 }
 
-// Client is a registry that others run. It is safe for concurrent use.
+// Client calls an external registry. It is safe for concurrent use.
 type Client struct {
 	registry *sr.Client
 	urls     string // for errors, without passwords
@@ -106,15 +106,41 @@ func (c *Client) Register(
 	ctx context.Context, subject string, s schemas.Schema, options schemas.RegisterOptions,
 ) (schemas.Version, error) {
 	registered, err := c.create(ctx, subject, s, options.Normalize)
-	if schemas.CodeOf(err) != schemas.Incompatible || !options.AcceptIncompatible || c.hasOwnLevel(ctx, subject) {
+	if !options.AcceptIncompatible {
 		return registered, err
 	}
 
+	// Other tasks can set and remove the subject's level at the same time, so one refusal is not final.
+	const maxAttempts = 3
+	for attempt := 0; attempt < maxAttempts && schemas.CodeOf(err) == schemas.Incompatible; attempt++ {
+		if c.hasOwnLevel(ctx, subject) {
+			registered, err = c.create(ctx, subject, s, options.Normalize)
+		} else {
+			registered, err = c.createUnchecked(ctx, subject, s, options.Normalize)
+		}
+	}
+	return registered, err
+}
+
+// createUnchecked registers a schema without the compatibility check. The API has no option for that, so the subject has
+// the level NONE for a moment. It must not have a level of its own before.
+func (c *Client) createUnchecked(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
 	result := c.registry.SetCompatibility(ctx, sr.SetCompatibility{Level: sr.CompatNone}, subject)
 	if err := c.explain(result[0].Err); err != nil {
 		return schemas.Version{}, fmt.Errorf("setting the compatibility level of subject %s to NONE: %w", subject, err)
 	}
-	return c.create(ctx, subject, s, options.Normalize)
+
+	registered, createErr := c.create(ctx, subject, s, normalize)
+
+	// The level must go even if the task is stopping. The HTTP client's timeout bounds the call.
+	result = c.registry.ResetCompatibility(context.WithoutCancel(ctx), subject)
+	err := c.explain(result[0].Err)
+	wasRemovedByOther := schemas.CodeOf(err) == schemas.SubjectNotFound || schemas.CodeOf(err) == schemas.SubjectHasNoLevel
+	if err != nil && !wasRemovedByOther {
+		return schemas.Version{}, fmt.Errorf("subject %s still has the compatibility level NONE that was set to register a schema; "+
+			"remove it with DELETE /config/%s: %w", subject, url.PathEscape(subject), err)
+	}
+	return registered, createErr
 }
 
 func (c *Client) create(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
@@ -236,7 +262,7 @@ func ruleSet(rules *sr.SchemaRuleSet) json.RawMessage {
 	if rules == nil {
 		return nil
 	}
-	text, _ := json.Marshal(rules) // has only texts
+	text, _ := json.Marshal(rules) // can't fail: the rules were decoded from JSON
 	return text
 }
 

@@ -410,3 +410,15 @@ func BenchmarkReadTopic(b *testing.B) {
 		})
 	}
 }
+
+func TestGlobalImportModeLooksAtEveryContext(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	r := newRegistry(t, clients)
+	if _, err := r.Register(t.Context(), ":.lab:people", person(idField), schemas.RegisterOptions{}); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := r.SetMode(t.Context(), "", "IMPORT", false)
+
+	wantCode(t, err, schemas.NotPermitted)
+}

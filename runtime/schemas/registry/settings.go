@@ -10,7 +10,7 @@ import (
 // Settings belong to a subject, to a context such as ":.name:", or to everything if the subject is "".
 
 // Level returns the level that was set for a subject. If there is none, the error has the code SubjectHasNoLevel, but with
-// orInherited the level is returned that holds instead.
+// orInherited it returns the level of the context, or else the global one.
 func (r *Registry) Level(ctx context.Context, subject string, orInherited bool) (Level, error) {
 	if err := r.readToEnd(ctx); err != nil {
 		return "", err
@@ -72,7 +72,7 @@ func (r *Registry) DeleteLevel(ctx context.Context, subject string) (Level, erro
 }
 
 // Mode returns the mode that was set for a subject. If there is none, the error has the code SubjectHasNoMode, but with
-// orInherited the mode is returned that holds instead.
+// orInherited it returns the mode of the context, or else the global one.
 func (r *Registry) Mode(ctx context.Context, subject string, orInherited bool) (Mode, error) {
 	if err := r.readToEnd(ctx); err != nil {
 		return "", err
@@ -117,15 +117,19 @@ func (r *Registry) SetMode(ctx context.Context, subject, text string, isForced b
 	return mode, err
 }
 
-// hasSchemas reports whether a subject, or a context, has any version that is not deleted.
+// hasSchemas reports whether a subject, a context or the whole registry has any version that is not deleted.
 func (v *view) hasSchemas(name subjectName) bool {
+	if name == globalSettings {
+		return len(v.selected(Filter{Prefix: EveryContext})) > 0
+	}
 	if name.isContext() {
 		return len(v.selected(Filter{Prefix: name.String()})) > 0
 	}
 	return len(live(v.versionsOf(name))) > 0
 }
 
-// DeleteMode removes the mode of a subject, so that a more general one holds, and returns it.
+// DeleteMode removes the mode of a subject, so that a more general one holds, and returns it. Unlike DeleteLevel, it
+// also fails for the global setting if that was never set.
 func (r *Registry) DeleteMode(ctx context.Context, subject string) (Mode, error) {
 	var deleted Mode
 	name := parseSubject(subject)
