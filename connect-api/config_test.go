@@ -215,3 +215,18 @@ func TestHugeDurationDoesNotOverflow(t *testing.T) {
 		t.Errorf("got %v, %v, want more than a century", cfg.Wait, err)
 	}
 }
+
+func TestFindingsOfAWrappedJoin(t *testing.T) {
+	badHost := ConfigError("host", errors.Join(errors.New("too long"), errors.New("has a space")))
+	badPort := ConfigError("port", errors.New("too high"))
+	timeout := errors.New("timeout")
+
+	findings, err := FindingsOf(fmt.Errorf("checking: %w", errors.Join(badHost, badPort)))
+	if err != nil || len(findings) != 2 || findings[0].Key != "host" || findings[1].Key != "port" {
+		t.Errorf("two problems became %v, %v", findings, err)
+	}
+
+	if _, err := FindingsOf(fmt.Errorf("checking: %w", errors.Join(badHost, timeout))); !errors.Is(err, timeout) {
+		t.Errorf("a failure beside a problem became %v", err)
+	}
+}

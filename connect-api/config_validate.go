@@ -77,11 +77,14 @@ func FindingsOf(err error) ([]Finding, error) {
 		return nil, nil
 	}
 
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+	if joined := joinedErrors(err); joined != nil {
 		var all []Finding
-		for _, e := range joined.Unwrap() {
+		for _, e := range joined {
 			findings, otherErr := FindingsOf(e)
 			if otherErr != nil {
+				if errors.Unwrap(err) != nil {
+					return nil, err // with the text that was put around the joined errors
+				}
 				return nil, otherErr
 			}
 			all = append(all, findings...)
@@ -97,4 +100,18 @@ func FindingsOf(err error) ([]Finding, error) {
 		return []Finding{{Key: e.Key, Errors: []string{e.Error()}}}, nil
 	}
 	return nil, err
+}
+
+// joinedErrors returns the errors that err joins, even if the join was wrapped. It returns nil if there is no join, or if
+// the join is only the cause of one [Error] or [ConfigProblem].
+func joinedErrors(err error) []error {
+	for ; err != nil; err = errors.Unwrap(err) {
+		switch e := err.(type) { //nolint:errorlint // the loop unwraps
+		case *Error, *ConfigProblem:
+			return nil
+		case interface{ Unwrap() []error }:
+			return e.Unwrap()
+		}
+	}
+	return nil
 }
