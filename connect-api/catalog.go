@@ -78,7 +78,7 @@ func (c *Catalog) Route(r *Route) uint32 {
 	}
 	id, isCached := c.routeCache[r]
 	if !isCached {
-		id = c.findRoute(r)
+		id = c.findOrAddRoute(r)
 		if len(c.routeCache) >= maxCachedPointers {
 			clear(c.routeCache)
 		}
@@ -88,8 +88,8 @@ func (c *Catalog) Route(r *Route) uint32 {
 	return id
 }
 
-// findRoute returns the id of an equal route, or adds a new one.
-func (c *Catalog) findRoute(r *Route) uint32 {
+// findOrAddRoute returns the id of an equal route, or adds a new one.
+func (c *Catalog) findOrAddRoute(r *Route) uint32 {
 	key := routeKey{
 		topic:       r.Topic,
 		readFrom:    r.ReadFrom,
@@ -106,7 +106,7 @@ func (c *Catalog) findRoute(r *Route) uint32 {
 
 	keyID, valueID := c.Schema(r.Key), c.Schema(r.Value)
 	c.lastRouteID++
-	own := *r // a copy, in case the caller changes its route later
+	own := *r
 	c.routes[key] = append(c.routes[key], catalogRoute{&own, c.lastRouteID})
 	c.newRoutes = append(c.newRoutes, AnnouncedRoute{ID: c.lastRouteID, Route: &own, Key: keyID, Value: valueID})
 	return c.lastRouteID
@@ -119,7 +119,7 @@ func (c *Catalog) Schema(s *Schema) uint32 {
 	}
 	id, isCached := c.schemaCache[s]
 	if !isCached {
-		id = c.findSchema(s)
+		id = c.findOrAddSchema(s)
 		if len(c.schemaCache) >= maxCachedPointers {
 			clear(c.schemaCache)
 		}
@@ -128,8 +128,8 @@ func (c *Catalog) Schema(s *Schema) uint32 {
 	return id
 }
 
-// findSchema returns the id of an equal schema, or adds a new one.
-func (c *Catalog) findSchema(s *Schema) uint32 {
+// findOrAddSchema returns the id of an equal schema, or adds a new one.
+func (c *Catalog) findOrAddSchema(s *Schema) uint32 {
 	for _, known := range c.schemas[s.fingerprint] {
 		if known.schema.Equal(s) {
 			return known.id

@@ -10,7 +10,7 @@ import (
 const MinRowSize = 7
 
 // RawRow is a row of a batch that was received. Its key, value and headers are not decoded, and refer to the
-// memory of the batch (I5).
+// memory of the batch (I5). Rows of all routes arrive like this, whether or not [Route.Raw] is set.
 type RawRow struct {
 	Route   *Route
 	RouteID uint32

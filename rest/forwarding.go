@@ -235,18 +235,21 @@ func (f *forwardedCall) newRequest(ctx context.Context, workerURL string) (*http
 }
 
 // noAnswer returns the error for an attempt that got no answer, although the other worker may have got the call.
+//
+// The worker that the user called retries every call, and corrects the answer if the first attempt had taken effect (see
+// lostanswers.go). A worker that only passes the call on retries it only if it is idempotent.
 func (f *forwardedCall) noAnswer(ctx context.Context, err error, failure string) error {
 	hasTimeLeft := ctx.Err() == nil
-	if hasTimeLeft && (f.isFromUser || f.isRepeatable()) {
+	if hasTimeLeft && (f.isFromUser || f.isIdempotent()) {
 		f.mayBeDone = true
 		return retryError{fmt.Errorf("the answer was lost: %s: %w", failure, err)}
 	}
 	return api.Errorf(http.StatusInternalServerError, "%s; the operation may still take effect: %v", failure, err)
 }
 
-// isRepeatable reports whether making the call twice has the same effect as making it once. Only a new
+// isIdempotent reports whether making the call twice has the same effect as making it once. Only a new
 // connector is answered differently the second time: with 200 instead of 201.
-func (f *forwardedCall) isRepeatable() bool {
+func (f *forwardedCall) isIdempotent() bool {
 	method := f.c.Request.Method
 	return method == http.MethodPut || method == http.MethodPatch || strings.HasSuffix(f.c.FullPath(), "/restart")
 }

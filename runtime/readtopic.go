@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// Read implements source.Topics.
+// Read implements source.Topics. It calls each with every record, and with nil after each fetch.
 func (t *sourceTopics) Read(ctx context.Context, topic string, follow bool, each func(*kgo.Record) error) error {
 	return t.clients.ReadTopic(ctx, kadm.NewClient(t.producer), topic, kafka.ReadOptions{Follow: follow}, each)
 }

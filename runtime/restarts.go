@@ -84,7 +84,7 @@ func (r *Runner) restartTask(id int) {
 		t.handle(eventRestart) // in case it has ended already
 	}
 	delete(r.taskRetries, id)
-	r.statuses.reportAgain(id)
+	r.statuses.clearLastReport(id)
 }
 
 // restartConnector makes the connector make its task configurations again. It returns false if the connector should not
@@ -97,6 +97,6 @@ func (r *Runner) restartConnector() bool {
 	r.connector.endWatch() // it begins anew, too
 	r.connector.forgetTaskConfigs()
 	r.connector.retry.clearPlan()
-	r.statuses.reportAgain(ConnectorUnit)
+	r.statuses.clearLastReport(ConnectorUnit)
 	return true
 }

@@ -29,7 +29,7 @@ type Status struct {
 	Attempts    int    // how often it was, or will be, started again by itself since it last worked
 	NextRestart int64  // when it is started again by itself, in Unix ms; 0: never
 
-	// Of a running task that does not get on:
+	// Of a running task that makes no progress:
 	WaitingFor   string
 	WaitingSince int64 // Unix ms
 }
@@ -89,8 +89,9 @@ func (s *statusReporter) report(status Status) {
 // state returns the last reported state of a unit, or "" if there is none.
 func (s *statusReporter) state(unit int) State { return s.reported[unit].State }
 
-// reportAgain makes the next report of a unit reach the caller even if nothing has changed.
-func (s *statusReporter) reportAgain(unit int) { delete(s.reported, unit) }
+// clearLastReport makes the next report of a unit reach the caller even if nothing has changed. Until then the
+// unit has no state.
+func (s *statusReporter) clearLastReport(unit int) { delete(s.reported, unit) }
 
 // forget forgets a unit that does not belong here any more.
 func (s *statusReporter) forget(unit int) {

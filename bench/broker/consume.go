@@ -23,8 +23,8 @@ import (
 // consumeMB is how much is there to be read, over three partitions.
 const consumeMB = 600
 
-// consumeLines measures reading 1 KB records from the start: by an ordinary client and by requests encoded once whose
-// answers are not decoded; from the page cache and from a cold disk.
+// consumeLines measures reading 1 KB records from the start: by an ordinary client and by a bare loop of fetches
+// that does not decode the records; from the page cache and from a cold disk.
 func consumeLines(p plan, a *lineup) error {
 	const size = 1000
 	a = a.brokers()
@@ -102,7 +102,7 @@ func clientConsume(x *arm, topic string, total int64) (sample, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	return timed(x, total, func() error {
-		for n := int64(0); n < total; { // and a few that made sure of the topic
+		for n := int64(0); n < total; { // n may pass total: the topic also has a few records from its set-up
 			f := cl.PollFetches(ctx)
 			if err := f.Err(); err != nil {
 				return err

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,20 +73,14 @@ var topics atomic.Int64
 
 func topicName() string { return fmt.Sprintf("bench-%d", topics.Add(1)) }
 
-// encodeBatch makes a record batch of about batchBytes and tells how many records it holds.
+// encodeBatch returns a record batch of about batchBytes, and the number of its records.
 func encodeBatch(size int) ([]byte, int) {
 	value := noise(size)
 	var records []byte
 	n := 0
 	for ; len(records) < batchBytes-size-200; n++ {
 		r := kmsg.Record{OffsetDelta: int32(n), Value: value}
-		r.Length = int32(len(r.AppendTo(nil)) - 1) // the length's own byte is not counted; corrected below
-		body := r.AppendTo(nil)
-		_, w := kbin.Varint(body)
-		r.Length = int32(len(body) - w)
-		body = r.AppendTo(nil)
-		_, w = kbin.Varint(body)
-		r.Length = int32(len(body) - w)
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // without the length itself, which is one byte while it is 0
 		records = r.AppendTo(records)
 	}
 	now := time.Now().UnixMilli()

@@ -28,7 +28,8 @@ func (g *group) cpu() (sum time.Duration) {
 	return sum
 }
 
-// residentMB is what they hold. Pages that processes share count in each: that is against us, with our processes of one binary.
+// residentMB returns the resident memory of the workers and their plugins. Shared pages are counted once for each process,
+// which overstates Penstock's memory.
 func (g *group) residentMB() (sum float64) {
 	for _, w := range g.workers {
 		for _, pid := range w.pids() {
@@ -57,7 +58,7 @@ func reach(addr string) error {
 	}
 }
 
-// figures are a line's values by arm; a run gives one of each column.
+// figures holds the results of one benchmark for each system that is compared. A run adds one value to each column.
 type figures struct {
 	title   string
 	columns []string

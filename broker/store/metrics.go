@@ -54,7 +54,7 @@ func registerGauges(registerer prometheus.Registerer, s *Store) {
 		registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "penstock_store_refusing",
 			ConstLabels: prometheus.Labels{"reason": string(r)},
-			Help: "1 while the store is not healthy for this reason. Then it may refuse writes, " +
+			Help: "1 for the store's most serious problem; lesser ones show 0 meanwhile. The store may refuse writes, " +
 				"unless the reason is \"damaged\" or \"cut short\".",
 		}, func() float64 {
 			var e *StorageError

@@ -123,8 +123,8 @@ func (a *applier) restoreBatch(f commitlog.Frame, maxTimes map[queue.ID]int64) e
 // completeRebuild finishes an index that was built from a snapshot and the logs. It returns an error if log segments
 // are missing that held records which were not deleted. From the last commit on the index has a checkpoint.
 func (s *Store) completeRebuild() error {
-	check := repair.NewLossCheck(s.dir, s.queues, s.logger)
-	if err := s.applier.raiseMaxTimes(check); err != nil {
+	check := repair.NewLossCheck(s.dir, s.queues, s.logger) // nil if no segment is missing
+	if err := s.applier.checkEntriesAndRaiseTimes(check); err != nil {
 		return err
 	}
 	if check != nil {
@@ -136,11 +136,12 @@ func (s *Store) completeRebuild() error {
 	return s.applier.commit()
 }
 
-// raiseMaxTimes makes sure that Entry.MaxTime never falls along a queue, as lookups by time need it. In an index that
-// was rebuilt without some segments it may fall after a relocated batch: that one still has the value from when it was
-// written, and those of the batches around it were computed from what is left. All entries are also passed to check,
-// unless it is nil.
-func (a *applier) raiseMaxTimes(check *repair.LossCheck) error {
+// checkEntriesAndRaiseTimes does two jobs in one pass over the index. It passes every entry to check, unless that is nil.
+// And it makes sure that Entry.MaxTime never falls along a queue, as lookups by time need it.
+//
+// In an index that was rebuilt without some segments, MaxTime may fall after a relocated batch: that one still has the
+// value from when it was written, and those of the batches around it were computed from what is left.
+func (a *applier) checkEntriesAndRaiseTimes(check *repair.LossCheck) error {
 	it, err := a.store.batches.Index.Iter(index.PrefixRange(index.PrefixBatch))
 	if err != nil {
 		return err

@@ -251,9 +251,9 @@ func (c *Coordinator) tryAppend(d store.Durability, entries ...store.Entry) (*st
 	return pending, nil
 }
 
-// retriable returns the error that a client gets. If the store can't write now, it is COORDINATOR_NOT_AVAILABLE, after
-// which clients try again. After an error of the storage, they would give up their transaction.
-func retriable(err error) error {
+// clientError returns the error that a client gets. If the store can't write now, it is COORDINATOR_NOT_AVAILABLE, after
+// which clients try again. After KAFKA_STORAGE_ERROR, they would give up their transaction.
+func clientError(err error) error {
 	if errors.Is(err, store.ErrStorage) || errors.Is(err, store.ErrClosed) {
 		return fmt.Errorf("%w: %w", kerr.CoordinatorNotAvailable, err)
 	}

@@ -94,7 +94,7 @@ func (c *Coordinator) transition(t *transaction, next Record, o outcome) (waitDu
 		t.isChanging = false
 		c.appendCheck.update(&t.record)
 		return func() error {
-			return retriable(fmt.Errorf("ending the transaction of %q: %w", old.TransactionalID, err))
+			return clientError(fmt.Errorf("ending the transaction of %q: %w", old.TransactionalID, err))
 		}
 	}
 
@@ -111,7 +111,7 @@ func (c *Coordinator) transition(t *transaction, next Record, o outcome) (waitDu
 		if err != nil {
 			// The log has failed and accepts nothing until the broker is restarted. Then it shows whether the change
 			// was made.
-			return retriable(fmt.Errorf("ending the transaction of %q: %w", old.TransactionalID, err))
+			return clientError(fmt.Errorf("ending the transaction of %q: %w", old.TransactionalID, err))
 		}
 		t.record = next
 		c.appendCheck.update(&next)

@@ -91,7 +91,7 @@ func (c *Coordinator) extend(
 
 	pending, err := c.tryAppend(store.Written, recordEntry(&next))
 	if err != nil {
-		return nil, retriable(err)
+		return nil, clientError(err)
 	}
 	t.record = next
 	if isNew {
@@ -99,7 +99,7 @@ func (c *Coordinator) extend(
 	}
 	return func() error {
 		<-pending.Done()
-		return retriable(pending.Err())
+		return clientError(pending.Err())
 	}, nil
 }
 
@@ -119,7 +119,7 @@ func (c *Coordinator) CommitOffsets(producer Producer, r group.CommitRequest) (w
 	}
 	wait, err := c.groups.CommitTransactionalOffsets(producer.ProducerID, r)
 	if err != nil {
-		return nil, retriable(err)
+		return nil, clientError(err)
 	}
-	return func() error { return retriable(wait()) }, nil
+	return func() error { return clientError(wait()) }, nil
 }

@@ -67,7 +67,7 @@ func (c *Coordinator) createTransactionalID(
 
 	producerID, err := c.NewProducerID(ctx)
 	if err != nil {
-		return Producer{}, false, retriable(err)
+		return Producer{}, false, clientError(err)
 	}
 	record := Record{
 		Producer:           Producer{TransactionalID: id, ProducerID: producerID},
@@ -78,7 +78,7 @@ func (c *Coordinator) createTransactionalID(
 	}
 	pending := c.store.Append(store.Durable, recordEntry(&record))
 	if err := pending.Wait(); err != nil {
-		return Producer{}, false, retriable(fmt.Errorf("making transactional id %q: %w", id, err))
+		return Producer{}, false, clientError(fmt.Errorf("making transactional id %q: %w", id, err))
 	}
 
 	c.appendCheck.update(&record)
@@ -129,7 +129,7 @@ func (c *Coordinator) changeHolder(
 		if err != nil {
 			t.isChanging = false
 			t.mu.Unlock()
-			return Producer{}, retriable(err)
+			return Producer{}, clientError(err)
 		}
 		next.ProducerID = id
 	}

@@ -57,11 +57,11 @@ func (t *Task) produceLoop(ctx, work context.Context) error {
 
 // produceBatch submits the records of a batch to the producer. The batch stays in memory until all of them are
 // acknowledged (I3).
-func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error {
-	if err := t.waitForLease(ctx); err != nil {
+func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error {
+	if err := t.waitForLease(work); err != nil {
 		return err
 	}
-	if err := t.submitted.waitForRoom(ctx); err != nil {
+	if err := t.submitted.waitForRoom(work); err != nil {
 		return err
 	}
 
@@ -79,7 +79,7 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 			t.countAcknowledged(record)
 			record.Key, record.Value = nil, nil // large ones must not stay until the whole batch is acknowledged
 			submitted.noteAcknowledged()
-		case ctx.Err() == nil:
+		case work.Err() == nil:
 			t.fail(produceError(record, err))
 		default: // the task was cut off, which is no failure of the record
 		}
@@ -91,28 +91,28 @@ func (t *Task) produceBatch(ctx context.Context, batch *host.SourceBatch) error 
 	var row connectapi.RawRow
 	for rows.Next(&row) {
 		if row.Route.Raw {
-			if err := t.produceRaw(ctx, &row); err != nil {
+			if err := t.produceRaw(work, &row); err != nil {
 				return err
 			}
 			continue
 		}
 
 		record := memory.newRecord()
-		ok, err := t.convert(ctx, &row, record)
+		ok, err := t.convert(work, &row, record)
 		if err != nil {
 			return err
 		}
 		if !ok {
 			continue
 		}
-		if ok, err := t.ensureTopicAndCheck(ctx, record, now); err != nil {
+		if ok, err := t.ensureTopicAndCheck(work, record, now); err != nil {
 			return err
 		} else if !ok {
 			continue
 		}
 
 		submitted.addRecord()
-		t.cfg.Producer.Produce(ctx, record, onProduced)
+		t.cfg.Producer.Produce(work, record, onProduced)
 	}
 	if err := rows.Err(); err != nil {
 		return err
@@ -167,7 +167,7 @@ func (t *Task) commitLoop(ctx, work context.Context, produceEnded <-chan struct{
 
 // commit writes the source offsets that are committable, and then acknowledges their batches to the plugin (I2). It
 // reports whether it wrote any.
-func (t *Task) commit(ctx context.Context) (hasCommitted bool, err error) {
+func (t *Task) commit(work context.Context) (hasCommitted bool, err error) {
 	if t.cfg.CheckLease != nil && t.cfg.CheckLease() != nil {
 		return false, nil // another worker may run the task already; a later commit takes what is committable
 	}
@@ -176,12 +176,12 @@ func (t *Task) commit(ctx context.Context) (hasCommitted bool, err error) {
 	if len(c.positions) > 0 {
 		start := time.Now()
 		endWait := t.waits.Begin("the broker to store the source's positions")
-		err := t.writeOffsets(ctx, c.positions)
+		err := t.writeOffsets(work, c.positions)
 		endWait()
 
 		if err != nil {
 			t.submitted.putBack(c)
-			if ctx.Err() != nil {
+			if work.Err() != nil {
 				return false, nil // the task was cut off while it drained; Run returns that
 			}
 			return false, fmt.Errorf("committing %d source positions: %w", len(c.positions), err)

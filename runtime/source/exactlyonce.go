@@ -213,8 +213,8 @@ func (l *exactlyOnceLoop) receiveContext(ctx, work context.Context) (context.Con
 
 // produceBatch produces the records of a batch into the open transaction, and applies the marks that stand between
 // them.
-func (l *exactlyOnceLoop) produceBatch(ctx context.Context, batch *host.SourceBatch) error {
-	if err := l.waitForLease(ctx); err != nil {
+func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceBatch) error {
+	if err := l.waitForLease(work); err != nil {
 		return err
 	}
 
@@ -223,7 +223,7 @@ func (l *exactlyOnceLoop) produceBatch(ctx context.Context, batch *host.SourceBa
 		for len(marks) > 0 && marks[0].RowsBefore <= rowsBefore {
 			mark := marks[0]
 			marks = marks[1:]
-			if err := l.applyMark(ctx, mark); err != nil {
+			if err := l.applyMark(work, mark); err != nil {
 				return err
 			}
 		}
@@ -237,7 +237,7 @@ func (l *exactlyOnceLoop) produceBatch(ctx context.Context, batch *host.SourceBa
 		if err := applyMarks(i); err != nil {
 			return err
 		}
-		if err := l.produceRow(ctx, &row); err != nil {
+		if err := l.produceRow(work, &row); err != nil {
 			return err
 		}
 	}
@@ -254,7 +254,7 @@ func (l *exactlyOnceLoop) produceBatch(ctx context.Context, batch *host.SourceBa
 }
 
 // applyMark keeps a source offset for the next commit, or ends the transaction where the plugin wants that.
-func (l *exactlyOnceLoop) applyMark(ctx context.Context, mark connectapi.Mark) error {
+func (l *exactlyOnceLoop) applyMark(work context.Context, mark connectapi.Mark) error {
 	if mark.Transaction == connectapi.NoMark {
 		l.offsets.apply(mark)
 		l.isCovered = true
@@ -266,7 +266,7 @@ func (l *exactlyOnceLoop) applyMark(ctx context.Context, mark connectapi.Mark) e
 
 	switch mark.Transaction {
 	case connectapi.CommitMark:
-		return l.commit(ctx)
+		return l.commit(work)
 	case connectapi.AbortMark:
 		if l.isOpen {
 			l.isOpen, l.isCovered = false, true
@@ -277,37 +277,37 @@ func (l *exactlyOnceLoop) applyMark(ctx context.Context, mark connectapi.Mark) e
 }
 
 // produceRow converts a row, and produces its record.
-func (l *exactlyOnceLoop) produceRow(ctx context.Context, row *connectapi.RawRow) error {
+func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow) error {
 	l.cfg.Metrics.polled.Inc()
 	if row.Route.Raw {
-		return l.produceRaw(ctx, row) // outside of the transaction: it must last even if that is aborted
+		return l.produceRaw(work, row) // outside of the transaction: it must last even if that is aborted
 	}
 
 	record := l.memory.newRecord()
-	ok, err := l.convert(ctx, row, record)
+	ok, err := l.convert(work, row, record)
 	if err != nil || !ok {
 		return err
 	}
-	if ok, err := l.ensureTopicAndCheck(ctx, record, time.Now()); err != nil || !ok {
+	if ok, err := l.ensureTopicAndCheck(work, record, time.Now()); err != nil || !ok {
 		return err
 	}
-	return l.produceRecord(ctx, record)
+	return l.produceRecord(work, record)
 }
 
 // produceRecord produces a record into the transaction, which it begins if none is open.
-func (l *exactlyOnceLoop) produceRecord(ctx context.Context, record *kgo.Record) error {
+func (l *exactlyOnceLoop) produceRecord(work context.Context, record *kgo.Record) error {
 	if err := l.begin(); err != nil {
 		return err
 	}
 	l.isCovered = false
 	l.topics[record.Topic] = true
-	l.cfg.TransactionalProducer.Produce(ctx, record, func(record *kgo.Record, err error) {
+	l.cfg.TransactionalProducer.Produce(work, record, func(record *kgo.Record, err error) {
 		switch {
 		case err == nil:
 			l.countAcknowledged(record)
 			record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
 		case errors.Is(err, kgo.ErrAborting): // abortTransaction has dropped it before it was sent
-		case ctx.Err() == nil:
+		case work.Err() == nil:
 			l.fail(explainFencing(produceError(record, err)))
 		}
 	})
@@ -346,18 +346,18 @@ func (l *exactlyOnceLoop) commitsAfterInterval() bool {
 }
 
 // commitAtBoundary commits after a batch if the boundary is there.
-func (l *exactlyOnceLoop) commitAtBoundary(ctx context.Context) error {
+func (l *exactlyOnceLoop) commitAtBoundary(work context.Context) error {
 	isUncovered := l.isOpen && !l.isCovered
 	if isUncovered && time.Since(l.begunAt) > maxUncoveredTime {
 		l.cfg.Log.Warn("the source gives no position (a snapshot?): what it wrote so far is committed, "+
 			"and comes again if the task stops before its next position", "for", maxUncoveredTime)
 		l.isCovered = true
-		return l.commit(ctx)
+		return l.commit(work)
 	}
 
 	isIntervalOver := time.Since(l.lastCommitAt) >= l.interval
 	if l.boundary == BoundaryPoll || isIntervalOver && l.commitsAfterInterval() {
-		return l.commit(ctx)
+		return l.commit(work)
 	}
 	return nil
 }
@@ -380,11 +380,11 @@ func (l *exactlyOnceLoop) finishForStop(work context.Context) (canContinue bool,
 
 // commit writes the kept source offsets into the transaction, commits it, and acknowledges its batches to the plugin.
 // It does nothing if canCommit returns false.
-func (l *exactlyOnceLoop) commit(ctx context.Context) error {
+func (l *exactlyOnceLoop) commit(work context.Context) error {
 	if !l.canCommit() {
 		return nil
 	}
-	if err := l.waitForLease(ctx); err != nil {
+	if err := l.waitForLease(work); err != nil {
 		return err
 	}
 
@@ -401,21 +401,21 @@ func (l *exactlyOnceLoop) commit(ctx context.Context) error {
 	producer := l.cfg.TransactionalProducer
 	for _, r := range records {
 		l.topics[r.Topic] = true
-		producer.Produce(ctx, r, func(_ *kgo.Record, err error) {
-			if err != nil && ctx.Err() == nil {
+		producer.Produce(work, r, func(_ *kgo.Record, err error) {
+			if err != nil && work.Err() == nil {
 				l.fail(fmt.Errorf("writing source positions: %w", explainFencing(err)))
 			}
 		})
 	}
 
 	defer l.waits.Begin("the broker to commit a transaction")()
-	if err := producer.Flush(ctx); err != nil {
+	if err := producer.Flush(work); err != nil {
 		return err
 	}
 	if failure := context.Cause(l.failed); failure != nil {
 		return failure // a record was not written
 	}
-	if err := kafka.CommitTransaction(ctx, producer, slices.Collect(maps.Keys(l.topics))...); err != nil {
+	if err := kafka.CommitTransaction(work, producer, slices.Collect(maps.Keys(l.topics))...); err != nil {
 		return fmt.Errorf("committing a transaction with %d source positions: %w", len(positions), explainFencing(err))
 	}
 	l.cfg.Metrics.commit.Observe(time.Since(start).Seconds())

@@ -67,7 +67,7 @@ func (l *latestOffsets) isEmpty() bool { return len(l.order) == 0 }
 // writeOffsets writes the source offsets of an at-least-once task, in a transaction of their own. It uses the
 // TransactionalProducer because a later instance of the task fences that: an earlier one that still runs can't write
 // older offsets over newer ones.
-func (t *Task) writeOffsets(ctx context.Context, positions []connectapi.Position) error {
+func (t *Task) writeOffsets(work context.Context, positions []connectapi.Position) error {
 	records, err := t.cfg.OffsetStore.Records(t.cfg.Connector, positions)
 	if err != nil {
 		return err
@@ -77,10 +77,10 @@ func (t *Task) writeOffsets(ctx context.Context, positions []connectapi.Position
 	if err := producer.BeginTransaction(); err != nil {
 		return explainFencing(err)
 	}
-	if err := producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := producer.ProduceSync(work, records...).FirstErr(); err != nil {
 		return explainFencing(errors.Join(err, t.abortTransaction()))
 	}
-	return explainFencing(kafka.CommitTransaction(ctx, producer, records[0].Topic))
+	return explainFencing(kafka.CommitTransaction(work, producer, records[0].Topic))
 }
 
 // The time for aborting a transaction. It is shorter after the task was cut off, since the broker may be down then. If

@@ -18,28 +18,28 @@ import (
 
 // convert fills an empty record from a row. It returns false if a transform dropped the row, or if the error policy skips it.
 // While a schema registry can't be reached, it waits.
-func (t *Task) convert(ctx context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
-	ok, err = t.tryConvert(ctx, row, record)
+func (t *Task) convert(work context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
+	ok, err = t.tryConvert(work, row, record)
 	if convert.IsRegistryUnavailable(err) {
-		return t.convertWhenAvailable(ctx, row, record, err)
+		return t.convertWhenAvailable(work, row, record, err)
 	}
 	return ok, err
 }
 
-// convertWhenAvailable tries to convert a row until the schema registry can be reached, or until ctx ends.
+// convertWhenAvailable tries to convert a row until the schema registry can be reached, or until work ends.
 func (t *Task) convertWhenAvailable(
-	ctx context.Context, row *connectapi.RawRow, record *kgo.Record, failure error,
+	work context.Context, row *connectapi.RawRow, record *kgo.Record, failure error,
 ) (ok bool, err error) {
 	t.cfg.Log.Warn("waiting for the schema registry", "error", failure)
 	defer t.waits.Begin("the schema registry: " + failure.Error())()
-	err = convert.Retry(ctx, func() error {
-		ok, err = t.tryConvert(ctx, row, record)
+	err = convert.Retry(work, func() error {
+		ok, err = t.tryConvert(work, row, record)
 		return err
 	})
 	return ok, err
 }
 
-func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
+func (t *Task) tryConvert(work context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
 	defer policy.RecoverPanic(&err)
 
 	in := &t.record
@@ -67,20 +67,20 @@ func (t *Task) tryConvert(ctx context.Context, row *connectapi.RawRow, record *k
 		record.Timestamp = time.UnixMilli(in.Millis)
 	}
 
-	key, err := t.cfg.KeyConverter.Encode(ctx, record, in.Key)
+	key, err := t.cfg.KeyConverter.Encode(work, record, in.Key)
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.KeyConverter, origin, err)
 	}
 	record.Key = t.memory.keep(key)
 
-	value, err := t.cfg.ValueConverter.Encode(ctx, record, in.Value)
+	value, err := t.cfg.ValueConverter.Encode(work, record, in.Value)
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.ValueConverter, origin, err)
 	}
 	record.Value = t.memory.keep(value)
 
 	for _, h := range in.Headers {
-		encoded, err := t.cfg.HeaderConverter.Encode(ctx, record, h.Value)
+		encoded, err := t.cfg.HeaderConverter.Encode(work, record, h.Value)
 		if err != nil {
 			err = fmt.Errorf("header %s: %w", h.Name, err)
 			return false, t.cfg.ErrorPolicy.Handle(policy.HeaderConverter, origin, err)
@@ -98,11 +98,12 @@ type usedTopic struct {
 }
 
 // ensureTopicAndCheck creates the record's topic if need be, and reports whether the topic takes the record. If not, the
-// error policy decides: an error fails the task.
+// error policy decides: an error fails the task. It may flush the producer first, see keepBatchBelow.
+//
 // now is the time, or that of a short while ago: the clock is not read for every record.
-func (t *Task) ensureTopicAndCheck(ctx context.Context, record *kgo.Record, now time.Time) (bool, error) {
+func (t *Task) ensureTopicAndCheck(work context.Context, record *kgo.Record, now time.Time) (bool, error) {
 	if record.Topic != t.lastTopic.name || t.lastTopic.rules == nil {
-		rules, err := t.ensureTopic(ctx, record.Topic)
+		rules, err := t.ensureTopic(work, record.Topic)
 		if err != nil {
 			return false, err
 		}
@@ -114,7 +115,7 @@ func (t *Task) ensureTopicAndCheck(ctx context.Context, record *kgo.Record, now 
 		return false, t.cfg.ErrorPolicy.Handle(policy.KafkaProduce, connectapi.Origin{Topic: record.Topic, Offset: -1}, err)
 	}
 	if limit := t.lastTopic.rules.MaxBatchBytes; limit > 0 && limit < t.lastTopic.maxBatchBytes {
-		return true, t.keepBatchBelow(ctx, limit, record)
+		return true, t.keepBatchBelow(work, limit, record)
 	}
 	return true, nil
 }
@@ -122,7 +123,7 @@ func (t *Task) ensureTopicAndCheck(ctx context.Context, record *kgo.Record, now 
 // keepBatchBelow is for producers whose batches may be larger than their topic allows, so that a large record gets
 // through if it compresses well. Small records must not add up to such a batch, so it sends those before the record
 // if need be.
-func (t *Task) keepBatchBelow(ctx context.Context, limit int, record *kgo.Record) error {
+func (t *Task) keepBatchBelow(work context.Context, limit int, record *kgo.Record) error {
 	size := kafka.BatchSize(record)
 	if t.unflushedBytes += size; t.unflushedBytes <= limit {
 		return nil
@@ -130,19 +131,19 @@ func (t *Task) keepBatchBelow(ctx context.Context, limit int, record *kgo.Record
 
 	t.unflushedBytes = size
 	if t.cfg.ExactlyOnce != nil {
-		return t.cfg.TransactionalProducer.Flush(ctx)
+		return t.cfg.TransactionalProducer.Flush(work)
 	}
-	return t.cfg.Producer.Flush(ctx)
+	return t.cfg.Producer.Flush(work)
 }
 
 // ensureTopic creates the topic of a record before the first record for it, and returns which records the topic takes.
-func (t *Task) ensureTopic(ctx context.Context, topic string) (*kafka.TopicRules, error) {
+func (t *Task) ensureTopic(work context.Context, topic string) (*kafka.TopicRules, error) {
 	if rules := t.topicRules[topic]; rules != nil {
 		return rules, nil
 	}
 
 	endWait := t.beginTopicWait(topic)
-	rules, err := t.cfg.Topics.Ensure(ctx, topic)
+	rules, err := t.cfg.Topics.Ensure(work, topic)
 	endWait()
 	if err != nil {
 		return nil, err
@@ -153,13 +154,13 @@ func (t *Task) ensureTopic(ctx context.Context, topic string) (*kafka.TopicRules
 }
 
 // ensureRawTopic creates the topic of a raw route before the first record for it.
-func (t *Task) ensureRawTopic(ctx context.Context, route *connectapi.Route) error {
+func (t *Task) ensureRawTopic(work context.Context, route *connectapi.Route) error {
 	if t.topicRules[route.Topic] != nil {
 		return nil
 	}
 
 	endWait := t.beginTopicWait(route.Topic)
-	rules, err := t.cfg.Topics.EnsureRaw(ctx, route.Topic, route.TopicConfig)
+	rules, err := t.cfg.Topics.EnsureRaw(work, route.Topic, route.TopicConfig)
 	endWait()
 	if err != nil {
 		return err
@@ -181,9 +182,9 @@ func (t *Task) setRules(topic string, rules *kafka.TopicRules) {
 
 // produceRaw produces a row of a raw route, as it is, and waits until it is durable. The MySQL connector writes its
 // schema history this way, which must be there before any row that depends on it.
-func (t *Task) produceRaw(ctx context.Context, row *connectapi.RawRow) error {
+func (t *Task) produceRaw(work context.Context, row *connectapi.RawRow) error {
 	topic := row.Route.Topic
-	if err := t.ensureRawTopic(ctx, row.Route); err != nil {
+	if err := t.ensureRawTopic(work, row.Route); err != nil {
 		return err
 	}
 
@@ -197,7 +198,7 @@ func (t *Task) produceRaw(ctx context.Context, row *connectapi.RawRow) error {
 		record.Timestamp = time.UnixMilli(row.Millis)
 	}
 
-	if err := t.cfg.Producer.ProduceSync(ctx, record).FirstErr(); err != nil {
+	if err := t.cfg.Producer.ProduceSync(work, record).FirstErr(); err != nil {
 		return fmt.Errorf("writing to topic %s: %w", topic, err)
 	}
 	return nil

@@ -48,8 +48,8 @@ func newSubmittedBatches() *submittedBatches {
 	return &submittedBatches{hasCommittable: wait.NewSignal(), hasRoom: wait.NewSignal()}
 }
 
-// waitForRoom waits until another batch may be added, or until ctx ends.
-func (s *submittedBatches) waitForRoom(ctx context.Context) error {
+// waitForRoom waits until another batch may be added, or until work ends.
+func (s *submittedBatches) waitForRoom(work context.Context) error {
 	for {
 		s.mu.Lock()
 		isFull := len(s.batches) >= maxSubmittedBatches || s.markCount >= maxSubmittedMarks
@@ -60,8 +60,8 @@ func (s *submittedBatches) waitForRoom(ctx context.Context) error {
 
 		select {
 		case <-s.hasRoom:
-		case <-ctx.Done():
-			return ctx.Err()
+		case <-work.Done():
+			return work.Err()
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (h *Herder) applyAssignment(a group.Assignment, stopped chan<- struct{}) {
 
 	if a.IsLeader {
 		h.deleteObsoleteStates()
-		h.renewSessionKey()
+		h.fenceAndRenewKey()
 		h.fenceBeforeStart(h.cfg.Configs.Names()...)
 		h.fenceRemovedTasks()
 	}

@@ -13,12 +13,12 @@ const (
 	sessionKeyRetryWait = time.Minute
 )
 
-// renewSessionKey writes a new session key if there is none, or if the present one has expired or does not fit the
+// fenceAndRenewKey writes a new session key if there is none, or if the present one has expired or does not fit the
 // configuration. The leader calls it after each rebalance, when the key expires, and some time after a failure. It does not wait.
 //
 // Even if no new key is needed, this acquires the right to write configurations. So an earlier leader that does
 // not know yet that this worker leads now loses the right at once.
-func (h *Herder) renewSessionKey() {
+func (h *Herder) fenceAndRenewKey() {
 	go func() {
 		ctx, cancel := context.WithTimeout(h.loop.ctx, sessionKeyTimeout)
 		defer cancel()
@@ -64,7 +64,7 @@ func (h *Herder) scheduleKeyRenewal(at time.Time) {
 	}
 	h.keyRenewal = time.AfterFunc(time.Until(at)+time.Millisecond, func() {
 		if h.membership.leads() {
-			h.renewSessionKey()
+			h.fenceAndRenewKey()
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestTheSessionKeyIsCheckedAgainAfterAFailure(t *testing.T) {
 		return response, nil, true
 	})
 
-	h.renewSessionKey()
+	h.fenceAndRenewKey()
 
 	testenv.Eventually(t, time.Minute, "another attempt is planned", func() bool {
 		isPlanned := make(chan bool, 1)

@@ -7,7 +7,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
-// LoadOrRecordConverters returns the keys of the converters that this group's connectors use if neither they nor the
+// LoadOrRecordConverters returns the converter settings that this group's connectors use if neither they nor the
 // worker name any. They were recorded when the group first started, so that its records stay readable when new groups get
 // others. The result is empty if none were recorded then.
 //

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxBraces   = 200    // that are open at once; messages can be nested 32 deep
+	maxBraces   = 200    // that are open at once; far above the 32 levels to which messages can be nested
 	maxWordSize = 10_000 // outside of comments and strings
 )
 
