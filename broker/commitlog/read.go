@@ -9,10 +9,12 @@ import (
 // A batch from a file is checked; one from memory need not be. The error is a *CorruptError if the bytes are not what
 // was written, and ErrGone if the segment was removed.
 func (l *Log) ReadBatch(dst []byte, queue uint32, position int64, size int) ([]byte, error) {
-	kind, prefix := KindData, 0 // prefix: bytes of the payload before the batch
-	if l.options.Store == StoreCold {
-		kind, prefix = KindRelocatedBatch, relocatedHeaderSize+relocatedRefSize
-	}
+	return l.ReadNextBatch(dst, queue, position, size, nil)
+}
+
+// ReadNextBatch is ReadBatch for a caller that reads many batches in order, and passes the same ahead each time.
+func (l *Log) ReadNextBatch(dst []byte, queue uint32, position int64, size int, ahead *ReadAhead) ([]byte, error) {
+	_, prefix := l.batchFrameLayout()
 	lead := HeaderSize + prefix
 
 	n := len(dst)
@@ -35,6 +37,12 @@ func (l *Log) ReadBatch(dst []byte, queue uint32, position int64, size int) ([]b
 		}
 	}
 
+	// If anything is wrong with what was read ahead, the ordinary read below decides.
+	if frame := ahead.frame(l.fs, s, position, lead+size); frame != nil && l.checkBatchFrame(frame, queue, position) == nil {
+		l.markChecked(s, position, size)
+		return append(dst[:n], frame[lead:]...), nil
+	}
+
 	// The frame is read so that the batch lands where it belongs, right after the content of dst. So the frame's header
 	// overwrites the end of that content, which is put back afterwards. The batch has to be moved only if dst holds
 	// less than a header.
@@ -47,13 +55,7 @@ func (l *Log) ReadBatch(dst []byte, queue uint32, position int64, size int) ([]b
 		return dst[:n], err
 	}
 
-	h, err := decodeHeader(frame, position)
-	if err == nil && (h.kind != kind || h.queue != queue || h.payloadSize != prefix+size || h.length != HeaderSize) {
-		err = fmt.Errorf("it is not the batch of %d bytes of queue %d looked for", size, queue)
-	}
-	if err == nil {
-		err = h.verify(frame[:HeaderSize], frame[HeaderSize:])
-	}
+	err = l.checkBatchFrame(frame, queue, position)
 	copy(dst[n-overwritten:n], saved[:])
 	if err != nil {
 		l.metrics.corruptReads.Inc()
@@ -65,6 +67,30 @@ func (l *Log) ReadBatch(dst []byte, queue uint32, position int64, size int) ([]b
 		copy(dst[n:], frame[lead:])
 	}
 	return dst[:n+size], nil
+}
+
+// batchFrameLayout returns the kind of the frames that hold this log's batches, and how many bytes of their payload come
+// before the batch.
+func (l *Log) batchFrameLayout() (kind Kind, prefix int) {
+	if l.options.Store == StoreCold {
+		return KindRelocatedBatch, relocatedHeaderSize + relocatedRefSize
+	}
+	return KindData, 0
+}
+
+// checkBatchFrame returns an error unless frame is one whole, undamaged frame with a batch of the queue.
+func (l *Log) checkBatchFrame(frame []byte, queue uint32, position int64) error {
+	h, err := decodeHeader(frame, position)
+	if err != nil {
+		return err
+	}
+
+	kind, prefix := l.batchFrameLayout()
+	payload := frame[HeaderSize:]
+	if h.kind != kind || h.queue != queue || h.payloadSize != len(payload) || h.length != HeaderSize {
+		return fmt.Errorf("it is not the batch of %d bytes of queue %d looked for", len(payload)-prefix, queue)
+	}
+	return h.verify(frame[:HeaderSize], payload)
 }
 
 // AppendTime returns when the batch at a position was first appended, also for a batch that was relocated to

@@ -112,6 +112,9 @@ type reading struct {
 	budget int
 	it     batches.Iterator
 
+	// The batches of a compacted queue can alternate between the logs.
+	mainAhead, coldAhead commitlog.ReadAhead
+
 	buffer    []byte // frameRoom, and then the batches that are in memory
 	fileBytes int    // of batches that stay in their files
 	stretches []stretch
@@ -177,6 +180,7 @@ func (r *reading) addBatches(c Cursor, end int64) (readTo int64, err error) {
 			}
 			relocations++
 			r.it.Release()
+			r.coldAhead = commitlog.ReadAhead{} // the index can now name copies that were written since
 			ok, err = r.it.Seek(c.Queue, next)
 			continue
 		}
@@ -218,7 +222,11 @@ func (r *reading) addBatch(c Cursor, e *index.Entry) (bool, error) {
 	if need := start + commitlog.HeaderSize + e.Size; need > cap(r.buffer) {
 		r.growBuffer(need)
 	}
-	grown, err := r.store.batches.Read(r.buffer, c.Queue, e)
+	ahead := &r.mainAhead
+	if e.Store == index.StoreCold {
+		ahead = &r.coldAhead
+	}
+	grown, err := r.store.batches.LogOf(e.Store).ReadNextBatch(r.buffer, uint32(c.Queue), e.Position, e.Size, ahead)
 	if err != nil || !hasRecordFrom(grown[start:], e, c.Offset) {
 		return false, err
 	}
