@@ -19,13 +19,13 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// arm is one way to take records. Kafka's two arms share a process and differ in a topic setting.
+// arm is one system under test. The two Kafka arms share a process and differ only in a topic setting.
 type arm struct {
-	name     string
-	settings map[string]*string // of its topics
-	fresh    func() (*server, error)
-	srv      *server // what runs now
-	keep     bool    // the server stays for the next run
+	name        string
+	topicConfig map[string]*string // applied to every topic that the arm creates
+	start       func() (*server, error)
+	srv         *server // nil while no server is running
+	isShared    bool    // whether the server keeps running between runs
 }
 
 // server is a running process.
@@ -37,6 +37,7 @@ type server struct {
 
 func (s *server) pid() int { return s.cmd.Process.Pid }
 
+// stop asks the process to exit and waits for it. It kills the process after 20 seconds.
 func (s *server) stop() {
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
 	done := make(chan struct{})
@@ -49,70 +50,78 @@ func (s *server) stop() {
 	}
 }
 
-type lineup struct{ list []*arm }
+// armSet holds the arms in the order in which they run.
+type armSet struct{ list []*arm }
 
+// The names of the arms, as they are printed.
 const (
-	ours       = "penstock"
-	oursAgain  = "penstock (A/A)"
-	kafkaPlain = "kafka"
-	kafkaFlush = "kafka with flush"
-	kliteArm   = "klite"
-	floorArm   = "floor"
+	penstockArm   = "penstock"
+	controlArm    = "penstock (A/A)"
+	kafkaArm      = "kafka"
+	kafkaFlushArm = "kafka with flush"
+	kliteArm      = "klite"
+	floorArm      = "floor"
 )
 
-func startArms(only string) (*lineup, error) {
+// selectArms returns the arms whose name contains filter. It does not start their servers.
+func selectArms(filter string) (*armSet, error) {
 	one := "1"
 	kafka := sharedKafka()
 	all := []*arm{
-		{name: ours, fresh: startOurs},
-		{name: kafkaPlain, fresh: kafka, keep: true},
-		{name: kafkaFlush, fresh: kafka, keep: true, settings: map[string]*string{"flush.messages": &one}},
-		{name: kliteArm, fresh: startKlite},
-		{name: floorArm, fresh: startFloor},
-		{name: oursAgain, fresh: startOurs},
+		{name: penstockArm, start: startPenstock},
+		{name: kafkaArm, start: kafka, isShared: true},
+		{name: kafkaFlushArm, start: kafka, isShared: true, topicConfig: map[string]*string{"flush.messages": &one}},
+		{name: kliteArm, start: startKlite},
+		{name: floorArm, start: startFloor},
+		{name: controlArm, start: startPenstock},
 	}
-	a := &lineup{}
-	for _, x := range all {
-		if x.name == kliteArm && os.Getenv("KLITE") == "" || only != "" && !strings.Contains(x.name, only) {
+
+	selected := &armSet{}
+	for _, a := range all {
+		isMissing := a.name == kliteArm && os.Getenv("KLITE") == ""
+		if isMissing || !strings.Contains(a.name, filter) {
 			continue
 		}
-		a.list = append(a.list, x)
+		selected.list = append(selected.list, a)
 	}
-	return a, nil
+	return selected, nil
 }
 
-func (a *lineup) stop() {
-	for _, x := range a.list {
-		if x.srv != nil {
-			x.srv.stop()
+func (arms *armSet) stop() {
+	for _, a := range arms.list {
+		if a.srv != nil {
+			a.srv.stop()
 		}
 	}
 }
 
-// begin gives the arm's running server.
-func (x *arm) begin() (err error) {
-	if x.srv == nil {
-		x.srv, err = x.fresh()
+// ensureServer starts the arm's server unless it is already running.
+func (a *arm) ensureServer() (err error) {
+	if a.srv == nil {
+		a.srv, err = a.start()
 	}
 	return err
 }
 
-// end stops a server that is not kept and gives back its disk.
-func (x *arm) end() {
-	if x.keep || x.srv == nil {
+// releaseServer stops the arm's server and deletes its data, unless the server is shared.
+func (a *arm) releaseServer() {
+	if a.isShared || a.srv == nil {
 		return
 	}
-	x.srv.stop()
-	os.RemoveAll(x.srv.dir)
-	x.srv = nil
+
+	a.srv.stop()
+	os.RemoveAll(a.srv.dir)
+	a.srv = nil
 }
 
+// spawn starts a process that logs to out.log in dir. The process is killed if the benchmark dies.
 func spawn(dir, addr string, env []string, name string, args ...string) (*server, error) {
 	out, err := os.Create(filepath.Join(dir, "out.log"))
 	if err != nil {
 		return nil, err
 	}
 	defer out.Close()
+
 	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), env...)
@@ -120,18 +129,22 @@ func spawn(dir, addr string, env []string, name string, args ...string) (*server
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
+
 	return &server{cmd: cmd, addr: addr, dir: dir}, nil
 }
 
-// ready waits until the server answers Metadata.
-func (s *server) ready(within time.Duration) (*server, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+// waitReady returns s once it answers a ping. After the timeout, it stops the server and returns an error that
+// includes the end of its output.
+func (s *server) waitReady(timeout time.Duration) (*server, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	cl, err := kgo.NewClient(kgo.SeedBrokers(s.addr), kgo.RequestRetries(0))
 	if err != nil {
 		return nil, err
 	}
 	defer cl.Close()
+
 	for {
 		err := cl.Ping(ctx)
 		if err == nil {
@@ -140,33 +153,36 @@ func (s *server) ready(within time.Duration) (*server, error) {
 		if ctx.Err() != nil {
 			s.stop()
 			b, _ := os.ReadFile(filepath.Join(s.dir, "out.log"))
-			return nil, fmt.Errorf("%s is not ready within %v: %w\n%s", s.cmd.Path, within, err, b[max(0, len(b)-2000):])
+			return nil, fmt.Errorf("%s is not ready within %v: %w\n%s", s.cmd.Path, timeout, err, b[max(0, len(b)-2000):])
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
 }
 
-func local() string { return "127.0.0.1:" + strconv.Itoa(testenv.FreePort()) }
+func freeLocalAddr() string { return "127.0.0.1:" + strconv.Itoa(testenv.FreePort()) }
 
-func startOurs() (*server, error) {
+func startPenstock() (*server, error) {
 	dir := testenv.TempDir("psbench")
-	return startOursIn(dir)
+	return startPenstockIn(dir)
 }
 
-func startOursIn(dir string) (*server, error) {
-	addr := local()
+func startPenstockIn(dir string) (*server, error) {
+	addr := freeLocalAddr()
 	bin := os.Getenv("PENSTOCK")
 	if bin == "" {
 		bin = filepath.Join(testenv.Root(), "bin/penstock")
 	}
-	s, err := spawn(dir, addr, nil, bin, "broker", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", addr, "--log-level", "warn")
+
+	s, err := spawn(dir, addr, nil, bin,
+		"broker", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", addr, "--log-level", "warn")
 	if err != nil {
 		return nil, err
 	}
-	return s.ready(3 * time.Minute) // 10 GB of log are read before that if the index is gone
+
+	return s.waitReady(3 * time.Minute) // Without its index, the broker must first read the whole log.
 }
 
-// sharedKafka starts one Kafka for both its arms.
+// sharedKafka returns a function that starts Kafka on the first call and returns the same server on later calls.
 func sharedKafka() func() (*server, error) {
 	var s *server
 	return func() (*server, error) {
@@ -175,21 +191,23 @@ func sharedKafka() func() (*server, error) {
 		}
 		lib := filepath.Join(testenv.Cache(), "kafka", "lib")
 		if _, err := os.Stat(lib); err != nil {
-			return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib) //nolint:staticcheck // a name
+			return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib) //nolint:staticcheck // Apache is a proper noun.
 		}
-		dir, port := testenv.TempDir("pskafka"), freePair()
-		got, err := spawn(dir, "127.0.0.1:"+strconv.Itoa(port), []string{"KAFKA_EXTRA=log.segment.delete.delay.ms=100\nlog.cleaner.enable=false"},
+
+		dir, port := testenv.TempDir("pskafka"), freePortPair()
+		started, err := spawn(dir, "127.0.0.1:"+strconv.Itoa(port),
+			[]string{"KAFKA_EXTRA=log.segment.delete.delay.ms=100\nlog.cleaner.enable=false"},
 			"bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-broker.sh"), lib, dir, strconv.Itoa(port))
 		if err == nil {
-			got, err = got.ready(120 * time.Second)
+			started, err = started.waitReady(120 * time.Second)
 		}
-		s = got
+		s = started
 		return s, err
 	}
 }
 
-// freePair is a port whose next is free too: that becomes the controller's.
-func freePair() int {
+// freePortPair returns the first of two consecutive free ports. Kafka's controller uses the second.
+func freePortPair() int {
 	for {
 		port := testenv.FreePort()
 		if ln, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port+1)); err == nil {
@@ -200,53 +218,63 @@ func freePair() int {
 }
 
 func startKlite() (*server, error) {
-	dir, addr := testenv.TempDir("psklite"), local()
-	s, err := spawn(dir, addr, nil, os.Getenv("KLITE"), "--listen", addr, "--data-dir", filepath.Join(dir, "data"), "--log-level", "error")
+	dir, addr := testenv.TempDir("psklite"), freeLocalAddr()
+	s, err := spawn(dir, addr, nil, os.Getenv("KLITE"),
+		"--listen", addr, "--data-dir", filepath.Join(dir, "data"), "--log-level", "error")
 	if err != nil {
 		return nil, err
 	}
-	return s.ready(20 * time.Second)
+
+	return s.waitReady(20 * time.Second)
 }
 
+// startFloor runs this program again as the floor server. See runFloor.
 func startFloor() (*server, error) {
-	dir, addr := testenv.TempDir("psfloor"), local()
+	dir, addr := testenv.TempDir("psfloor"), freeLocalAddr()
 	s, err := spawn(dir, addr, nil, os.Args[0], "-floor", addr, filepath.Join(dir, "file"))
 	if err != nil {
 		return nil, err
 	}
-	return s, waitFile(filepath.Join(dir, "file.ready"))
+
+	return s, waitForFile(filepath.Join(dir, "file.ready"))
 }
 
-func waitFile(name string) error {
+func waitForFile(name string) error {
 	for range 3000 {
 		if _, err := os.Stat(name); err == nil {
 			return nil
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	return errors.New("waiting for " + name + ": not there within 30 s")
 }
 
-// topic makes a topic and gives a function that deletes it.
-func (x *arm) topic(name string, partitions int32) (func(), error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(x.srv.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+// createTopic creates a topic and writes one probe record to each partition. It returns a function that deletes the
+// topic.
+func (a *arm) createTopic(name string, partitions int32) (func(), error) {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(a.srv.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return nil, err
 	}
+
 	adm := kadm.NewClient(cl)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	if _, err := adm.CreateTopic(ctx, partitions, 1, x.settings, name); err != nil {
+
+	if _, err := adm.CreateTopic(ctx, partitions, 1, a.topicConfig, name); err != nil {
 		cl.Close()
-		return nil, fmt.Errorf("creating topic %s on %s: %w", name, x.name, err)
+		return nil, fmt.Errorf("creating topic %s on %s: %w", name, a.name, err)
 	}
-	// Kafka answers before the partitions can be written to.
+
+	// Kafka confirms a new topic before its partitions accept writes, so wait until each has accepted one.
 	for i := range partitions {
 		if err := cl.ProduceSync(ctx, &kgo.Record{Topic: name, Partition: i, Value: []byte("ready")}).FirstErr(); err != nil {
 			cl.Close()
-			return nil, fmt.Errorf("writing to the new topic %s on %s: %w", name, x.name, err)
+			return nil, fmt.Errorf("writing to the new topic %s on %s: %w", name, a.name, err)
 		}
 	}
+
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()

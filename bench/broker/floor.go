@@ -10,56 +10,68 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// floorBytes is the size of the floor's file, written once with zeros and then over and over.
+// floorBytes is the size of the floor server's file. It is filled with zeros first and then overwritten in a loop.
 const floorBytes = 512 << 20
 
-// runFloor is the least any durable broker must do: read 64 KiB from a socket, pwrite, fdatasync, answer a byte.
-func runFloor(addr, name string) {
-	if err := serveFloor(addr, name); err != nil {
+// floorAck is the byte with which the floor server acknowledges a write.
+const floorAck = 1
+
+// runFloor runs the floor server, a baseline that does only the I/O of a durable write. It reads batchBytes from a
+// socket, writes them to a file, syncs the file and acknowledges with one byte.
+func runFloor(addr, path string) {
+	if err := serveFloor(addr, path); err != nil {
 		fmt.Fprintln(os.Stderr, "floor:", err)
 		os.Exit(1)
 	}
 }
 
-func serveFloor(addr, name string) error {
-	f, err := os.Create(name)
+func serveFloor(addr, path string) error {
+	f, err := os.Create(path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	zeros := make([]byte, 1<<20)
-	for at := int64(0); at < floorBytes; at += int64(len(zeros)) {
-		if _, err := f.WriteAt(zeros, at); err != nil {
+	for pos := int64(0); pos < floorBytes; pos += int64(len(zeros)) {
+		if _, err := f.WriteAt(zeros, pos); err != nil {
 			return err
 		}
 	}
+
 	if err := f.Sync(); err != nil {
 		return err
 	}
+
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(name+".ready", nil, 0o600); err != nil {
+
+	// startFloor waits for this file.
+	if err := os.WriteFile(path+".ready", nil, 0o600); err != nil {
 		return err
 	}
-	var mu sync.Mutex // connections take turns in the file
-	at := int64(0)
+
+	var mu sync.Mutex // guards pos and serializes the writes and syncs
+	pos := int64(0)
 	for {
-		nc, err := ln.Accept()
+		conn, err := ln.Accept()
 		if err != nil {
 			return err
 		}
+
 		go func() {
-			defer nc.Close()
+			defer conn.Close()
 			b := make([]byte, batchBytes)
 			for {
-				if _, err := io.ReadFull(nc, b); err != nil {
+				if _, err := io.ReadFull(conn, b); err != nil {
 					return
 				}
+
 				mu.Lock()
-				_, err := f.WriteAt(b, at)
-				at = (at + batchBytes) % floorBytes
+				_, err := f.WriteAt(b, pos)
+				pos = (pos + batchBytes) % floorBytes
 				if err == nil {
 					err = unix.Fdatasync(int(f.Fd()))
 				}
@@ -68,7 +80,8 @@ func serveFloor(addr, name string) error {
 					fmt.Fprintln(os.Stderr, "floor:", err)
 					os.Exit(1)
 				}
-				if _, err := nc.Write([]byte{1}); err != nil {
+
+				if _, err := conn.Write([]byte{floorAck}); err != nil {
 					return
 				}
 			}

@@ -13,11 +13,13 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 )
 
-// latencyLines measures the time from produce to consume of 1 KB records at a steady rate, without linger.
-func latencyLines(p plan, a *lineup) error {
+// benchLatency measures the time from produce to consume of 1 KB records at a steady rate, without linger.
+func benchLatency(opts options, arms *armSet) error {
 	for _, rate := range []int{1000, 20000} {
 		t := newTable(fmt.Sprintf("produce to consume, 1 KB, no linger, %d records/s", rate))
-		if err := p.each(a.brokers(), t, func(x *arm) (sample, error) { return latency(x, rate, p.window+2*time.Second) }); err != nil {
+		if err := opts.runRounds(arms.brokers(), t, func(a *arm) (sample, error) {
+			return measureLatency(a, rate, opts.window+2*time.Second)
+		}); err != nil {
 			return err
 		}
 		t.print(p50Column, p99Column, cpuColumn)
@@ -25,65 +27,90 @@ func latencyLines(p plan, a *lineup) error {
 	return nil
 }
 
-func latency(x *arm, rate int, window time.Duration) (sample, error) {
-	name := topicName()
-	drop, err := x.topic(name, 3)
+// measureLatency produces rate records per second and measures how long each takes to reach a consumer. Each value
+// starts with the time at which it was sent. The percentiles exclude the warm-up; the CPU time includes it.
+func measureLatency(a *arm, rate int, window time.Duration) (sample, error) {
+	name := nextTopicName()
+	deleteTopic, err := a.createTopic(name, 3)
 	if err != nil {
 		return sample{}, err
 	}
-	defer drop()
-	cons, err := kgo.NewClient(kgo.SeedBrokers(x.srv.addr), kgo.ConsumeTopics(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	defer deleteTopic()
+
+	consumer, err := kgo.NewClient(
+		kgo.SeedBrokers(a.srv.addr),
+		kgo.ConsumeTopics(name),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+	)
 	if err != nil {
 		return sample{}, err
 	}
-	defer cons.Close()
-	prod, err := kgo.NewClient(kgo.SeedBrokers(x.srv.addr), kgo.DefaultProduceTopic(name), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	defer consumer.Close()
+
+	producer, err := kgo.NewClient(
+		kgo.SeedBrokers(a.srv.addr),
+		kgo.DefaultProduceTopic(name),
+		kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+	)
 	if err != nil {
 		return sample{}, err
 	}
-	defer prod.Close()
+	defer producer.Close()
+
 	ctx, cancel := context.WithTimeout(context.Background(), window+30*time.Second)
 	defer cancel()
-	const warm = time.Second
-	begun := time.Now()
-	want := int(float64(rate) * (warm + window).Seconds())
-	var took []time.Duration
+
+	const (
+		warmUp    = time.Second
+		valueSize = 1000
+	)
+	start := time.Now()
+	total := int(float64(rate) * (warmUp + window).Seconds())
+
+	var latencies []time.Duration
 	var wg sync.WaitGroup
-	var failed error
+	var consumeErr error
 	wg.Go(func() {
-		for n := 0; n < want; {
-			f := cons.PollFetches(ctx)
-			if err := f.Err(); err != nil {
-				failed = err
+		for n := 0; n < total; {
+			fetches := consumer.PollFetches(ctx)
+			if err := fetches.Err(); err != nil {
+				consumeErr = err
 				return
 			}
-			now := time.Since(begun)
-			f.EachRecord(func(r *kgo.Record) {
-				if len(r.Value) < 1000 { // what made sure of the topic
+
+			now := time.Since(start)
+			fetches.EachRecord(func(r *kgo.Record) {
+				if len(r.Value) < valueSize { // Skip the probe records of createTopic.
 					return
 				}
 				n++
-				if at := time.Duration(binary.BigEndian.Uint64(r.Value)); at > warm {
-					took = append(took, now-at)
+				if sentAt := time.Duration(binary.BigEndian.Uint64(r.Value)); sentAt > warmUp {
+					latencies = append(latencies, now-sentAt)
 				}
 			})
 		}
 	})
-	c := process.CPU(x.srv.pid())
-	for i := 0; i < want; {
-		for due := int(float64(rate) * time.Since(begun).Seconds()); i < min(due, want); i++ {
-			v := make([]byte, 1000)
-			binary.BigEndian.PutUint64(v, uint64(time.Since(begun)))
-			prod.Produce(ctx, &kgo.Record{Value: v}, nil)
+
+	cpu := process.CPU(a.srv.pid())
+	for i := 0; i < total; {
+		for due := int(float64(rate) * time.Since(start).Seconds()); i < min(due, total); i++ {
+			v := make([]byte, valueSize)
+			binary.BigEndian.PutUint64(v, uint64(time.Since(start)))
+			producer.Produce(ctx, &kgo.Record{Value: v}, nil)
 		}
 		time.Sleep(500 * time.Microsecond)
 	}
+
 	wg.Wait()
-	c = process.CPU(x.srv.pid()) - c
-	if failed != nil {
-		return sample{}, failed
+	cpu = process.CPU(a.srv.pid()) - cpu
+	if consumeErr != nil {
+		return sample{}, consumeErr
 	}
-	slices.Sort(took)
-	ms := func(q float64) float64 { return float64(took[int(q*float64(len(took)-1))].Microseconds()) / 1000 }
-	return sample{p50: ms(0.5), p99: ms(0.99), cpu: float64(c.Nanoseconds()) / 1000 / float64(want)}, nil
+
+	slices.Sort(latencies)
+	quantileMs := func(q float64) float64 {
+		return float64(latencies[int(q*float64(len(latencies)-1))].Microseconds()) / 1000
+	}
+	return sample{p50: quantileMs(0.5), p99: quantileMs(0.99), cpu: float64(cpu.Nanoseconds()) / 1000 / float64(total)}, nil
 }

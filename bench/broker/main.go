@@ -1,8 +1,10 @@
-// Command broker measures the bundled broker beside Apache Kafka on the same machine, with the same clients: throughput,
-// CPU of the broker's process a record, latency from produce to consume, memory, and time to start.
+// Command broker compares the bundled broker with Apache Kafka on the same machine and with the same clients. It
+// measures throughput, broker CPU time per record, latency from produce to consume, memory and startup time.
 //
-// Arms alternate inside a round, ours runs twice a round (the A/A control), and what is printed are medians over the rounds.
-// KLITE=/path/to/klite adds that broker (github.com/klaudworks/klite, which is not served as a module).
+// Each system under test is called an arm. The arms take turns in every round, and the medians over the rounds are
+// printed. Penstock runs twice per round; the difference between the two runs (the A/A control) shows the noise.
+//
+// Set KLITE to the path of a klite binary (github.com/klaudworks/klite) to add that broker to the comparison.
 package main
 
 import (
@@ -16,30 +18,37 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-type plan struct {
-	rounds int
-	window time.Duration // measured, after a warm-up
-	only   string
-	lines  string
+// options holds the command-line flags.
+type options struct {
+	rounds        int
+	window        time.Duration // how long a run is measured after its warm-up
+	sectionFilter string
+	titleFilter   string
 }
 
-func (p plan) wants(what string) bool { return p.only == "" || strings.Contains(what, p.only) }
+// includesSection reports whether the -only flag selects the named section.
+func (opts options) includesSection(name string) bool {
+	return opts.sectionFilter == "" || strings.Contains(name, opts.sectionFilter)
+}
 
 func main() {
-	var p plan
-	flag.IntVar(&p.rounds, "rounds", 3, "rounds a line; medians are printed")
-	flag.DurationVar(&p.window, "window", 2500*time.Millisecond, "how long each run is measured")
-	flag.StringVar(&p.only, "only", "", "only sections whose name contains this: produce, client, consume, latency, start")
-	flag.StringVar(&p.lines, "lines", "", "only lines of throughput whose title contains this")
+	var opts options
+	flag.IntVar(&opts.rounds, "rounds", 3, "rounds a line; medians are printed")
+	flag.DurationVar(&opts.window, "window", 2500*time.Millisecond, "how long each run is measured")
+	flag.StringVar(&opts.sectionFilter, "only", "", "only sections whose name contains this: produce, client, consume, latency, start")
+	flag.StringVar(&opts.titleFilter, "lines", "", "only lines of throughput whose title contains this")
 	floor := flag.String("floor", "", "internal: be the floor, listening at this address")
-	ours := flag.String("arms", "", "only arms whose name contains this, to profile one")
+	armFilter := flag.String("arms", "", "only arms whose name contains this, to profile one")
 	flag.Parse()
+
 	if *floor != "" {
 		runFloor(*floor, flag.Arg(0))
 		return
 	}
+
 	runtime.GOMAXPROCS(max(2, runtime.NumCPU()))
-	err := run(p, *ours)
+
+	err := run(opts, *armFilter)
 	testenv.StopAll()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "broker:", err)
@@ -47,26 +56,27 @@ func main() {
 	}
 }
 
-func run(p plan, only string) error {
-	arms, err := startArms(only)
+func run(opts options, armFilter string) error {
+	arms, err := selectArms(armFilter)
 	if err != nil {
 		return err
 	}
 	defer arms.stop()
+
 	for _, section := range []struct {
 		name string
-		run  func(plan, *lineup) error
+		run  func(options, *armSet) error
 	}{
-		{"produce", produceLines},
-		{"client", clientLines},
-		{"consume", consumeLines},
-		{"latency", latencyLines},
-		{"start", startLines},
+		{"produce", benchProduce},
+		{"client", benchClient},
+		{"consume", benchConsume},
+		{"latency", benchLatency},
+		{"start", benchStart},
 	} {
-		if !p.wants(section.name) {
+		if !opts.includesSection(section.name) {
 			continue
 		}
-		if err := section.run(p, arms); err != nil {
+		if err := section.run(opts, arms); err != nil {
 			return fmt.Errorf("%s: %w", section.name, err)
 		}
 	}

@@ -8,52 +8,56 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 )
 
-// residentMB is 0 for a process that is gone.
+// residentMB returns the resident memory of a process, or 0 if it has exited.
 func residentMB(pid int) float64 {
 	mb, _ := process.ResidentMB(pid)
 	return mb
 }
 
-// sample is what one run gave.
+// sample is the result of one run.
 type sample struct {
-	rate     float64 // records a second
-	cpu      float64 // µs of the broker a record
-	rss      float64 // MB
-	p50, p99 float64 // ms
+	rate     float64 // records per second
+	cpu      float64 // broker CPU time per record, in µs
+	rss      float64 // resident memory, in MB
+	p50, p99 float64 // latency, in ms
 }
 
-// table collects samples of one line by arm.
+// table collects the samples of one benchmark, grouped by arm.
 type table struct {
-	title string
-	arms  []string
-	got   map[string][]sample
+	title   string
+	arms    []string
+	samples map[string][]sample
 }
 
-func newTable(title string) *table { return &table{title: title, got: map[string][]sample{}} }
+func newTable(title string) *table { return &table{title: title, samples: map[string][]sample{}} }
 
 func (t *table) add(arm string, s sample) {
-	if _, ok := t.got[arm]; !ok {
+	if _, ok := t.samples[arm]; !ok {
 		t.arms = append(t.arms, arm)
 	}
-	t.got[arm] = append(t.got[arm], s)
+	t.samples[arm] = append(t.samples[arm], s)
 }
 
+// median returns the median of f over the samples, or NaN if there are none. For an even number of samples, it
+// returns the higher of the two middle values.
 func median(s []sample, f func(sample) float64) float64 {
 	v := make([]float64, len(s))
 	for i := range s {
 		v[i] = f(s[i])
 	}
+
 	slices.Sort(v)
 	if len(v) == 0 {
 		return math.NaN()
 	}
+
 	return v[len(v)/2]
 }
 
-// column is one figure of a table.
+// column describes how to print one field of a sample.
 type column struct {
 	name, format string
-	of           func(sample) float64
+	value        func(sample) float64
 }
 
 var (
@@ -64,21 +68,23 @@ var (
 	p99Column  = column{"p99 ms", "%.2f", func(s sample) float64 { return s.p99 }}
 )
 
-// print writes each arm's median, and behind it how ours compares: ours divided by the arm's.
+// print prints each arm's medians. The number in parentheses is Penstock's median divided by the arm's.
 func (t *table) print(columns ...column) {
 	if len(t.arms) == 0 {
 		return
 	}
+
 	fmt.Printf("\n%s\n  %-18s", t.title, "")
 	for _, c := range columns {
 		fmt.Printf(" %24s", c.name+" (ours/it)")
 	}
 	fmt.Println()
-	for _, a := range t.arms {
-		fmt.Printf("  %-18s", a)
+
+	for _, name := range t.arms {
+		fmt.Printf("  %-18s", name)
 		for _, c := range columns {
-			v, mine := median(t.got[a], c.of), median(t.got[ours], c.of)
-			fmt.Printf(" %24s", fmt.Sprintf(c.format+" (%.2f)", v, mine/v))
+			v, penstock := median(t.samples[name], c.value), median(t.samples[penstockArm], c.value)
+			fmt.Printf(" %24s", fmt.Sprintf(c.format+" (%.2f)", v, penstock/v))
 		}
 		fmt.Println()
 	}

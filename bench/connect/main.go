@@ -1,8 +1,11 @@
-// Command connect measures a group of Penstock's workers beside the same group of Apache Kafka Connect's, both on a broker
-// of ours and with trivial connectors: how long many tasks take to start, and to start elsewhere when a worker is killed; and
-// records a second, CPU a record and memory, from a source to a topic and from a topic to a sink, plugin processes included.
+// Command connect compares Penstock's workers with those of Apache Kafka Connect. Both run trivial connectors
+// against a Penstock broker.
 //
-// Arms alternate inside a round, ours runs twice a round where runs are short (the A/A control); medians are printed.
+// The tasks section measures how long many tasks take to start, and to move when a worker is killed. The source and
+// sink sections measure records per second, CPU time per record and memory, including plugin processes.
+//
+// Each system under test is called an arm. The arms take turns in every round, and the medians over the rounds are
+// printed. Penstock runs twice per round; the difference between the two runs (the A/A control) shows the noise.
 package main
 
 import (
@@ -15,36 +18,40 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-type plan struct {
+// options holds the command-line flags.
+type options struct {
 	rounds     int
-	only, arms string
-	warm       time.Duration
+	section    string
+	armFilter  string
+	warmUp     time.Duration
 	window     time.Duration
 	connectors int
 	tasks      int
 	size       int
 }
 
-// sizes are those of the records of flows.
-func (p plan) sizes() []int {
-	if p.size > 0 {
-		return []int{p.size}
+// sizes returns the record sizes, in bytes, for the source and sink sections.
+func (opts options) sizes() []int {
+	if opts.size > 0 {
+		return []int{opts.size}
 	}
+
 	return []int{100, 1000}
 }
 
 func main() {
-	var p plan
-	flag.IntVar(&p.rounds, "rounds", 2, "rounds; medians are printed")
-	flag.StringVar(&p.only, "only", "", "only this section: tasks, source or sink")
-	flag.StringVar(&p.arms, "arms", "", "only arms whose name contains this, to profile one")
-	flag.DurationVar(&p.warm, "warm", 12*time.Second, "how long a flow runs before it is measured (Java compiles)")
-	flag.DurationVar(&p.window, "window", 6*time.Second, "how long it is measured")
-	flag.IntVar(&p.connectors, "connectors", 10, "connectors of the tasks section")
-	flag.IntVar(&p.tasks, "tasks", 100, "tasks of each")
-	flag.IntVar(&p.size, "size", 0, "only records of so many bytes (source, sink)")
+	var opts options
+	flag.IntVar(&opts.rounds, "rounds", 2, "rounds; medians are printed")
+	flag.StringVar(&opts.section, "only", "", "only this section: tasks, source or sink")
+	flag.StringVar(&opts.armFilter, "arms", "", "only arms whose name contains this, to profile one")
+	flag.DurationVar(&opts.warmUp, "warm", 12*time.Second, "how long a flow runs before it is measured (Java compiles)")
+	flag.DurationVar(&opts.window, "window", 6*time.Second, "how long it is measured")
+	flag.IntVar(&opts.connectors, "connectors", 10, "connectors of the tasks section")
+	flag.IntVar(&opts.tasks, "tasks", 100, "tasks of each")
+	flag.IntVar(&opts.size, "size", 0, "only records of so many bytes (source, sink)")
 	flag.Parse()
-	err := run(p)
+
+	err := run(opts)
 	testenv.StopAll()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "connect:", err)
@@ -52,27 +59,29 @@ func main() {
 	}
 }
 
-func run(p plan) error {
-	jar, err := compileJava()
+func run(opts options) error {
+	pluginPath, err := compileJava()
 	if err != nil {
 		return err
 	}
-	arms := []*arm{{name: ours, group: oursGroup}, {name: java, group: javaGroup(jar)}, {name: oursAgain, group: oursGroup}}
-	if p.arms != "" {
+
+	arms := []*arm{{name: penstockArm, group: penstockGroup}, {name: javaArm, group: javaGroup(pluginPath)}, {name: controlArm, group: penstockGroup}}
+	if opts.armFilter != "" {
 		kept := arms[:0]
 		for _, a := range arms {
-			if strings.Contains(a.name, p.arms) {
+			if strings.Contains(a.name, opts.armFilter) {
 				kept = append(kept, a)
 			}
 		}
 		arms = kept
 	}
+
 	for _, s := range []struct {
 		name string
-		run  func(plan, []*arm) error
-	}{{"tasks", tasksLines}, {"source", sourceLines}, {"sink", sinkLines}} {
-		if p.only == "" || p.only == s.name {
-			if err := s.run(p, arms); err != nil {
+		run  func(options, []*arm) error
+	}{{"tasks", benchTasks}, {"source", benchSource}, {"sink", benchSink}} {
+		if opts.section == "" || opts.section == s.name {
+			if err := s.run(opts, arms); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
 		}

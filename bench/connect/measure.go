@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 )
 
-// cpuOf is the CPU time processes have used.
+// cpuOf returns the total CPU time that the processes have used.
 func cpuOf(pids []int) (sum time.Duration) {
 	for _, pid := range pids {
 		sum += process.CPU(pid)
@@ -20,7 +20,7 @@ func cpuOf(pids []int) (sum time.Duration) {
 	return sum
 }
 
-// cpu is what a group's workers and their plugins have used; processes that ended meanwhile are not in it.
+// cpu returns the CPU time used by the workers and their plugins. It excludes processes that have exited.
 func (g *group) cpu() (sum time.Duration) {
 	for _, w := range g.workers {
 		sum += cpuOf(w.pids())
@@ -33,22 +33,24 @@ func (g *group) cpu() (sum time.Duration) {
 func (g *group) residentMB() (sum float64) {
 	for _, w := range g.workers {
 		for _, pid := range w.pids() {
-			mb, _ := process.ResidentMB(pid) // 0 of one that is gone
+			mb, _ := process.ResidentMB(pid) // A process that has exited counts as 0.
 			sum += mb
 		}
 	}
 	return sum
 }
 
-// reach waits until a broker answers.
-func reach(addr string) error {
+// waitForBroker waits up to a minute for the broker to answer a ping.
+func waitForBroker(addr string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
+
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RequestRetries(0))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+
 	for {
 		err := cl.Ping(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -58,49 +60,52 @@ func reach(addr string) error {
 	}
 }
 
-// figures holds the results of one benchmark for each system that is compared. A run adds one value to each column.
-type figures struct {
+// table holds the results of one benchmark for each system that is compared. A run adds one value to each column.
+type table struct {
 	title   string
 	columns []string
 	arms    []string
-	got     map[string][][]float64
+	runs    map[string][][]float64
 }
 
-func newFigures(title string, columns ...string) *figures {
-	return &figures{title: title, columns: columns, got: map[string][][]float64{}}
+func newTable(title string, columns ...string) *table {
+	return &table{title: title, columns: columns, runs: map[string][][]float64{}}
 }
 
-func (f *figures) add(arm string, values []float64) {
-	if _, ok := f.got[arm]; !ok {
-		f.arms = append(f.arms, arm)
+func (t *table) add(arm string, values []float64) {
+	if _, ok := t.runs[arm]; !ok {
+		t.arms = append(t.arms, arm)
 	}
-	f.got[arm] = append(f.got[arm], values)
+	t.runs[arm] = append(t.runs[arm], values)
 }
 
-func (f *figures) median(arm string, column int) float64 {
+func (t *table) median(arm string, column int) float64 {
 	var v []float64
-	for _, run := range f.got[arm] {
+	for _, run := range t.runs[arm] {
 		v = append(v, run[column])
 	}
+
 	if len(v) == 0 {
 		return math.NaN()
 	}
+
 	slices.Sort(v)
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// print writes each arm's medians, and behind each how ours compares: ours divided by the arm's.
-func (f *figures) print() {
-	fmt.Printf("\n%s\n  %-16s", f.title, "")
-	for _, c := range f.columns {
+// print prints each arm's medians. The number in parentheses is Penstock's median divided by the arm's.
+func (t *table) print() {
+	fmt.Printf("\n%s\n  %-16s", t.title, "")
+	for _, c := range t.columns {
 		fmt.Printf(" %28s", c+" (ours/it)")
 	}
 	fmt.Println()
-	for _, a := range f.arms {
+
+	for _, a := range t.arms {
 		fmt.Printf("  %-16s", a)
-		for i := range f.columns {
-			v := f.median(a, i)
-			fmt.Printf(" %28s", fmt.Sprintf("%.4g (%.3f)", v, f.median(ours, i)/v))
+		for i := range t.columns {
+			v := t.median(a, i)
+			fmt.Printf(" %28s", fmt.Sprintf("%.4g (%.3f)", v, t.median(penstockArm, i)/v))
 		}
 		fmt.Println()
 	}

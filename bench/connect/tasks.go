@@ -10,126 +10,160 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// tasksLines: three workers with many tasks that do nothing start; one is killed; one is started in its place.
-func tasksLines(p plan, arms []*arm) error {
-	f := newFigures(fmt.Sprintf("%d connectors of %d tasks on 3 workers", p.connectors, p.tasks),
+// benchTasks measures three workers with many idle tasks as they start, lose a worker and gain a replacement.
+func benchTasks(opts options, arms []*arm) error {
+	results := newTable(fmt.Sprintf("%d connectors of %d tasks on 3 workers", opts.connectors, opts.tasks),
 		"start s", "its CPU s", "beyond session s", "its CPU s", "one back s", "idle CPU % of a core", "resident MB")
-	for range p.rounds {
+	for range opts.rounds {
 		for _, a := range arms {
-			v, err := manyTasks(p, a)
+			v, err := measureTasks(opts, a)
 			if err != nil {
 				return fmt.Errorf("%s: %w", a.name, err)
 			}
-			f.add(a.name, v)
+			results.add(a.name, v)
 		}
 	}
-	f.print()
+
+	results.print()
 	return nil
 }
 
-func manyTasks(p plan, a *arm) ([]float64, error) {
+// measureTasks performs one run and returns its results in the order of the columns in benchTasks.
+func measureTasks(opts options, a *arm) ([]float64, error) {
 	dir := testenv.TempDir("psconnect")
 	defer os.RemoveAll(dir)
+
 	broker, addr, err := startBroker(dir)
 	if err != nil {
 		return nil, err
 	}
-	defer broker.end()
+	defer broker.stop()
+
 	g := a.group(dir, addr)
 	defer func() { g.stop() }()
-	total := p.connectors * p.tasks
-	share := total/3 - p.connectors
-	if err := g.three(); err != nil {
+
+	// The group counts as balanced when each worker runs a third of the tasks, with a tolerance of one task per
+	// connector.
+	total := opts.connectors * opts.tasks
+	minPerWorker := total/3 - opts.connectors
+
+	// Create the connectors, then stop the workers. This step is not measured.
+	if err := g.startThreeWorkers(); err != nil {
 		return nil, err
 	}
-	for i := range p.connectors {
+
+	for i := range opts.connectors {
 		cfg := map[string]string{
-			"connector.class": g.source, "topic": "t", "tasks.max": strconv.Itoa(p.tasks), "partitions": strconv.Itoa(p.tasks), "idle": "true",
+			"connector.class": g.source,
+			"topic":           "t",
+			"tasks.max":       strconv.Itoa(opts.tasks),
+			"partitions":      strconv.Itoa(opts.tasks),
+			"idle":            "true",
 		}
-		if err := g.workers[0].create("idle-"+strconv.Itoa(i), cfg); err != nil {
+		if err := g.workers[0].createConnector("idle-"+strconv.Itoa(i), cfg); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := g.awaitAll(total, 0); err != nil {
+
+	if _, err := g.waitForTasks(total, 0); err != nil {
 		return nil, err
 	}
 	g.stop()
 
-	// All start together, with the connectors there are.
-	at := time.Now()
+	// Measure startup: all workers start together and load the existing connectors.
+	start := time.Now()
 	for range 3 {
 		if _, err := g.start(); err != nil {
 			return nil, err
 		}
 	}
-	if err := g.workers[0].ready(); err != nil {
+
+	if err := g.workers[0].waitReady(); err != nil {
 		return nil, err
 	}
-	if _, err := g.awaitAll(total, share); err != nil { // not yet when the first alone runs them all
+
+	if _, err := g.waitForTasks(total, minPerWorker); err != nil {
 		return nil, err
 	}
-	started, startCPU := time.Since(at), g.cpu()
+	startup, startupCPU := time.Since(start), g.cpu()
+
+	// Let the workers settle, then measure their idle CPU time and memory.
 	time.Sleep(5 * time.Second)
-	c, idleAt := g.cpu(), time.Now()
+	cpuBefore, idleStart := g.cpu(), time.Now()
 	time.Sleep(5 * time.Second)
-	idle := 100 * (g.cpu() - c).Seconds() / time.Since(idleAt).Seconds()
+	idlePercent := 100 * (g.cpu() - cpuBefore).Seconds() / time.Since(idleStart).Seconds()
 	resident := g.residentMB()
 
-	// The last is killed: neither the leader for certain nor not.
-	dead := g.workers[2]
-	g.forget(dead)
-	c, at = g.cpu(), time.Now()
-	dead.signal(syscall.SIGKILL)
-	if _, err := g.awaitAll(total, 0); err != nil {
+	// Measure failover, excluding the session timeout. The killed worker may or may not be the leader.
+	victim := g.workers[2]
+	g.remove(victim)
+	cpuBefore, start = g.cpu(), time.Now()
+	victim.signal(syscall.SIGKILL)
+	if _, err := g.waitForTasks(total, 0); err != nil {
 		return nil, err
 	}
-	over, overCPU := time.Since(at)-session, g.cpu()-c
+	failover, failoverCPU := time.Since(start)-sessionTimeout, g.cpu()-cpuBefore
 
-	at = time.Now()
+	// Measure how long a replacement worker takes to start and receive its share of the tasks.
+	start = time.Now()
 	if _, err := g.start(); err != nil {
 		return nil, err
 	}
-	if _, err := g.awaitAll(total, share); err != nil {
+
+	if _, err := g.waitForTasks(total, minPerWorker); err != nil {
 		return nil, err
 	}
-	back := time.Since(at)
-	return []float64{started.Seconds(), startCPU.Seconds(), over.Seconds(), overCPU.Seconds(), back.Seconds(), idle, resident}, nil
+	replacement := time.Since(start)
+
+	return []float64{
+		startup.Seconds(),
+		startupCPU.Seconds(),
+		failover.Seconds(),
+		failoverCPU.Seconds(),
+		replacement.Seconds(),
+		idlePercent,
+		resident,
+	}, nil
 }
 
-// three starts three workers and waits until they serve.
-func (g *group) three() error {
+// startThreeWorkers starts three workers and waits until they are ready.
+func (g *group) startThreeWorkers() error {
 	for range 3 {
 		if _, err := g.start(); err != nil {
 			return err
 		}
 	}
+
 	for _, w := range g.workers {
-		if err := w.ready(); err != nil {
+		if err := w.waitReady(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// patience is how long a group may take to run all.
-const patience = 10 * time.Minute
+// tasksTimeout is how long a group may take to get all its tasks running.
+const tasksTimeout = 10 * time.Minute
 
-// awaitAll waits until so many tasks run on the workers there are, and on each of them at least share.
-func (g *group) awaitAll(total, share int) (map[string]int, error) {
-	var by map[string]int
+// waitForTasks waits until the group's current workers run total tasks, and each runs at least minPerWorker. It
+// returns the number of running tasks by worker ID.
+func (g *group) waitForTasks(total, minPerWorker int) (map[string]int, error) {
+	var byWorker map[string]int
 	var err error
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if by, err = g.workers[0].running(); err != nil {
+	for deadline := time.Now().Add(tasksTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		if byWorker, err = g.workers[0].runningTasks(); err != nil {
 			continue
 		}
+
 		n, least := 0, total
 		for _, w := range g.workers {
-			n += by[w.rest]
-			least = min(least, by[w.rest])
+			n += byWorker[w.restAddr]
+			least = min(least, byWorker[w.restAddr])
 		}
-		if n == total && least >= share {
-			return by, nil
+		if n == total && least >= minPerWorker {
+			return byWorker, nil
 		}
 	}
-	return nil, fmt.Errorf("%d tasks do not run within %v, but on the workers %v; %w", total, patience, by, err)
+
+	return nil, fmt.Errorf("%d tasks do not run within %v, but on the workers %v; %w", total, tasksTimeout, byWorker, err)
 }
