@@ -61,7 +61,8 @@ oracle: deps ## compare the rules of the schema registry with those of Apicurio'
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
-	@test -z "$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l | tee /dev/stderr)" || { echo "run: make fmt"; exit 1; }
+	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \
+		test -z "$$files" || { echo "$$files"; echo "run: make fmt"; exit 1; }
 	tools/bin/golangci-lint run ./...
 
 fmt: tools/bin/gofumpt ## format the code

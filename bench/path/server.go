@@ -31,6 +31,7 @@ func startServer(plugins ...string) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &server{dir: testenv.TempDir("pspath"), bin: bin}
 	rest := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 	s.client = &api.Client{Base: "http://" + rest}
@@ -40,6 +41,7 @@ func startServer(plugins ...string) (*server, error) {
 	if err := s.command.Start(); err != nil {
 		return nil, err
 	}
+
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		health, err := s.client.Health(context.Background())
 		if err == nil && health.Status == "healthy" {
@@ -88,6 +90,7 @@ func (s *server) pluginCPU(plugin string) time.Duration {
 		list, _ := os.ReadFile(task)
 		children = append(append(children, ' '), list...)
 	}
+
 	for pid := range strings.FieldsSeq(string(children)) {
 		command, _ := os.ReadFile("/proc/" + pid + "/cmdline")
 		if strings.Contains(string(command), "penstock-connector-"+plugin) {

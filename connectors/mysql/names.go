@@ -46,7 +46,7 @@ func adjustSchemaName(mode, name string) string {
 	return strings.Join(parts, ".")
 }
 
-// fieldNames gives the columns of one struct the names of their fields.
+// fieldNames chooses the field names for the columns of one struct.
 type fieldNames struct {
 	mode    string
 	columns map[string]string // by the name of the field

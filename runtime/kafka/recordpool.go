@@ -64,7 +64,7 @@ func (p *recordPool) GetDecompressBytes(compressed []byte, codec kgo.Compression
 // javaSnappyMagic begins the Snappy of Java's producers, which does not name its whole size.
 var javaSnappyMagic = []byte("\x82SNAPPY\x00")
 
-// PutDecompressBytes takes a buffer back.
+// PutDecompressBytes returns a buffer to the pool, unless it is too large to keep.
 func (p *recordPool) PutDecompressBytes(buffer []byte) {
 	if cap(buffer) > 0 && cap(buffer) <= maxPooledBytes {
 		p.bytes.put(buffer)

@@ -175,7 +175,7 @@ func (t *translationBuilder) list(from, to *avro.Schema, path string) (translati
 	}, nil
 }
 
-// translatedField says where a field of the result comes from.
+// translatedField holds the source of one field of the result.
 type translatedField struct {
 	source       int // the position of the field that is read; -1 if the default is written
 	translate    translation

@@ -12,7 +12,7 @@ import (
 const (
 	anyName = "io.debezium.data.Json"
 
-	// anyParameter tells a value of any type from a JSON column of a database, which is written as a string.
+	// anyParameter marks a value of any type. A JSON column of a database lacks it, and is written as a string.
 	anyParameter = "penstock.json.any"
 )
 

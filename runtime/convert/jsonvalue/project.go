@@ -21,7 +21,8 @@ const (
 	exactDigits = 15
 )
 
-// Property tells a missing member from a null. A JSON Schema does that, and a schema of Kafka Connect does not.
+// Property holds whether a member may be missing and whether it may be null. JSON Schema has a rule for each, while
+// Kafka Connect has only "optional".
 type Property struct{ IsRequired, RefusesNull bool }
 
 // Properties has the properties of a JSON Schema by the schemas of their fields.

@@ -7,7 +7,7 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// Mode says what can be done with a subject.
+// Mode controls whether a subject is writable, read-only, or open for imports.
 type Mode string
 
 // The modes.
