@@ -180,6 +180,7 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 		BrokerSettings:         values.describe(),
 		AdvertisedEndpoint:     b.endpoint,
 	}
+
 	backend := kafka.Backend{
 		Store:        b.store,
 		Topics:       b.topics,
@@ -190,6 +191,7 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 	if backend.Authorizer == nil {
 		backend.Authorizer = kafka.AllowAll{}
 	}
+
 	b.server = kafka.New(config, backend, log, registerer)
 }
 

@@ -122,6 +122,7 @@ func configTypeOf(t reflect.Type) (ConfigType, error) {
 	case passwordType:
 		return PasswordConfig, nil
 	}
+
 	switch t.Kind() {
 	case reflect.String:
 		return StringConfig, nil

@@ -69,6 +69,7 @@ func (r *Reader) decodePresent(s *Schema) any {
 	case TypeStruct:
 		return r.decodeStruct(s)
 	}
+
 	r.fail("a schema of no known type")
 	return nil
 }
@@ -117,11 +118,13 @@ func (r *Reader) decodeArray(s *Schema) any {
 func (r *Reader) decodeMap(s *Schema) any {
 	hasStringKeys := s.keys.typ == TypeString && !s.keys.optional
 	byString, byKey := map[string]any{}, map[any]any{}
+
 	for {
 		count, end := r.blockWithEnd(s)
 		if count == 0 {
 			break
 		}
+
 		for range count {
 			if hasStringKeys {
 				key := r.String()
@@ -136,6 +139,7 @@ func (r *Reader) decodeMap(s *Schema) any {
 		}
 		r.checkBlockEnd(end)
 	}
+
 	if hasStringKeys {
 		return byString
 	}
@@ -199,12 +203,14 @@ func convertNumbers(value any) (_ any, err error) {
 			return nil, &ValueError{Problem: fmt.Sprintf("a JSON number too large for 64 bits: %.40s", v)}
 		}
 		return f, nil
+
 	case []any:
 		for i := range v {
 			if v[i], err = convertNumbers(v[i]); err != nil {
 				return nil, err
 			}
 		}
+
 	case map[string]any:
 		for name := range v {
 			if v[name], err = convertNumbers(v[name]); err != nil {

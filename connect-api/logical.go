@@ -148,6 +148,7 @@ func Logical(s *Schema, value any) (any, error) {
 	if s == nil {
 		return value, nil
 	}
+
 	switch v := value.(type) {
 	case []byte:
 		if s.name == DecimalName {

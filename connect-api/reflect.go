@@ -83,7 +83,8 @@ func schemaOfType(t reflect.Type, name string, depth int) (*Schema, error) {
 		builder := NewStruct(name)
 		for _, f := range structFieldsOf(t) {
 			if f.badOption != "" {
-				return nil, fmt.Errorf("field %s: its connect tag has the option %q, and only optional is known", f.name, f.badOption)
+				return nil, fmt.Errorf("field %s: its connect tag has the option %q, and only optional is known",
+					f.name, f.badOption)
 			}
 			s, err := schemaOfType(t.Field(f.index).Type, "", depth+1)
 			if err != nil {
@@ -113,6 +114,7 @@ func structFieldsOf(t reflect.Type) []structField {
 	if fields, isKnown := structFields.Load(t); isKnown {
 		return fields.([]structField)
 	}
+
 	var fields []structField
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -123,12 +125,14 @@ func structFieldsOf(t reflect.Type) []structField {
 		if name == "" {
 			name = f.Name
 		}
+
 		field := structField{name: name, index: i, isOptional: options == "optional"}
 		if options != "" && !field.isOptional {
 			field.badOption = options
 		}
 		fields = append(fields, field)
 	}
+
 	structFields.Store(t, fields)
 	return fields
 }
@@ -205,10 +209,12 @@ func appendReflectedStruct(dst []byte, s *Schema, v reflect.Value) ([]byte, erro
 			}
 			break
 		}
+
 		if dst, err = AppendField(dst, field.Schema, value); err != nil {
 			return dst, addPath(field.Name, err)
 		}
 	}
+
 	return dst, nil
 }
 
@@ -224,6 +230,7 @@ func basicValue(v reflect.Value) any {
 		}
 		v = v.Elem()
 	}
+
 	switch v.Kind() {
 	case reflect.String:
 		return v.String()

@@ -192,6 +192,7 @@ func skipFastBlocks(b []byte, off int, s *Schema) int {
 		if count == 0 {
 			return r.off
 		}
+
 		for range count {
 			if s.keys != nil {
 				if r.off = skipFast(b, r.off, s.keys); r.off < 0 {

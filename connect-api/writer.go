@@ -312,16 +312,19 @@ func (w *Writer) Value(v Value) {
 		w.fail("Value is only for parts of a value: an encoded whole value is written with Encoded")
 		return
 	}
+
 	s := w.nextSchema()
 	if v.schema != s && (v.schema == nil || v.schema.typ != s.typ) {
 		w.fail("a value of %s for %s", v.schema, s)
 		return
 	}
+
 	buf, err := AppendNested(w.buf, Value{s, v.data})
 	if err != nil {
 		w.fail("%s", err)
 		return
 	}
+
 	w.buf = buf
 	w.end()
 }

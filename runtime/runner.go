@@ -54,6 +54,7 @@ func (r *Runtime) NewRunner(connector string, callbacks Callbacks) *Runner {
 func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 	ctx, cancel := context.WithCancel(context.Background())
 	log := r.connectorLog(connector)
+
 	return &Runner{
 		rt:             r,
 		name:           connector,

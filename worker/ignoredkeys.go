@@ -9,17 +9,19 @@ import (
 // ignoredKeys are keys of Kafka Connect that change nothing here, with the reason. Each also stands for all longer
 // keys that begin with it and a dot: "metrics." stands for metrics.num.samples.
 var ignoredKeys = map[string]string{
-	"worker.sync.timeout.ms":           "before a rebalance, a worker reads the config topic for up to half of rebalance.timeout.ms",
-	"worker.unsync.backoff.ms":         "a worker that has not read the whole config topic stays in its group",
-	"offset.flush.timeout.ms":          "records flow on while source offsets are written",
-	"config.storage.partitions":        "the config topic has one partition",
-	"config.storage.cleanup.policy":    "internal topics are compacted",
-	"offset.storage.cleanup.policy":    "internal topics are compacted",
-	"status.storage.cleanup.policy":    "internal topics are compacted",
-	"schema.storage.cleanup.policy":    "internal topics are compacted",
-	"schema.storage.partitions":        "the schema topic has one partition",
-	"plugin.discovery":                 "plugins are executables; each says what it is",
-	"rest.advertised.listener":         "the first of listeners is told to others, unless rest.advertised.host.name and .port say another address",
+	"worker.sync.timeout.ms": "before a rebalance, a worker reads the config topic " +
+		"for up to half of rebalance.timeout.ms",
+	"worker.unsync.backoff.ms":      "a worker that has not read the whole config topic stays in its group",
+	"offset.flush.timeout.ms":       "records flow on while source offsets are written",
+	"config.storage.partitions":     "the config topic has one partition",
+	"config.storage.cleanup.policy": "internal topics are compacted",
+	"offset.storage.cleanup.policy": "internal topics are compacted",
+	"status.storage.cleanup.policy": "internal topics are compacted",
+	"schema.storage.cleanup.policy": "internal topics are compacted",
+	"schema.storage.partitions":     "the schema topic has one partition",
+	"plugin.discovery":              "plugins are executables; each says what it is",
+	"rest.advertised.listener": "the first of listeners is told to others, " +
+		"unless rest.advertised.host.name and .port say another address",
 	"listeners.https.":                 "https is not served; put a proxy in front",
 	"admin.listeners.https.":           "https is not served; put a proxy in front",
 	"rest.extension.classes":           "Java classes cannot be loaded; put a proxy in front for authentication",

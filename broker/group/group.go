@@ -54,9 +54,11 @@ type group struct {
 	pendingOffsets    map[int64]partitionMap[OffsetAndMetadata] // those of open transactions, by producer id
 	unfinishedCommits map[uint64][]PartitionOffset              // appended but not visible yet, by commit sequence
 
-	isRecorded    bool   // the log has a metadata record of the group
-	wasUsed       bool   // the group has had members, pending members or committed offsets; pending offsets do not count
-	unknownFields []byte // fields of the metadata record that a later version has written, kept as they are; those of members are lost
+	isRecorded bool // the log has a metadata record of the group
+	wasUsed    bool // the group has had members, pending members or committed offsets; pending offsets do not count
+	// unknownFields are the fields of the metadata record that a later version has written. They are kept as they are.
+	// Unknown fields of members are lost.
+	unknownFields []byte
 
 	memberMemory int64 // bytes that members take
 	offsetMemory int64 // bytes that offsets take, pending ones too

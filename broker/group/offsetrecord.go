@@ -104,12 +104,14 @@ func decodeOffsetRecord(payload []byte) (offsetRecord, error) {
 		}
 		return nil
 	})
+
 	if err == nil {
 		err = r.check()
 	}
 	if err != nil {
 		return offsetRecord{}, fmt.Errorf("decoding committed offsets: %w", err)
 	}
+
 	return r, nil
 }
 
@@ -126,6 +128,7 @@ func (r *offsetRecord) check() error {
 func decodePartitionOffset(message []byte) (PartitionOffset, error) {
 	var o PartitionOffset
 	o.LeaderEpoch = -1
+
 	err := statemachine.EachField(message, func(f statemachine.Field) error {
 		switch f.Number {
 		case fieldOffsetTopic:

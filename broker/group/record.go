@@ -182,9 +182,11 @@ func (g *group) decodeMember(message []byte) error {
 	if err != nil {
 		return err
 	}
+
 	if m.id == "" || g.members[m.id] != nil {
 		return fmt.Errorf("a member has no id, or the same id as another one: %q", m.id)
 	}
+
 	g.insertMember(m)
 	return nil
 }

@@ -96,6 +96,7 @@ func pebbleOptions(o *Options, logger *pebbleLogger, disk *diskState) *pebble.Op
 			DataCorruption: func(i pebble.DataCorruptionInfo) { o.OnDamage(newDamageError(i.Path, i.Details)) },
 		},
 	}
+
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}

@@ -133,6 +133,7 @@ func (s *Server) describeTopicSettings(
 		config.Source = sourceOf(setting)
 		config.ConfigType = kmsg.ConfigTypeString
 		config.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
+
 		if setting.Key != nil {
 			config.ConfigType = kmsg.ConfigType(setting.Key.Type)
 			if req.IncludeDocumentation {
@@ -142,8 +143,10 @@ func (s *Server) describeTopicSettings(
 				config.ConfigSynonyms = s.synonyms(setting)
 			}
 		}
+
 		configs = append(configs, config)
 	}
+
 	return configs
 }
 
@@ -190,17 +193,21 @@ func (s *Server) describeBrokerSettings(
 		config := kmsg.NewDescribeConfigsResponseResourceConfig()
 		config.Name, config.Value = setting.Name, &setting.Value
 		config.ReadOnly = true
+
 		config.Source = kmsg.ConfigSourceDefaultConfig
 		if setting.IsSet {
 			config.Source = kmsg.ConfigSourceStaticBrokerConfig
 		}
+
 		config.ConfigType = kmsg.ConfigType(setting.Type)
 		config.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
 		if req.IncludeDocumentation {
 			config.Documentation = &setting.Documentation
 		}
+
 		configs = append(configs, config)
 	}
+
 	return configs
 }
 

@@ -89,6 +89,7 @@ func newJoinRequest(session *Session, req *kmsg.JoinGroupRequest) group.JoinRequ
 	if req.Version == 0 { // it has no rebalance timeout
 		join.RebalanceTimeout = join.SessionTimeout
 	}
+
 	for _, protocol := range req.Protocols {
 		join.Protocols = append(join.Protocols, group.Protocol{
 			Name:     protocol.Name,

@@ -67,6 +67,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 	if config.MaxFetchBytes <= 0 {
 		config.MaxFetchBytes = defaultMaxFetchBytes
 	}
+
 	s := &Server{
 		config:          config,
 		store:           backend.Store,
@@ -82,6 +83,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		connsByListener: map[string]int{},
 		listeners:       map[net.Listener]struct{}{},
 	}
+
 	s.metrics = newMetrics(registerer, s)
 	s.draining, s.startDraining = context.WithCancel(context.Background())
 	return s

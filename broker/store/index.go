@@ -186,6 +186,7 @@ func decodeHead(h *index.Head) (queue.State, Policy) {
 		HasAborts:     h.HasAborts,
 		CompactedTo:   h.CompactedTo,
 	}
+
 	policy := Policy{
 		LogAppendTime:      h.LogAppendTime,
 		RetentionMs:        h.RetentionMs,
@@ -197,6 +198,7 @@ func decodeHead(h *index.Head) (queue.State, Policy) {
 		DeleteRetentionMs:  h.DeleteRetentionMs,
 		MinDirtyPermille:   h.MinDirtyPermille,
 	}
+
 	return state, policy
 }
 

@@ -29,10 +29,12 @@ func rootCommand() *cobra.Command {
 		Use:   "penstock",
 		Short: "Moves changes from databases into search engines and data lakes",
 		Long: "Penstock runs connectors: rows changed in MySQL appear in Elasticsearch and in a data lake.\n" +
-			"`penstock server` is all of it on one machine; put plugin binaries into plugin.path and POST connectors to /connectors.",
+			"`penstock server` is all of it on one machine; " +
+			"put plugin binaries into plugin.path and POST connectors to /connectors.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
+
 	root.AddCommand(
 		nodeCommand("server", "Run broker, worker and REST interface in one process", serverParts),
 		nodeCommand("broker", "Run the broker alone", brokerParts),

@@ -54,6 +54,7 @@ func defaultValues(p parts) map[string]string {
 		"log.format":       "text",
 		"shutdown.timeout": "30s",
 	}
+
 	if p.broker {
 		defaults["data-dir"] = "penstock-data"
 		defaults["listeners"] = "" // of /health and /metrics; none by default
@@ -67,6 +68,7 @@ func defaultValues(p parts) map[string]string {
 			defaults["broker."+key.Name] = key.Default
 		}
 	}
+
 	if p.worker {
 		for _, key := range worker.Keys() {
 			defaults[key.Name] = ""
@@ -78,6 +80,7 @@ func defaultValues(p parts) map[string]string {
 			defaults["plugin.path"] = defaultPluginPath()
 		}
 	}
+
 	if p == serverParts {
 		defaults["join"] = ""
 		delete(defaults, "bootstrap.servers") // the worker uses the broker of its node
@@ -87,5 +90,6 @@ func defaultValues(p parts) map[string]string {
 			}
 		}
 	}
+
 	return defaults
 }

@@ -41,15 +41,18 @@ func consumeCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Print the records of a topic as JSON, one line for each",
-		Long: `Prints every record of a topic as JSON, one line for each, whichever converter has written it: JSON, with and without its
+		Long: `Prints every record of a topic as JSON, one line for each, whichever converter has written it: ` +
+			`JSON, with and without its
 schema, Avro, JSON Schema, Protobuf, text, or other bytes, which are shown as base64.`,
 		Example: "  penstock topic consume orders --last 10\n  penstock topic consume orders --follow | jq .value.after",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := command.Flags()
 	flags.StringVar(&c.brokers, "bootstrap-servers", "127.0.0.1:9092", "some brokers, host:port, comma separated")
-	flags.StringVar(&c.registry, "schema-registry", "http://127.0.0.1:8083", "URL of the schema registry, which is part of every worker")
-	flags.Int64Var(&c.readOptions.Last, "last", 0, "only so many records of each present partition, counted from its end (default: all)")
+	flags.StringVar(&c.registry, "schema-registry", "http://127.0.0.1:8083",
+		"URL of the schema registry, which is part of every worker")
+	flags.Int64Var(&c.readOptions.Last, "last", 0,
+		"only so many records of each present partition, counted from its end (default: all)")
 	flags.BoolVar(&c.readOptions.Follow, "follow", false, "go on with new records until you press Ctrl-C")
 	flags.BoolVar(&c.printsHeaders, "headers", false, "print the headers, too")
 

@@ -64,6 +64,7 @@ func parseHandshake(line string) (net.Addr, *StartError) {
 	if err != nil || len(fields) < 4 {
 		return nil, &StartError{Reason: PrintedFirst, Printed: shorten(line, maxPrinted)}
 	}
+
 	notSupported := &StartError{Reason: NotSupported, Printed: shorten(line, maxPrinted)}
 	if coreVersion != connectpb.CoreVersion {
 		return nil, notSupported
@@ -78,5 +79,6 @@ func parseHandshake(line string) (net.Addr, *StartError) {
 	if len(fields) < 5 || fields[4] != string(plugin.ProtocolGRPC) || fields[2] != "unix" {
 		return nil, notSupported
 	}
+
 	return &net.UnixAddr{Name: fields[3], Net: "unix"}, nil
 }

@@ -110,7 +110,8 @@ func checkTaskConfigs(configs []*connectpb.Config, maxTasks int) error {
 			size += len(key) + len(value)
 		}
 		if size > maxTaskConfigBytes {
-			return fmt.Errorf("the configuration of task %d has %d bytes, where at most %d are allowed", i, size, maxTaskConfigBytes)
+			return fmt.Errorf("the configuration of task %d has %d bytes, where at most %d are allowed",
+				i, size, maxTaskConfigBytes)
 		}
 	}
 	return nil

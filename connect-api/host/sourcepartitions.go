@@ -52,8 +52,8 @@ func (s *sourcePartitions) update(marks []connectapi.Mark) error {
 		}
 
 		if s.memory > maxPartitionMemory {
-			return fmt.Errorf("it has positions of %d source partitions, whose names take more than %d MiB: a source must forget "+
-				"partitions that are done", len(s.known), maxPartitionMemory>>20)
+			return fmt.Errorf("it has positions of %d source partitions, whose names take more than %d MiB: "+
+				"a source must forget partitions that are done", len(s.known), maxPartitionMemory>>20)
 		}
 	}
 	return nil

@@ -66,7 +66,8 @@ func TLSConfig(settings map[string]string) (*tls.Config, error) {
 		}
 		certificate, err := tls.X509KeyPair(pem, pem)
 		if err != nil {
-			return nil, fmt.Errorf("ssl.keystore.location %s can't be read as PEM (certificate and key in one file): %w", file, err)
+			return nil, fmt.Errorf("ssl.keystore.location %s can't be read as PEM (certificate and key in one file): %w",
+				file, err)
 		}
 		config.Certificates = []tls.Certificate{certificate}
 	}

@@ -85,6 +85,7 @@ func describeKey(key *connectapi.ConfigKey) *api.ConfigKey {
 		Dependents:    emptyIfNil(key.Dependents),
 		Order:         -1,
 	}
+
 	if key.Default != nil {
 		value := *key.Default
 		if key.Type == connectapi.PasswordConfig {
@@ -99,6 +100,7 @@ func describeKey(key *connectapi.ConfigKey) *api.ConfigKey {
 	if info.DisplayName == "" {
 		info.DisplayName = key.Name
 	}
+
 	return info
 }
 

@@ -166,7 +166,8 @@ func (g *writeGate) begin(ctx context.Context, deadline time.Time) error {
 	}
 	if err := g.turn.Acquire(ctx, 1); err != nil {
 		return errs.Errorf(errs.Failed,
-			"Nothing was changed: a write before this one still waits for the broker (%v); try again when /health is healthy", err)
+			"Nothing was changed: a write before this one still waits for the broker (%v); "+
+				"try again when /health is healthy", err)
 	}
 	if g.workerCtx.Err() != nil {
 		g.turn.Release(1)

@@ -66,6 +66,7 @@ func (c *Config) applyToView(key string, value []byte, offset int64) *Change {
 	if name, ok := strings.CutPrefix(key, fencingPrefix); ok {
 		return c.applyFencing(name, value)
 	}
+
 	if key == convertersKey && value != nil {
 		c.applyConverters(value)
 	}
@@ -74,6 +75,7 @@ func (c *Config) applyToView(key string, value []byte, offset int64) *Change {
 			c.log.Warn("ignoring a session key that cannot be read", "error", err)
 		}
 	}
+
 	return nil // newer workers may write other keys
 }
 

@@ -92,12 +92,14 @@ func DecodeHeader(payload []byte) (Header, error) {
 		}
 		return nil
 	})
+
 	if err == nil && h.Position < 0 {
 		err = fmt.Errorf("position %d makes no sense", h.Position)
 	}
 	if err != nil {
 		return h, fmt.Errorf("decoding the begin of a snapshot: %w", err)
 	}
+
 	return h, nil
 }
 

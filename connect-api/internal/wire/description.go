@@ -56,6 +56,7 @@ func DecodeInfo(m *connectpb.Description) connectapi.Info {
 		Doc:     m.Doc,
 		Aliases: m.Aliases,
 	}
+
 	for _, metric := range m.Metrics {
 		info.Metrics = append(info.Metrics, connectapi.Metric{
 			Name:    metric.Name,
@@ -64,6 +65,7 @@ func DecodeInfo(m *connectpb.Description) connectapi.Info {
 			Counter: metric.Kind == connectpb.Metric_COUNTER,
 		})
 	}
+
 	for _, key := range m.OtherKeys {
 		info.OtherKeys = append(info.OtherKeys, connectapi.OtherKey{
 			Pattern: key.Pattern,
@@ -71,6 +73,7 @@ func DecodeInfo(m *connectpb.Description) connectapi.Info {
 			Ignored: key.Ignored,
 		})
 	}
+
 	return info
 }
 
@@ -104,10 +107,12 @@ func DecodeConfigDef(keys []*connectpb.Key) (*connectapi.ConfigDef, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, k := range keys {
 		if k.Type < 0 || k.Type > connectpb.Key_PASSWORD {
 			return nil, fmt.Errorf("key %s is of no known type: %d", k.Name, k.Type)
 		}
+
 		err := def.Define(connectapi.ConfigKey{
 			Name:        k.Name,
 			Type:        connectapi.ConfigType(k.Type),
@@ -133,6 +138,7 @@ func DecodeConfigDef(keys []*connectpb.Key) (*connectapi.ConfigDef, error) {
 			return nil, err
 		}
 	}
+
 	return def, nil
 }
 

@@ -45,7 +45,8 @@ func DecodeMarks(messages []*connectpb.Position, rows uint32) ([]connectapi.Mark
 			return nil, fmt.Errorf("position %d comes after %d rows, but the batch has %d", i, m.Rows, rows)
 		}
 		if i > 0 && m.Rows < messages[i-1].Rows {
-			return nil, fmt.Errorf("position %d comes after %d rows, but the one before it after %d", i, m.Rows, messages[i-1].Rows)
+			return nil, fmt.Errorf("position %d comes after %d rows, but the one before it after %d",
+				i, m.Rows, messages[i-1].Rows)
 		}
 
 		mark := connectapi.Mark{
