@@ -143,7 +143,7 @@ func (c *Coordinator) lockGroup(id string) *group {
 	}
 }
 
-// lockOrCreateGroup returns a group and locks it. The caller unlocks it with unlockOrRemove.
+// lockOrCreateGroup returns a group and locks it. The caller unlocks it with removeIfUnusedAndUnlock.
 func (c *Coordinator) lockOrCreateGroup(id string) *group {
 	for {
 		c.mu.Lock()

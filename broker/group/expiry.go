@@ -19,7 +19,7 @@ func (c *Coordinator) expireOffsets() {
 	for _, g := range c.allGroups() {
 		g.mu.Lock()
 		g.expireOffsets(now)
-		g.unlockOrRemove()
+		g.removeIfUnusedAndUnlock()
 	}
 
 	c.mu.Lock()

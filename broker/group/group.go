@@ -90,9 +90,10 @@ func (g *group) lockUnlessDead() bool {
 	return true
 }
 
-// unlockOrRemove unlocks the group. It first removes a group that has never been used: lockOrCreateGroup has created it
-// for a request that was then refused. A group that has become empty stays until expireOffsets removes it, as in Kafka.
-func (g *group) unlockOrRemove() {
+// removeIfUnusedAndUnlock removes the group if it has never been used, and unlocks it in any case. An unused group was
+// created by lockOrCreateGroup for a request that was then refused. A group that has become empty stays until
+// expireOffsets removes it, as in Kafka.
+func (g *group) removeIfUnusedAndUnlock() {
 	defer g.mu.Unlock()
 	if g.wasUsed || g.isRecorded || g.state != Empty {
 		return

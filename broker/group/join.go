@@ -99,7 +99,7 @@ func (c *Coordinator) join(r JoinRequest) <-chan JoinResult {
 	} else if g = c.lockGroup(r.Group); g == nil {
 		return refuseJoin(r, kerr.UnknownMemberID)
 	}
-	defer g.unlockOrRemove()
+	defer g.removeIfUnusedAndUnlock()
 
 	if err := g.checkJoin(r); err != nil {
 		return refuseJoin(r, err)

@@ -24,7 +24,7 @@ func (c *Coordinator) Leave(groupID string, members []MemberIdentity) ([]error, 
 		}
 		return errs, nil
 	}
-	defer g.unlockOrRemove()
+	defer g.removeIfUnusedAndUnlock()
 
 	hasRemoved := false
 	for i, identity := range members {

@@ -45,7 +45,7 @@ type CommitRequest struct {
 }
 
 // lockForCommit returns the group of a commit and locks it. It creates the group if it does not exist and the client
-// does not claim to be a member. The caller unlocks the group with unlockOrRemove.
+// does not claim to be a member. The caller unlocks the group with removeIfUnusedAndUnlock.
 func (c *Coordinator) lockForCommit(r CommitRequest) (*group, error) {
 	if err := checkGroupName(r.Group); err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	if err != nil {
 		return nil, err
 	}
-	defer g.unlockOrRemove()
+	defer g.removeIfUnusedAndUnlock()
 
 	if err := g.admitCommit(r); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (g *group) appendCommit(offsets []PartitionOffset) (wait func() error) {
 		<-pending.Done()
 
 		g.mu.Lock()
-		defer g.unlockOrRemove()
+		defer g.removeIfUnusedAndUnlock()
 		offsets := g.takeUnfinishedCommit(sequence)
 		if err := pending.Err(); err != nil {
 			return fmt.Errorf("committing offsets of group %q: %w", g.id, err)

@@ -17,7 +17,7 @@ func (g *group) startTimer(t *groupTimer, after time.Duration, f func()) {
 	run := t.run
 	t.timer = time.AfterFunc(after, func() {
 		g.mu.Lock()
-		defer g.unlockOrRemove()
+		defer g.removeIfUnusedAndUnlock()
 		if t.run == run && !g.coordinator.isClosed() {
 			f()
 		}

@@ -28,7 +28,7 @@ func (c *Coordinator) CommitTransactionalOffsets(
 	if err != nil {
 		return nil, err
 	}
-	defer g.unlockOrRemove()
+	defer g.removeIfUnusedAndUnlock()
 
 	if err := g.admitTransactionalCommit(r); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (c *Coordinator) EndTransaction(
 			end.group.mu.Lock()
 			end.record.offsets = end.group.takeUnfinishedCommit(end.commitSequence)
 			end.group.endTransaction(&end.record, end.commitSequence)
-			end.group.unlockOrRemove()
+			end.group.removeIfUnusedAndUnlock()
 		}
 	}, nil
 }

@@ -70,7 +70,7 @@ func (a *applier) restoreBatches(ctx context.Context, end int64) error {
 				return err
 			}
 		}
-		if isGroupEnd && a.frames >= maxReplayedFrames {
+		if isGroupEnd && a.frames >= maxIndexBatchItems {
 			return a.commit()
 		}
 		return nil
@@ -87,7 +87,7 @@ func (a *applier) resetQueueSizes() error {
 		c := a.change(q)
 		c.state.Bytes = 0
 		c.isModified = true
-		if len(a.queues) >= maxReplayedFrames {
+		if len(a.queues) >= maxIndexBatchItems {
 			if err := a.commit(); err != nil {
 				return err
 			}
@@ -172,7 +172,7 @@ func (a *applier) checkEntriesAndRaiseTimes(check *repair.LossCheck) error {
 		if err := a.indexBatch().Set(it.Key(), a.value); err != nil {
 			return errors.Join(err, it.Close())
 		}
-		if raised++; raised%maxReplayedFrames == 0 {
+		if raised++; raised%maxIndexBatchItems == 0 {
 			if err := a.commit(); err != nil {
 				return errors.Join(err, it.Close())
 			}

@@ -13,8 +13,9 @@ import (
 	"github.com/penstockio/penstock/broker/store/relocation"
 )
 
-// maxReplayedFrames bounds how many frames one index batch holds at replay.
-const maxReplayedFrames = 4096
+// maxIndexBatchItems bounds one index batch during a replay or a rebuild. An item is what the step at hand works
+// through: a frame, a queue or an index entry.
+const maxIndexBatchItems = 4096
 
 // load reads the state from the index, and brings the state and the index up to the ends of the logs.
 func (s *Store) load(ctx context.Context, r *recovered) (err error) {
@@ -95,7 +96,7 @@ func (s *Store) replayLog(ctx context.Context, from, to int64) error {
 			return nil
 		}
 		s.applier.noteApplied(end)
-		if s.applier.frames < maxReplayedFrames {
+		if s.applier.frames < maxIndexBatchItems {
 			return nil
 		}
 		return s.applier.commit()

@@ -11,7 +11,9 @@
 //	             └──► PrepareCommit ────┘   (only large transactions)
 //	                  or PrepareAbort
 //
-// With each new holder, the state is Empty again.
+//	Empty, CompleteCommit or CompleteAbort ──► Dead   (not used for too long)
+//
+// With each new holder, the state is Empty again. A Dead transactional id is forgotten; if it is used again, it is new.
 //
 // And these are the steps:
 //
