@@ -66,7 +66,6 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error
 	}
 
 	memory := &recordMemory{rowsLeft: batch.Count}
-	t.memory = memory
 	submitted := t.submitted.add(batch.ID, batch.Marks, func() {
 		batch.Release()
 		memory.release()
@@ -87,6 +86,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error
 
 	t.cfg.Metrics.polled.Add(float64(batch.Count))
 	now := time.Now()
+	clock := func() time.Time { return now } // saves reading the time for every record
 	rows := batch.Rows()
 	var row connectapi.RawRow
 	for rows.Next(&row) {
@@ -97,17 +97,11 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error
 			continue
 		}
 
-		record := memory.newRecord()
-		ok, err := t.convert(work, &row, record)
+		record, err := t.prepareRecord(work, &row, memory, clock)
 		if err != nil {
 			return err
 		}
-		if !ok {
-			continue
-		}
-		if ok, err := t.ensureTopicAndCheck(work, record, now); err != nil {
-			return err
-		} else if !ok {
+		if record == nil {
 			continue
 		}
 

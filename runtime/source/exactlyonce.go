@@ -230,14 +230,14 @@ func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceB
 		return nil
 	}
 
-	l.memory = &recordMemory{rowsLeft: batch.Count} // left to the garbage collector
+	memory := &recordMemory{rowsLeft: batch.Count} // left to the garbage collector
 	rows := batch.Rows()
 	var row connectapi.RawRow
 	for i := 0; rows.Next(&row); i++ {
 		if err := applyMarks(i); err != nil {
 			return err
 		}
-		if err := l.produceRow(work, &row); err != nil {
+		if err := l.produceRow(work, &row, memory); err != nil {
 			return err
 		}
 	}
@@ -277,18 +277,14 @@ func (l *exactlyOnceLoop) applyMark(work context.Context, mark connectapi.Mark) 
 }
 
 // produceRow converts a row, and produces its record.
-func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow) error {
+func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow, memory *recordMemory) error {
 	l.cfg.Metrics.polled.Inc()
 	if row.Route.Raw {
 		return l.produceRaw(work, row) // outside of the transaction: it must last even if that is aborted
 	}
 
-	record := l.memory.newRecord()
-	ok, err := l.convert(work, row, record)
-	if err != nil || !ok {
-		return err
-	}
-	if ok, err := l.ensureTopicAndCheck(work, record, time.Now()); err != nil || !ok {
+	record, err := l.prepareRecord(work, row, memory, time.Now)
+	if err != nil || record == nil {
 		return err
 	}
 	return l.produceRecord(work, record)

@@ -16,30 +16,45 @@ import (
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
-// convert fills an empty record from a row. It returns false if a transform dropped the row, or if the error policy skips it.
-// While a schema registry can't be reached, it waits.
-func (t *Task) convert(work context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
-	ok, err = t.tryConvert(work, row, record)
+// prepareRecord converts a row to a record in the memory of its batch, and checks that its topic takes it. It returns nil
+// if a transform dropped the row, or if the error policy skips it. While a schema registry can't be reached, it waits.
+//
+// clock returns the time against which the record's timestamp is checked.
+func (t *Task) prepareRecord(
+	work context.Context, row *connectapi.RawRow, memory *recordMemory, clock func() time.Time,
+) (*kgo.Record, error) {
+	record := memory.newRecord()
+	ok, err := t.convert(work, row, record, memory)
 	if convert.IsRegistryUnavailable(err) {
-		return t.convertWhenAvailable(work, row, record, err)
+		ok, err = t.convertWhenAvailable(work, row, record, memory, err)
 	}
-	return ok, err
+	if err != nil || !ok {
+		return nil, err
+	}
+
+	if ok, err := t.ensureTopicAndCheck(work, record, clock()); err != nil || !ok {
+		return nil, err
+	}
+	return record, nil
 }
 
 // convertWhenAvailable tries to convert a row until the schema registry can be reached, or until work ends.
 func (t *Task) convertWhenAvailable(
-	work context.Context, row *connectapi.RawRow, record *kgo.Record, failure error,
+	work context.Context, row *connectapi.RawRow, record *kgo.Record, memory *recordMemory, failure error,
 ) (ok bool, err error) {
 	t.cfg.Log.Warn("waiting for the schema registry", "error", failure)
 	defer t.waits.Begin("the schema registry: " + failure.Error())()
 	err = convert.Retry(work, func() error {
-		ok, err = t.tryConvert(work, row, record)
+		ok, err = t.convert(work, row, record, memory)
 		return err
 	})
 	return ok, err
 }
 
-func (t *Task) tryConvert(work context.Context, row *connectapi.RawRow, record *kgo.Record) (ok bool, err error) {
+// convert fills a record from a row, and keeps its bytes in memory. It returns false if the row is dropped or skipped.
+func (t *Task) convert(
+	work context.Context, row *connectapi.RawRow, record *kgo.Record, memory *recordMemory,
+) (ok bool, err error) {
 	defer policy.RecoverPanic(&err)
 
 	in := &t.record
@@ -71,13 +86,13 @@ func (t *Task) tryConvert(work context.Context, row *connectapi.RawRow, record *
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.KeyConverter, origin, err)
 	}
-	record.Key = t.memory.keep(key)
+	record.Key = memory.keep(key)
 
 	value, err := t.cfg.ValueConverter.Encode(work, record, in.Value)
 	if err != nil {
 		return false, t.cfg.ErrorPolicy.Handle(policy.ValueConverter, origin, err)
 	}
-	record.Value = t.memory.keep(value)
+	record.Value = memory.keep(value)
 
 	for _, h := range in.Headers {
 		encoded, err := t.cfg.HeaderConverter.Encode(work, record, h.Value)
@@ -85,7 +100,7 @@ func (t *Task) tryConvert(work context.Context, row *connectapi.RawRow, record *
 			err = fmt.Errorf("header %s: %w", h.Name, err)
 			return false, t.cfg.ErrorPolicy.Handle(policy.HeaderConverter, origin, err)
 		}
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: t.memory.keep(encoded)})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: memory.keep(encoded)})
 	}
 	return true, nil
 }

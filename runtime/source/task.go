@@ -94,7 +94,6 @@ type Task struct {
 	topicRules     map[string]*kafka.TopicRules // of the topics that were written to
 	lastTopic      usedTopic                    // that a record was checked for
 	unflushedBytes int                          // see keepBatchBelow
-	memory         *recordMemory                // of the batch that is being converted
 	record         transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
 }
 
