@@ -81,7 +81,13 @@ func (s *Server) forward(to route, handle handler) handler {
 			handle:     handle,
 			isFromUser: c.Query(forwardParameter) == "",
 		}
-		return call.answer()
+
+		ctx, cancel := context.WithTimeout(c.Request.Context(), forwardTimeout)
+		defer cancel()
+		if call.isFromUser {
+			return call.answerUser(ctx)
+		}
+		return call.answerWorker(ctx)
 	}
 }
 
@@ -106,19 +112,23 @@ type forwardedCall struct {
 // attempt does no harm, even if this one had an effect.
 type retryError struct{ error }
 
-// answer makes attempts until one of them succeeds, one fails for good, or the time is over.
-func (f *forwardedCall) answer() (response, error) {
-	ctx, cancel := context.WithTimeout(f.c.Request.Context(), forwardTimeout)
-	defer cancel()
+// answerWorker makes a single attempt. If another one may succeed, the answer asks the calling worker to make it.
+func (f *forwardedCall) answerWorker(ctx context.Context) (response, error) {
+	r, err := f.attempt(ctx)
+	var retry retryError
+	if errors.As(err, &retry) {
+		return response{}, rebalancingError(retry)
+	}
+	return r, err
+}
 
+// answerUser makes attempts until one of them succeeds, one fails for good, or ctx ends.
+func (f *forwardedCall) answerUser(ctx context.Context) (response, error) {
 	for {
 		r, err := f.attempt(ctx)
 		var retry retryError
 		if !errors.As(err, &retry) {
 			return r, err
-		}
-		if !f.isFromUser {
-			return response{}, rebalancingError(retry)
 		}
 
 		if !wait.Sleep(ctx, forwardRetryWait) {
@@ -151,10 +161,15 @@ func (f *forwardedCall) answerHere(ctx context.Context) (response, error) {
 	switch {
 	case err == nil:
 		return r, nil
-	case errs.KindOf(err) == errs.Rebalancing && f.isFromUser:
+	case errs.KindOf(err) == errs.Rebalancing:
 		return response{}, retryError{err}
 	}
-	return f.checkLostAnswer(ctx, toAPIError(err))
+
+	apiError := toAPIError(err)
+	if f.isDueToLostAnswer(apiError) {
+		return f.recoverLostAnswer(ctx, apiError)
+	}
+	return response{}, apiError
 }
 
 // askWorker sends the call to another worker, and returns its answer.
@@ -195,7 +210,7 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 			apiError.ErrorCode = answer.StatusCode
 		}
 		if f.isDueToLostAnswer(apiError) {
-			return f.checkLostAnswer(ctx, apiError)
+			return f.recoverLostAnswer(ctx, apiError)
 		}
 	} else if err := f.server.worker.CatchUp(ctx); err != nil {
 		f.server.log.Warn("reading what another worker wrote failed",

@@ -28,11 +28,9 @@ func (f *forwardedCall) isDueToLostAnswer(err *api.Error) bool {
 	return false
 }
 
-// checkLostAnswer returns err, unless an earlier attempt has succeeded. Then it returns the answer to that one.
-func (f *forwardedCall) checkLostAnswer(ctx context.Context, err *api.Error) (response, error) {
-	if !f.isDueToLostAnswer(err) {
-		return response{}, err
-	}
+// recoverLostAnswer returns the answer that an earlier attempt would have got, or err if that attempt turns out not to
+// have succeeded. isDueToLostAnswer must be true for err.
+func (f *forwardedCall) recoverLostAnswer(ctx context.Context, err *api.Error) (response, error) {
 	if f.c.Request.Method == http.MethodDelete {
 		return response{status: http.StatusNoContent}, nil
 	}
