@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // listConnectors answers with the names of all connectors. With ?expand=status or ?expand=info it answers
@@ -121,9 +122,8 @@ func change(status int, do func(ctx context.Context, connector string) error) ha
 	}
 }
 
-// fromWorker returns a handler for calls that only other workers make. do has to verify the signature of the body, which
-// is in the header.
-func fromWorker(do func(ctx context.Context, connector string, header http.Header, body []byte) error) handler {
+// fromWorker returns a handler for calls that only other workers make. do has to verify the signature of the body.
+func fromWorker(do func(ctx context.Context, connector string, signed peer.SignedBody) error) handler {
 	return func(c *gin.Context) (response, error) {
 		body, err := readBody(c)
 		if err != nil {
@@ -131,7 +131,7 @@ func fromWorker(do func(ctx context.Context, connector string, header http.Heade
 		}
 		ctx, cancel := requestContext(c)
 		defer cancel()
-		return response{status: http.StatusNoContent}, do(ctx, pathParam(c, "name"), c.Request.Header, body)
+		return response{status: http.StatusNoContent}, do(ctx, pathParam(c, "name"), peer.NewSignedBody(c.Request.Header, body))
 	}
 }
 

@@ -152,12 +152,12 @@ func (w *fakeWorker) RequestRestart(_ context.Context, name string, _, _ bool) (
 	return w.Status(name)
 }
 
-func (w *fakeWorker) PutTasks(_ context.Context, _ string, header http.Header, body []byte) error {
-	return peer.Default.Verify(w.sessionKey, header, body)
+func (w *fakeWorker) PutTasks(_ context.Context, _ string, signed peer.SignedBody) error {
+	return peer.Default.Verify(w.sessionKey, signed)
 }
 
-func (w *fakeWorker) FenceTasks(_ context.Context, _ string, header http.Header, body []byte) error {
-	return peer.Default.Verify(w.sessionKey, header, body)
+func (w *fakeWorker) FenceTasks(_ context.Context, _ string, signed peer.SignedBody) error {
+	return peer.Default.Verify(w.sessionKey, signed)
 }
 
 func (w *fakeWorker) Plugins(bool) []api.PluginInfo {

@@ -2,9 +2,9 @@ package rest
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Worker does what the calls of the REST interface ask for. worker.Worker implements it, mostly with the methods of its
@@ -54,9 +54,9 @@ type Worker interface {
 	// states that it returns, everything that will be restarted is RESTARTING.
 	RequestRestart(ctx context.Context, name string, includeTasks, onlyFailed bool) (api.StateInfo, error)
 
-	// PutTasks and FenceTasks are for calls that other workers make. header has the signature of body.
-	PutTasks(ctx context.Context, name string, header http.Header, body []byte) error
-	FenceTasks(ctx context.Context, name string, header http.Header, body []byte) error
+	// PutTasks and FenceTasks are for calls that other workers make. They verify the signature.
+	PutTasks(ctx context.Context, name string, signed peer.SignedBody) error
+	FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error
 
 	Plugins(connectorsOnly bool) []api.PluginInfo
 	PluginConfig(ctx context.Context, class string) ([]api.ConfigKey, error)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -187,10 +187,10 @@ func (h *Herder) fenceTask(ctx context.Context, connector string, task int) erro
 	}
 }
 
-// FenceTasks fences the earlier tasks of a source connector at the request of another worker. header has the
-// signature of body. Kafka Connect's workers make this call. Ours never do, since the leader fences by itself.
-func (h *Herder) FenceTasks(ctx context.Context, name string, header http.Header, body []byte) error {
-	if err := h.verifySignature(header, body); err != nil {
+// FenceTasks fences the earlier tasks of a source connector at the request of another worker.
+// Kafka Connect's workers make this call. Ours never do, since the leader fences by itself.
+func (h *Herder) FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error {
+	if err := h.verifySignature(signed); err != nil {
 		return err
 	}
 	if err := h.requireLeader(ctx); err != nil {
@@ -217,9 +217,9 @@ func (h *Herder) FenceTasks(ctx context.Context, name string, header http.Header
 }
 
 // verifySignature returns an error unless a request was signed by a worker of the group.
-func (h *Herder) verifySignature(header http.Header, body []byte) error {
+func (h *Herder) verifySignature(signed peer.SignedBody) error {
 	key, _ := h.cfg.Configs.SessionKey()
-	return h.cfg.Signing.Verify(key, header, body)
+	return h.cfg.Signing.Verify(key, signed)
 }
 
 // requireLeader returns an error unless this worker leads.

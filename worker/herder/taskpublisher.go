@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
@@ -158,14 +157,13 @@ func (h *Herder) writeTasks(ctx context.Context, name string, tasks []map[string
 	})
 }
 
-// PutTasks writes the tasks of a connector at the request of the worker on which it runs. body has the tasks,
-// and header the signature of body.
-func (h *Herder) PutTasks(ctx context.Context, name string, header http.Header, body []byte) error {
-	if err := h.verifySignature(header, body); err != nil {
+// PutTasks writes the tasks of a connector at the request of the worker on which it runs. The body has the tasks.
+func (h *Herder) PutTasks(ctx context.Context, name string, signed peer.SignedBody) error {
+	if err := h.verifySignature(signed); err != nil {
 		return err
 	}
 	var tasks []map[string]string
-	if err := json.Unmarshal(body, &tasks); err != nil {
+	if err := json.Unmarshal(signed.Body, &tasks); err != nil {
 		return errs.Errorf(errs.Invalid, "decoding the tasks of connector %s: %v", name, err)
 	}
 	if err := h.requireLeader(ctx); err != nil {

@@ -90,9 +90,21 @@ func (s Signing) Sign(k Key, header http.Header, body []byte) {
 	header.Set(AlgorithmHeader, s.Algorithm)
 }
 
-// Verify returns an error unless the sender of body has the key. The key is the zero Key if none has been read yet.
-func (s Signing) Verify(k Key, header http.Header, body []byte) error {
-	given, algorithm := header.Get(SignatureHeader), header.Get(AlgorithmHeader)
+// SignedBody is the body of a call from another worker, with a signature that has not been verified yet.
+type SignedBody struct {
+	Body      []byte
+	Signature string // base64
+	Algorithm string
+}
+
+// NewSignedBody returns the body of a call with the signature from its headers.
+func NewSignedBody(header http.Header, body []byte) SignedBody {
+	return SignedBody{Body: body, Signature: header.Get(SignatureHeader), Algorithm: header.Get(AlgorithmHeader)}
+}
+
+// Verify returns an error unless the sender of a body has the key. The key is the zero Key if none has been read yet.
+func (s Signing) Verify(k Key, signed SignedBody) error {
+	given, algorithm := signed.Signature, signed.Algorithm
 	switch {
 	case given == "" || algorithm == "":
 		return errs.Errorf(errs.Invalid, "This call is for workers of the group alone and must be signed")
@@ -104,7 +116,7 @@ func (s Signing) Verify(k Key, header http.Header, body []byte) error {
 	}
 
 	decoded, err := base64.StdEncoding.DecodeString(given)
-	if err != nil || !hmac.Equal(decoded, signature(algorithm, k, body)) {
+	if err != nil || !hmac.Equal(decoded, signature(algorithm, k, signed.Body)) {
 		return errs.Errorf(errs.Forbidden, "The call's signature does not hold: it was made with another session key")
 	}
 	return nil

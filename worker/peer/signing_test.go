@@ -13,13 +13,13 @@ func TestSignaturesOfEveryAlgorithmAreVerified(t *testing.T) {
 		key, header := signing.NewKey(now), http.Header{}
 		signing.Sign(key, header, []byte("body"))
 
-		if err := signing.Verify(key, header, []byte("body")); err != nil {
+		if err := signing.Verify(key, NewSignedBody(header, []byte("body"))); err != nil {
 			t.Errorf("%s: %v", algorithm, err)
 		}
 		for what, err := range map[string]error{
-			"another body":                    signing.Verify(key, header, []byte("bodY")),
-			"another key":                     signing.Verify(signing.NewKey(now), header, []byte("body")),
-			"an algorithm it does not accept": Signing{Accepted: []string{"none"}}.Verify(key, header, []byte("body")),
+			"another body":                    signing.Verify(key, NewSignedBody(header, []byte("bodY"))),
+			"another key":                     signing.Verify(signing.NewKey(now), NewSignedBody(header, []byte("body"))),
+			"an algorithm it does not accept": Signing{Accepted: []string{"none"}}.Verify(key, NewSignedBody(header, []byte("body"))),
 		} {
 			if err == nil {
 				t.Errorf("%s: %s is accepted", algorithm, what)
