@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -68,24 +67,17 @@ type Herder struct {
 // New returns a herder. ConfigChanged may be called at once, but no other method before Open.
 func New(log *slog.Logger) *Herder {
 	loop := newEventLoop()
-	membership := &membership{workerCtx: loop.ctx}
 	return &Herder{
 		log:        log,
 		loop:       loop,
-		membership: membership,
-		writeGate: &writeGate{
-			membership: membership,
-			workerCtx:  loop.ctx,
-			log:        log,
-			turn:       semaphore.NewWeighted(1),
-		},
-		peers:     peer.NewClient(),
-		units:     unitSet{},
-		runners:   newRunnerSet(),
-		taskGate:  newTaskGate(),
-		generated: generatedTaskSet{},
-		fencing:   newFencingState(),
-		weights:   map[string]string{},
+		membership: &membership{workerCtx: loop.ctx},
+		peers:      peer.NewClient(),
+		units:      unitSet{},
+		runners:    newRunnerSet(),
+		taskGate:   newTaskGate(),
+		generated:  generatedTaskSet{},
+		fencing:    newFencingState(),
+		weights:    map[string]string{},
 	}
 }
 
@@ -93,10 +85,7 @@ func New(log *slog.Logger) *Herder {
 func (h *Herder) Open(cfg Config) {
 	h.cfg = cfg
 	h.membership.askBroker = cfg.Configs.ReadToEnd
-	h.writeGate.topic = cfg.Configs
-	h.writeGate.transactionalID = "connect-cluster-" + cfg.Group // that of Kafka Connect's leaders
-	h.writeGate.lease = cfg.Lease
-	h.writeGate.rebalance = cfg.Rebalance
+	h.writeGate = newWriteGate(h.loop.ctx, cfg, h.membership, h.log)
 	h.statusWriter = newStatusWriter(cfg.Statuses, cfg.WorkerID, cfg.Lease, h.log)
 }
 

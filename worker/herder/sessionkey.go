@@ -2,6 +2,7 @@ package herder
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/penstockio/penstock/worker/topics"
@@ -11,6 +12,10 @@ import (
 const (
 	sessionKeyTimeout   = 30 * time.Second // for one attempt
 	sessionKeyRetryWait = time.Minute
+
+	// A key expires by the wall clock, but timers follow the monotonic clock. The margin keeps the timer from firing
+	// just before the key has expired.
+	sessionKeyTimerMargin = time.Millisecond
 )
 
 // fenceAndRenewKey writes a new session key if there is none, or if the present one has expired or does not fit the
@@ -24,9 +29,9 @@ func (h *Herder) fenceAndRenewKey() {
 		defer cancel()
 
 		var next time.Time
-		err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-			next = h.writeSessionKeyIfDue(ctx, w)
-			return nil
+		err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) (err error) {
+			next, err = h.writeSessionKeyIfDue(ctx, w)
+			return err
 		})
 		if err != nil {
 			if h.loop.isStopping() {
@@ -40,21 +45,18 @@ func (h *Herder) fenceAndRenewKey() {
 }
 
 // writeSessionKeyIfDue writes a new key if one is needed. It returns when that has to be checked again.
-func (h *Herder) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWriter) (next time.Time) {
+func (h *Herder) writeSessionKeyIfDue(ctx context.Context, w *topics.ConfigWriter) (next time.Time, err error) {
 	signing := h.cfg.Signing
 	key, _ := h.cfg.Configs.SessionKey()
 	if expires := signing.Expires(key); time.Now().Before(expires) {
-		return expires
+		return expires, nil
 	}
 
 	key = signing.NewKey(time.Now())
 	if err := w.PutSessionKey(ctx, key); err != nil {
-		if !h.loop.isStopping() {
-			h.log.Warn("writing a new session key failed, trying again", "error", err, "in", sessionKeyRetryWait)
-		}
-		return time.Now().Add(sessionKeyRetryWait)
+		return time.Time{}, fmt.Errorf("writing a new session key: %w", err)
 	}
-	return signing.Expires(key)
+	return signing.Expires(key), nil
 }
 
 // scheduleKeyRenewal has the key renewed at a certain time, if this worker leads then.
@@ -62,7 +64,7 @@ func (h *Herder) scheduleKeyRenewal(at time.Time) {
 	if h.keyRenewal != nil {
 		h.keyRenewal.Stop()
 	}
-	h.keyRenewal = time.AfterFunc(time.Until(at)+time.Millisecond, func() {
+	h.keyRenewal = time.AfterFunc(time.Until(at)+sessionKeyTimerMargin, func() {
 		if h.membership.leads() {
 			h.fenceAndRenewKey()
 		}

@@ -48,6 +48,19 @@ type writeGate struct {
 	writer *topics.ConfigWriter // has the transactional id; belongs to the holder of turn
 }
 
+func newWriteGate(workerCtx context.Context, cfg Config, membership *membership, log *slog.Logger) *writeGate {
+	return &writeGate{
+		topic:           cfg.Configs,
+		transactionalID: "connect-cluster-" + cfg.Group, // that of Kafka Connect's leaders
+		membership:      membership,
+		lease:           cfg.Lease,
+		rebalance:       cfg.Rebalance,
+		workerCtx:       workerCtx,
+		log:             log,
+		turn:            semaphore.NewWeighted(1),
+	}
+}
+
 type writeRight int
 
 const (
@@ -70,7 +83,7 @@ const (
 // and the broker.
 const writeTimeout = 30 * time.Second
 
-// elect, acquired, failed and resign are the only methods that change the state.
+// elect, noteAcquired, noteFailure and resign are the only methods that change the state.
 
 // elect notes that a rebalance has made this worker the leader.
 func (g *writeGate) elect() {
@@ -83,8 +96,8 @@ func (g *writeGate) elect() {
 	}
 }
 
-// acquired notes that this worker holds the transactional id.
-func (g *writeGate) acquired() {
+// noteAcquired notes that this worker holds the transactional id.
+func (g *writeGate) noteAcquired() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -93,9 +106,9 @@ func (g *writeGate) acquired() {
 	}
 }
 
-// failed notes that a write has failed. term is the one in which it began: if the worker was elected again
+// noteFailure notes that a write has failed. term is the one in which it began: if the worker was elected again
 // since, it may acquire the transactional id again even if it was fenced.
-func (g *writeGate) failed(err error, term int) {
+func (g *writeGate) noteFailure(err error, term int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -141,7 +154,7 @@ func (g *writeGate) get() (state writeRight, term int) {
 // the caller goes away, so that a write is not given up halfway.
 func (g *writeGate) write(ctx context.Context, do func(ctx context.Context) error) error {
 	deadline := time.Now().Add(writeTimeout)
-	if err := g.begin(ctx, deadline); err != nil {
+	if err := g.waitForTurn(ctx, deadline); err != nil {
 		return err
 	}
 	defer g.turn.Release(1)
@@ -155,8 +168,8 @@ func (g *writeGate) write(ctx context.Context, do func(ctx context.Context) erro
 	return do(ctx)
 }
 
-// begin waits until it is the caller's turn to write.
-func (g *writeGate) begin(ctx context.Context, deadline time.Time) error {
+// waitForTurn waits until it is the caller's turn to write.
+func (g *writeGate) waitForTurn(ctx context.Context, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 
@@ -182,14 +195,14 @@ func (g *writeGate) writeAsLeader(
 	ctx context.Context, do func(ctx context.Context, w *topics.ConfigWriter) error,
 ) error {
 	return g.write(ctx, func(ctx context.Context) error {
-		term, err := g.acquire(ctx)
+		term, err := g.ensureTransactionalID(ctx)
 		if err != nil {
 			return err
 		}
 
 		err = do(ctx, g.writer)
 		if writerErr := g.writer.Err(); writerErr != nil {
-			g.writeFailed(writerErr, term)
+			g.recoverFromFailure(writerErr, term)
 		}
 		if errors.Is(err, table.ErrFenced) {
 			return errs.Errorf(errs.Rebalancing, "%v", err)
@@ -198,10 +211,10 @@ func (g *writeGate) writeAsLeader(
 	})
 }
 
-// acquire makes sure that this worker holds the transactional id. It returns the term in which that is so.
+// ensureTransactionalID makes sure that this worker holds the transactional id. It returns the term in which that is so.
 //
 // It waits for the lease: without it another worker may lead by now, and must not be fenced.
-func (g *writeGate) acquire(ctx context.Context) (term int, err error) {
+func (g *writeGate) ensureTransactionalID(ctx context.Context) (term int, err error) {
 	for {
 		state, term := g.get()
 		if state == following || state == fenced {
@@ -227,7 +240,7 @@ func (g *writeGate) openWriter(ctx context.Context) error {
 		}
 		g.writer = writer
 	}
-	g.acquired()
+	g.noteAcquired()
 	return nil
 }
 
@@ -242,9 +255,9 @@ func (g *writeGate) closeWriter() {
 	}
 }
 
-// writeFailed is called when a write has failed, after which the writer can't be used any more.
-func (g *writeGate) writeFailed(err error, term int) {
-	g.failed(err, term)
+// recoverFromFailure is called when a write has failed, after which the writer can't be used any more.
+func (g *writeGate) recoverFromFailure(err error, term int) {
+	g.noteFailure(err, term)
 
 	if errors.Is(err, table.ErrFenced) {
 		g.log.Warn("another worker has taken the right to write configurations; this one asks for a rebalance")

@@ -25,7 +25,7 @@ func writeNothing(h *Herder, ctx context.Context) error {
 // TestAWorkerOutOfItsGroupRefusesWrites: it waits for a moment, in case the broker is just back, but not for longer.
 func TestAWorkerOutOfItsGroupRefusesWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := New(discardLog)
+		h := newHerderWithoutBroker()
 		h.membership.lost(errors.New("kafka is away"))
 		h.membership.askBroker = func(ctx context.Context) error {
 			<-ctx.Done()
@@ -56,7 +56,7 @@ func TestAWorkerOutOfItsGroupRefusesWrites(t *testing.T) {
 
 func TestAWriteSucceedsWhenTheBrokerIsJustBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := New(discardLog)
+		h := newHerderWithoutBroker()
 		h.membership.lost(errors.New("kafka is away"))
 		h.membership.askBroker = func(context.Context) error {
 			time.Sleep(brokerPatience / 2)
@@ -74,7 +74,7 @@ func TestAWriteSucceedsWhenTheBrokerIsJustBack(t *testing.T) {
 // worker is a member, but not for ever.
 func TestAWriteWaitsForTheMembership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := New(discardLog)
+		h := newHerderWithoutBroker()
 		h.membership.lost(errors.New("kafka was away"))
 		h.membership.brokerAnswered(true)
 		if _, err := h.Leader(t.Context()); err == nil || errs.KindOf(err) == errs.Failed {
@@ -98,7 +98,7 @@ func TestAWriteWaitsForTheMembership(t *testing.T) {
 
 func TestAWriteWaitsForEarlierOnesButNotForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := New(discardLog)
+		h := newHerderWithoutBroker()
 		firstEnded := make(chan error, 1)
 		go func() {
 			firstEnded <- h.writeGate.write(t.Context(), func(ctx context.Context) error {
@@ -123,7 +123,7 @@ func TestAWriteWaitsForEarlierOnesButNotForEver(t *testing.T) {
 
 func TestAWriteOutlivesItsCallerButNotTheWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := New(discardLog)
+		h := newHerderWithoutBroker()
 		caller, hangUp := context.WithCancel(t.Context())
 
 		err := h.writeGate.write(caller, func(ctx context.Context) error {
@@ -149,10 +149,10 @@ func TestStatesOfTheRightToWriteConfigurations(t *testing.T) {
 	type step func(*writeGate)
 	var (
 		elect   step = (*writeGate).elect
-		acquire step = (*writeGate).acquired
+		acquire step = (*writeGate).noteAcquired
 		resign  step = (*writeGate).resign
-		fail    step = func(c *writeGate) { c.failed(errors.New("no answer"), 1) }
-		fence   step = func(c *writeGate) { c.failed(table.ErrFenced, 1) } // in a write that began in the first term
+		fail    step = func(c *writeGate) { c.noteFailure(errors.New("no answer"), 1) }
+		fence   step = func(c *writeGate) { c.noteFailure(table.ErrFenced, 1) } // in a write that began in the first term
 	)
 	for name, test := range map[string]struct {
 		steps []step
@@ -169,7 +169,7 @@ func TestStatesOfTheRightToWriteConfigurations(t *testing.T) {
 		"resigned":                   {[]step{elect, acquire, resign}, following},
 		"acquired too late":          {[]step{elect, resign, acquire}, following},
 	} {
-		c := New(discardLog).writeGate
+		c := newHerderWithoutBroker().writeGate
 		for _, do := range test.steps {
 			do(c)
 		}
@@ -240,4 +240,11 @@ func TestStatesOfTheMembership(t *testing.T) {
 			t.Errorf("%s: the state is %d, want %d", name, got, test.want)
 		}
 	}
+}
+
+// newHerderWithoutBroker returns a herder that has a write gate, but no topics.
+func newHerderWithoutBroker() *Herder {
+	h := New(discardLog)
+	h.writeGate = newWriteGate(h.loop.ctx, Config{}, h.membership, h.log)
+	return h
 }
