@@ -2,20 +2,13 @@ package serve
 
 import (
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-const (
-	// maxReadAhead is how many messages can be kept that were read while the task is busy.
-	maxReadAhead = 16
-
-	// busyCheckInterval is the time between two looks at a busy task. After the second one, messages are read ahead.
-	busyCheckInterval = 5 * time.Millisecond
-)
+// maxReadAhead is how many messages can be kept that were read while the task is busy.
+const maxReadAhead = 16
 
 // messageReader reads the messages of a sink's stream for the goroutine that handles them.
 //
@@ -23,57 +16,40 @@ const (
 // batch would cost more than all else that is done with the batch's bytes.
 //
 // But the worker must be able to send as long as it has credit, even while the task needs a long time for a
-// write. So a timer looks at a busy task. If it is still busy with the same message at the next look, the
-// timer's goroutine reads ahead, until the task asks for another message.
+// write. In that case the goroutine of a busyTimer reads ahead, until the task asks for another message.
 //
-// Messages keep their order because only the holder of the lock reading receives from the stream, and next empties
+// Messages keep their order because only the holder of streamLock receives from the stream, and next empties
 // readAhead before it does so. Nobody waits for that lock: its holder may be blocked until the worker sends again, while
-// readAhead already has a message for the task. The atomics only decide when reading ahead starts and stops. If one is
-// out of date, that happens a little earlier or later.
+// readAhead already has a message for the task.
 type messageReader struct {
 	task     *taskStream
 	newFrame func() *connectpb.Frame
 	frame    *connectpb.Frame // that next reads into
 
-	reading        sync.Mutex            // held by the goroutine that reads the stream
+	streamLock     sync.Mutex            // held by the goroutine that reads the stream
 	readAhead      chan *connectpb.Frame // messages that next returns before it reads the stream
-	readAheadEnded wait.Signal           // the timer's goroutine has unlocked reading
+	readAheadEnded wait.Signal           // the timer's goroutine has unlocked streamLock
 
-	isWaiting    atomic.Bool   // the task waits in next
-	messageCount atomic.Uint64 // number of messages that next has returned
-
-	timer          *time.Timer   // calls checkTask
-	isTimerRunning atomic.Bool   // saves next from resetting the timer for every message
-	lastCheckCount atomic.Uint64 // messageCount at the last call of checkTask; two calls can overlap
+	busy busyTimer // calls readWhileBusy
 }
 
 func (r *messageReader) init(t *taskStream, newFrame func() *connectpb.Frame) {
 	r.task, r.newFrame, r.frame = t, newFrame, newFrame()
 	r.readAhead, r.readAheadEnded = make(chan *connectpb.Frame, maxReadAhead), wait.NewSignal()
-	r.timer = time.AfterFunc(time.Hour, r.checkTask) // startTimer sets the real time
+	r.busy.init(r.readWhileBusy)
 }
 
 func (r *messageReader) close() {
-	r.timer.Stop()
+	r.busy.stop()
 }
 
 // next returns the next message, which is valid until the next call. It returns nil when the stream has ended, or the
 // process should end.
 func (r *messageReader) next() *connectpb.Frame {
-	r.isWaiting.Store(true)
+	r.busy.beginWait()
 	f := r.waitForMessage()
-	r.messageCount.Add(1)
-	r.isWaiting.Store(false)
-
-	if !r.isTimerRunning.Load() {
-		r.startTimer()
-	}
+	r.busy.endWait()
 	return f
-}
-
-func (r *messageReader) startTimer() {
-	r.isTimerRunning.Store(true)
-	r.timer.Reset(busyCheckInterval)
 }
 
 // waitForMessage returns a message that was read ahead, or else reads the stream.
@@ -84,7 +60,7 @@ func (r *messageReader) waitForMessage() *connectpb.Frame {
 			return f
 		default:
 		}
-		if r.reading.TryLock() {
+		if r.streamLock.TryLock() {
 			return r.readAndUnlock()
 		}
 
@@ -99,11 +75,11 @@ func (r *messageReader) waitForMessage() *connectpb.Frame {
 	}
 }
 
-// readAndUnlock returns the next message. The caller has locked reading.
+// readAndUnlock returns the next message. The caller has locked streamLock.
 func (r *messageReader) readAndUnlock() *connectpb.Frame {
-	defer r.reading.Unlock()
+	defer r.streamLock.Unlock()
 	select {
-	case f := <-r.readAhead: // it came just before reading was locked
+	case f := <-r.readAhead: // it came just before streamLock was locked
 		return f
 	default:
 	}
@@ -118,30 +94,15 @@ func (r *messageReader) readAndUnlock() *connectpb.Frame {
 	return r.frame
 }
 
-// checkTask is called by the timer. It reads ahead if the task is still busy with the same message as the last time.
-func (r *messageReader) checkTask() {
-	r.isTimerRunning.Store(false)
-	if r.isWaiting.Load() {
-		return // next starts the timer again
-	}
-
-	count := r.messageCount.Load()
-	if count != r.lastCheckCount.Swap(count) {
-		r.startTimer()
-		return
-	}
-	r.readWhileBusy()
-}
-
 // readWhileBusy reads messages until the task waits for one, or the stream ends.
 func (r *messageReader) readWhileBusy() {
-	if !r.reading.TryLock() {
+	if !r.streamLock.TryLock() {
 		return // the task reads again
 	}
 	defer r.readAheadEnded.Set() // after the unlock, so that the task can lock when it wakes
-	defer r.reading.Unlock()
+	defer r.streamLock.Unlock()
 
-	for !r.isWaiting.Load() {
+	for !r.busy.isWaiting.Load() {
 		f := r.newFrame()
 		if r.task.stream.RecvMsg(f) != nil {
 			r.task.cancel()
