@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/worker/peer"
 )
 
-// Config is the configuration of a worker. [Keys] describes the keys from which it is read.
+// Config is the configuration of a worker. configValues declares the keys from which it is read.
 type Config struct {
 	Bootstrap  []string
 	Group      string
@@ -66,46 +66,60 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	parsed, err := definition.Parse(properties)
+	values, err := connectapi.DecodeConfig[configValues](definition, properties)
 	if err != nil {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)
 	}
-	values := configValues(parsed)
 
 	c := Config{
-		Bootstrap:  values.list("bootstrap.servers"),
-		Group:      values.text("group.id"),
-		PluginPath: values.list("plugin.path"),
+		Bootstrap:  values.Bootstrap,
+		Group:      values.Group,
+		PluginPath: values.PluginPath,
 
-		ConfigTopic: storageTopic("config.storage", 1, values, properties),
-		OffsetTopic: storageTopic("offset.storage", values.integer("offset.storage.partitions"), values, properties),
-		StatusTopic: storageTopic("status.storage", values.integer("status.storage.partitions"), values, properties),
-		SchemaTopic: storageTopic("schema.storage", 1, values, properties),
+		ConfigTopic: storageTopic("config.storage", properties, kafka.TopicSpec{
+			Name:        values.ConfigTopic,
+			Partitions:  1,
+			Replication: values.ConfigReplication,
+		}),
+		OffsetTopic: storageTopic("offset.storage", properties, kafka.TopicSpec{
+			Name:        values.OffsetTopic,
+			Partitions:  values.OffsetPartitions,
+			Replication: values.OffsetReplication,
+		}),
+		StatusTopic: storageTopic("status.storage", properties, kafka.TopicSpec{
+			Name:        values.StatusTopic,
+			Partitions:  values.StatusPartitions,
+			Replication: values.StatusReplication,
+		}),
+		SchemaTopic: storageTopic("schema.storage", properties, kafka.TopicSpec{
+			Name:        values.SchemaTopic,
+			Partitions:  1,
+			Replication: values.SchemaReplication,
+		}),
 
-		SessionTimeout:       values.duration("session.timeout.ms"),
-		HeartbeatInterval:    values.duration("heartbeat.interval.ms"),
-		RebalanceTimeout:     values.duration("rebalance.timeout.ms"),
-		MaxRebalanceDelay:    values.duration("scheduled.rebalance.max.delay.ms"),
-		OffsetCommitInterval: values.duration("offset.flush.interval.ms"),
-		DrainTimeout:         values.duration("task.shutdown.graceful.timeout.ms"),
+		SessionTimeout:       values.SessionTimeout.duration(),
+		HeartbeatInterval:    values.HeartbeatInterval.duration(),
+		RebalanceTimeout:     values.RebalanceTimeout.duration(),
+		MaxRebalanceDelay:    values.MaxRebalanceDelay.duration(),
+		OffsetCommitInterval: values.OffsetCommitInterval.duration(),
+		DrainTimeout:         values.DrainTimeout.duration(),
 
-		ExactlyOnce:   ExactlyOnce(values.text("exactly.once.source.support")),
-		TopicCreation: values.boolean("topic.creation.enable"),
-		TopicTracking: values.boolean("topic.tracking.enable"),
-		TopicReset:    values.boolean("topic.tracking.allow.reset"),
+		ExactlyOnce:   ExactlyOnce(values.ExactlyOnce),
+		TopicCreation: values.TopicCreation,
+		TopicTracking: values.TopicTracking,
+		TopicReset:    values.TopicReset,
 		InterWorkerCalls: peer.Signing{
-			KeyAlgorithm: values.text("inter.worker.key.generation.algorithm"),
-			KeyBits:      int(values.integer("inter.worker.key.size")),
-			KeyTTL:       values.duration("inter.worker.key.ttl.ms"),
-			Algorithm:    values.text("inter.worker.signature.algorithm"),
-			Accepted:     values.list("inter.worker.verification.algorithms"),
+			KeyAlgorithm: values.KeyAlgorithm,
+			KeyBits:      int(values.KeyBits),
+			KeyTTL:       values.KeyTTL.duration(),
+			Algorithm:    values.SignatureAlgorithm,
+			Accepted:     values.AcceptedAlgorithms,
 		},
 
 		Properties: maps.Clone(properties),
 	}
 
-	c.ClientOverrides, err = runtime.NewOverridePolicy(
-		values.text("connector.client.config.override.policy"), values.list("connector.client.config.override.allowlist"))
+	c.ClientOverrides, err = runtime.NewOverridePolicy(values.OverridePolicy, values.OverrideAllowlist)
 	if err != nil {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)
 	}
@@ -115,9 +129,9 @@ func ParseConfig(properties map[string]string) (Config, error) {
 			c.UnsetConverters = append(c.UnsetConverters, key)
 		}
 	}
-	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
-		c.Properties[key] = values.text(key)
-	}
+	c.Properties["key.converter"] = values.KeyConverter
+	c.Properties["value.converter"] = values.ValueConverter
+	c.Properties["header.converter"] = values.HeaderConverter
 
 	// Connectors that name no converter get those of the worker. Without this check the first task that needs
 	// one would fail.
@@ -137,52 +151,13 @@ func hasKeyWithPrefix(properties map[string]string, prefix string) bool {
 	return false
 }
 
-// configValues are the values of a worker's keys. Each of them has the type that [Keys] declares.
-type configValues map[string]any
-
-func (v configValues) text(key string) string {
-	value, _ := v[key].(string)
-	return value
-}
-
-func (v configValues) integer(key string) int32 {
-	value, _ := v[key].(int32)
-	return value
-}
-
-func (v configValues) short(key string) int16 {
-	value, _ := v[key].(int16)
-	return value
-}
-
-func (v configValues) boolean(key string) bool {
-	value, _ := v[key].(bool)
-	return value
-}
-
-func (v configValues) list(key string) []string {
-	value, _ := v[key].([]string)
-	return value
-}
-
-// duration returns the value of a key whose unit is milliseconds.
-func (v configValues) duration(key string) time.Duration {
-	return time.Duration(v.integer(key)) * time.Millisecond
-}
-
-// storageTopic describes an internal topic. The worker's keys for it begin with prefix. Those that the worker
+// storageTopic completes an internal topic. The worker's keys for it begin with prefix. Those that the worker
 // does not read itself are settings of the topic, such as config.storage.segment.bytes.
-func storageTopic(prefix string, partitions int32, values configValues, properties map[string]string) kafka.TopicSpec {
-	replicationKey := prefix + ".replication.factor"
-	hasDefaultReplication := properties[replicationKey] == ""
-	topic := kafka.TopicSpec{
-		Name:               values.text(prefix + ".topic"),
-		Partitions:         partitions,
-		Replication:        values.short(replicationKey),
-		AllowFewerReplicas: hasDefaultReplication, // a small cluster may have fewer brokers than the default asks for
-		Settings:           map[string]string{},
-	}
+func storageTopic(prefix string, properties map[string]string, topic kafka.TopicSpec) kafka.TopicSpec {
+	// A small cluster may have fewer brokers than the default asks for.
+	topic.AllowFewerReplicas = properties[prefix+".replication.factor"] == ""
 
+	topic.Settings = map[string]string{}
 	for key, value := range properties {
 		setting, ok := strings.CutPrefix(key, prefix+".")
 		isOwn := slices.Contains([]string{"topic", "partitions", "replication.factor", "cleanup.policy"}, setting)
