@@ -2,10 +2,9 @@ package main
 
 import (
 	"fmt"
-	"math"
-	"slices"
 
 	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/bench/stats"
 )
 
 // residentMB returns the resident memory of a process, or 0 if it has exited.
@@ -38,20 +37,13 @@ func (t *table) add(arm string, s sample) {
 	t.samples[arm] = append(t.samples[arm], s)
 }
 
-// median returns the median of f over the samples, or NaN if there are none. For an even number of samples, it
-// returns the higher of the two middle values.
-func median(s []sample, f func(sample) float64) float64 {
-	v := make([]float64, len(s))
-	for i := range s {
-		v[i] = f(s[i])
+// values returns an arm's values in a column, one for each run.
+func (t *table) values(arm string, c column) []float64 {
+	var values []float64
+	for _, s := range t.samples[arm] {
+		values = append(values, c.value(s))
 	}
-
-	slices.Sort(v)
-	if len(v) == 0 {
-		return math.NaN()
-	}
-
-	return v[len(v)/2]
+	return values
 }
 
 // column describes how to print one field of a sample.
@@ -83,7 +75,7 @@ func (t *table) print(columns ...column) {
 	for _, name := range t.arms {
 		fmt.Printf("  %-18s", name)
 		for _, c := range columns {
-			v, penstock := median(t.samples[name], c.value), median(t.samples[penstockArm], c.value)
+			v, penstock := stats.Median(t.values(name, c)), stats.Median(t.values(penstockArm, c))
 			fmt.Printf(" %24s", fmt.Sprintf(c.format+" (%.2f)", v, penstock/v))
 		}
 		fmt.Println()

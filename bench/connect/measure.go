@@ -3,13 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/bench/stats"
 )
 
 // cpuOf returns the total CPU time that the processes have used.
@@ -79,18 +78,13 @@ func (t *table) add(arm string, values []float64) {
 	t.runs[arm] = append(t.runs[arm], values)
 }
 
-func (t *table) median(arm string, column int) float64 {
-	var v []float64
+// values returns an arm's values in a column, one for each run.
+func (t *table) values(arm string, column int) []float64 {
+	var values []float64
 	for _, run := range t.runs[arm] {
-		v = append(v, run[column])
+		values = append(values, run[column])
 	}
-
-	if len(v) == 0 {
-		return math.NaN()
-	}
-
-	slices.Sort(v)
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+	return values
 }
 
 // print prints each arm's medians. The number in parentheses is Penstock's median divided by the arm's.
@@ -104,8 +98,8 @@ func (t *table) print() {
 	for _, a := range t.arms {
 		fmt.Printf("  %-16s", a)
 		for i := range t.columns {
-			v := t.median(a, i)
-			fmt.Printf(" %28s", fmt.Sprintf("%.4g (%.3f)", v, t.median(penstockArm, i)/v))
+			v, penstock := stats.Median(t.values(a, i)), stats.Median(t.values(penstockArm, i))
+			fmt.Printf(" %28s", fmt.Sprintf("%.4g (%.3f)", v, penstock/v))
 		}
 		fmt.Println()
 	}

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/bench/stats"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
-
-	"github.com/penstockio/penstock/bench/process"
 )
 
 const runs = 5
@@ -39,8 +39,8 @@ func main() {
 	}
 	testenv.StopAll()
 	line := func(what, unit string, v []float64, bar string) {
-		slices.Sort(v)
-		fmt.Printf("%-34s median %7.1f %s (from %.1f to %.1f; bar %s)\n", what, v[len(v)/2], unit, v[0], v[len(v)-1], bar)
+		fmt.Printf("%-34s median %7.1f %s (from %.1f to %.1f; bar %s)\n",
+			what, stats.Median(v), unit, slices.Min(v), slices.Max(v), bar)
 	}
 	line("ready, new data directory", "ms", first, "1000")
 	line("ready, second start", "ms", again, "1000")

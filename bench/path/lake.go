@@ -63,7 +63,7 @@ func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
 	}
 
 	for _, results := range lines {
-		median(results).print()
+		typicalRound(results).print()
 	}
 	return nil
 }

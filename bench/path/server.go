@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/bench/stats"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -113,10 +114,16 @@ type result struct {
 	leastCPU, mostCPU time.Duration // of several rounds
 }
 
-// median returns the result with the median of CPU.
-func median(results []result) result {
+// typicalRound returns the first round, in order of CPU time, that reaches the median. It adds the range of all rounds.
+func typicalRound(results []result) result {
 	slices.SortFunc(results, func(a, b result) int { return cmp.Compare(a.cpu, b.cpu) })
-	r := results[len(results)/2]
+	var cpu []float64
+	for _, r := range results {
+		cpu = append(cpu, float64(r.cpu))
+	}
+	i, _ := slices.BinarySearch(cpu, stats.Median(cpu))
+
+	r := results[i]
 	r.leastCPU, r.mostCPU = results[0].cpu, results[len(results)-1].cpu
 	return r
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/bench/stats"
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/host"
@@ -94,7 +95,7 @@ func run(records, rounds int) error {
 
 func print(arms []*arm) {
 	for _, a := range arms {
-		fmt.Printf("%-20s median %.3f us a record, from %.3f to %.3f\n", a.name, median(a.us), slices.Min(a.us), slices.Max(a.us))
+		fmt.Printf("%-20s median %.3f us a record, from %.3f to %.3f\n", a.name, stats.Median(a.us), slices.Min(a.us), slices.Max(a.us))
 	}
 	r := ratio(arms[0], arms[1], arms[2])
 	verdict := "within"
@@ -115,12 +116,7 @@ func ratio(a *arm, others ...*arm) float64 {
 		}
 		rs = append(rs, a.us[i]*float64(len(others))/sum)
 	}
-	return median(rs)
-}
-
-func median(v []float64) float64 {
-	s := slices.Sorted(slices.Values(v))
-	return s[len(s)/2]
+	return stats.Median(rs)
 }
 
 type config struct {

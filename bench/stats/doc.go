@@ -1,0 +1,2 @@
+// Package stats summarizes the results of repeated benchmark runs.
+package stats
