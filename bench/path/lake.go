@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -100,13 +99,12 @@ func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]s
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	r := result{
-		name:   name,
-		rows:   rows,
-		took:   time.Since(start),
-		cpu:    process.CPU(s.command.Process.Pid) + s.pluginCPU("lake"),
-		source: s.pluginCPU("mysql"),
+
+	r := result{name: name, rows: rows, took: time.Since(start)}
+	if r.cpu, r.source, err = s.cpu("lake"); err != nil {
+		return result{}, err
 	}
+
 	s.stop()
 	if r.stored, err = s.logBytes(); err != nil {
 		return result{}, err

@@ -79,13 +79,13 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 		}
 		time.Sleep(time.Second) // counting makes Elasticsearch write a segment
 	}
-	result{
-		name:   name,
-		rows:   rows,
-		took:   time.Since(start),
-		cpu:    process.CPU(s.command.Process.Pid) + s.pluginCPU("elasticsearch"),
-		source: s.pluginCPU("mysql"),
-	}.print()
+
+	r := result{name: name, rows: rows, took: time.Since(start)}
+	if r.cpu, r.source, err = s.cpu("elasticsearch"); err != nil {
+		return err
+	}
+	r.print()
+
 	_, _, err = elasticsearch.Do("DELETE", "/"+index, "")
 	return err
 }

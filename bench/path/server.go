@@ -80,26 +80,52 @@ func (s *server) logBytes() (int64, error) {
 	return strconv.ParseInt(size, 10, 64)
 }
 
-// pluginCPU returns the CPU time of the process that runs a plugin.
-func (s *server) pluginCPU(plugin string) time.Duration {
-	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", s.command.Process.Pid))
-	if err != nil {
-		return 0
-	}
-	tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", s.command.Process.Pid))
-	for _, task := range tasks { // each thread has its own children
-		list, _ := os.ReadFile(task)
-		children = append(append(children, ' '), list...)
-	}
-
-	for pid := range strings.FieldsSeq(string(children)) {
-		command, _ := os.ReadFile("/proc/" + pid + "/cmdline")
+// pluginCPU returns the total CPU time of the server's child processes that run a plugin. It fails if there is none.
+func (s *server) pluginCPU(plugin string) (time.Duration, error) {
+	var total time.Duration
+	found := false
+	for _, pid := range s.children() {
+		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // empty if the process has exited
 		if strings.Contains(string(command), "penstock-connector-"+plugin) {
-			id, _ := strconv.Atoi(pid)
-			return process.CPU(id)
+			total += process.CPU(pid)
+			found = true
 		}
 	}
-	return 0
+
+	if !found {
+		return 0, fmt.Errorf("measuring CPU time: the server has no process of plugin %s", plugin)
+	}
+	return total, nil
+}
+
+// children returns the ids of the server's child processes. Linux lists them separately for each thread.
+func (s *server) children() []int {
+	var pids []int
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", s.command.Process.Pid))
+	for _, file := range files {
+		list, _ := os.ReadFile(file) // empty if the thread has exited
+		for field := range strings.FieldsSeq(string(list)) {
+			if pid, err := strconv.Atoi(field); err == nil {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return pids
+}
+
+// cpu returns the CPU time of the server together with the sink's plugin, and that of the MySQL source's plugin.
+func (s *server) cpu(sinkPlugin string) (serverAndSink, source time.Duration, err error) {
+	sink, err := s.pluginCPU(sinkPlugin)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	source, err = s.pluginCPU("mysql")
+	if err != nil {
+		return 0, 0, err
+	}
+
+	return process.CPU(s.command.Process.Pid) + sink, source, nil
 }
 
 // result is a line of the output.
