@@ -191,7 +191,8 @@ func sharedKafka() func() (*server, error) {
 		}
 		lib := filepath.Join(testenv.Cache(), "kafka", "lib")
 		if _, err := os.Stat(lib); err != nil {
-			return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib) //nolint:staticcheck // Apache is a proper noun.
+			//nolint:staticcheck // Apache is a proper noun.
+			return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib)
 		}
 
 		dir, port := testenv.TempDir("pskafka"), freePortPair()

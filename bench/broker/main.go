@@ -35,7 +35,8 @@ func main() {
 	var opts options
 	flag.IntVar(&opts.rounds, "rounds", 3, "rounds a line; medians are printed")
 	flag.DurationVar(&opts.window, "window", 2500*time.Millisecond, "how long each run is measured")
-	flag.StringVar(&opts.sectionFilter, "only", "", "only sections whose name contains this: produce, client, consume, latency, start")
+	flag.StringVar(&opts.sectionFilter, "only", "",
+		"only sections whose name contains this: produce, client, consume, latency, start")
 	flag.StringVar(&opts.titleFilter, "lines", "", "only lines of throughput whose title contains this")
 	floor := flag.String("floor", "", "internal: be the floor, listening at this address")
 	armFilter := flag.String("arms", "", "only arms whose name contains this, to profile one")

@@ -29,7 +29,12 @@ func benchSource(opts options, arms []*arm) error {
 		err := runRounds(opts, arms, results, func(a *arm) ([]float64, error) {
 			return withBroker(func(dir, addr string, adm *kadm.Client) ([]float64, error) {
 				return measureFlow(opts, a.group(dir, addr), func(g *group) map[string]string {
-					return map[string]string{"connector.class": g.source, "topic": "flow", "size": strconv.Itoa(size), "keys": "false"}
+					return map[string]string{
+						"connector.class": g.source,
+						"topic":           "flow",
+						"size":            strconv.Itoa(size),
+						"keys":            "false",
+					}
 				}, "flow", func() (int64, error) {
 					offsets, err := adm.ListEndOffsets(context.Background(), "flow")
 					at, _ := offsets.Lookup("flow", 0)
@@ -117,7 +122,9 @@ func withBroker(use func(dir, addr string, adm *kadm.Client) ([]float64, error))
 
 // measureFlow runs a connector on one worker and returns the values for the columns of newFlowTable. The count
 // function must return how many records the connector has processed so far.
-func measureFlow(opts options, g *group, config func(*group) map[string]string, name string, count func() (int64, error)) ([]float64, error) {
+func measureFlow(
+	opts options, g *group, config func(*group) map[string]string, name string, count func() (int64, error),
+) ([]float64, error) {
 	defer g.stop()
 
 	w, err := g.start()

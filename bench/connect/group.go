@@ -110,11 +110,20 @@ func penstockGroup(dir, broker string) *group {
 		sink:   "checking-sink",
 		workerCommand: func(dir, broker string, port int) *exec.Cmd {
 			file := filepath.Join(dir, "worker.properties")
-			_ = os.WriteFile(file, fmt.Appendf(nil, "session.timeout.ms=%d\nscheduled.rebalance.max.delay.ms=0\noffset.flush.interval.ms=1000\n", sessionTimeout.Milliseconds()), 0o644)
-			return exec.Command(binaryPath("penstock"), "worker", "--bootstrap-servers", broker, "--config", file, "--log-level", "warn",
-				"--plugin-path", filepath.Join(testenv.Root(), "bin/checker"), "--rest-listen", "127.0.0.1:"+strconv.Itoa(port))
+			_ = os.WriteFile(file, []byte(workerProperties()), 0o644)
+			return exec.Command(binaryPath("penstock"), "worker", "--bootstrap-servers", broker,
+				"--config", file, "--log-level", "warn",
+				"--plugin-path", filepath.Join(testenv.Root(), "bin/checker"),
+				"--rest-listen", "127.0.0.1:"+strconv.Itoa(port))
 		},
 	}
+}
+
+// workerProperties returns the configuration that Penstock's and Java's workers share.
+func workerProperties() string {
+	return fmt.Sprintf("session.timeout.ms=%d\n", sessionTimeout.Milliseconds()) +
+		"scheduled.rebalance.max.delay.ms=0\n" +
+		"offset.flush.interval.ms=1000\n"
 }
 
 func javaGroup(plugins string) func(dir, broker string) *group {
@@ -128,8 +137,7 @@ func javaGroup(plugins string) func(dir, broker string) *group {
 			workerCommand: func(dir, broker string, port int) *exec.Cmd {
 				cmd := exec.Command("bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-connect.sh"),
 					lib, dir, broker, strconv.Itoa(port), plugins)
-				cmd.Env = append(os.Environ(), fmt.Sprintf("CONNECT_EXTRA=session.timeout.ms=%d\nscheduled.rebalance.max.delay.ms=0\noffset.flush.interval.ms=1000\nplugin.discovery=service_load",
-					sessionTimeout.Milliseconds()))
+				cmd.Env = append(os.Environ(), "CONNECT_EXTRA="+workerProperties()+"plugin.discovery=service_load")
 				return cmd
 			},
 		}
@@ -146,7 +154,10 @@ func compileJava() (string, error) {
 	}
 
 	classes, plugin := filepath.Join(dir, "classes"), filepath.Join(dir, "plugins", "bench")
-	for name, class := range map[string]string{"source.SourceConnector": "bench.TrivialSource", "sink.SinkConnector": "bench.TrivialSink"} {
+	for name, class := range map[string]string{
+		"source.SourceConnector": "bench.TrivialSource",
+		"sink.SinkConnector":     "bench.TrivialSink",
+	} {
 		services := filepath.Join(classes, "META-INF/services")
 		if err := os.MkdirAll(services, 0o755); err != nil {
 			return "", err

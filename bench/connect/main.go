@@ -65,7 +65,11 @@ func run(opts options) error {
 		return err
 	}
 
-	arms := []*arm{{name: penstockArm, group: penstockGroup}, {name: javaArm, group: javaGroup(pluginPath)}, {name: controlArm, group: penstockGroup}}
+	arms := []*arm{
+		{name: penstockArm, group: penstockGroup},
+		{name: javaArm, group: javaGroup(pluginPath)},
+		{name: controlArm, group: penstockGroup},
+	}
 	if opts.armFilter != "" {
 		kept := arms[:0]
 		for _, a := range arms {

@@ -22,7 +22,7 @@ import (
 const runs = 5
 
 func main() {
-	var first, again, rss, cpu []float64
+	var first, second, rss, cpu []float64
 	for range runs {
 		dir := testenv.TempDir("psidle")
 		s, err := measure(dir)
@@ -35,28 +35,37 @@ func main() {
 			testenv.StopAll()
 			os.Exit(1)
 		}
-		again, rss, cpu = append(again, s.ready), append(rss, s.rss), append(cpu, s.cpu)
+		second, rss, cpu = append(second, s.ready), append(rss, s.rss), append(cpu, s.cpu)
 	}
 	testenv.StopAll()
+
 	line := func(what, unit string, v []float64, bar string) {
 		fmt.Printf("%-34s median %7.1f %s (from %.1f to %.1f; bar %s)\n",
 			what, stats.Median(v), unit, slices.Min(v), slices.Max(v), bar)
 	}
 	line("ready, new data directory", "ms", first, "1000")
-	line("ready, second start", "ms", again, "1000")
+	line("ready, second start", "ms", second, "1000")
 	line("resident, 5 s after ready", "MB", rss, "100")
 	line("CPU in those 5 s", "ms", cpu, "none")
 }
 
-type sample struct{ ready, rss, cpu float64 }
+// sample is the result of one run.
+type sample struct {
+	ready float64 // time until the server is healthy, in ms
+	rss   float64 // resident memory, in MB
+	cpu   float64 // CPU time while idle, in ms
+}
 
+// measure starts a server with its data in dir, leaves it idle for five seconds, and stops it.
 func measure(dir string) (s sample, err error) {
 	rest := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
-	empty := filepath.Join(dir, "plugins")
-	if err := os.MkdirAll(empty, 0o755); err != nil {
+	noPlugins := filepath.Join(dir, "plugins")
+	if err := os.MkdirAll(noPlugins, 0o755); err != nil {
 		return s, err
 	}
-	cmd := exec.Command(filepath.Join(testenv.Root(), "bin/penstock"), "server", "--data-dir", filepath.Join(dir, "data"), "--plugin-path", empty,
+
+	cmd := exec.Command(filepath.Join(testenv.Root(), "bin/penstock"), "server",
+		"--data-dir", filepath.Join(dir, "data"), "--plugin-path", noPlugins,
 		"--rest-listen", rest, "--broker-listen", "127.0.0.1:"+strconv.Itoa(testenv.FreePort()), "--log-level", "warn")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	begun := time.Now()
@@ -67,6 +76,7 @@ func measure(dir string) (s sample, err error) {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()
 	}()
+
 	client := &api.Client{Base: "http://" + rest}
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -80,6 +90,7 @@ func measure(dir string) (s sample, err error) {
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
+
 	s.ready = float64(time.Since(begun).Microseconds()) / 1000
 	before := process.CPU(cmd.Process.Pid)
 	time.Sleep(5 * time.Second)

@@ -17,10 +17,13 @@ type converterChoice struct {
 	config map[string]string
 }
 
-// converters are those that are compared. The first line has what connectors get if nothing is configured.
+// converters are the configurations to compare. The first one uses the defaults.
 var converters = []converterChoice{
 	{"penstock, default converters", nil},
-	{"penstock, JSON with schemas", map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter"}},
+	{"penstock, JSON with schemas", map[string]string{
+		"key.converter":   "JsonConverter",
+		"value.converter": "JsonConverter",
+	}},
 	{"penstock, Avro", map[string]string{"key.converter": "AvroConverter", "value.converter": "AvroConverter"}},
 }
 
@@ -35,12 +38,17 @@ func sourceConfig(mysql *testenv.MySQL, table string) map[string]string {
 	}
 }
 
-var unwrap = map[string]string{"transforms": "unwrap", "transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState"}
+var unwrap = map[string]string{
+	"transforms":             "unwrap",
+	"transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState",
+}
 
-// rowsPerFile divides the number of rows, so that the last file ends by itself.
+// rowsPerFile is the flush.size of the sink. The rows measured are a multiple of it, so no run waits for a partial
+// file.
 const rowsPerFile = 100_000
 
-// lakeSection measures all lines in turn, several times: the speed of a virtual machine changes from minute to minute.
+// lakeSection measures each converter and connectorx once per round. They take turns because the speed of a virtual
+// machine changes from minute to minute.
 func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
 	rows -= rows % rowsPerFile
 	printHead(fmt.Sprintf("%d rows from MySQL into Parquet files, median of %d rounds", rows, rounds))
@@ -54,6 +62,7 @@ func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
 			}
 			lines[i] = append(lines[i], r)
 		}
+
 		r, err := connectorx(mysql, rows)
 		if err != nil {
 			return err
@@ -67,6 +76,7 @@ func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
 	return nil
 }
 
+// toLake measures how a new server copies the table into Parquet files.
 func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]string) (result, error) {
 	s, err := startServer("mysql", "lake")
 	if err != nil {
@@ -79,6 +89,7 @@ func toLake(mysql *testenv.MySQL, rows int, name string, converters map[string]s
 	if err := s.create("source", sourceConfig(mysql, "orders"), converters); err != nil {
 		return result{}, err
 	}
+
 	err = s.create("lake", map[string]string{
 		"connector.class": "lake",
 		"topics":          "shop.shop.orders",
@@ -136,16 +147,19 @@ func connectorx(mysql *testenv.MySQL, rows int) (result, error) {
 	}
 
 	command := exec.Command(python, "-c", readWithConnectorx,
-		fmt.Sprintf("mysql://root:@127.0.0.1:%d/shop", mysql.Port), filepath.Join(testenv.TempDir("pscx"), "orders.parquet"))
+		fmt.Sprintf("mysql://root:@127.0.0.1:%d/shop", mysql.Port),
+		filepath.Join(testenv.TempDir("pscx"), "orders.parquet"))
 	command.Stderr = os.Stderr
 	out, err := command.Output()
 	if err != nil {
 		return result{}, fmt.Errorf("running connectorx: %w", err)
 	}
+
 	fields := strings.Fields(string(out))
 	if len(fields) != 3 {
 		return result{}, fmt.Errorf("connectorx printed %q", out)
 	}
+
 	took, _ := strconv.ParseFloat(fields[1], 64)
 	cpu, _ := strconv.ParseFloat(fields[2], 64)
 	return result{

@@ -1,8 +1,9 @@
-// Command path measures the whole path of the main job: the rows of a MySQL table through the broker into Parquet files, and
-// into Elasticsearch. Beside it, on the same table, it runs programs that do only one thing: connectorx reads the table into
+// Command path measures how fast Penstock moves the rows of a MySQL table through the broker into Parquet files, and
+// into Elasticsearch. For comparison, it runs programs that do only one thing: connectorx reads the table into
 // memory and writes Parquet, and a loop sends ready documents to Elasticsearch in bulk.
 //
-// CPU is that of the server (worker and broker) together with the sink's plugin. The source's plugin has a column of its own.
+// CPU is that of the server (worker and broker) together with the sink's plugin. The source's plugin has a column of
+// its own.
 package main
 
 import (
@@ -21,7 +22,9 @@ func main() {
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds of the lake's section, of which the median by CPU is shown")
 	flag.Parse()
-	converters = slices.DeleteFunc(converters, func(c converterChoice) bool { return !strings.Contains(c.name, *converter) })
+	converters = slices.DeleteFunc(converters, func(c converterChoice) bool {
+		return !strings.Contains(c.name, *converter)
+	})
 
 	err := run(*rows, max(*rounds, 1), *only)
 	testenv.StopAll()
@@ -56,15 +59,17 @@ func run(rows, rounds int, only string) error {
 
 // createTable creates shop.orders with ten columns and about 100 bytes a row.
 func createTable(mysql *testenv.MySQL, rows int) error {
-	const columns = `(id int primary key auto_increment, customer int not null, status varchar(20) not null, amount decimal(10,2) not null,
-		note varchar(60), created datetime not null, updated timestamp null, quantity smallint not null, weight double, region char(2) not null)`
+	const columns = `(id int primary key auto_increment, customer int not null, status varchar(20) not null,
+		amount decimal(10,2) not null, note varchar(60), created datetime not null, updated timestamp null,
+		quantity smallint not null, weight double, region char(2) not null)`
 	return mysql.Exec(
 		"create database shop",
 		"create table shop.orders "+columns,
 		"set session cte_max_recursion_depth = 100000000",
 		fmt.Sprintf(`insert into shop.orders (customer, status, amount, note, created, updated, quantity, weight, region)
 			with recursive n as (select 1 as i union all select i+1 from n where i < %d)
-			select i %% 50000, elt(1 + i %% 4, 'new', 'paid', 'shipped', 'returned'), (i %% 100000) / 100, concat('note for order number ', i),
+			select i %% 50000, elt(1 + i %% 4, 'new', 'paid', 'shipped', 'returned'), (i %% 100000) / 100,
+				concat('note for order number ', i),
 				timestamp('2026-01-01') + interval i second, timestamp('2026-01-01') + interval i second, i %% 100, i / 7,
 				elt(1 + i %% 3, 'DE', 'US', 'FR') from n`, rows),
 	)

@@ -30,6 +30,7 @@ func searchSection(mysql *testenv.MySQL, rows int) error {
 			return err
 		}
 	}
+
 	loop, err := bulkLoop(elasticsearch, "loop", rows)
 	if err == nil {
 		loop.print()
@@ -37,7 +38,7 @@ func searchSection(mysql *testenv.MySQL, rows int) error {
 	return err
 }
 
-// countDocuments returns how many documents an index has.
+// countDocuments refreshes an index and returns how many documents it has, or 0 if the request fails.
 func countDocuments(elasticsearch *testenv.Elasticsearch, index string) int {
 	_, _, _ = elasticsearch.Do("POST", "/"+index+"/_refresh", "")
 	var answer struct{ Count int }
@@ -47,7 +48,10 @@ func countDocuments(elasticsearch *testenv.Elasticsearch, index string) int {
 	return answer.Count
 }
 
-func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows int, name string, converters map[string]string) error {
+// toSearch copies the table into Elasticsearch with a new server, and prints the result.
+func toSearch(
+	mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows int, name string, converters map[string]string,
+) error {
 	s, err := startServer("mysql", "elasticsearch")
 	if err != nil {
 		return err
@@ -59,6 +63,7 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 	if err := s.create("source", sourceConfig(mysql, "orders"), converters); err != nil {
 		return err
 	}
+
 	err = s.create("search", map[string]string{
 		"connector.class":         "elasticsearch",
 		"topics":                  index,
@@ -90,7 +95,7 @@ func toSearch(mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows i
 	return err
 }
 
-// bulkLoop sends documents like those rows in bulk requests, one after the other. The documents are made before.
+// bulkLoop sends documents that resemble the table's rows, one bulk request at a time. Building them is not measured.
 func bulkLoop(elasticsearch *testenv.Elasticsearch, index string, rows int) (result, error) {
 	const rowsPerRequest = 2000
 	var requests [][]byte
@@ -98,7 +103,8 @@ func bulkLoop(elasticsearch *testenv.Elasticsearch, index string, rows int) (res
 		var request bytes.Buffer
 		for i := first; i < first+rowsPerRequest && i <= rows; i++ {
 			fmt.Fprintf(&request, `{"index":{"_id":"%d"}}`+"\n", i)
-			fmt.Fprintf(&request, `{"id":%d,"customer":%d,"status":"shipped","amount":%d.25,"note":"note for order number %d","created":%d,`+
+			fmt.Fprintf(&request, `{"id":%d,"customer":%d,"status":"shipped","amount":%d.25,`+
+				`"note":"note for order number %d","created":%d,`+
 				`"updated":"2026-01-12T13:46:38Z","quantity":%d,"weight":%f,"region":"FR"}`+"\n",
 				i, i%50000, i%1000, i, 1768225598000+i, i%100, float64(i)/7)
 		}
@@ -111,6 +117,7 @@ func bulkLoop(elasticsearch *testenv.Elasticsearch, index string, rows int) (res
 			return result{}, err
 		}
 	}
+
 	took := time.Since(start)
 	if got := countDocuments(elasticsearch, index); got != rows {
 		return result{}, fmt.Errorf("%d documents instead of %d", got, rows)
@@ -118,7 +125,7 @@ func bulkLoop(elasticsearch *testenv.Elasticsearch, index string, rows int) (res
 	return result{name: "a plain bulk loop", rows: rows, took: took, cpu: process.CPU(os.Getpid()) - cpu}, nil
 }
 
-// postBulk sends a bulk request, and again while Elasticsearch is overloaded.
+// postBulk sends a bulk request. It retries whenever Elasticsearch reports an error, which usually means overload.
 func postBulk(url string, request []byte) error {
 	const maxAttempts = 600
 	for attempt := 1; ; attempt++ {

@@ -60,6 +60,7 @@ func (s *server) stop() {
 	_ = s.command.Wait()
 }
 
+// create creates a connector from the merged configurations. Later ones take precedence.
 func (s *server) create(name string, configs ...map[string]string) error {
 	config := map[string]string{}
 	for _, c := range configs {
@@ -71,7 +72,8 @@ func (s *server) create(name string, configs ...map[string]string) error {
 
 // logBytes returns the size of the records in the log of a stopped server, as they are stored.
 func (s *server) logBytes() (int64, error) {
-	out, err := exec.Command(filepath.Join(s.bin, "penstock"), "log", "verify", "--data-dir", filepath.Join(s.dir, "data")).Output()
+	penstock := filepath.Join(s.bin, "penstock")
+	out, err := exec.Command(penstock, "log", "verify", "--data-dir", filepath.Join(s.dir, "data")).Output()
 	if err != nil {
 		return 0, err
 	}
@@ -158,6 +160,7 @@ func (r result) print() {
 	perRow := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f µs", float64(d.Nanoseconds())/1000/float64(r.rows))
 	}
+
 	source, stored, spread := "", "", ""
 	if r.leastCPU < r.mostCPU {
 		spread = fmt.Sprintf("  (CPU from %s to %s)", perRow(r.leastCPU), perRow(r.mostCPU))

@@ -15,7 +15,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/connectpb"
 )
 
-// The bare arm: a go-plugin plugin whose service is two streams of byte frames, with the codec and the windows of the real one.
+// This file is the baseline: a go-plugin plugin that only streams frames of bytes. It uses the same codec and gRPC
+// window sizes as a real plugin.
 
 var handshake = plugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: "PLUGINWIRE_BARE", MagicCookieValue: "yes"}
 
@@ -38,45 +39,47 @@ func (barePlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, c *grpc.Cl
 	return c, nil
 }
 
-func received() *connectpb.Frame {
+func incomingFrame() *connectpb.Frame {
 	return &connectpb.Frame{Field: connectpb.SourceBatchField, Msg: &connectpb.FromSource{}}
 }
 
-func sent(rows []byte) *connectpb.Frame {
+func outgoingFrame(rows []byte) *connectpb.Frame {
 	return &connectpb.Frame{Field: connectpb.SourceBatchField, IsBatch: true, Rows: rows}
 }
 
 // bareSource sends as many frames as the first message says.
 func bareSource(_ any, s grpc.ServerStream) error {
-	f := received()
+	f := incomingFrame()
 	if err := s.RecvMsg(f); err != nil {
 		return err
 	}
+
 	n := int(binary.BigEndian.Uint64(f.Rows))
 	f.Release()
 	rows := newFramer()
 	for range n {
-		if err := s.SendMsg(sent(rows.frame())); err != nil {
+		if err := s.SendMsg(outgoingFrame(rows.frame())); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// bareSink takes frames to the end and says how many rows there were.
+// bareSink reads frames until the stream ends, and replies with the number of rows.
 func bareSink(_ any, s grpc.ServerStream) error {
 	n := uint64(0)
-	w := newWalker()
+	counter := newRowCounter()
 	for {
-		f := received()
+		f := incomingFrame()
 		err := s.RecvMsg(f)
 		if err == io.EOF {
-			return s.SendMsg(sent(binary.BigEndian.AppendUint64(nil, n)))
+			return s.SendMsg(outgoingFrame(binary.BigEndian.AppendUint64(nil, n)))
 		}
 		if err != nil {
 			return err
 		}
-		rows, err := w.count(f.Rows)
+
+		rows, err := counter.count(f.Rows)
 		if err != nil {
 			return err
 		}
@@ -87,15 +90,19 @@ func bareSink(_ any, s grpc.ServerStream) error {
 
 func serveBare() {
 	plugin.Serve(&plugin.ServeConfig{
-		HandshakeConfig: handshake, Plugins: plugin.PluginSet{"bare": barePlugin{}}, Logger: hclog.NewNullLogger(),
+		HandshakeConfig: handshake,
+		Plugins:         plugin.PluginSet{"bare": barePlugin{}},
+		Logger:          hclog.NewNullLogger(),
 		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
 			return grpc.NewServer(append(opts, grpc.ForceServerCodecV2(connectpb.Codec{}),
-				grpc.MaxRecvMsgSize(connectpb.DefaultMaxMessage), grpc.InitialWindowSize(1<<20), grpc.InitialConnWindowSize(4<<20),
+				grpc.MaxRecvMsgSize(connectpb.DefaultMaxMessage),
+				grpc.InitialWindowSize(1<<20), grpc.InitialConnWindowSize(4<<20),
 				grpc.ReadBufferSize(64<<10), grpc.WriteBufferSize(64<<10))...)
 		},
 	})
 }
 
+// bare is the client of a running baseline plugin.
 type bare struct {
 	client *plugin.Client
 	conn   *grpc.ClientConn
@@ -106,11 +113,18 @@ func startBare(self string) (*bare, error) {
 	cmd := exec.Command(self)
 	cmd.Env = []string{"PLUGINWIRE=bare"}
 	c := plugin.NewClient(&plugin.ClientConfig{
-		HandshakeConfig: handshake, Plugins: plugin.PluginSet{"bare": barePlugin{}}, Cmd: cmd, SkipHostEnv: true,
-		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC}, Logger: hclog.NewNullLogger(),
+		HandshakeConfig:  handshake,
+		Plugins:          plugin.PluginSet{"bare": barePlugin{}},
+		Cmd:              cmd,
+		SkipHostEnv:      true,
+		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC},
+		Logger:           hclog.NewNullLogger(),
 		GRPCDialOptions: []grpc.DialOption{
-			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(connectpb.Codec{})), grpc.WithReadBufferSize(64 << 10),
-			grpc.WithWriteBufferSize(64 << 10), grpc.WithInitialWindowSize(1 << 20), grpc.WithInitialConnWindowSize(4 << 20),
+			grpc.WithDefaultCallOptions(grpc.ForceCodecV2(connectpb.Codec{})),
+			grpc.WithReadBufferSize(64 << 10),
+			grpc.WithWriteBufferSize(64 << 10),
+			grpc.WithInitialWindowSize(1 << 20),
+			grpc.WithInitialConnWindowSize(4 << 20),
 		},
 	})
 	proto, err := c.Client()
@@ -128,46 +142,51 @@ func (b *bare) open(ctx context.Context, name string) (grpc.ClientStream, error)
 }
 
 func (b *bare) source(ctx context.Context, n int) (time.Duration, error) {
-	began := cpu(b.pid)
+	cpuBefore := cpu(b.pid)
 	s, err := b.open(ctx, "Source")
 	if err != nil {
 		return 0, err
 	}
-	if err := s.SendMsg(sent(binary.BigEndian.AppendUint64(nil, uint64(n/perBatch)))); err != nil {
+	if err := s.SendMsg(outgoingFrame(binary.BigEndian.AppendUint64(nil, uint64(n/perBatch)))); err != nil {
 		return 0, err
 	}
-	w := newWalker()
+
+	counter := newRowCounter()
 	for got := 0; got < n; {
-		f := received()
+		f := incomingFrame()
 		if err := s.RecvMsg(f); err != nil {
 			return 0, err
 		}
-		rows, err := w.count(f.Rows)
+
+		rows, err := counter.count(f.Rows)
 		if err != nil {
 			return 0, err
 		}
 		got += rows
 		f.Release()
 	}
-	return cpu(b.pid) - began, nil
+	return cpu(b.pid) - cpuBefore, nil
 }
 
 func (b *bare) sink(ctx context.Context, n int) (time.Duration, error) {
-	began := cpu(b.pid)
+	cpuBefore := cpu(b.pid)
 	s, err := b.open(ctx, "Sink")
 	if err != nil {
 		return 0, err
 	}
+
 	rows := newFramer()
 	for range n / perBatch {
-		if err := s.SendMsg(sent(rows.frame())); err != nil {
+		if err := s.SendMsg(outgoingFrame(rows.frame())); err != nil {
 			return 0, err
 		}
 	}
+
 	if err := s.CloseSend(); err != nil {
 		return 0, err
 	}
-	f := received()
+
+	f := incomingFrame()
 	if err := s.RecvMsg(f); err != nil {
 		return 0, err
 	}
@@ -175,5 +194,5 @@ func (b *bare) sink(ctx context.Context, n int) (time.Duration, error) {
 		return 0, fmt.Errorf("%d rows arrived", got)
 	}
 	f.Release()
-	return cpu(b.pid) - began, nil
+	return cpu(b.pid) - cpuBefore, nil
 }

@@ -7,5 +7,5 @@ import (
 	"github.com/penstockio/penstock/bench/process"
 )
 
-// cpu is the CPU time that this process and a plugin's have used so far.
+// cpu returns the total CPU time of this process and the plugin process with the given id.
 func cpu(pid int) time.Duration { return process.CPU(os.Getpid()) + process.CPU(pid) }

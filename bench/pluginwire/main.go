@@ -1,7 +1,7 @@
-// Command pluginwire measures what a record costs on its way between worker and plugin: CPU of both processes together,
-// against a bare go-plugin stream of byte frames with the same pooled codec, in the same run.
+// Command pluginwire measures the CPU time that a worker and a plugin together spend on passing one record. The baseline
+// is a bare go-plugin stream of byte frames with the same codec.
 //
-// Arms alternate; every arm is also run twice (A/A) to show what the machine's noise is. Rows are counted at the far end.
+// The variants, called arms, take turns. The baseline runs twice in each round (A/A) to show how noisy the machine is.
 //
 //	go run ./bench/pluginwire [-records 300000] [-rounds 31]
 package main
@@ -26,7 +26,7 @@ const (
 	keySize   = 8
 	valueSize = 422 // with its key a record of 430 bytes
 	perBatch  = 100
-	bar       = 1.15
+	maxRatio  = 1.15 // highest acceptable cost, relative to the baseline
 )
 
 func main() {
@@ -37,7 +37,8 @@ func main() {
 		serveBare()
 		return
 	}
-	records := flag.Int("records", 300_000, "records an arm and round")
+
+	records := flag.Int("records", 300_000, "records per arm and round")
 	rounds := flag.Int("rounds", 31, "rounds")
 	flag.Parse()
 	if err := run(*records, *rounds); err != nil {
@@ -46,11 +47,11 @@ func main() {
 	}
 }
 
-// arm is one way to move n records; it returns the CPU of both processes.
+// arm is one of the variants that are compared. run moves n records and returns the CPU time of both processes.
 type arm struct {
-	name string
-	run  func(ctx context.Context, n int) (time.Duration, error)
-	us   []float64 // a record, one a round
+	name  string
+	run   func(ctx context.Context, n int) (time.Duration, error)
+	costs []float64 // CPU time per record in µs, one value for each round
 }
 
 func run(records, rounds int) error {
@@ -59,20 +60,36 @@ func run(records, rounds int) error {
 	if err != nil {
 		return err
 	}
-	p, err := host.Start(ctx, host.Options{Path: self, Env: []string{"PLUGINWIRE=connect"}, Log: slog.New(slog.DiscardHandler)})
+
+	p, err := host.Start(ctx, host.Options{
+		Path: self,
+		Env:  []string{"PLUGINWIRE=connect"},
+		Log:  slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		return err
 	}
 	defer p.Kill()
+
 	b, err := startBare(self)
 	if err != nil {
 		return err
 	}
 	defer b.stop()
+
 	directions := [][]*arm{
-		{{name: "source", run: connectSource(p)}, {name: "bare source", run: b.source}, {name: "bare source again", run: b.source}},
-		{{name: "sink", run: connectSink(p)}, {name: "bare sink", run: b.sink}, {name: "bare sink again", run: b.sink}},
+		{
+			{name: "source", run: connectSource(p)},
+			{name: "bare source", run: b.source},
+			{name: "bare source again", run: b.source},
+		},
+		{
+			{name: "sink", run: connectSink(p)},
+			{name: "bare sink", run: b.sink},
+			{name: "bare sink again", run: b.sink},
+		},
 	}
+
 	fmt.Printf("%d records of %d bytes in batches of %d, %d rounds; CPU of worker and plugin together\n",
 		records, keySize+valueSize, perBatch, rounds)
 	for _, arms := range directions {
@@ -81,40 +98,44 @@ func run(records, rounds int) error {
 				a := arms[(i+round)%len(arms)]
 				cpu, err := a.run(ctx, records)
 				if err != nil {
-					return fmt.Errorf("%s: %w", a.name, err)
+					return fmt.Errorf("%s: %c", a.name, err)
 				}
 				if round > 0 { // the first warms up
-					a.us = append(a.us, float64(cpu.Nanoseconds())/1000/float64(records))
+					a.costs = append(a.costs, float64(cpu.Nanoseconds())/1000/float64(records))
 				}
 			}
 		}
-		print(arms)
+		report(arms)
 	}
 	return nil
 }
 
-func print(arms []*arm) {
+// report prints the results of three arms: the real protocol, the baseline, and the baseline again.
+func report(arms []*arm) {
 	for _, a := range arms {
-		fmt.Printf("%-20s median %.3f us a record, from %.3f to %.3f\n", a.name, stats.Median(a.us), slices.Min(a.us), slices.Max(a.us))
+		fmt.Printf("%-20s median %.3f us a record, from %.3f to %.3f\n",
+			a.name, stats.Median(a.costs), slices.Min(a.costs), slices.Max(a.costs))
 	}
+
 	r := ratio(arms[0], arms[1], arms[2])
 	verdict := "within"
-	if r > bar {
+	if r > maxRatio {
 		verdict = "ABOVE"
 	}
-	fmt.Printf("%s against bare: %.2fx, %s the bar of %.2fx (A/A %.2fx)\n\n", arms[0].name, r, verdict, bar, ratio(arms[2], arms[1]))
+	fmt.Printf("%s against bare: %.2fx, %s the bar of %.2fx (A/A %.2fx)\n\n",
+		arms[0].name, r, verdict, maxRatio, ratio(arms[2], arms[1]))
 }
 
-// ratio is the median over the rounds of a's cost to the mean of its round's others: what else the machine does comes and goes,
-// and meets all arms of a round.
+// ratio divides a's cost by the mean cost of the others in each round, and returns the median. Comparing within a
+// round cancels out changes in the machine's load.
 func ratio(a *arm, others ...*arm) float64 {
 	var rs []float64
-	for i := range a.us {
+	for i := range a.costs {
 		sum := 0.0
 		for _, o := range others {
-			sum += o.us[i]
+			sum += o.costs[i]
 		}
-		rs = append(rs, a.us[i]*float64(len(others))/sum)
+		rs = append(rs, a.costs[i]*float64(len(others))/sum)
 	}
 	return stats.Median(rs)
 }
@@ -125,10 +146,14 @@ type config struct {
 
 var value = make([]byte, valueSize)
 
+func newRoute() *connectapi.Route {
+	return connectapi.NewRoute("t", connectapi.BytesSchema, connectapi.BytesSchema)
+}
+
 var source = connectapi.Source[config]{
 	Info: connectapi.Info{Name: "bench-source", Version: "1", Doc: "Emits records."},
 	Open: func(_ context.Context, cfg config, _ connectapi.SourceContext) (connectapi.SourceTask, error) {
-		return &sourceTask{left: cfg.Records, route: connectapi.NewRoute("t", connectapi.BytesSchema, connectapi.BytesSchema)}, nil
+		return &sourceTask{left: cfg.Records, route: newRoute()}, nil
 	},
 }
 
@@ -171,7 +196,7 @@ func (*sinkTask) Close(context.Context) error { return nil }
 
 func connectSource(p *host.Process) func(context.Context, int) (time.Duration, error) {
 	return func(ctx context.Context, n int) (time.Duration, error) {
-		began := cpu(p.PID())
+		cpuBefore := cpu(p.PID())
 		s, err := p.OpenSource(ctx, host.SourceOptions{
 			Connector: "bench-source", Config: map[string]string{"records": fmt.Sprint(n)},
 			MaxBatchBytes: perBatch * (keySize + valueSize + 10),
@@ -180,6 +205,7 @@ func connectSource(p *host.Process) func(context.Context, int) (time.Duration, e
 			return 0, err
 		}
 		defer s.Close()
+
 		var row connectapi.RawRow
 		for got := 0; got < n; {
 			b, err := s.Recv(ctx)
@@ -199,20 +225,21 @@ func connectSource(p *host.Process) func(context.Context, int) (time.Duration, e
 				return 0, err
 			}
 		}
-		return cpu(p.PID()) - began, nil
+		return cpu(p.PID()) - cpuBefore, nil
 	}
 }
 
 func connectSink(p *host.Process) func(context.Context, int) (time.Duration, error) {
-	route := connectapi.NewRoute("t", connectapi.BytesSchema, connectapi.BytesSchema)
+	route := newRoute()
 	tp := connectapi.TopicPartition{Topic: "t"}
 	return func(ctx context.Context, n int) (time.Duration, error) {
-		began := cpu(p.PID())
+		cpuBefore := cpu(p.PID())
 		s, err := p.OpenSink(ctx, host.SinkOptions{Connector: "bench-sink"})
 		if err != nil {
 			return 0, err
 		}
 		defer s.Close()
+
 		failed := make(chan error, 1)
 		go func() {
 			for {
@@ -242,19 +269,19 @@ func connectSink(p *host.Process) func(context.Context, int) (time.Duration, err
 		if err := <-failed; err != nil {
 			return 0, err
 		}
-		return cpu(p.PID()) - began, nil
+		return cpu(p.PID()) - cpuBefore, nil
 	}
 }
 
-// framer makes a batch's bytes for the bare arm: with the row codec of the real one, so that what is compared is transport
-// alone, the protocol around the rows.
+// framer encodes batches for the baseline. It uses the real row encoding, so that the arms differ only in the
+// protocol.
 type framer struct {
 	batch *connectapi.Batch
 	route *connectapi.Route
 }
 
 func newFramer() *framer {
-	return &framer{connectapi.NewBatch(connectapi.NewCatalog()), connectapi.NewRoute("t", connectapi.BytesSchema, connectapi.BytesSchema)}
+	return &framer{connectapi.NewBatch(connectapi.NewCatalog()), newRoute()}
 }
 
 func (f *framer) frame() []byte {
@@ -264,24 +291,24 @@ func (f *framer) frame() []byte {
 	return f.batch.Detach(*connectpb.Buffers.Get(perBatch * (keySize + valueSize + 10)))
 }
 
-// walker reads the rows at the other end.
-type walker struct {
+// rowCounter decodes and counts the rows that the baseline receives.
+type rowCounter struct {
 	dir *connectapi.Directory
 	row connectapi.RawRow
 }
 
-func newWalker() *walker {
-	w := &walker{dir: connectapi.NewDirectory()}
-	if err := w.dir.AddRoute(1, connectapi.NewRoute("t", connectapi.BytesSchema, connectapi.BytesSchema)); err != nil {
-		panic(err) // a route of our own
+func newRowCounter() *rowCounter {
+	c := &rowCounter{dir: connectapi.NewDirectory()}
+	if err := c.dir.AddRoute(1, newRoute()); err != nil {
+		panic(err) // the route is fixed, so this is a bug
 	}
-	return w
+	return c
 }
 
-func (w *walker) count(rows []byte) (int, error) {
+func (c *rowCounter) count(rows []byte) (int, error) {
 	n := 0
-	r := connectapi.NewRows(rows, 0, w.dir)
-	for r.Next(&w.row) {
+	r := connectapi.NewRows(rows, 0, c.dir)
+	for r.Next(&c.row) {
 		n++
 	}
 	return n, r.Err()

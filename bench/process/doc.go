@@ -1,3 +1,2 @@
-// Package process reads what other processes have used: CPU time and resident memory. Every program under bench measures with
-// it; it starts and judges nothing.
+// Package process reads the CPU time and the resident memory of a process, for the benchmarks.
 package process

@@ -10,23 +10,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// CPU is the time a process has been on a CPU, user and system, to the nanosecond: /proc's ticks of 10 ms are too coarse for
-// short runs. It is read from the clock clock_getcpuclockid(3) makes: the complement of the pid above three bits that say which
-// clock. A process that is gone has 0.
+// CPU returns the user and system CPU time of a process, or 0 if it no longer exists. It reads the process's CPU
+// clock, because the 10 ms ticks in /proc are too coarse for short runs.
 func CPU(pid int) time.Duration {
+	// This is how clock_getcpuclockid(3) builds the id. The low three bits select the kind of clock.
+	const schedulerClock = 2
+	clockID := int32(^pid)<<3 | schedulerClock
+
 	var ts unix.Timespec
-	if unix.ClockGettime(int32(^pid)<<3|2, &ts) != nil {
+	if unix.ClockGettime(clockID, &ts) != nil {
 		return 0
 	}
 	return time.Duration(ts.Nano())
 }
 
-// ResidentMB is a process's resident memory; pages shared with others count in each.
+// ResidentMB returns the resident memory of a process, including the pages that it shares with others.
 func ResidentMB(pid int) (float64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
+
 	for l := range strings.SplitSeq(string(b), "\n") {
 		if rest, ok := strings.CutPrefix(l, "VmRSS:"); ok {
 			kb, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 64)
