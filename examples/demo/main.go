@@ -2,8 +2,8 @@
 // Penstock server, creates a MySQL source and a lake sink, changes some rows, and prints what arrived in the lake and how
 // long each step took. At the end it stops everything that it has started. `make demo` runs it.
 //
-// With DEMO_SEARCH=1 it also starts Elasticsearch, and the changes arrive there as well. With ELASTICSEARCH_URL it uses the
-// Elasticsearch at that address.
+// With DEMO_SEARCH=1 it also starts Elasticsearch, and the changes arrive there as well. With ELASTICSEARCH_URL it uses
+// the Elasticsearch at that address.
 package main
 
 import (
@@ -50,7 +50,7 @@ type demo struct {
 	log       string // the file with the server's log
 	client    *api.Client
 	lake      string   // the folder that the lake sink writes to
-	search    string   // URL of Elasticsearch; "": none is used
+	search    string   // URL of Elasticsearch; empty if it is not used
 	durations []string // a line for each step that is done
 }
 
@@ -65,6 +65,7 @@ func (d *demo) run() error {
 		name string
 		do   func() error
 	}
+
 	steps := []step{
 		{"start a MariaDB and fill the database of a shop", d.startDatabase},
 		{"start bin/penstock server", d.startServer},
@@ -102,6 +103,7 @@ func (d *demo) startDatabase() error {
 	if err != nil {
 		return err
 	}
+
 	d.db = db
 	sql, err := os.ReadFile(filepath.Join(d.dir, "shop.sql"))
 	if err != nil {
@@ -129,6 +131,7 @@ func (d *demo) startServer() error {
 		"--rest-listen", restAddress,
 		"--broker-listen", brokerAddress,
 	}
+
 	d.server = exec.Command(filepath.Join(testenv.Root(), "bin/penstock"), args...)
 	d.server.Stdout, d.server.Stderr = out, out
 	d.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -159,11 +162,13 @@ func (d *demo) createConnectors() error {
 	if d.search != "" {
 		files = append(files, "search.json")
 	}
+
 	for _, f := range files {
 		b, err := os.ReadFile(filepath.Join(d.dir, f))
 		if err != nil {
 			return err
 		}
+
 		body := strings.NewReplacer(
 			"${DB_PORT}", strconv.Itoa(d.db.Port),
 			"${LAKE}", d.lake,
@@ -207,6 +212,7 @@ func printLastRows(rows []testenv.LakeRow) error {
 	for _, r := range rows {
 		byTopic[r.Topic] = append(byTopic[r.Topic], r)
 	}
+
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
 		fmt.Printf("%s: %d rows, the last of them:\n", topic, len(byTopic[topic]))
 		for _, r := range byTopic[topic][max(0, len(byTopic[topic])-2):] {
@@ -241,6 +247,7 @@ func (d *demo) awaitSearch() error {
 		if err != nil {
 			return false, nil //nolint:nilerr // there is no index yet
 		}
+
 		all, err = d.count("shop.shop.orders", `{"query":{"match_all":{}}}`)
 		if err != nil || paid != 100 || all != 1000 {
 			return false, nil //nolint:nilerr // not yet
@@ -266,6 +273,7 @@ func (d *demo) count(index, query string) (int, error) {
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	var out struct {
 		Count *int `json:"count"`
 	}
@@ -275,8 +283,8 @@ func (d *demo) count(index, query string) (int, error) {
 	return *out.Count, nil
 }
 
-// await waits up to a minute until ok returns true. It returns an error at once if a task has failed. what says what is
-// waited for.
+// await polls ok for up to a minute, until it returns true. It fails at once if a task has failed. what describes the
+// condition in the timeout error.
 func (d *demo) await(what string, ok func() (bool, error)) error {
 	deadline := time.Now().Add(time.Minute)
 	for {
@@ -287,6 +295,7 @@ func (d *demo) await(what string, ok func() (bool, error)) error {
 		if err := d.checkTasks(); err != nil {
 			return err
 		}
+
 		select {
 		case <-d.ctx.Done():
 			return d.ctx.Err()
@@ -304,6 +313,7 @@ func (d *demo) checkTasks() error {
 	if err != nil {
 		return nil //nolint:nilerr // it is still starting
 	}
+
 	for _, n := range names {
 		st, err := d.client.Status(d.ctx, n)
 		if err != nil {

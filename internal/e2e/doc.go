@@ -1,6 +1,6 @@
-// Package e2e holds the suites that run whole servers: `penstock server` with its plugins in processes of their own, real
-// databases beside it, and SIGKILL. Each looks at the far end: the sink's file, the broker's records, the database itself.
+// Package e2e holds the end-to-end tests. They run Penstock, its plugins and real databases as separate processes, and
+// often kill them. Then they check what arrived: in the sink's files, in the broker, or in the database.
 //
-// make integration runs them, without the race detector; make chaos the one that kills the server while a database changes, and the
-// one that kills, stops and terminates workers of a group (PENSTOCK_CHAOS says how long, PENSTOCK_TEST_SEED repeats one).
+// `make integration` runs them without the race detector. `make chaos` runs some of the tests that kill processes for
+// longer. PENSTOCK_CHAOS sets the duration of TestWorkersChaos, and PENSTOCK_TEST_SEED repeats a random run.
 package e2e

@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// NewCluster starts a cluster with one fake broker in this process, and returns clients for it. The cluster stops when the
-// test ends.
+// NewCluster starts a cluster with one fake broker in this process, and returns clients for it. The cluster stops when
+// the test ends.
 func NewCluster(t testing.TB, opts ...kfake.Opt) (*kfake.Cluster, *kafka.Clients) {
 	t.Helper()
 	cluster, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(1)}, opts...)...)

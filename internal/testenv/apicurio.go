@@ -61,6 +61,7 @@ func fetchApicurio() (jar string, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
+
 	archive := filepath.Join(dir, "apicurio-registry-app-"+apicurioVersion+"-all.tar.gz")
 	for _, args := range [][]string{
 		{

@@ -51,7 +51,8 @@ func (b *Broker) Start(t testing.TB) {
 	}
 
 	args := slices.Concat([]string{"broker", "--data-dir", filepath.Join(b.Dir, "data"), "--broker-listen", b.Addr}, b.Args)
-	if b.process, err = start(filepath.Join(b.Dir, "log"), exec.Command(filepath.Join(bin, "penstock"), args...)); err != nil {
+	cmd := exec.Command(filepath.Join(bin, "penstock"), args...)
+	if b.process, err = start(filepath.Join(b.Dir, "log"), cmd); err != nil {
 		t.Fatal(err)
 	}
 
@@ -91,7 +92,7 @@ func (p *process) isSuspended() bool {
 
 	for _, file := range files {
 		stat, err := os.ReadFile(file)
-		_, state, ok := strings.Cut(string(stat), ") ") // the state follows the program's name in brackets
+		_, state, ok := strings.Cut(string(stat), ") ") // the state follows the program's name in parentheses
 		if err != nil || !ok || state[0] != 'T' {
 			return false
 		}

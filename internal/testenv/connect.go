@@ -38,6 +38,7 @@ func NewJavaConnect(t testing.TB, broker string) *JavaConnect {
 	if err := os.MkdirAll(plugin, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	jars, err := filepath.Glob(filepath.Join(lib, "connect-file-*.jar"))
 	if err != nil || len(jars) != 1 {
 		t.Fatalf("looking for the FileStream connectors in %s: %v, %v", lib, jars, err)
@@ -73,8 +74,7 @@ func (c *JavaConnect) Start(t testing.TB) {
 	}
 }
 
-// StartRefused is for a worker that has to refuse to start. It waits until the process has ended by itself, and returns
-// its log.
+// StartRefused starts a worker that is expected to fail. It waits until the process has exited, and returns its log.
 func (c *JavaConnect) StartRefused(t testing.TB) string {
 	t.Helper()
 	c.launch(t)
@@ -83,6 +83,7 @@ func (c *JavaConnect) StartRefused(t testing.TB) string {
 	case <-time.After(5 * time.Minute): // Connect takes long to stop its own threads
 		t.Fatalf("Java's Connect did not end:\n%s", c.process.tail())
 	}
+
 	b, err := os.ReadFile(c.process.log)
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +96,8 @@ func (c *JavaConnect) launch(t testing.TB) {
 	script := filepath.Join(Root(), "internal/testenv/parts/kafka/start-connect.sh")
 
 	cmd := exec.Command("bash", script, kafkaLib(t), c.Dir, c.broker, strconv.Itoa(c.port), filepath.Join(c.Dir, "plugins"))
-	cmd.Env = append(os.Environ(), "CONNECT_EXTRA=offset.flush.interval.ms=1000\nplugin.discovery=service_load", shortLivedJava)
+	cmd.Env = append(os.Environ(),
+		"CONNECT_EXTRA=offset.flush.interval.ms=1000\nplugin.discovery=service_load", shortLivedJava)
 	var err error
 	if c.process, err = start(filepath.Join(c.Dir, "log"), cmd); err != nil {
 		t.Fatal(err)
@@ -116,6 +118,7 @@ func (c *JavaConnect) Do(method, path string, body any) (int, []byte, error) {
 	if err != nil {
 		return 0, nil, err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, c.REST+path, bytes.NewReader(b))
 	if err != nil {
 		return 0, nil, err
@@ -135,14 +138,16 @@ func (c *JavaConnect) Do(method, path string, body any) (int, []byte, error) {
 func (c *JavaConnect) Create(t testing.TB, name string, cfg map[string]string) {
 	t.Helper()
 	Eventually(t, time.Minute, "Java's Connect takes connector "+name, func() bool {
-		code, said, err := c.Do("POST", "/connectors", map[string]any{"name": name, "config": cfg})
+		code, answer, err := c.Do("POST", "/connectors", map[string]any{"name": name, "config": cfg})
 		if err == nil && code != 201 && code != 409 && code < 500 {
-			t.Fatalf("creating %s: %d %s", name, code, said)
+			t.Fatalf("creating %s: %d %s", name, code, answer)
 		}
-		return err == nil && (code == 201 || code == 409 && bytes.Contains(said, []byte("already exists")))
+
+		alreadyExists := code == 409 && bytes.Contains(answer, []byte("already exists"))
+		return err == nil && (code == 201 || alreadyExists)
 	})
 	Eventually(t, time.Minute, fmt.Sprintf("task 0 of %s runs", name), func() bool {
-		code, said, err := c.Do("GET", "/connectors/"+name+"/tasks/0/status", nil)
-		return err == nil && code == 200 && bytes.Contains(said, []byte(`"RUNNING"`))
+		code, answer, err := c.Do("GET", "/connectors/"+name+"/tasks/0/status", nil)
+		return err == nil && code == 200 && bytes.Contains(answer, []byte(`"RUNNING"`))
 	})
 }

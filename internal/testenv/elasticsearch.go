@@ -40,7 +40,8 @@ func StartElasticsearch(extra string, env ...string) (*Elasticsearch, error) {
 
 	dir := TempDir("pses")
 	port := FreePort()
-	cmd := exec.Command("bash", filepath.Join(Root(), "internal/testenv/parts/elasticsearch/start.sh"), dir, strconv.Itoa(port))
+	script := filepath.Join(Root(), "internal/testenv/parts/elasticsearch/start.sh")
+	cmd := exec.Command("bash", script, dir, strconv.Itoa(port))
 	cmd.Env = append(os.Environ(), append([]string{"ES_CACHE=" + cache, "ES_EXTRA_YML=" + extra}, env...)...)
 	p, err := start(filepath.Join(dir, "out.log"), cmd)
 	if err != nil {

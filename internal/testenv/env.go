@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	mu    sync.Mutex // for stops
+	mu    sync.Mutex // guards stops
 	stops []func()   // what StopAll calls
 )
 
@@ -57,6 +57,7 @@ func Root() string {
 	if err != nil {
 		panic(err) // the working folder was deleted
 	}
+
 	for {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir
@@ -113,7 +114,7 @@ func fileExists(p string) bool { _, err := os.Stat(p); return err == nil }
 type process struct {
 	cmd  *exec.Cmd
 	log  string
-	done chan struct{}
+	done chan struct{} // closed when the process has exited
 }
 
 // start starts a server and appends its output to a file.
@@ -123,6 +124,7 @@ func start(logFile string, cmd *exec.Cmd) (*process, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	cmd.Stdout, cmd.Stderr = f, f
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(e string) bool { // variables for tests must not configure a server
@@ -189,8 +191,8 @@ func (p *process) await(ctx context.Context, what string, ok func() bool) error 
 // minutes. A server that has ended is noticed at once.
 const startTimeout = 5 * time.Minute
 
-// Eventually calls ok again and again until it returns true. If that takes longer than d, the test fails. Its message has
-// the text what, which says what was expected.
+// Eventually polls ok until it returns true, and fails the test if that takes longer than d. what describes the
+// condition in the failure message.
 func Eventually(t testing.TB, d time.Duration, what string, ok func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(d)

@@ -23,7 +23,9 @@ func KafkaTool(ctx context.Context, t testing.TB, class string, args ...string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return exec.CommandContext(ctx, java, append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", lib + "/*", class}, args...)...)
+
+	javaArgs := []string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", lib + "/*", class}
+	return exec.CommandContext(ctx, java, append(javaArgs, args...)...)
 }
 
 // kafkaLib returns the folder with Apache Kafka's jars.
@@ -73,8 +75,10 @@ func StartKafka(t testing.TB, settings ...string) string {
 
 	lib, dir := kafkaLib(t), t.TempDir()
 	port := freePorts(2) // Kafka's controller listens on the second one
-	cmd := exec.Command("bash", filepath.Join(Root(), "internal/testenv/parts/kafka/start-broker.sh"), lib, dir, strconv.Itoa(port))
-	cmd.Env = append(os.Environ(), "KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava)
+	script := filepath.Join(Root(), "internal/testenv/parts/kafka/start-broker.sh")
+	cmd := exec.Command("bash", script, lib, dir, strconv.Itoa(port))
+	cmd.Env = append(os.Environ(),
+		"KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava)
 	p, err := start(filepath.Join(dir, "log"), cmd)
 	if err != nil {
 		t.Fatal(err)

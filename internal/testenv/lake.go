@@ -24,13 +24,13 @@ type LakeRow struct {
 	Offset    int64
 	History   string // of the topic
 
-	// Columns are the fields of the record's value. Decimals, dates and times are strings here. Other values are an int64,
-	// float64, bool, string, []byte, []any, map[string]any, or nil for null.
+	// Columns are the fields of the record's value. Decimals, dates and times are strings here. Other values are an
+	// int64, float64, bool, string, []byte, []any, map[string]any, or nil for null.
 	Columns map[string]any
 }
 
-// ReadLake reads all Parquet files below a folder, and returns their rows by topic, history, partition and offset. A record
-// that was written several times is returned once.
+// ReadLake reads all Parquet files below a folder, and returns their rows by topic, history, partition and offset. A
+// record that was written several times is returned once.
 func ReadLake(dir string) ([]LakeRow, error) {
 	rows, err := ReadLakeAll(dir)
 	if err != nil {
@@ -80,10 +80,12 @@ func ReadLakeFile(path string) (rows []LakeRow, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
+
 	st, err := in.Stat()
 	if err != nil {
 		return nil, err
 	}
+
 	f, err := parquet.OpenFile(in, st.Size())
 	if err != nil {
 		return nil, err
@@ -104,6 +106,7 @@ func readGroup(rows []LakeRow, root *parquet.Column, g parquet.RowGroup) ([]Lake
 		for _, row := range buf[:n] {
 			rows = append(rows, assembleRow(root, row))
 		}
+
 		if errors.Is(err, io.EOF) {
 			return rows, in.Close()
 		}
@@ -118,6 +121,7 @@ func assembleRow(root *parquet.Column, row parquet.Row) LakeRow {
 	for _, values := range row.Range {
 		a = append(a, values)
 	}
+
 	r := LakeRow{Columns: map[string]any{}}
 	for _, c := range root.Columns() {
 		v := a.column(c, 0, 0)
@@ -161,8 +165,8 @@ func (a assembler) skipAbsent(c *parquet.Column) {
 	}
 }
 
-// column returns the next value of a column, which may be null or a list. rep and def are the highest repetition level and
-// definition level that its parent can have.
+// column returns the next value of a column, which may be null or a list. rep and def are the highest repetition level
+// and definition level that its parent can have.
 func (a assembler) column(c *parquet.Column, rep, def int) any {
 	leaf := firstLeaf(c).Index()
 	switch {
@@ -179,6 +183,7 @@ func (a assembler) column(c *parquet.Column, rep, def int) any {
 			a.skipAbsent(c)
 			return out
 		}
+
 		out = append(out, a.present(c, rep, def))
 		for len(a[leaf]) > 0 && a[leaf][0].RepetitionLevel() == rep {
 			out = append(out, a.present(c, rep, def))
@@ -202,13 +207,14 @@ func (a assembler) present(c *parquet.Column, rep, def int) any {
 	return unwrap(c, m)
 }
 
-// unwrap turns a group into a list if it has only the column "list", and into a map if it has only the column "key_value".
-// That is how Parquet stores lists and maps. It returns any other group as it is.
+// unwrap turns a group into a list if it has only the column "list", and into a map if it has only the column
+// "key_value". That is how Parquet stores lists and maps. It returns any other group as it is.
 func unwrap(c *parquet.Column, m map[string]any) any {
 	cols := c.Columns()
 	if len(cols) != 1 || !cols[0].Repeated() {
 		return m
 	}
+
 	entries, _ := m[cols[0].Name()].([]any)
 	switch cols[0].Name() {
 	case "list":
@@ -263,6 +269,7 @@ func timestampText(t *format.TimestampType, n int64) string {
 	if t.IsAdjustedToUTC {
 		zone = "Z07:00"
 	}
+
 	at := time.UnixMicro(n)
 	switch t.Unit.Value.(type) {
 	case *format.NanoSeconds:
@@ -292,10 +299,11 @@ func decimalText(v parquet.Value, scale int) string {
 		n.SetInt64(v.Int64())
 	default:
 		b := v.Bytes()
-		if n.SetBytes(b); len(b) > 0 && b[0] >= 0x80 {
+		if n.SetBytes(b); len(b) > 0 && b[0] >= 0x80 { // negative, in two's complement
 			n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(len(b))*8))
 		}
 	}
+
 	digits := new(big.Int).Abs(n).String()
 	if pad := scale + 1 - len(digits); pad > 0 {
 		digits = strings.Repeat("0", pad) + digits

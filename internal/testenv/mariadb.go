@@ -44,7 +44,8 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 	}
 
 	user := currentUser()
-	out, err := exec.Command(install, "--no-defaults", "--user="+user, "--datadir="+filepath.Join(dir, "data"), "--tmpdir="+temp,
+	out, err := exec.Command(install, "--no-defaults", "--user="+user,
+		"--datadir="+filepath.Join(dir, "data"), "--tmpdir="+temp,
 		"--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve", "--force").CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("initialising MariaDB: %w\n%s", err, out)
@@ -67,8 +68,10 @@ func (s *MariaDB) Start() error {
 	}
 
 	args := append([]string{
-		"--no-defaults", "--user=" + currentUser(), "--datadir=" + filepath.Join(s.Dir, "data"), "--tmpdir=" + filepath.Join(s.Dir, "tmp"),
-		"--socket=" + s.Socket, "--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--pid-file=" + filepath.Join(s.Dir, "pid"),
+		"--no-defaults", "--user=" + currentUser(), "--datadir=" + filepath.Join(s.Dir, "data"),
+		"--tmpdir=" + filepath.Join(s.Dir, "tmp"),
+		"--socket=" + s.Socket, "--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1",
+		"--pid-file=" + filepath.Join(s.Dir, "pid"),
 		"--log-bin=mysql-bin", "--binlog-format=ROW", "--binlog-row-image=FULL", "--server-id=1", "--skip-name-resolve",
 		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--character-set-server=utf8mb4",
 	}, s.args...)

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+// built remembers what Build has built in this process.
 var built struct {
 	sync.Mutex
 	dir string
@@ -40,6 +41,7 @@ func Build(plugins ...string) (string, error) {
 	if built.err != nil {
 		return "", built.err
 	}
+
 	for _, p := range plugins {
 		if built.has[p] {
 			continue
@@ -91,9 +93,13 @@ func NewPenstock(t testing.TB, plugins []string, args ...string) *Penstock {
 
 	dir := t.TempDir()
 	s := &Penstock{
-		Dir: dir, REST: "http://127.0.0.1:" + strconv.Itoa(FreePort()), Broker: "127.0.0.1:" + strconv.Itoa(FreePort()),
-		PluginPath: filepath.Join(dir, "plugins"), Args: args,
+		Dir:        dir,
+		REST:       "http://127.0.0.1:" + strconv.Itoa(FreePort()),
+		Broker:     "127.0.0.1:" + strconv.Itoa(FreePort()),
+		PluginPath: filepath.Join(dir, "plugins"),
+		Args:       args,
 	}
+
 	s.command = []string{"server", "--data-dir", filepath.Join(dir, "data"), "--broker-listen", s.Broker}
 	if err := os.Mkdir(s.PluginPath, 0o755); err != nil {
 		t.Fatal(err)
@@ -131,7 +137,8 @@ func (s *Penstock) TryStart() error {
 		return err
 	}
 
-	args := slices.Concat(s.command, []string{"--plugin-path", s.PluginPath, "--rest-listen", strings.TrimPrefix(s.REST, "http://")}, s.Args)
+	restAddress := strings.TrimPrefix(s.REST, "http://")
+	args := slices.Concat(s.command, []string{"--plugin-path", s.PluginPath, "--rest-listen", restAddress}, s.Args)
 
 	cmd := exec.Command(filepath.Join(bin, "penstock"), args...)
 	cmd.Dir = s.Dir
@@ -197,6 +204,7 @@ func (s *Penstock) AwaitRunning(t testing.TB, name string) {
 		if err != nil {
 			return false
 		}
+
 		for _, task := range st.Tasks {
 			if task.State == api.Failed {
 				t.Fatalf("task %d of %s failed: %s", task.ID, name, task.Trace)
@@ -217,6 +225,7 @@ func (s *Penstock) AwaitRunningAgain(t testing.TB, name string) {
 		if err != nil || st.Connector.State != api.Running || len(st.Tasks) == 0 {
 			return false
 		}
+
 		for _, task := range st.Tasks {
 			if task.State != api.Running {
 				return false

@@ -57,6 +57,7 @@ func lockPort(port int) bool {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		panic(fmt.Sprintf("testenv: making the folder for the locks of ports: %v", err))
 	}
+
 	f, err := os.OpenFile(filepath.Join(dir, strconv.Itoa(port)), os.O_CREATE|os.O_RDWR, 0o666)
 	if err != nil {
 		panic(fmt.Sprintf("testenv: locking port %d: %v", port, err))

@@ -23,8 +23,8 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Rounds returns how many rounds a random test should do: many if a seed is set, as in make chaos, and otherwise few, since
-// they are the same each time.
+// Rounds returns how many rounds a random test should do: many if a seed is set, as in make chaos, and otherwise few,
+// since they are the same each time.
 func Rounds(few, many int) int {
 	if os.Getenv("PENSTOCK_TEST_SEED") == "" {
 		return few

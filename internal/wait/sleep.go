@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Sleep waits for d, or until ctx ends. It reports whether ctx is still alive, so that a loop can be written as
+// Sleep waits for d, or until ctx ends. It reports whether the whole time has passed, so that a loop can be written as
 //
 //	for wait.Sleep(ctx, pause) { … }
 func Sleep(ctx context.Context, d time.Duration) bool {

@@ -1,9 +1,8 @@
-// Command checker is a connector plugin for tests and benchmarks, made with the public SDK alone: a source of numbered
-// records, and a sink that writes down what it saw before it says so.
+// Command checker is a connector plugin for tests and benchmarks. It uses only the public SDK.
 //
-// The source has partitions; each emits 0, 1, 2, … under its own key, and its position is the next number. So a topic shows
-// what was lost (a gap), what was repeated (a number again) and what came before its turn. The sink appends a line a record to
-// a file of its own, and syncs it before it acknowledges.
+// Each partition of its source emits 0, 1, 2, …, and stores the next number as its source offset. A test can therefore
+// find lost, duplicated and reordered records. Each sink task appends one line per record to its own file, and syncs
+// the file before it acknowledges the records.
 package main
 
 import "github.com/penstockio/penstock/connect-api/serve"

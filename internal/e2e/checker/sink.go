@@ -14,16 +14,17 @@ import (
 
 // sinkConfig configures checking-sink.
 type sinkConfig struct {
-	Dir string `connect:"dir,default=" doc:"Folder of the files: one a task that was opened. Empty: records are taken and forgotten, to measure the way there."`
+	Dir string `connect:"dir,default=" doc:"Folder in which each task creates a file. If empty, records are discarded."`
 }
 
 var sink = connectapi.Sink[sinkConfig]{
-	Info: connectapi.Info{Name: "checking-sink", Version: version, Doc: "Writes down each record it saw, durable before it says so."},
+	Info: connectapi.Info{Name: "checking-sink", Version: version, Doc: "Writes one line per record to a file."},
 	Open: func(_ context.Context, cfg sinkConfig, t connectapi.SinkContext) (connectapi.SinkTask, error) {
 		s := &sinkTask{next: connectapi.Offsets{}}
 		if cfg.Dir == "" {
 			return s, nil
 		}
+
 		f, err := os.CreateTemp(cfg.Dir, fmt.Sprintf("%d-*.seen", os.Getpid()))
 		if err != nil {
 			return nil, connectapi.ConfigError("dir", err)
@@ -34,34 +35,35 @@ var sink = connectapi.Sink[sinkConfig]{
 	},
 }
 
-// sinkTask writes a line a record: topic, partition, offset, value up to the padding.
+// sinkTask writes one line per record.
 type sinkTask struct {
-	f    *os.File // nil: nothing is written
+	f    *os.File // nil if records are discarded
 	buf  []byte
-	next connectapi.Offsets
+	next connectapi.Offsets // the offset after the last record of each partition
 }
 
 var _ connectapi.Committer = (*sinkTask)(nil)
 
-// Write takes records; they are durable after Commit.
+// Write appends the records to the file. They are durable after Commit.
 func (s *sinkTask) Write(_ context.Context, rs *connectapi.Records) error {
-	var at connectapi.TopicPartition
+	var partition connectapi.TopicPartition
 	next := int64(-1)
 	for r := range rs.All() {
-		if r.Original.Partition != at.Partition || r.Original.Topic != at.Topic {
+		if r.Original.Partition != partition.Partition || r.Original.Topic != partition.Topic {
 			if next >= 0 {
-				s.next[at] = next
+				s.next[partition] = next
 			}
-			at = connectapi.TopicPartition{Topic: r.Original.Topic, Partition: r.Original.Partition}
+			partition = connectapi.TopicPartition{Topic: r.Original.Topic, Partition: r.Original.Partition}
 		}
 		next = r.Original.Offset + 1
 		if s.f != nil {
-			s.line(r)
+			s.appendLine(r)
 		}
 	}
 	if next >= 0 {
-		s.next[at] = next
+		s.next[partition] = next
 	}
+
 	if s.f == nil || len(s.buf) == 0 {
 		return nil
 	}
@@ -70,10 +72,13 @@ func (s *sinkTask) Write(_ context.Context, rs *connectapi.Records) error {
 	return err
 }
 
-func (s *sinkTask) line(r *connectapi.Record) {
+// appendLine buffers a record's topic, partition, offset and value. It cuts the value at its second space, where the
+// source's padding begins.
+func (s *sinkTask) appendLine(r *connectapi.Record) {
 	s.buf = append(append(s.buf, r.Original.Topic...), ' ')
 	s.buf = append(strconv.AppendInt(s.buf, int64(r.Original.Partition), 10), ' ')
 	s.buf = append(strconv.AppendInt(s.buf, r.Original.Offset, 10), ' ')
+
 	v := r.Value.Encoded()
 	for i, spaces := 0, 0; i < len(v) && spaces < 2; i++ {
 		if v[i] == ' ' {
@@ -86,7 +91,7 @@ func (s *sinkTask) line(r *connectapi.Record) {
 	s.buf = append(s.buf, '\n')
 }
 
-// Commit puts on disk what was written.
+// Commit syncs the file and returns the durable offsets.
 func (s *sinkTask) Commit(context.Context, bool) (connectapi.Offsets, error) {
 	if s.f != nil {
 		if err := s.f.Sync(); err != nil {
@@ -96,7 +101,7 @@ func (s *sinkTask) Commit(context.Context, bool) (connectapi.Offsets, error) {
 	return maps.Clone(s.next), nil
 }
 
-// Close lets go of the file.
+// Close syncs and closes the file.
 func (s *sinkTask) Close(context.Context) error {
 	if s.f == nil {
 		return nil

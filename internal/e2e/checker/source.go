@@ -12,26 +12,30 @@ import (
 // sourceConfig configures checking-source.
 type sourceConfig struct {
 	Topic      string   `connect:"topic,required" doc:"Topic the numbers go to."`
-	Partitions int32    `connect:"partitions,default=1,min=1" doc:"Partitions of the source, each a row of numbers of its own."`
-	Rate       int32    `connect:"rate,default=0,min=0" doc:"Numbers a second and partition; 0: as many as the worker takes."`
-	Size       int32    `connect:"size,default=0,min=0" doc:"Bytes of a value; a shorter one is filled up."`
+	Partitions int32    `connect:"partitions,default=1,min=1" doc:"Source partitions. Each counts from 0."`
+	Rate       int32    `connect:"rate,default=0,min=0" doc:"Records per second and partition. 0 means no limit."`
+	Size       int32    `connect:"size,default=0,min=0" doc:"Size in bytes to which values are padded."`
 	Keys       bool     `connect:"keys,default=true" doc:"Whether records have their partition as a key."`
-	Marks      int32    `connect:"marks,default=0,min=0" doc:"Numbers a transaction, of those that are marked; 0: none is marked."`
-	Idle       bool     `connect:"idle,default=false" doc:"Whether no number is ever due, to measure tasks that do nothing."`
+	Marks      int32    `connect:"marks,default=0,min=0" doc:"Most records per transaction. 0 means no transactions."`
+	Idle       bool     `connect:"idle,default=false" doc:"Whether to emit nothing, to measure idle tasks."`
 	Mine       []string `connect:"mine,internal" default:"" doc:"Partitions of this task."`
 }
 
 var source = connectapi.Source[sourceConfig]{
-	Info:                  connectapi.Info{Name: "checking-source", Version: version, Doc: "Emits numbers, in order, from each of its partitions."},
-	ExactlyOnce:           func(sourceConfig) bool { return true }, // the next number alone says what comes
+	Info: connectapi.Info{
+		Name:    "checking-source",
+		Version: version,
+		Doc:     "Emits numbers, in order, from each of its partitions.",
+	},
+	ExactlyOnce:           func(sourceConfig) bool { return true }, // the offset determines all later records
 	TransactionBoundaries: true,
 	Tasks:                 split,
 	Open:                  openSource,
 }
 
-// split deals the partitions out.
-func split(_ context.Context, cfg sourceConfig, most int) ([]sourceConfig, error) {
-	tasks := make([]sourceConfig, min(most, int(cfg.Partitions)))
+// split assigns the source partitions to tasks, round robin.
+func split(_ context.Context, cfg sourceConfig, maxTasks int) ([]sourceConfig, error) {
+	tasks := make([]sourceConfig, min(maxTasks, int(cfg.Partitions)))
 	for i := range tasks {
 		tasks[i] = cfg
 	}
@@ -44,43 +48,48 @@ func split(_ context.Context, cfg sourceConfig, most int) ([]sourceConfig, error
 
 func partitionOf(name string) connectapi.Partition { return connectapi.NewPartition("checked", name) }
 
-// row is one partition's row of numbers.
-type row struct {
+// counter is the state of one source partition.
+type counter struct {
 	name      string
 	partition connectapi.Partition
 	next      int64
-	first     int64 // of this run: what is due counts from it
+	first     int64 // the value of next when the task started; the rate counts from there
 }
 
 type sourceTask struct {
-	cfg   sourceConfig
-	route *connectapi.Route
-	rows  []row
-	began time.Time
-	buf   []byte
+	cfg      sourceConfig
+	route    *connectapi.Route
+	counters []counter
+	began    time.Time
+	buf      []byte
 }
 
 func openSource(_ context.Context, cfg sourceConfig, t connectapi.SourceContext) (connectapi.SourceTask, error) {
-	s := &sourceTask{cfg: cfg, route: connectapi.NewRoute(cfg.Topic, connectapi.OptionalStringSchema, connectapi.StringSchema), began: time.Now()}
+	s := &sourceTask{
+		cfg:   cfg,
+		route: connectapi.NewRoute(cfg.Topic, connectapi.OptionalStringSchema, connectapi.StringSchema),
+		began: time.Now(),
+	}
+
 	for _, name := range cfg.Mine {
-		r := row{name: name, partition: partitionOf(name)}
-		if at := t.Committed()[r.partition]; at != "" {
+		c := counter{name: name, partition: partitionOf(name)}
+		if at := t.Committed()[c.partition]; at != "" {
 			n, err := at.Int64("next")
 			if err != nil {
 				return nil, fmt.Errorf("resuming partition %s: %w", name, err)
 			}
-			r.next, r.first = n, n
+			c.next, c.first = n, n
 		}
-		s.rows = append(s.rows, r)
+		s.counters = append(s.counters, c)
 	}
 	return s, nil
 }
 
-// pace is how often what is due is looked at.
-const pace = 20 * time.Millisecond
+// pollInterval is how long Read waits if the rate is limited or the task has no partitions.
+const pollInterval = 20 * time.Millisecond
 
-// atOnce is how many numbers of a partition a Read adds at most.
-const atOnce = 1000
+// maxPerRead limits the records that one Read adds for each partition.
+const maxPerRead = 1000
 
 // Read adds the numbers that are due.
 func (s *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
@@ -88,55 +97,62 @@ func (s *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 		<-ctx.Done()
 		return nil
 	}
-	if s.cfg.Rate > 0 || len(s.rows) == 0 {
+	if s.cfg.Rate > 0 || len(s.counters) == 0 {
 		select {
-		case <-time.After(pace):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
 			return nil
 		}
 	}
+
 	elapsed := time.Since(s.began)
-	for i := range s.rows {
-		r := &s.rows[i]
-		due := int64(atOnce)
+	for i := range s.counters {
+		c := &s.counters[i]
+		due := int64(maxPerRead)
 		if s.cfg.Rate > 0 {
-			due = min(due, r.first+int64(elapsed.Seconds()*float64(s.cfg.Rate))-r.next)
+			due = min(due, c.first+int64(elapsed.Seconds()*float64(s.cfg.Rate))-c.next)
 		}
-		s.add(b, r, due)
+		s.add(b, c, due)
 	}
 	return nil
 }
 
-// add adds n numbers of a partition, in transactions if they are to be marked: then each ends with a position.
-func (s *sourceTask) add(b *connectapi.Batch, r *row, n int64) {
+// add adds up to n records of a partition, followed by a position. With transactions, each of them ends with a
+// position. Without them, add stops early when the batch is full.
+func (s *sourceTask) add(b *connectapi.Batch, c *counter, n int64) {
 	var key []byte
 	if s.cfg.Keys {
-		key = []byte(r.name)
+		key = []byte(c.name)
 	}
-	marks := int64(s.cfg.Marks)
+
+	perTransaction := int64(s.cfg.Marks)
 	for i := range n {
-		if marks > 0 && i%marks == 0 {
+		if perTransaction > 0 && i%perTransaction == 0 {
 			b.BeginTransaction()
 		}
-		s.buf = append(append(s.buf[:0], r.name...), ' ')
-		s.buf = append(strconv.AppendInt(s.buf, r.next, 10), ' ')
+
+		s.buf = append(append(s.buf[:0], c.name...), ' ')
+		s.buf = append(strconv.AppendInt(s.buf, c.next, 10), ' ')
 		for len(s.buf) < int(s.cfg.Size) {
 			s.buf = append(s.buf, '.')
 		}
 		b.AppendEncoded(s.route, connectapi.NoTime, key, s.buf, connectapi.Headers{})
-		r.next++
-		if last := i == n-1; last || marks > 0 && (i+1)%marks == 0 {
-			b.Position(r.partition, connectapi.NewOffset("next", r.next))
-			if marks > 0 {
+		c.next++
+
+		isLast := i == n-1
+		fillsTransaction := perTransaction > 0 && (i+1)%perTransaction == 0
+		if isLast || fillsTransaction {
+			b.Position(c.partition, connectapi.NewOffset("next", c.next))
+			if perTransaction > 0 {
 				b.CommitTransaction()
 			}
 		}
-		if marks == 0 && b.Full() && i < n-1 {
-			b.Position(r.partition, connectapi.NewOffset("next", r.next))
+		if perTransaction == 0 && b.Full() && !isLast {
+			b.Position(c.partition, connectapi.NewOffset("next", c.next))
 			return
 		}
 	}
 }
 
-// Close has nothing to let go of.
+// Close does nothing.
 func (*sourceTask) Close(context.Context) error { return nil }

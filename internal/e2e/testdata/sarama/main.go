@@ -1,8 +1,8 @@
-// Command sarama produces and consumes with Sarama, which drags too much in to stand in Penstock's own module.
+// Command sarama produces and consumes with Sarama. It is a separate module because Sarama has many dependencies.
 //
-// Arguments: bootstrap servers, number of records a topic, topics to produce to (name:codec:acks, comma separated), topics to
-// consume (comma separated). For each topic consumed it prints name, number of records and the SHA-256 over length and bytes
-// of keys and values. Then it uses what an administrator uses, and prints "admin ok".
+// Arguments: bootstrap servers, number of records per topic, topics to produce to (name:codec:acks, comma separated),
+// topics to consume (comma separated). For each topic consumed it prints name, number of records and the SHA-256 over
+// length and bytes of keys and values. Then it exercises the admin API and prints "admin ok".
 package main
 
 import (
@@ -37,7 +37,7 @@ func value(i int) sarama.Encoder {
 	return sarama.ByteEncoder(b)
 }
 
-func add(h hash.Hash, b []byte) {
+func hashBytes(h hash.Hash, b []byte) {
 	if b == nil {
 		fmt.Fprint(h, "-1;")
 		return
@@ -47,7 +47,11 @@ func add(h hash.Hash, b []byte) {
 }
 
 var codecs = map[string]sarama.CompressionCodec{
-	"none": sarama.CompressionNone, "gzip": sarama.CompressionGZIP, "snappy": sarama.CompressionSnappy, "lz4": sarama.CompressionLZ4, "zstd": sarama.CompressionZSTD,
+	"none":   sarama.CompressionNone,
+	"gzip":   sarama.CompressionGZIP,
+	"snappy": sarama.CompressionSnappy,
+	"lz4":    sarama.CompressionLZ4,
+	"zstd":   sarama.CompressionZSTD,
 }
 
 func config() *sarama.Config {
@@ -67,12 +71,14 @@ func produce(servers []string, topic, codec, acks string, n int) error {
 	} else {
 		c.Producer.Idempotent, c.Net.MaxOpenRequests = true, 1
 	}
+
 	c.Producer.Return.Successes, c.Producer.Partitioner = true, sarama.NewManualPartitioner
 	c.Producer.Flush.Frequency = 20 * time.Millisecond
 	p, err := sarama.NewSyncProducer(servers, c)
 	if err != nil {
 		return err
 	}
+
 	var all []*sarama.ProducerMessage
 	for i := range n {
 		all = append(all, &sarama.ProducerMessage{Topic: topic, Key: key(i), Value: value(i)})
@@ -96,8 +102,8 @@ func (r *reader) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (r *reader) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
-		add(r.sum, m.Key)
-		add(r.sum, m.Value)
+		hashBytes(r.sum, m.Key)
+		hashBytes(r.sum, m.Value)
 		s.MarkMessage(m, "")
 		if r.got++; r.got == r.n {
 			s.Commit()
@@ -113,6 +119,7 @@ func consume(servers []string, topic string, n int) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	r := &reader{n: n, sum: sha256.New(), stop: cancel}
 	for ctx.Err() == nil {
@@ -130,37 +137,57 @@ func admin(servers []string, group, topic string, n int) error {
 		return err
 	}
 	defer a.Close()
-	ms := "60000"
-	if err := a.CreateTopic("sarama-admin", &sarama.TopicDetail{NumPartitions: 2, ReplicationFactor: 1, ConfigEntries: map[string]*string{"retention.ms": &ms}}, false); err != nil {
+
+	retention := "60000"
+	detail := &sarama.TopicDetail{
+		NumPartitions:     2,
+		ReplicationFactor: 1,
+		ConfigEntries:     map[string]*string{"retention.ms": &retention},
+	}
+	if err := a.CreateTopic("sarama-admin", detail, false); err != nil {
 		return err
 	}
 	if err := a.CreatePartitions("sarama-admin", 3, nil, false); err != nil {
 		return err
 	}
+
 	about, err := a.DescribeTopics([]string{"sarama-admin"})
 	if err != nil || len(about[0].Partitions) != 3 {
 		return fmt.Errorf("describing: %v, %w", about, err)
 	}
-	more := "70000"
-	if err := a.IncrementalAlterConfig(sarama.TopicResource, "sarama-admin", map[string]sarama.IncrementalAlterConfigsEntry{"retention.ms": {Operation: sarama.IncrementalAlterConfigsOperationSet, Value: &more}}, false); err != nil {
+
+	newRetention := "70000"
+	changes := map[string]sarama.IncrementalAlterConfigsEntry{
+		"retention.ms": {Operation: sarama.IncrementalAlterConfigsOperationSet, Value: &newRetention},
+	}
+	if err := a.IncrementalAlterConfig(sarama.TopicResource, "sarama-admin", changes, false); err != nil {
 		return err
 	}
-	set, err := a.DescribeConfig(sarama.ConfigResource{Type: sarama.TopicResource, Name: "sarama-admin", ConfigNames: []string{"retention.ms"}})
-	if err != nil || len(set) != 1 || set[0].Value != more {
+
+	set, err := a.DescribeConfig(sarama.ConfigResource{
+		Type:        sarama.TopicResource,
+		Name:        "sarama-admin",
+		ConfigNames: []string{"retention.ms"},
+	})
+	if err != nil || len(set) != 1 || set[0].Value != newRetention {
 		return fmt.Errorf("settings %v, %w", set, err)
 	}
+
 	groups, err := a.ListConsumerGroups()
 	if err != nil || groups[group] != "consumer" {
 		return fmt.Errorf("groups %v, %w", groups, err)
 	}
+
 	d, err := a.DescribeConsumerGroups([]string{group})
 	if err != nil || d[0].State != "Empty" {
 		return fmt.Errorf("group %v, %w", d, err)
 	}
-	at, err := a.ListConsumerGroupOffsets(group, map[string][]int32{topic: {0}})
-	if err != nil || at.GetBlock(topic, 0).Offset != int64(n) {
-		return fmt.Errorf("offsets %v, %w", at, err)
+
+	offsets, err := a.ListConsumerGroupOffsets(group, map[string][]int32{topic: {0}})
+	if err != nil || offsets.GetBlock(topic, 0).Offset != int64(n) {
+		return fmt.Errorf("offsets %v, %w", offsets, err)
 	}
+
 	dirs, err := a.DescribeLogDirs([]int32{1})
 	if err != nil || len(dirs[1]) != 1 {
 		return fmt.Errorf("log dirs %v, %w", dirs, err)
@@ -180,12 +207,14 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	for _, t := range strings.Split(os.Args[3], ",") {
 		p := strings.Split(t, ":")
 		if err := produce(servers, p[0], p[1], p[2], n); err != nil {
 			log.Fatalf("producing to %s: %v", t, err)
 		}
 	}
+
 	topics := strings.Split(os.Args[4], ",")
 	for _, t := range topics {
 		if err := consume(servers, t, n); err != nil {
