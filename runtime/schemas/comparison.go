@@ -7,8 +7,8 @@ import (
 
 // Comparison collects the reasons why a reader can't read what a writer has written. S is a schema or a part of one.
 type Comparison[S comparable] struct {
-	problems     []Problem // the first ones
-	problemCount int       // of all
+	problems     []Problem // at most maxProblems
+	problemCount int       // includes the problems that were not kept
 	compare      func(c *Comparison[S], reader, writer S, path string)
 
 	// checked has the pairs that were compared, or are being compared: schemas can contain themselves. order has the same
@@ -34,7 +34,7 @@ func Compare[S comparable](reader, writer S, compare func(c *Comparison[S], read
 	return c.problems
 }
 
-// IsTooComplex reports whether the comparison has given up, so that no more work is of use.
+// IsTooComplex reports whether the comparison has reached its step limit. Callers should then stop.
 func (c *Comparison[S]) IsTooComplex() bool { return c.steps >= maxComparisonSteps }
 
 // Add adds a problem. In the text, {reader} and {writer} stand for what the schemas are called.

@@ -27,6 +27,7 @@ func (c *dependencyCollector) add(s Schema) error {
 			return Errorf(InvalidSchema, "The schema refers to itself through version %d of subject %s",
 				reference.Version, reference.Subject)
 		}
+
 		used, err := c.find(reference)
 		if err != nil {
 			return err

@@ -14,10 +14,10 @@ const (
 	SubjectNotFound   Code = 40401
 	VersionNotFound   Code = 40402
 	SchemaNotFound    Code = 40403
-	SubjectDeleted    Code = 40404 // it was deleted already, but not for good
-	SubjectNotDeleted Code = 40405 // it must be deleted before it can be deleted for good
-	VersionDeleted    Code = 40406 // it was deleted already, but not for good
-	VersionNotDeleted Code = 40407 // it must be deleted before it can be deleted for good
+	SubjectDeleted    Code = 40404 // it is soft-deleted already
+	SubjectNotDeleted Code = 40405 // it must be soft-deleted before it can be deleted permanently
+	VersionDeleted    Code = 40406 // it is soft-deleted already
+	VersionNotDeleted Code = 40407 // it must be soft-deleted before it can be deleted permanently
 	SubjectHasNoLevel Code = 40408
 	SubjectHasNoMode  Code = 40409
 	Incompatible      Code = 409
@@ -36,7 +36,6 @@ const (
 	StoreFailed       Code = 50001
 	StoreTimedOut     Code = 50002
 	RegistryNotReady  Code = 50003
-	unknownCode       Code = 0
 )
 
 // Error is an error of a registry. Its message is meant for the user.

@@ -23,6 +23,7 @@ func CompactJSON(text []byte) ([]byte, error) {
 		if start < 0 {
 			return append(result, rest...), nil
 		}
+
 		end := start + stringLength(rest[start:])
 		var value string
 		if err := json.Unmarshal(rest[start:end], &value); err != nil {

@@ -22,7 +22,8 @@ type Schema struct {
 	Text       string
 	References []Reference
 
-	// Metadata and RuleSet tell clients what to do with data, such as to encrypt a field. They come from other registries.
+	// Metadata and RuleSet tell clients what to do with data, such as to encrypt a field. They come from other
+	// registries.
 	Metadata json.RawMessage
 	RuleSet  json.RawMessage
 }
@@ -42,7 +43,8 @@ func (s Schema) HasDomainRules() bool {
 
 // Reference says where the registry has a schema that another one uses.
 type Reference struct {
-	Name    string `json:"name"` // by which the text refers to it: a type in Avro, a URL in JSON Schema, an import in Protobuf
+	// Name is what the text calls the schema: a type in Avro, a URL in JSON Schema, an import in Protobuf.
+	Name    string `json:"name"`
 	Subject string `json:"subject"`
 	Version int    `json:"version"`
 }
@@ -59,7 +61,7 @@ type Version struct {
 	Subject string
 	Version int
 	ID      int
-	GUID    string // a hash of the schema, which is the same in every registry of ours
+	GUID    string // a hash of the schema, unless another registry has assigned the GUID
 	Deleted bool   // it is hidden, and only found by those who ask for deleted versions
 }
 
@@ -72,12 +74,12 @@ type Parsed interface {
 	// Normalized returns Canonical with the parts in a fixed order where their order has no meaning.
 	Normalized() string
 
-	// Format returns the text in a form that clients can ask for, such as "serialized" for Protobuf. For forms that the type
-	// of schema does not have, it returns Canonical.
+	// Format returns the text in a form that clients can ask for, such as "serialized" for Protobuf. For forms that the
+	// type of schema does not have, it returns Canonical.
 	Format(name string) (string, error)
 
-	// Validate returns an error if no new version may have the schema, although it can be used where it is registered
-	// already.
+	// Validate returns an error if the schema must not be registered as a new version. Existing versions with such a
+	// schema stay usable.
 	Validate() error
 
 	// CheckReads returns why some data that was written with the other schema could not be read with this one, or nil
@@ -120,7 +122,7 @@ type Registry interface {
 
 // RegisterOptions change how a schema is registered.
 type RegisterOptions struct {
-	Normalize bool // the text, so that differences in its order do not matter
+	Normalize bool // store the normalized text; see [Parsed.Normalized]
 
 	// AcceptIncompatible registers a schema that is not compatible with earlier versions, unless somebody has set a
 	// compatibility level for the subject itself.

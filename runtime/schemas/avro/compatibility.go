@@ -29,8 +29,10 @@ func (c comparison) compare(reader, writer *Schema, path string) {
 	case reader.Kind == writer.Kind:
 		c.compareSameKind(reader, writer, path)
 	case !isPromotable(writer.Kind, reader.Kind):
-		c.Add("TYPE_MISMATCH", path, "The type (path '%s') of a field in the {reader} schema does not match with the {writer} "+
-			"schema: reader type %s is not compatible with writer type %s", orRoot(path), reader.Kind, writer.Kind)
+		c.Add("TYPE_MISMATCH", path,
+			"The type (path '%s') of a field in the {reader} schema does not match with the {writer} schema: reader "+
+				"type %s is not compatible with writer type %s",
+			orRoot(path), reader.Kind, writer.Kind)
 	}
 }
 
@@ -41,7 +43,7 @@ func orRoot(path string) string {
 	return path
 }
 
-// isPromotable reports whether a reader of one kind can read the other one.
+// isPromotable reports whether Avro converts values of the writer's kind to the reader's, such as int to long.
 func isPromotable(writer, reader Kind) bool {
 	switch reader {
 	case Long:
@@ -64,14 +66,18 @@ func (c comparison) compareReaderUnion(reader, writer *Schema, path string) {
 			return
 		}
 	}
-	c.Add("MISSING_UNION_BRANCH", path, "The {reader} schema is missing a type inside a union field at path '%s' in the "+
-		"{writer} schema: reader union lacking writer type %s", orRoot(path), writer.Kind)
+	c.Add("MISSING_UNION_BRANCH", path,
+		"The {reader} schema is missing a type inside a union field at path '%s' in the {writer} schema: reader "+
+			"union lacking writer type %s",
+		orRoot(path), writer.Kind)
 }
 
 func (c comparison) compareSameKind(reader, writer *Schema, path string) {
 	if reader.Kind.isNamed() && !hasSameName(reader, writer) {
-		c.Add("NAME_MISMATCH", path+"/name", "The name of the schema has changed (path '%s/name'): the {reader} schema expects "+
-			"%s, the {writer} schema has %s", path, reader.Name, writer.Name)
+		c.Add("NAME_MISMATCH", path+"/name",
+			"The name of the schema has changed (path '%s/name'): the {reader} schema expects %s, the {writer} "+
+				"schema has %s",
+			path, reader.Name, writer.Name)
 		return
 	}
 
@@ -82,8 +88,10 @@ func (c comparison) compareSameKind(reader, writer *Schema, path string) {
 		c.Compare(reader.Elem, writer.Elem, path+"/values")
 	case Fixed:
 		if reader.Size != writer.Size {
-			c.Add("FIXED_SIZE_MISMATCH", path+"/size", "The size of FIXED type field at path '%s/size' in the {reader} schema "+
-				"does not match with the {writer} schema: expected %d, found %d", path, reader.Size, writer.Size)
+			c.Add("FIXED_SIZE_MISMATCH", path+"/size",
+				"The size of FIXED type field at path '%s/size' in the {reader} schema does not match with the "+
+					"{writer} schema: expected %d, found %d",
+				path, reader.Size, writer.Size)
 		}
 	case Enum:
 		c.compareSymbols(reader, writer, path)
@@ -102,15 +110,18 @@ func (c comparison) compareSymbols(reader, writer *Schema, path string) {
 	if reader.EnumDefault != "" {
 		return
 	}
+
 	var missing []string
 	for _, symbol := range writer.Symbols {
 		if !slices.Contains(reader.Symbols, symbol) {
 			missing = append(missing, symbol)
 		}
 	}
+
 	if len(missing) > 0 {
-		c.Add("MISSING_ENUM_SYMBOLS", path+"/symbols", "The {reader} schema is missing enum symbols %v at path '%s/symbols' in "+
-			"the {writer} schema", missing, path)
+		c.Add("MISSING_ENUM_SYMBOLS", path+"/symbols",
+			"The {reader} schema is missing enum symbols %v at path '%s/symbols' in the {writer} schema",
+			missing, path)
 	}
 }
 
@@ -121,17 +132,21 @@ func (c comparison) compareFields(reader, writer *Schema, path string) {
 		case len(written) == 1:
 			c.Compare(field.Type, written[0].Type, fieldPath+"/type")
 		case len(written) > 1:
-			c.Add("READER_FIELD_AMBIGUOUS", fieldPath, "The field '%s' at path '%s' in the {reader} schema has an alias that is "+
-				"another field in the {writer} schema", field.Name, fieldPath)
+			c.Add("READER_FIELD_AMBIGUOUS", fieldPath,
+				"The field '%s' at path '%s' in the {reader} schema has an alias that is another field in the "+
+					"{writer} schema",
+				field.Name, fieldPath)
 		case field.Default == nil:
-			c.Add("READER_FIELD_MISSING_DEFAULT_VALUE", fieldPath, "The field '%s' at path '%s' in the {reader} schema has no "+
-				"default value and is missing in the {writer} schema", field.Name, fieldPath)
+			c.Add("READER_FIELD_MISSING_DEFAULT_VALUE", fieldPath,
+				"The field '%s' at path '%s' in the {reader} schema has no default value and is missing in the "+
+					"{writer} schema",
+				field.Name, fieldPath)
 		}
 	}
 }
 
-// fieldsFor returns the fields from which a reader's field could be read, by its name and its aliases. Avro's Java library
-// can read it only if there is one.
+// fieldsFor returns the fields from which a reader's field could be read, by its name and its aliases. Avro's Java
+// library can read it only if there is exactly one.
 func (s *Schema) fieldsFor(reader *Field) []*Field {
 	var found []*Field
 	for _, name := range append([]string{reader.Name}, reader.Aliases...) {

@@ -16,7 +16,7 @@ const (
 var errMalformedData = errors.New("the data does not fit its schema")
 
 // CheckData returns an error unless data is exactly one value of the schema, of a size that is safe to decode with a
-// library that believes the counts in it.
+// library that trusts the counts in it.
 func (s *Schema) CheckData(data []byte) error {
 	c := dataChecker{rest: data}
 	c.value(s, 0)
@@ -71,12 +71,14 @@ func (c *dataChecker) value(s *Schema, depth int) {
 	}
 }
 
+// blocks checks an array or a map. Avro writes them as blocks that each begin with a count; a count of 0 ends them.
 func (c *dataChecker) blocks(s *Schema, depth int) {
 	for count := c.number(); count != 0 && c.err == nil; count = c.number() {
 		if count < 0 { // the size of the block follows
 			count = -count
 			c.number()
 		}
+
 		for ; count != 0 && c.err == nil; count-- {
 			if s.Kind == Map {
 				c.skip(c.number())
@@ -86,6 +88,7 @@ func (c *dataChecker) blocks(s *Schema, depth int) {
 	}
 }
 
+// number reads a zigzag varint.
 func (c *dataChecker) number() int64 {
 	n, size := binary.Varint(c.rest)
 	if size == 0 {

@@ -30,6 +30,7 @@ func (s *Schema) validate(seen map[*Schema]bool) error {
 			return err
 		}
 	}
+
 	for _, branch := range s.Branches {
 		if err := branch.validate(seen); err != nil {
 			return err

@@ -115,6 +115,7 @@ func (p *parser) union(text json.RawMessage, namespace string) (*Schema, error) 
 		if branch.Kind == Union {
 			return nil, errors.New("a union can't directly contain another one")
 		}
+
 		name := branch.branchName()
 		if seen[name] {
 			return nil, fmt.Errorf("a union has the type %s twice", name)
@@ -142,6 +143,7 @@ func (p *parser) object(attributes object, namespace string) (*Schema, error) {
 	if typeText[0] != '"' { // such as {"type": {"type": "int"}}
 		return p.schema(typeText, namespace)
 	}
+
 	typeName, err := attributes.text("type")
 	if err != nil {
 		return nil, err
@@ -157,6 +159,7 @@ func (p *parser) object(attributes object, namespace string) (*Schema, error) {
 		if s.Kind == Map {
 			part = "values"
 		}
+
 		text := attributes.get(part)
 		if text == nil {
 			return nil, fmt.Errorf("a type %s without %q", s.Kind, part)
@@ -176,7 +179,7 @@ func (p *parser) object(attributes object, namespace string) (*Schema, error) {
 	return s, err
 }
 
-// schemaAttributes returns the attributes that have a meaning in Avro, so that they are no properties.
+// schemaAttributes returns the attributes that Avro defines. All others are kept as properties.
 func schemaAttributes(k Kind) []string {
 	names := []string{"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items", "values"}
 	if k == Enum {
@@ -185,7 +188,7 @@ func schemaAttributes(k Kind) []string {
 	return names
 }
 
-// define parses what records, enums and fixed have, and makes the type known.
+// define parses a record, enum or fixed type. It registers the name first, so that a record can refer to itself.
 func (p *parser) define(s *Schema, attributes object, namespace string) (err error) {
 	if s.Name, err = typeName(s.Kind, attributes, namespace); err != nil {
 		return err
@@ -202,6 +205,7 @@ func (p *parser) define(s *Schema, attributes object, namespace string) (err err
 	if s.Doc, err = attributes.text("doc"); err != nil {
 		return err
 	}
+
 	s.hasDoc = attributes.has("doc")
 	if s.Aliases, err = attributes.list("aliases"); err != nil {
 		return err
@@ -223,6 +227,7 @@ func (p *parser) define(s *Schema, attributes object, namespace string) (err err
 			err = errors.New(`"size" must be a positive number`)
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", s.Kind, s.Name, err)
 	}
@@ -257,8 +262,8 @@ func typeName(k Kind, attributes object, namespace string) (string, error) {
 }
 
 func nameError(name string) error {
-	return fmt.Errorf("the name %q is not possible in Avro: names have only ASCII letters, digits and _, and begin with no digit",
-		name)
+	return fmt.Errorf("the name %q is not possible in Avro: names have only ASCII letters, digits and _, "+
+		"and begin with no digit", name)
 }
 
 func isName(s string) bool {
@@ -379,6 +384,7 @@ func parseObject(text json.RawMessage) (object, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		var value json.RawMessage
 		if err := decoder.Decode(&value); err != nil {
 			return nil, err

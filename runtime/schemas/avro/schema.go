@@ -41,7 +41,7 @@ func (k Kind) isNamed() bool { return k == Record || k == Enum || k == Fixed }
 // Schema is an Avro schema. It never changes after Parse has returned it. A schema may contain itself.
 type Schema struct {
 	Kind       Kind
-	Properties []Property // attributes to which Avro gives no meaning, and logicalType with its own
+	Properties []Property // attributes to which Avro gives no meaning, and logicalType with its parameters
 
 	// Of records, enums and fixed:
 	Name    string // with the namespace
@@ -50,7 +50,7 @@ type Schema struct {
 
 	Fields      []*Field  // of a record
 	Symbols     []string  // of an enum
-	EnumDefault string    // which stands for symbols that a reader does not know; "" without one
+	EnumDefault string    // replaces symbols that the reader does not know; may be empty
 	Size        int       // of fixed
 	Elem        *Schema   // of an array, or the values of a map
 	Branches    []*Schema // of a union

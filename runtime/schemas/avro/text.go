@@ -39,6 +39,8 @@ type textWriter struct {
 
 // schema writes a schema within a namespace.
 func (w *textWriter) schema(s *Schema, namespace string) {
+	isDefinedElsewhere := s.isExternal && !w.definesExternal
+
 	switch {
 	case s.Kind == Union:
 		w.WriteByte('[')
@@ -53,18 +55,18 @@ func (w *textWriter) schema(s *Schema, namespace string) {
 	case s.Kind.isPrimitive() && len(s.Properties) == 0:
 		w.quoted(string(s.Kind))
 
-	case s.isExternal && !w.definesExternal || w.written[s]:
-		w.quoted(qualified(s.Name, namespace))
+	case isDefinedElsewhere || w.written[s]:
+		w.quoted(relativeName(s.Name, namespace))
 
 	default:
 		w.definition(s, namespace)
 	}
 }
 
-// qualified returns a full name without its namespace, if that is the one around it.
-func qualified(fullName, around string) string {
+// relativeName returns a name as it is written inside the enclosing namespace: without its own, if both are the same.
+func relativeName(fullName, enclosing string) string {
 	namespace, name := splitName(fullName)
-	if namespace == around && !Kind(name).isPrimitive() {
+	if namespace == enclosing && !Kind(name).isPrimitive() {
 		return name
 	}
 	return fullName
@@ -106,7 +108,7 @@ func (w *textWriter) definition(s *Schema, namespace string) {
 	if len(s.Aliases) > 0 {
 		aliases := make([]string, len(s.Aliases))
 		for i, alias := range s.Aliases {
-			aliases[i] = qualified(alias, inner)
+			aliases[i] = relativeName(alias, inner)
 		}
 		w.WriteString(`,"aliases":`)
 		w.list(aliases)
@@ -115,10 +117,10 @@ func (w *textWriter) definition(s *Schema, namespace string) {
 }
 
 // name writes the name and the documentation of a type, and returns the namespace within it.
-func (w *textWriter) name(s *Schema, around string) (namespace string) {
+func (w *textWriter) name(s *Schema, enclosing string) (namespace string) {
 	namespace, name := splitName(s.Name)
 	w.attribute("name", name)
-	if namespace != around {
+	if namespace != enclosing {
 		w.attribute("namespace", namespace)
 	}
 	if s.hasDoc {
@@ -133,6 +135,7 @@ func (w *textWriter) fields(fields []*Field, namespace string) {
 		if i > 0 {
 			w.WriteByte(',')
 		}
+
 		w.WriteString(`{"name":`)
 		w.quoted(f.Name)
 		w.WriteString(`,"type":`)
@@ -159,8 +162,11 @@ func (w *textWriter) fields(fields []*Field, namespace string) {
 
 func (w *textWriter) properties(properties []Property) {
 	if w.sortsProperties {
-		properties = slices.SortedFunc(slices.Values(properties), func(a, b Property) int { return cmp.Compare(a.Name, b.Name) })
+		properties = slices.SortedFunc(slices.Values(properties), func(a, b Property) int {
+			return cmp.Compare(a.Name, b.Name)
+		})
 	}
+
 	for _, p := range properties {
 		w.WriteByte(',')
 		w.quoted(p.Name)

@@ -22,15 +22,15 @@ import (
 
 // Config says where the registry is, and how to log in.
 type Config struct {
-	URLs []string // of which one must answer
+	URLs []string // alternative addresses of the same registry
 
-	User     string // for basic authentication; empty: none
+	User     string // for basic authentication; optional
 	Password string
-	Token    string // for bearer authentication; empty: none
+	Token    string // for bearer authentication; optional
 
-	TLS *tls.Config // nil: the system's
+	TLS *tls.Config // nil means the system's defaults
 
-	Timeout time.Duration // of a call; 0: 15 s
+	Timeout time.Duration // for each request; 0 means 15 s
 }
 
 // Client calls an external registry. It is safe for concurrent use.
@@ -46,8 +46,9 @@ func New(cfg Config) (*Client, error) {
 	var urls, shown []string
 	for _, text := range cfg.URLs {
 		parsed, err := url.Parse(strings.TrimSpace(text))
-		if err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https" {
-			return nil, fmt.Errorf("schema.registry.url must be a list of URLs such as http://localhost:8081; one of them is not")
+		if err != nil || !isHTTP(parsed) {
+			return nil, fmt.Errorf("schema.registry.url must be a list of URLs such as http://localhost:8081; " +
+				"one of them is not")
 		}
 		if parsed.User != nil && cfg.User == "" {
 			cfg.User = parsed.User.Username()
@@ -79,11 +80,16 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Token != "" {
 		options = append(options, sr.BearerToken(cfg.Token))
 	}
+
 	registry, err := sr.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}
 	return &Client{registry: registry, urls: strings.Join(shown, ",")}, nil
+}
+
+func isHTTP(u *url.URL) bool {
+	return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
 // maxAnswerSize bounds an answer of the registry. It has room for the largest schema with all characters escaped.
@@ -100,8 +106,8 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	return response, err
 }
 
-// Register implements [schemas.Registry]. Registries before Confluent Platform 8 answer only the id, so the result has neither
-// a number nor a GUID then.
+// Register implements [schemas.Registry]. Registries before Confluent Platform 8 answer only the id, so the result has
+// neither a number nor a GUID then.
 func (c *Client) Register(
 	ctx context.Context, subject string, s schemas.Schema, options schemas.RegisterOptions,
 ) (schemas.Version, error) {
@@ -124,35 +130,41 @@ func (c *Client) Register(
 
 // createUnchecked registers a schema without the compatibility check. The API has no option for that, so the subject has
 // the level NONE for a moment. It must not have a level of its own before.
-func (c *Client) createUnchecked(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
+func (c *Client) createUnchecked(
+	ctx context.Context, subject string, s schemas.Schema, normalize bool,
+) (schemas.Version, error) {
 	result := c.registry.SetCompatibility(ctx, sr.SetCompatibility{Level: sr.CompatNone}, subject)
-	if err := c.explain(result[0].Err); err != nil {
+	if err := c.translateError(result[0].Err); err != nil {
 		return schemas.Version{}, fmt.Errorf("setting the compatibility level of subject %s to NONE: %w", subject, err)
 	}
 
 	registered, createErr := c.create(ctx, subject, s, normalize)
 
-	// The level must go even if the task is stopping. The HTTP client's timeout bounds the call.
+	// The level must be removed even if the task is stopping. The HTTP client's timeout bounds the call.
 	result = c.registry.ResetCompatibility(context.WithoutCancel(ctx), subject)
-	err := c.explain(result[0].Err)
+	err := c.translateError(result[0].Err)
 	wasRemovedByOther := schemas.CodeOf(err) == schemas.SubjectNotFound || schemas.CodeOf(err) == schemas.SubjectHasNoLevel
 	if err != nil && !wasRemovedByOther {
-		return schemas.Version{}, fmt.Errorf("subject %s still has the compatibility level NONE that was set to register a schema; "+
-			"remove it with DELETE /config/%s: %w", subject, url.PathEscape(subject), err)
+		return schemas.Version{}, fmt.Errorf("subject %s still has the compatibility level NONE "+
+			"that was set to register a schema; remove it with DELETE /config/%s: %w",
+			subject, url.PathEscape(subject), err)
 	}
 	return registered, createErr
 }
 
 func (c *Client) create(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
-	// CreateSchema would ask for all subjects that have the schema, and does not find the right one if the URL names a context.
+	// CreateSchema would ask for all subjects that have the schema, and does not find the right one if the URL names a
+	// context.
 	path := "/subjects/" + url.PathEscape(subject) + "/versions"
 	if normalize {
 		path += "?normalize=true"
 	}
+
 	var answer sr.SubjectSchema
 	if err := c.registry.Do(ctx, http.MethodPost, path, toWire(s), &answer); err != nil {
-		return schemas.Version{}, c.explain(err)
+		return schemas.Version{}, c.translateError(err)
 	}
+
 	s.RuleSet = ruleSet(answer.SchemaRuleSet)
 	return schemas.Version{
 		Schema:  s,
@@ -167,7 +179,7 @@ func (c *Client) create(ctx context.Context, subject string, s schemas.Schema, n
 // returns true, so that nothing is changed.
 func (c *Client) hasOwnLevel(ctx context.Context, subject string) bool {
 	result := c.registry.Compatibility(ctx, subject)
-	return schemas.CodeOf(c.explain(result[0].Err)) != schemas.SubjectHasNoLevel
+	return schemas.CodeOf(c.translateError(result[0].Err)) != schemas.SubjectHasNoLevel
 }
 
 func withNormalize(ctx context.Context, normalize bool) context.Context {
@@ -180,7 +192,7 @@ func withNormalize(ctx context.Context, normalize bool) context.Context {
 // Lookup implements [schemas.Registry].
 func (c *Client) Lookup(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
 	found, err := c.registry.LookupSchema(withNormalize(ctx, normalize), subject, toWire(s))
-	return fromWire(found), c.explain(err)
+	return fromWire(found), c.translateError(err)
 }
 
 // ByID implements [schemas.Registry].
@@ -204,22 +216,23 @@ func (c *Client) ByVersion(ctx context.Context, subject string, version int) (sc
 	return fromWire(found), c.checkFound(found.Schema, err)
 }
 
-// checkFound is explain for calls whose answer must have a schema.
+// checkFound is like translateError, but also fails if the answer has no schema.
 func (c *Client) checkFound(found sr.Schema, err error) error {
 	if err == nil && found.Schema == "" {
 		return fmt.Errorf("the answer of %s has no schema: is it a schema registry?", c.urls)
 	}
-	return c.explain(err)
+	return c.translateError(err)
 }
 
-// temporary are the statuses of a registry that is busy or has a failure of its own.
-var temporary = []int{
+// temporaryStatuses are the statuses of a registry that is busy or has a failure of its own.
+var temporaryStatuses = []int{
 	http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
 	http.StatusServiceUnavailable, http.StatusGatewayTimeout,
 }
 
-// explain returns an error with the code that the registry has answered, if it has answered.
-func (c *Client) explain(err error) error {
+// translateError turns an error response into a [schemas.Error] with the registry's code. It adds the registry's
+// address to other errors.
+func (c *Client) translateError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -236,13 +249,14 @@ func (c *Client) explain(err error) error {
 		}
 		return fmt.Errorf("calling the schema registry at %s: %w", c.urls, err)
 	}
+
 	code := schemas.Code(answer.ErrorCode)
 	switch {
 	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
 		code = schemas.AccessDenied
 	case answer.StatusCode == http.StatusConflict: // newer registries have another error code for it
 		code = schemas.Incompatible
-	case slices.Contains(temporary, answer.StatusCode) && code < schemas.StoreFailed:
+	case slices.Contains(temporaryStatuses, answer.StatusCode) && code < schemas.StoreFailed:
 		code = schemas.StoreFailed // some registries repeat the status in the body
 	case code == 0:
 		code = schemas.Code(answer.StatusCode * 100)
@@ -274,6 +288,7 @@ func fromWire(s sr.SubjectSchema) schemas.Version {
 		ID:      s.ID,
 		GUID:    s.GUID,
 	}
+
 	for ours, theirs := range types {
 		if theirs == s.Type {
 			version.Type = ours

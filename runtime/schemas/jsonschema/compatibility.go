@@ -40,8 +40,8 @@ func (c comparison) compare(reader, writer part, path string) {
 	case !sameKind(reader, writer) && isConnectBytes(reader.schema) && isConnectBytes(writer.schema):
 		return // converters write decimals as numbers or as strings, and read both
 	case !sameKind(reader, writer):
-		c.Add("TYPE_CHANGED", path, "A type at path '%s' is different between the {reader} schema and the {writer} schema",
-			orRoot(path))
+		c.Add("TYPE_CHANGED", path,
+			"A type at path '%s' is different between the {reader} schema and the {writer} schema", orRoot(path))
 		return
 	}
 	c.compareSameKind(reader, writer, path)
@@ -69,7 +69,9 @@ func (c comparison) canReadAny(reader part, writers []part) bool {
 
 // compareCombinations compares schemas that both consist of several. Each part needs a partner that it is compatible
 // with.
-func (c comparison) compareCombinations(readerCriterion, writerCriterion condition, readers, writers []part, path string) {
+func (c comparison) compareCombinations(
+	readerCriterion, writerCriterion condition, readers, writers []part, path string,
+) {
 	readers, writers = c.distinct(readers), c.distinct(writers)
 	if c.IsTooComplex() {
 		return
@@ -81,24 +83,31 @@ func (c comparison) compareCombinations(readerCriterion, writerCriterion conditi
 	case len(readers) == 1:
 		readerCriterion = writerCriterion
 	}
+
 	if readerCriterion != writerCriterion && readerCriterion != isAnyOf {
-		c.Add("COMBINED_TYPE_CHANGED", path, "A combined type at path '%s' is %s in the {reader} schema and %s in the {writer} "+
-			"schema", orRoot(path), readerCriterion, writerCriterion)
+		c.Add("COMBINED_TYPE_CHANGED", path,
+			"A combined type at path '%s' is %s in the {reader} schema and %s in the {writer} schema",
+			orRoot(path), readerCriterion, writerCriterion)
 		return
 	}
 
 	switch {
 	case len(readers) > len(writers) && readerCriterion == isAllOf:
-		c.Add("PRODUCT_TYPE_EXTENDED", path, "A combined type at path '%s' has more elements in the {reader} schema than the "+
-			"{writer} schema", orRoot(path))
+		c.Add("PRODUCT_TYPE_EXTENDED", path,
+			"A combined type at path '%s' has more elements in the {reader} schema than the {writer} schema",
+			orRoot(path))
 	case len(readers) < len(writers) && readerCriterion != isAllOf:
-		c.Add("SUM_TYPE_NARROWED", path, "A combined type at path '%s' has fewer elements in the {reader} schema than the "+
-			"{writer} schema", orRoot(path))
+		c.Add("SUM_TYPE_NARROWED", path,
+			"A combined type at path '%s' has fewer elements in the {reader} schema than the {writer} schema",
+			orRoot(path))
 	}
+
 	if c.countPairs(readers, writers) < min(len(readers), len(writers)) {
 		c.compareChangedParts(readers, writers, path)
-		c.Add("COMBINED_TYPE_SUBSCHEMAS_CHANGED", path, "The elements of a combined type at path '%s' are different between the "+
-			"{reader} schema and the {writer} schema", orRoot(path))
+		c.Add("COMBINED_TYPE_SUBSCHEMAS_CHANGED", path,
+			"The elements of a combined type at path '%s' are different between the {reader} schema and the {writer} "+
+				"schema",
+			orRoot(path))
 	}
 }
 
@@ -133,7 +142,7 @@ func (c comparison) distinct(parts []part) []part {
 	return kept
 }
 
-// countPairs returns how many compatible pairs can be made when each part belongs to one pair at most.
+// countPairs returns the size of a maximum bipartite matching between the readers and the writers that they can read.
 func (c comparison) countPairs(readers, writers []part) int {
 	partners := make([]int, len(readers)) // the writer for each reader, or -1
 	for i := range partners {
@@ -173,7 +182,8 @@ func (c comparison) compareSameKind(readerPart, writerPart part, path string) {
 		c.compareStrings(reader, writer, path)
 	case isNumber, isInteger:
 		if readerPart.condition == isInteger && writerPart.condition == isNumber {
-			c.Add("TYPE_NARROWED", path, "The type at path '%s' is integer in the {reader} schema and number in the {writer} schema",
+			c.Add("TYPE_NARROWED", path,
+				"The type at path '%s' is integer in the {reader} schema and number in the {writer} schema",
 				orRoot(path))
 		}
 		c.compareNumbers(reader, writer, path)
@@ -184,9 +194,9 @@ func (c comparison) compareSameKind(readerPart, writerPart part, path string) {
 	case isEnum:
 		c.compareEnums(reader, writer, path)
 	case isNot:
-		if !c.CanRead(whole(writer.Not), whole(reader.Not)) { // what is excluded may only become less
-			c.Add("NOT_TYPE_EXTENDED", path+"/not", "The {reader} schema excludes more at path '%s/not' than the {writer} schema",
-				"#"+path)
+		if !c.CanRead(whole(writer.Not), whole(reader.Not)) { // the reader must not exclude more than the writer
+			c.Add("NOT_TYPE_EXTENDED", path+"/not",
+				"The {reader} schema excludes more at path '%s/not' than the {writer} schema", "#"+path)
 		}
 	case hasIf:
 		c.compareConditions(reader, writer, path)
@@ -194,28 +204,28 @@ func (c comparison) compareSameKind(readerPart, writerPart part, path string) {
 }
 
 func (c comparison) compareStrings(reader, writer *compiler.Schema, path string) {
-	c.upperLimit("MAX_LENGTH", path+"/maxLength", ratio(reader.MaxLength), ratio(writer.MaxLength))
-	c.lowerLimit("MIN_LENGTH", path+"/minLength", ratio(reader.MinLength), ratio(writer.MinLength))
+	c.compareMax("MAX_LENGTH", path+"/maxLength", toRat(reader.MaxLength), toRat(writer.MaxLength))
+	c.compareMin("MIN_LENGTH", path+"/minLength", toRat(reader.MinLength), toRat(writer.MinLength))
 	switch {
 	case reader.Pattern == nil:
 	case writer.Pattern == nil:
-		c.added("PATTERN", path+"/pattern")
+		c.reportAdded("PATTERN", path+"/pattern")
 	case reader.Pattern.String() != writer.Pattern.String():
-		c.changed("PATTERN", path+"/pattern")
+		c.reportChanged("PATTERN", path+"/pattern")
 	}
 }
 
 func (c comparison) compareNumbers(reader, writer *compiler.Schema, path string) {
-	c.upperLimit("MAXIMUM", path+"/maximum", reader.Maximum, writer.Maximum)
-	c.lowerLimit("MINIMUM", path+"/minimum", reader.Minimum, writer.Minimum)
-	c.upperLimit("EXCLUSIVE_MAXIMUM", path+"/exclusiveMaximum", reader.ExclusiveMaximum, writer.ExclusiveMaximum)
-	c.lowerLimit("EXCLUSIVE_MINIMUM", path+"/exclusiveMinimum", reader.ExclusiveMinimum, writer.ExclusiveMinimum)
+	c.compareMax("MAXIMUM", path+"/maximum", reader.Maximum, writer.Maximum)
+	c.compareMin("MINIMUM", path+"/minimum", reader.Minimum, writer.Minimum)
+	c.compareMax("EXCLUSIVE_MAXIMUM", path+"/exclusiveMaximum", reader.ExclusiveMaximum, writer.ExclusiveMaximum)
+	c.compareMin("EXCLUSIVE_MINIMUM", path+"/exclusiveMinimum", reader.ExclusiveMinimum, writer.ExclusiveMinimum)
 	switch {
 	case reader.MultipleOf == nil:
 	case writer.MultipleOf == nil:
-		c.added("MULTIPLE_OF", path+"/multipleOf")
+		c.reportAdded("MULTIPLE_OF", path+"/multipleOf")
 	case reader.MultipleOf.Sign() == 0 || !new(big.Rat).Quo(writer.MultipleOf, reader.MultipleOf).IsInt():
-		c.changed("MULTIPLE_OF", path+"/multipleOf")
+		c.reportChanged("MULTIPLE_OF", path+"/multipleOf")
 	}
 }
 
@@ -223,8 +233,9 @@ func (c comparison) compareEnums(reader, writer *compiler.Schema, path string) {
 	allowed := enumValues(reader)
 	for value := range enumValues(writer) {
 		if !allowed[value] {
-			c.Add("ENUM_ARRAY_NARROWED", path+"/enum", "The {reader} schema does not allow %s at path '%s/enum', and the {writer} "+
-				"schema does", value, "#"+path)
+			c.Add("ENUM_ARRAY_NARROWED", path+"/enum",
+				"The {reader} schema does not allow %s at path '%s/enum', and the {writer} schema does",
+				value, "#"+path)
 			return
 		}
 	}
@@ -234,10 +245,11 @@ func (c comparison) compareEnums(reader, writer *compiler.Schema, path string) {
 func enumValues(s *compiler.Schema) map[string]bool {
 	var values []any
 	if s.Const != nil {
-		values = []any{*s.Const} // also beside an enum, which has the constant
+		values = []any{*s.Const} // "const" takes precedence over "enum"
 	} else {
 		values = s.Enum.Values
 	}
+
 	texts := map[string]bool{}
 	for _, value := range values {
 		text, err := json.Marshal(value)
@@ -249,11 +261,11 @@ func enumValues(s *compiler.Schema) map[string]bool {
 	return texts
 }
 
-// compareConditions compares "if", "then" and "else". A change of the question changes what the answers mean.
+// compareConditions compares "if", "then" and "else". The branches are only comparable if both "if" are equivalent.
 func (c comparison) compareConditions(reader, writer *compiler.Schema, path string) {
-	isSameQuestion := c.CanRead(whole(reader.If), whole(writer.If)) && c.CanRead(whole(writer.If), whole(reader.If))
-	if !isSameQuestion {
-		c.changed("IF", path+"/if")
+	isSameIf := c.CanRead(whole(reader.If), whole(writer.If)) && c.CanRead(whole(writer.If), whole(reader.If))
+	if !isSameIf {
+		c.reportChanged("IF", path+"/if")
 		return
 	}
 	c.compareOptional("THEN", path+"/then", reader.Then, writer.Then)
@@ -265,46 +277,48 @@ func (c comparison) compareOptional(kind, path string, reader, writer *compiler.
 	switch {
 	case reader == nil:
 	case writer == nil:
-		c.added(kind, path)
+		c.reportAdded(kind, path)
 	default:
 		c.Compare(whole(reader), whole(writer), path)
 	}
 }
 
-// upperLimit compares a limit that may only grow or go.
-func (c comparison) upperLimit(kind, path string, reader, writer *big.Rat) {
+// compareMax compares an upper limit. The reader may raise or remove it.
+func (c comparison) compareMax(kind, path string, reader, writer *big.Rat) {
 	switch {
 	case reader == nil:
 	case writer == nil:
-		c.added(kind, path)
+		c.reportAdded(kind, path)
 	case reader.Cmp(writer) < 0:
-		c.Add(kind+"_DECREASED", path, "The value at path '%s' in the {reader} schema is less than its value in the {writer} "+
-			"schema", "#"+path)
+		c.Add(kind+"_DECREASED", path,
+			"The value at path '%s' in the {reader} schema is less than its value in the {writer} schema", "#"+path)
 	}
 }
 
-// lowerLimit compares a limit that may only shrink or go.
-func (c comparison) lowerLimit(kind, path string, reader, writer *big.Rat) {
+// compareMin compares a lower limit. The reader may lower or remove it.
+func (c comparison) compareMin(kind, path string, reader, writer *big.Rat) {
 	switch {
 	case reader == nil:
 	case writer == nil:
-		c.added(kind, path)
+		c.reportAdded(kind, path)
 	case reader.Cmp(writer) > 0:
-		c.Add(kind+"_INCREASED", path, "The value at path '%s' in the {reader} schema is more than its value in the {writer} "+
-			"schema", "#"+path)
+		c.Add(kind+"_INCREASED", path,
+			"The value at path '%s' in the {reader} schema is more than its value in the {writer} schema", "#"+path)
 	}
 }
 
-// added adds the problem that the reader has a condition that the writer does not have.
-func (c comparison) added(kind, path string) {
-	c.Add(kind+"_ADDED", path, "The keyword at path '%s' in the {reader} schema is not present in the {writer} schema", "#"+path)
+// reportAdded adds the problem that the reader has a condition that the writer does not have.
+func (c comparison) reportAdded(kind, path string) {
+	c.Add(kind+"_ADDED", path,
+		"The keyword at path '%s' in the {reader} schema is not present in the {writer} schema", "#"+path)
 }
 
-func (c comparison) changed(kind, path string) {
-	c.Add(kind+"_CHANGED", path, "The value at path '%s' is different between the {reader} and {writer} schema", "#"+path)
+func (c comparison) reportChanged(kind, path string) {
+	c.Add(kind+"_CHANGED", path,
+		"The value at path '%s' is different between the {reader} and {writer} schema", "#"+path)
 }
 
-func ratio(n *int) *big.Rat {
+func toRat(n *int) *big.Rat {
 	if n == nil {
 		return nil
 	}

@@ -20,6 +20,7 @@ func (c comparison) compareObjects(reader, writer *compiler.Schema, path string)
 			names = append(names, name)
 		}
 	}
+
 	for _, name := range names {
 		propertyPath := path + "/properties/" + name
 		readerProperty, writerProperty := reader.Properties[name], writer.Properties[name]
@@ -34,14 +35,16 @@ func (c comparison) compareObjects(reader, writer *compiler.Schema, path string)
 	}
 
 	c.compareDependencies(reader, writer, path+"/dependencies")
-	c.compareRest("ADDITIONAL_PROPERTIES", path+"/additionalProperties", reader.AdditionalProperties, writer.AdditionalProperties)
+	c.compareRest("ADDITIONAL_PROPERTIES", path+"/additionalProperties",
+		reader.AdditionalProperties, writer.AdditionalProperties)
 	c.compareRest("UNEVALUATED_PROPERTIES", path+"/unevaluatedProperties",
 		restOf(reader.UnevaluatedProperties), restOf(writer.UnevaluatedProperties))
-	c.upperLimit("MAX_PROPERTIES", path+"/maxProperties", ratio(reader.MaxProperties), ratio(writer.MaxProperties))
-	c.lowerLimit("MIN_PROPERTIES", path+"/minProperties", ratio(reader.MinProperties), ratio(writer.MinProperties))
+	c.compareMax("MAX_PROPERTIES", path+"/maxProperties", toRat(reader.MaxProperties), toRat(writer.MaxProperties))
+	c.compareMin("MIN_PROPERTIES", path+"/minProperties", toRat(reader.MinProperties), toRat(writer.MinProperties))
 }
 
-// restOf returns what a schema for everything else allows: nil or true for everything, false for nothing, or the schema.
+// restOf converts the schema for unnamed properties or items to the form that compareRest takes: nil or true if all
+// are allowed, false if none is, and otherwise the schema.
 func restOf(s *compiler.Schema) any {
 	switch {
 	case s == nil:
@@ -57,7 +60,7 @@ func (c comparison) compareRequired(reader, writer *compiler.Schema, path string
 		property := reader.Properties[name]
 		isNewlyRequired := property != nil && writer.Properties[name] != nil && !slices.Contains(writer.Required, name)
 		if isNewlyRequired && !hasDefault(property) {
-			c.added("REQUIRED_ATTRIBUTE", path+"/required/"+name)
+			c.reportAdded("REQUIRED_ATTRIBUTE", path+"/required/"+name)
 		}
 	}
 }
@@ -69,13 +72,16 @@ func (c comparison) compareRemovedProperty(reader, written *compiler.Schema, nam
 	case isOpen:
 	case rest != nil:
 		if !c.CanRead(whole(rest), whole(written)) {
-			c.Add("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path, "A property or item is missing in the "+
-				"{reader} schema but present at path '%s' in the {writer} schema and is not covered by its partially open content model",
+			c.Add("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path,
+				"A property or item is missing in the {reader} schema but present at path '%s' in the {writer} "+
+					"schema and is not covered by its partially open content model",
 				"#"+path)
 		}
 	case whole(written).simplified().condition != nothing:
-		c.Add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", path, "The {reader} schema has a closed content model and is missing a "+
-			"property or item present at path '%s' in the {writer} schema", "#"+path)
+		c.Add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", path,
+			"The {reader} schema has a closed content model and is missing a property or item present at path '%s' "+
+				"in the {writer} schema",
+			"#"+path)
 	}
 }
 
@@ -89,22 +95,29 @@ func (c comparison) compareAddedProperty(reader, writer *compiler.Schema, name, 
 		if whole(added).simplified().condition == anything {
 			return
 		}
+
 		kind := "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
 		if isRequired {
 			kind = "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
 		}
-		c.Add(kind, path, "The {reader} schema has an open content model and has a property or item at path '%s' which is missing "+
-			"in the {writer} schema", "#"+path)
+		c.Add(kind, path,
+			"The {reader} schema has an open content model and has a property or item at path '%s' which is missing "+
+				"in the {writer} schema",
+			"#"+path)
 		return
 	}
 
 	if rest != nil && !c.CanRead(whole(added), whole(rest)) {
-		c.Add("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path, "The {reader} schema has a property or item at "+
-			"path '%s' which is missing in the {writer} schema and is not covered by its partially open content model", "#"+path)
+		c.Add("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path,
+			"The {reader} schema has a property or item at path '%s' which is missing in the {writer} schema and is "+
+				"not covered by its partially open content model",
+			"#"+path)
 	}
 	if isRequired && !hasDefault(added) {
-		c.Add("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", path, "The {reader} schema has an unopen content model and has a "+
-			"required property at path '%s' which is missing in the {writer} schema", "#"+path)
+		c.Add("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", path,
+			"The {reader} schema has an unopen content model and has a required property at path '%s' which is "+
+				"missing in the {writer} schema",
+			"#"+path)
 	}
 }
 
@@ -142,7 +155,8 @@ func (c comparison) compareRest(kind, path string, reader, writer any) {
 	switch {
 	case writer == false:
 	case reader == false:
-		c.Add(kind+"_REMOVED", path, "The {reader} schema allows nothing at path '%s', and the {writer} schema does", "#"+path)
+		c.Add(kind+"_REMOVED", path,
+			"The {reader} schema allows nothing at path '%s', and the {writer} schema does", "#"+path)
 	case readerSchema == nil:
 	case writerSchema == nil:
 		c.Add(kind+"_NARROWED", path, "The {reader} schema allows less at path '%s' than the {writer} schema", "#"+path)
@@ -158,12 +172,13 @@ func (c comparison) compareDependencies(reader, writer *compiler.Schema, path st
 	for _, name := range slices.Sorted(maps.Keys(readerNames)) {
 		wanted, ok := writerNames[name]
 		if !ok {
-			c.added("DEPENDENCY_ARRAY", path+"/"+name)
+			c.reportAdded("DEPENDENCY_ARRAY", path+"/"+name)
 			continue
 		}
+
 		for _, other := range readerNames[name] {
 			if !slices.Contains(wanted, other) {
-				c.changed("DEPENDENCY_ARRAY", path+"/"+name)
+				c.reportChanged("DEPENDENCY_ARRAY", path+"/"+name)
 				break
 			}
 		}
@@ -183,6 +198,7 @@ func dependencies(s *compiler.Schema) (names map[string][]string, schemas map[st
 	if schemas == nil {
 		schemas = map[string]*compiler.Schema{}
 	}
+
 	for name, dependency := range s.Dependencies {
 		switch d := dependency.(type) {
 		case []string:
@@ -200,16 +216,17 @@ func (c comparison) compareArrays(reader, writer *compiler.Schema, path string) 
 	c.compareTuples(readerItems, writerItems, path+"/items")
 	c.compareRest("ADDITIONAL_ITEMS", path+"/additionalItems", readerItems.rest, writerItems.rest)
 
-	c.upperLimit("MAX_ITEMS", path+"/maxItems", ratio(reader.MaxItems), ratio(writer.MaxItems))
-	c.lowerLimit("MIN_ITEMS", path+"/minItems", ratio(reader.MinItems), ratio(writer.MinItems))
-	c.upperLimit("MAX_CONTAINS", path+"/maxContains", ratio(reader.MaxContains), ratio(writer.MaxContains))
-	c.lowerLimit("MIN_CONTAINS", path+"/minContains", ratio(reader.MinContains), ratio(writer.MinContains))
+	c.compareMax("MAX_ITEMS", path+"/maxItems", toRat(reader.MaxItems), toRat(writer.MaxItems))
+	c.compareMin("MIN_ITEMS", path+"/minItems", toRat(reader.MinItems), toRat(writer.MinItems))
+	c.compareMax("MAX_CONTAINS", path+"/maxContains", toRat(reader.MaxContains), toRat(writer.MaxContains))
+	c.compareMin("MIN_CONTAINS", path+"/minContains", toRat(reader.MinContains), toRat(writer.MinContains))
 	if reader.UniqueItems && !writer.UniqueItems {
-		c.added("UNIQUE_ITEMS", path+"/uniqueItems")
+		c.reportAdded("UNIQUE_ITEMS", path+"/uniqueItems")
 	}
 }
 
-// items are the schemas for the items of an array: one for all, or one for each of the first and another one for the rest.
+// items are the schemas for the items of an array: one for all, or one for each of the first and another one for the
+// rest.
 type items struct {
 	all   *compiler.Schema
 	first []*compiler.Schema
@@ -224,6 +241,7 @@ func itemsOf(s *compiler.Schema) items {
 	case []*compiler.Schema:
 		result = items{first: old, rest: s.AdditionalItems}
 	}
+
 	if len(result.first) == 0 {
 		return items{all: s.Items2020, rest: restOf(s.UnevaluatedItems)}
 	}
@@ -242,18 +260,22 @@ func (c comparison) compareTuples(reader, writer items, path string) {
 
 		case i < len(writer.first): // only the writer names the item
 			if !c.canReadRest(reader.rest, writer.first[i]) {
-				c.Add("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", itemPath, "The {reader} schema has a closed content model and is missing "+
-					"a property or item present at path '%s' in the {writer} schema", "#"+itemPath)
+				c.Add("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", itemPath,
+					"The {reader} schema has a closed content model and is missing a property or item present at "+
+						"path '%s' in the {writer} schema",
+					"#"+itemPath)
 			}
 
 		case !c.canReadFromRest(reader.first[i], writer.rest): // only the reader names the item
-			c.Add("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", itemPath, "The {reader} schema has an open content model and has a property or "+
-				"item at path '%s' which is missing in the {writer} schema", "#"+itemPath)
+			c.Add("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", itemPath,
+				"The {reader} schema has an open content model and has a property or item at path '%s' which is "+
+					"missing in the {writer} schema",
+				"#"+itemPath)
 		}
 	}
 }
 
-// canReadRest reports whether what a reader allows as other items includes an item.
+// canReadRest reports whether the reader's rule for additional items accepts an item that the writer names.
 func (c comparison) canReadRest(rest any, written *compiler.Schema) bool {
 	if schema, ok := rest.(*compiler.Schema); ok {
 		return c.CanRead(whole(schema), whole(written))
@@ -261,7 +283,7 @@ func (c comparison) canReadRest(rest any, written *compiler.Schema) bool {
 	return rest != false || whole(written).simplified().condition == nothing
 }
 
-// canReadFromRest reports whether an item includes what a writer allows as other items.
+// canReadFromRest reports whether an item that the reader names accepts all additional items that the writer allows.
 func (c comparison) canReadFromRest(reader *compiler.Schema, rest any) bool {
 	if schema, ok := rest.(*compiler.Schema); ok {
 		return c.CanRead(whole(reader), whole(schema))

@@ -44,10 +44,11 @@ const (
 
 func whole(s *compiler.Schema) part { return part{schema: s} }
 
-// maxReferences bounds references that lead to references.
+// maxReferences limits how far a chain of "$ref" is followed.
 const maxReferences = 100
 
-// simplified returns what a whole schema is, after references were followed.
+// simplified follows the references of a whole schema and classifies it: as anything, nothing, its only condition, or
+// hasAllConditions. It returns other parts unchanged.
 func (p part) simplified() part {
 	if p.condition != wholeSchema {
 		return p
@@ -60,6 +61,7 @@ func (p part) simplified() part {
 		}
 		s = s.Ref
 	}
+
 	if s.Bool != nil {
 		if *s.Bool {
 			return part{s, anything}
@@ -88,6 +90,7 @@ func conditionsOf(s *compiler.Schema) []condition {
 			found = append(found, c)
 		}
 	}
+
 	add(len(s.AllOf) > 0, isAllOf)
 	add(len(s.AnyOf) > 0, isAnyOf)
 	add(len(s.OneOf) > 0, isOneOf)
@@ -112,13 +115,15 @@ func impliedType(s *compiler.Schema) condition {
 	tupleOrItems := s.Items != nil || s.AdditionalItems != nil || s.PrefixItems != nil || s.Items2020 != nil
 	dependencies := s.Dependencies != nil || s.DependentRequired != nil || s.DependentSchemas != nil
 	properties := s.Properties != nil || s.PatternProperties != nil || s.AdditionalProperties != nil
+	bounds := s.Minimum != nil || s.Maximum != nil || s.ExclusiveMinimum != nil || s.ExclusiveMaximum != nil
+
 	switch {
 	case tupleOrItems || s.MinItems != nil || s.MaxItems != nil || s.UniqueItems || s.Contains != nil:
 		return isArray
 	case properties || dependencies || s.MinProperties != nil || s.MaxProperties != nil || s.Required != nil ||
 		s.PropertyNames != nil:
 		return isObject
-	case s.Minimum != nil || s.Maximum != nil || s.ExclusiveMinimum != nil || s.ExclusiveMaximum != nil || s.MultipleOf != nil:
+	case bounds || s.MultipleOf != nil:
 		return isNumber
 	case s.MinLength != nil || s.MaxLength != nil || s.Pattern != nil:
 		return isString
@@ -175,7 +180,7 @@ func sameKind(a, b part) bool {
 }
 
 // connectType is the keyword "connect.type", by which Kafka Connect's converters say which of their types a schema stands
-// for. It is no condition.
+// for. It does not restrict the data.
 type connectType string
 
 // Validate implements [compiler.SchemaExt].
@@ -196,7 +201,7 @@ func isConnectBytes(s *compiler.Schema) bool {
 	return slices.Contains(s.Extensions, compiler.SchemaExt(connectType("bytes")))
 }
 
-// hasDefault reports whether a schema has a default, or the one to which it refers.
+// hasDefault reports whether a schema, or one that it refers to, has a default.
 func hasDefault(s *compiler.Schema) bool {
 	for range maxReferences {
 		if s.Default != nil || s.Ref == nil {

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// pattern is a regular expression. Those of JSON Schema are JavaScript's, of which Go does not know all. It is compiled when
-// it is first used, which is seldom: only the names of properties are compared with patterns.
+// pattern is a regular expression. JSON Schema uses JavaScript's syntax, which Go supports only in part. A pattern is
+// compiled when it is first used, which is seldom: only the names of properties are compared with patterns.
 type pattern struct {
 	text    string
 	compile func() *regexp.Regexp // returns nil if it is too long or Go does not know it; then nothing matches

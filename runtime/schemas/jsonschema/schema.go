@@ -52,6 +52,7 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 	if err := c.AddResource(rootURL, document); err != nil {
 		return nil, err
 	}
+
 	root, err := c.Compile(rootURL)
 	if err != nil {
 		return nil, explain(err)
@@ -162,6 +163,7 @@ func (l dependencyLoader) find(address string) (schemas.Dependency, error) {
 			best = d
 		}
 	}
+
 	if best.Name == "" {
 		return best, errors.New("the schema must have a reference with this name")
 	}
@@ -188,6 +190,7 @@ func (s *Schema) Normalized() string {
 	if err != nil {
 		return s.text // impossible, since it was parsed
 	}
+
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)

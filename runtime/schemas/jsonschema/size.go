@@ -12,7 +12,7 @@ import (
 
 const (
 	maxDepth    = 200
-	maxObjects  = 20_000 // every schema in a schema is one
+	maxObjects  = 20_000 // JSON objects, each of which may be a subschema
 	maxExponent = 400    // of a number; the largest float64 has 308
 
 	maxInstructions = 500_000 // of compiled patterns; each takes about 40 bytes
@@ -22,11 +22,11 @@ const (
 type sizeChecker struct {
 	objects      int
 	booleans     int // true and false can be schemas, too
-	pathsSize    int // of the places of all values; each schema and each mistake remembers its own
+	pathsSize    int // bytes of the paths of all values; the compiler stores one with each subschema and error
 	instructions int // of all patterns that may be compiled
 }
 
-// check checks a value at a place with a path of so many bytes.
+// check counts a JSON value and its contents against the limits. pathSize is the length of its path in bytes.
 func (c *sizeChecker) check(value any, pathSize, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("it is nested deeper than %d", maxDepth)
@@ -42,7 +42,9 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 		}
 	case json.Number:
 		_, exponent, _ := strings.Cut(strings.ToLower(v.String()), "e")
-		if n, err := strconv.Atoi(exponent); exponent != "" && (err != nil || n > maxExponent || n < -maxExponent) {
+		n, err := strconv.Atoi(exponent)
+		isInRange := err == nil && -maxExponent <= n && n <= maxExponent
+		if exponent != "" && !isInRange {
 			return fmt.Errorf("the number %.60s is too large or too small", v)
 		}
 	case []any:
@@ -59,6 +61,7 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 		if err := c.checkPatterns(v); err != nil {
 			return err
 		}
+
 		for name, member := range v {
 			if err := c.check(member, pathSize+len(name)+1, depth+1); err != nil {
 				return err

@@ -62,6 +62,7 @@ func membersOf(text json.RawMessage) (map[string]json.RawMessage, error) {
 		err := json.Unmarshal(text, &members)
 		return members, err
 	}
+
 	var elements []json.RawMessage
 	if err := json.Unmarshal(text, &elements); err != nil {
 		return nil, err

@@ -22,7 +22,8 @@ func (s *Schema) CheckReads(writer schemas.Parsed) []schemas.Problem {
 		problems = append(problems, schemas.Problem{
 			Kind: "PACKAGE_CHANGED",
 			Path: "#/",
-			Text: fmt.Sprintf("The package is %q in the {reader} schema and %q in the {writer} schema", reader.Package(), written.Package()),
+			Text: fmt.Sprintf("The package is %q in the {reader} schema and %q in the {writer} schema",
+				reader.Package(), written.Package()),
 		})
 	}
 
@@ -40,9 +41,15 @@ func compareMessage(reader, writer protoreflect.MessageDescriptor) []schemas.Pro
 	if reader == nil {
 		return []schemas.Problem{removedMessage(path)}
 	}
-	compare := func(c *schemas.Comparison[protoreflect.MessageDescriptor], reader, writer protoreflect.MessageDescriptor, path string) {
+
+	compare := func(
+		c *schemas.Comparison[protoreflect.MessageDescriptor],
+		reader, writer protoreflect.MessageDescriptor,
+		path string,
+	) {
 		comparison{c}.compare(reader, writer, path)
 	}
+
 	problems := schemas.Compare(reader, writer, compare)
 	for i := range problems {
 		problems[i].Path = path + problems[i].Path
@@ -78,9 +85,11 @@ func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path 
 		case field != nil:
 			c.compareField(field, written, fieldPath)
 		case written.Cardinality() == protoreflect.Required:
-			c.add("REQUIRED_FIELD_REMOVED", fieldPath, "The {reader} schema is missing the required field %s", written.Name())
+			c.add("REQUIRED_FIELD_REMOVED", fieldPath,
+				"The {reader} schema is missing the required field %s", written.Name())
 		}
 	}
+
 	for i := range reader.Fields().Len() {
 		field := reader.Fields().Get(i)
 		if field.Cardinality() == protoreflect.Required && fields.ByNumber(field.Number()) == nil {
@@ -95,6 +104,7 @@ func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path 
 		if message.IsMapEntry() {
 			continue
 		}
+
 		messagePath := path + "/" + string(message.Name())
 		if remaining := reader.Messages().ByName(message.Name()); remaining != nil {
 			c.Compare(remaining, message, messagePath)
@@ -104,7 +114,7 @@ func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path 
 	}
 }
 
-// realOneof returns the oneof to which a field belongs, or nil. An optional field of proto3 has one that only says so.
+// realOneof returns the oneof of a field, or nil. It ignores the synthetic oneof of an optional proto3 field.
 func realOneof(field protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	if oneof := field.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
 		return oneof
@@ -121,7 +131,7 @@ func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor,
 			continue
 		}
 
-		// What was one oneof before can stay one. All other fields had values of their own.
+		// A field's origin is its oneof in the writer, or else the field itself. Different origins can be set together.
 		origins := map[protoreflect.Descriptor]bool{}
 		for j := range oneof.Fields().Len() {
 			written := writer.Fields().ByNumber(oneof.Fields().Get(j).Number())
@@ -134,9 +144,11 @@ func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor,
 				origins[written] = true
 			}
 		}
+
 		if len(origins) > 1 {
-			c.add("FIELDS_MOVED_TO_ONEOF", path+"/"+string(oneof.Name()), "The {reader} schema has fields in one oneof that can have "+
-				"values at the same time in the {writer} schema,")
+			c.add("FIELDS_MOVED_TO_ONEOF", path+"/"+string(oneof.Name()),
+				"The {reader} schema has fields in one oneof that can have values at the same time in the {writer} "+
+					"schema,")
 		}
 	}
 
@@ -149,7 +161,9 @@ func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor,
 
 // compareMembers finds fields that were removed from a oneof. A reader can't tell a value that it does not know from no
 // value, so this is only possible for all fields at once, together with the oneof.
-func (c comparison) compareMembers(reader protoreflect.MessageDescriptor, oneof protoreflect.OneofDescriptor, path string) {
+func (c comparison) compareMembers(
+	reader protoreflect.MessageDescriptor, oneof protoreflect.OneofDescriptor, path string,
+) {
 	var removed []protoreflect.FieldDescriptor
 	for i := range oneof.Fields().Len() {
 		member := oneof.Fields().Get(i)
@@ -180,16 +194,19 @@ func (c comparison) compareField(reader, writer protoreflect.FieldDescriptor, pa
 	isNumber := readerKind != textValue && readerKind != messageValue && readerKind != mapValue
 	switch {
 	case readerKind != writerKind:
-		c.add("FIELD_KIND_CHANGED", path, "The type of a field is %s in the {reader} schema and %s in the {writer} schema",
+		c.add("FIELD_KIND_CHANGED", path,
+			"The type of a field is %s in the {reader} schema and %s in the {writer} schema",
 			typeName(reader), typeName(writer))
 	case reader.Cardinality() == protoreflect.Required && writer.Cardinality() != protoreflect.Required:
 		c.add("REQUIRED_FIELD_ADDED", path, "The field %s is required only in the {reader} schema", reader.Name())
 	case isNumber && reader.Cardinality() != writer.Cardinality():
-		c.add("FIELD_NUMERIC_LABEL_CHANGED", path, "The number %s is %s in the {reader} schema and %s in the {writer} schema",
+		c.add("FIELD_NUMERIC_LABEL_CHANGED", path,
+			"The number %s is %s in the {reader} schema and %s in the {writer} schema",
 			reader.Name(), reader.Cardinality(), writer.Cardinality())
 	case readerKind == messageValue:
 		if localName(reader.Message()) != localName(writer.Message()) {
-			c.add("FIELD_NAMED_TYPE_CHANGED", path, "The type of a field is %s in the {reader} schema and %s in the {writer} schema",
+			c.add("FIELD_NAMED_TYPE_CHANGED", path,
+				"The type of a field is %s in the {reader} schema and %s in the {writer} schema",
 				typeName(reader), typeName(writer))
 			return
 		}

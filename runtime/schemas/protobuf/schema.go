@@ -46,6 +46,7 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 	for _, d := range dependencies {
 		files[d.Name] = d.Text
 	}
+
 	find := func(path string) (protocompile.SearchResult, error) {
 		if path == fileName {
 			return source, nil
@@ -59,14 +60,17 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 		}
 		return parseFile(path, text)
 	}
+
 	compiler := protocompile.Compiler{
 		Resolver:       protocompile.WithStandardImports(protocompile.ResolverFunc(find)),
 		MaxParallelism: 1,
 	}
+
 	linked, err := compiler.Compile(context.Background(), fileName)
 	if err != nil {
 		return nil, err
 	}
+
 	s.File = linked[0]
 	if s.descriptor, err = descriptorOf(linked[0]); err != nil {
 		return nil, err
@@ -92,6 +96,7 @@ func parseFile(name, text string) (protocompile.SearchResult, error) {
 	if err := checkText(text); err != nil {
 		return protocompile.SearchResult{}, err
 	}
+
 	handler := reporter.NewHandler(nil)
 	node, err := parser.Parse(name, strings.NewReader(text), handler)
 	if err != nil {
@@ -104,8 +109,8 @@ func parseFile(name, text string) (protocompile.SearchResult, error) {
 	return protocompile.SearchResult{ParseResult: result}, checkNames(result.FileDescriptorProto())
 }
 
-// setJSONNames gives names in JSON to all fields that have none. The compiler needs them, but the descriptors in the code that
-// protoc generates for Python lack them.
+// setJSONNames sets the default JSON name on all fields that have none. The compiler needs them, but the descriptors in
+// the code that protoc generates for Python lack them.
 func setJSONNames(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
 	for _, field := range fields {
 		if field.JsonName == nil {
@@ -154,7 +159,7 @@ func (s *Schema) Format(name string) (string, error) {
 	return base64.StdEncoding.EncodeToString(encoded), err
 }
 
-// Validate implements [schemas.Parsed].
+// Validate implements [schemas.Parsed]. It refuses a file that defines nothing.
 func (s *Schema) Validate() error {
 	if s.File.Messages().Len()+s.File.Enums().Len()+s.File.Extensions().Len()+s.File.Services().Len() == 0 {
 		return errors.New("it defines no message, enum or service")
@@ -174,6 +179,7 @@ func (s *Schema) Message(indexes []int) (protoreflect.MessageDescriptor, error) 
 		message = messages.Get(i)
 		messages = message.Messages()
 	}
+
 	if message == nil {
 		return nil, errors.New("no message is named")
 	}

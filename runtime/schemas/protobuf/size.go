@@ -36,6 +36,7 @@ func checkText(text string) error {
 		case ' ', '\n', '\t', '\r', ';', '=', ',', '/':
 			wordSize = 0
 		}
+
 		if braces > maxBraces {
 			return fmt.Errorf("more than %d braces are open at once", maxBraces)
 		}
@@ -88,6 +89,7 @@ func checkNames(file *descriptorpb.FileDescriptorProto) error {
 	return nil
 }
 
+// nameChecker measures full names. In its methods, scope is the length of the enclosing full name.
 type nameChecker struct{ longest, size int }
 
 // add counts a name and returns the length of the full name.

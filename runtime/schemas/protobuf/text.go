@@ -32,9 +32,9 @@ func normalizedText(file *descriptorpb.FileDescriptorProto) string {
 type writer struct {
 	lines    []string
 	indent   string
-	isSorted bool   // messages and enums stay in their order, since clients refer to messages by their positions
+	isSorted bool   // normalize the order; messages and enums keep theirs, since clients use message indexes
 	isProto2 bool   // then every field has a label
-	scope    string // the package and the messages around, with a point before each
+	scope    string // full name of the enclosing message or package, with a leading dot
 }
 
 func (w *writer) String() string { return strings.Join(w.lines, "\n") + "\n" }
@@ -81,6 +81,7 @@ func (w *writer) file(file *descriptorpb.FileDescriptorProto) {
 	if file.GetPackage() != "" {
 		w.scope = "." + file.GetPackage()
 	}
+
 	w.paragraphs(
 		func() { w.fileHead(file) },
 		func() { w.imports(file) },
@@ -122,6 +123,7 @@ func (w *writer) imports(file *descriptorpb.FileDescriptorProto) {
 			ordinary = append(ordinary, quoted(name))
 		}
 	}
+
 	if w.isSorted {
 		slices.Sort(ordinary)
 		slices.Sort(public)
@@ -147,13 +149,17 @@ func (w *writer) message(message *descriptorpb.DescriptorProto) {
 	w.scope += "." + message.GetName()
 	defer func() { w.scope = scope }()
 
-	const max = 536870911 // the largest field number
-	types := fieldTypes{entries: map[string]*descriptorpb.DescriptorProto{}, groups: map[string]*descriptorpb.DescriptorProto{}}
+	const maxNumber = 536870911 // the largest field number
+	types := fieldTypes{
+		entries: map[string]*descriptorpb.DescriptorProto{},
+		groups:  map[string]*descriptorpb.DescriptorProto{},
+	}
+
 	types.find(message)
 	w.paragraphs(
 		func() {
 			for _, r := range inOrder(w, message.GetReservedRange(), byStart) {
-				w.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd()-1, max))
+				w.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd()-1, maxNumber))
 			}
 			for _, name := range inOrder(w, message.GetReservedName(), cmp.Compare) {
 				w.line("reserved %s;", quoted(name))
@@ -164,7 +170,8 @@ func (w *writer) message(message *descriptorpb.DescriptorProto) {
 		func() { w.oneofs(message, types) },
 		func() {
 			for _, r := range inOrder(w, message.GetExtensionRange(), byStart) {
-				w.line("extensions %s%s;", rangeText(r.GetStart(), r.GetEnd()-1, max), bracketed(w.options(r.GetOptions())))
+				numbers := rangeText(r.GetStart(), r.GetEnd()-1, maxNumber)
+				w.line("extensions %s%s;", numbers, bracketed(w.options(r.GetOptions())))
 			}
 		},
 		func() { w.extensions(message.GetExtension()) },
@@ -189,8 +196,10 @@ func (t fieldTypes) find(message *descriptorpb.DescriptorProto) {
 			t.entries[nested.GetName()] = nested
 			continue
 		}
+
 		isGroup := slices.ContainsFunc(message.GetField(), func(f *descriptorpb.FieldDescriptorProto) bool {
-			return f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP && simpleName(f.GetTypeName()) == nested.GetName()
+			return f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP &&
+				simpleName(f.GetTypeName()) == nested.GetName()
 		})
 		if isGroup {
 			t.groups[nested.GetName()] = nested
@@ -200,8 +209,8 @@ func (t fieldTypes) find(message *descriptorpb.DescriptorProto) {
 
 func simpleName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
-// isMember reports whether a field belongs to a oneof. An optional field of proto3 has one that only says so.
-func isMember(field *descriptorpb.FieldDescriptorProto) bool {
+// isInOneof reports whether a field belongs to a oneof, other than the synthetic one of an optional proto3 field.
+func isInOneof(field *descriptorpb.FieldDescriptorProto) bool {
 	return field.OneofIndex != nil && !field.GetProto3Optional()
 }
 
@@ -213,7 +222,7 @@ func byStart[R interface{ GetStart() int32 }](a, b R) int {
 	return cmp.Compare(a.GetStart(), b.GetStart())
 }
 
-// inOrder returns elements whose order has no meaning. They are only sorted for a normalized text.
+// inOrder returns the elements sorted if w writes a normalized text, and otherwise unchanged.
 func inOrder[E any](w *writer, elements []E, compare func(a, b E) int) []E {
 	if !w.isSorted {
 		return elements
@@ -223,7 +232,7 @@ func inOrder[E any](w *writer, elements []E, compare func(a, b E) int) []E {
 
 func (w *writer) fields(message *descriptorpb.DescriptorProto, types fieldTypes) {
 	for _, field := range inOrder(w, message.GetField(), byNumber) {
-		if !isMember(field) {
+		if !isInOneof(field) {
 			w.field(field, types, true)
 		}
 	}
@@ -232,7 +241,7 @@ func (w *writer) fields(message *descriptorpb.DescriptorProto, types fieldTypes)
 func (w *writer) oneofs(message *descriptorpb.DescriptorProto, types fieldTypes) {
 	members := make([][]*descriptorpb.FieldDescriptorProto, len(message.GetOneofDecl()))
 	for _, field := range inOrder(w, message.GetField(), byNumber) {
-		if isMember(field) {
+		if isInOneof(field) {
 			members[field.GetOneofIndex()] = append(members[field.GetOneofIndex()], field)
 		}
 	}
@@ -255,17 +264,17 @@ func (w *writer) oneofs(message *descriptorpb.DescriptorProto, types fieldTypes)
 	}
 }
 
-func rangeText(first, last, most int32) string {
+func rangeText(first, last, maxNumber int32) string {
 	switch {
 	case first == last:
 		return strconv.Itoa(int(first))
-	case last >= most:
+	case last >= maxNumber:
 		return fmt.Sprintf("%d to max", first)
 	}
 	return fmt.Sprintf("%d to %d", first, last)
 }
 
-// scalarNames has the names of the types that are no names of messages or enums.
+// scalarNames has the names of the scalar types.
 var scalarNames = map[descriptorpb.FieldDescriptorProto_Type]string{
 	descriptorpb.FieldDescriptorProto_TYPE_DOUBLE:   "double",
 	descriptorpb.FieldDescriptorProto_TYPE_FLOAT:    "float",
@@ -348,13 +357,15 @@ func DefaultJSONName(name string) string {
 }
 
 func (w *writer) enum(enum *descriptorpb.EnumDescriptorProto) {
-	const max = 1<<31 - 1
+	const maxNumber = 1<<31 - 1
 	for _, r := range inOrder(w, enum.GetReservedRange(), byStart) {
-		w.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd(), max))
+		w.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd(), maxNumber))
 	}
+
 	for _, name := range inOrder(w, enum.GetReservedName(), cmp.Compare) {
 		w.line("reserved %s;", quoted(name))
 	}
+
 	for _, option := range w.options(enum.GetOptions()) {
 		w.line("option %s;", option)
 	}
@@ -366,12 +377,13 @@ func (w *writer) enum(enum *descriptorpb.EnumDescriptorProto) {
 	}
 }
 
-// extensions writes fields that extend messages of other files.
+// extensions writes an "extend" block for each message that the fields extend.
 func (w *writer) extensions(fields []*descriptorpb.FieldDescriptorProto) {
 	extended := map[string][]*descriptorpb.FieldDescriptorProto{}
 	for _, field := range fields {
 		extended[field.GetExtendee()] = append(extended[field.GetExtendee()], field)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(extended)) {
 		w.block("extend "+name, func() {
 			for _, field := range extended[name] {
@@ -402,6 +414,7 @@ func (w *writer) method(method *descriptorpb.MethodDescriptorProto) {
 	if method.GetServerStreaming() {
 		response = "stream " + response
 	}
+
 	head := fmt.Sprintf("rpc %s (%s) returns (%s)", method.GetName(), request, response)
 	if len(w.options(method.GetOptions())) == 0 {
 		w.line("%s;", head)
@@ -444,9 +457,10 @@ func (w *writer) options(options optionsMessage) []string {
 			texts = append(texts, text)
 		}
 	}
+
 	slices.Sort(special)
 	texts = append(texts, special...)
-	for _, field := range setFields(message) {
+	for _, field := range populatedFields(message) {
 		value := valueText(field, message.Get(field))
 		switch {
 		case field.Name() == "uninterpreted_option", field.Name() == "map_entry":
@@ -456,14 +470,15 @@ func (w *writer) options(options optionsMessage) []string {
 			texts = append(texts, fmt.Sprintf("%s = %s", field.Name(), value))
 		}
 	}
+
 	if w.isSorted {
 		slices.Sort(texts)
 	}
 	return texts
 }
 
-// setFields returns the fields of a message that have a value, by their numbers.
-func setFields(message protoreflect.Message) []protoreflect.FieldDescriptor {
+// populatedFields returns the fields of a message that have a value, by their numbers.
+func populatedFields(message protoreflect.Message) []protoreflect.FieldDescriptor {
 	var fields []protoreflect.FieldDescriptor
 	message.Range(func(field protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
 		fields = append(fields, field)
@@ -546,7 +561,8 @@ func scalarText(field protoreflect.FieldDescriptor, value protoreflect.Value) st
 	return fmt.Sprint(value.Interface())
 }
 
-// quoted returns a string of Protobuf. Bytes that are no printable ASCII are octal.
+// quoted returns a Protobuf string literal. Control characters other than newline get octal escapes. Bytes outside
+// ASCII are written unchanged.
 func quoted(text string) string {
 	var b strings.Builder
 	b.WriteByte('"')

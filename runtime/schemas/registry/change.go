@@ -15,20 +15,19 @@ import (
 )
 
 const (
-	// changeTimeout bounds a change with everything for which it waits.
+	// changeTimeout limits the total time of a change, including waits and retries.
 	changeTimeout = 30 * time.Second
 
 	// maxRetryPause bounds the pause after another worker has taken the right to write. The pause is random, so that two
 	// workers do not take it from each other again and again.
 	maxRetryPause = 100 * time.Millisecond
 
-	// maxRecordSize is what a topic takes by default, less what the record batch adds.
+	// maxRecordSize is Kafka's default message size limit, less room for the record batch's overhead.
 	maxRecordSize = 1_000_000
 )
 
-// change makes a change of the registry. decide returns the records to write, or an error if the change is not
-// possible, and nothing if there is nothing to change. It may be called several times, always with a view that has
-// everything that was written before.
+// change writes the records that decide returns. decide returns no records if there is nothing to do, and an error if
+// the change is not allowed. It may be called several times, each time after the topic was read to its end.
 func (r *Registry) change(ctx context.Context, decide func() ([]table.Record, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
@@ -37,21 +36,24 @@ func (r *Registry) change(ctx context.Context, decide func() ([]table.Record, er
 	if err := r.readToEnd(ctx); err != nil {
 		return err
 	}
-	if rows, err := decide(); err != nil || len(rows) == 0 {
+	if records, err := decide(); err != nil || len(records) == 0 {
 		return err
 	}
 
 	if err := r.writing.Lock(ctx); err != nil {
-		return schemas.Errorf(schemas.StoreTimedOut, "Nothing was changed: an earlier change of the registry does not end: %v", err)
+		return schemas.Errorf(schemas.StoreTimedOut,
+			"Nothing was changed: an earlier change of the registry does not end: %v", err)
 	}
 	defer r.writing.Unlock()
+
 	for {
 		err := r.tryChange(ctx, decide)
 		if !errors.Is(err, table.ErrFenced) {
 			return err
 		}
 		if !wait.Sleep(ctx, rand.N(maxRetryPause)) {
-			return schemas.Errorf(schemas.StoreTimedOut, "Nothing was changed: other workers keep writing to the registry: %v", err)
+			return schemas.Errorf(schemas.StoreTimedOut,
+				"Nothing was changed: other workers keep writing to the registry: %v", err)
 		}
 	}
 }
@@ -67,6 +69,7 @@ func (r *Registry) tryChange(ctx context.Context, decide func() ([]table.Record,
 		if err := r.skipLostIDs(ctx); err != nil {
 			return err
 		}
+
 		writer, err := topic.AcquireWriter(ctx, r.clients, "penstock-schema-registry-"+r.spec.Name)
 		if err != nil {
 			return schemas.Errorf(schemas.StoreFailed, "Nothing was changed: %v", err)
@@ -77,18 +80,18 @@ func (r *Registry) tryChange(ctx context.Context, decide func() ([]table.Record,
 		return err
 	}
 
-	rows, err := decide()
-	if err != nil || len(rows) == 0 {
+	records, err := decide()
+	if err != nil || len(records) == 0 {
 		return err
 	}
-	for _, row := range rows {
-		if size := len(row.Key) + len(row.Value); size > maxRecordSize {
+	for _, record := range records {
+		if size := len(record.Key) + len(record.Value); size > maxRecordSize {
 			return schemas.Errorf(schemas.SchemaTooLarge,
 				"The schema takes %d bytes in the registry's topic, and at most %d are possible", size, maxRecordSize)
 		}
 	}
 
-	err = r.writer.WriteApplied(ctx, rows...)
+	err = r.writer.WriteApplied(ctx, records...)
 	if err == nil || errors.Is(err, table.ErrFenced) {
 		return err
 	}

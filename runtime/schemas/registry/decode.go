@@ -55,7 +55,7 @@ func decodeSchemaValue(text []byte) (v schemaValue, err error) {
 		case "schemaTags":
 			v.SchemaTags = json.RawMessage(value.Raw)
 		case "schema":
-			v.Schema = value.Str // it has escapes, so it is a copy already
+			v.Schema = value.Str // nearly always has escapes, so gjson has copied it already
 		case "deleted":
 			v.Deleted = value.Type == gjson.True
 		}
@@ -76,6 +76,7 @@ func eachMember(text []byte, decode func(name string, value gjson.Result) error)
 	if !object.IsObject() || !isValid(text) {
 		return errors.New("it is no JSON object")
 	}
+
 	for name, value := range object.ForEach {
 		if value.Type == gjson.Null {
 			continue

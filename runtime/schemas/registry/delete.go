@@ -9,7 +9,7 @@ import (
 )
 
 // A subject or a version is deleted in two steps. The first hides it, but records that refer to its schema can still be
-// read. The second removes it for good.
+// read. The second removes it permanently.
 
 // DeleteSubject deletes all versions of a subject, and returns their numbers. With isPermanent it removes versions that
 // were deleted before.
@@ -20,6 +20,7 @@ func (r *Registry) DeleteSubject(ctx context.Context, subject string, isPermanen
 		if err := r.checkDeletable(name); err != nil {
 			return nil, err
 		}
+
 		all := r.view.versionsOf(name)
 		alive := live(all)
 		switch {
@@ -54,32 +55,32 @@ func (r *Registry) DeleteSubject(ctx context.Context, subject string, isPermanen
 
 // deletionOfSubject returns the records that mark all versions of a subject as deleted, and delete its settings.
 func (r *Registry) deletionOfSubject(name subjectName, lastVersion int) []table.Record {
-	rows := []table.Record{{
+	records := []table.Record{{
 		Key:   recordKey{Type: deleteSubjectRecord, Subject: name.String()}.encode(),
 		Value: encodeJSON(deleteSubjectValue{Subject: name.String(), Version: lastVersion}),
 	}}
-	return append(rows, r.deletionOfSettings(name)...)
+	return append(records, r.deletionOfSettings(name)...)
 }
 
-// permanentDeletion returns the records that remove versions of a subject for good.
+// permanentDeletion returns the records that remove versions of a subject permanently.
 func (r *Registry) permanentDeletion(name subjectName, numbers ...int) []table.Record {
-	rows := []table.Record{lastIDRow(name.context, r.view.lastID(name.context))}
+	records := []table.Record{newLastIDRecord(name.context, r.view.lastID(name.context))}
 	for _, number := range numbers {
-		rows = append(rows, tombstone(schemaRecord, name, number))
+		records = append(records, tombstone(schemaRecord, name, number))
 	}
-	return rows
+	return records
 }
 
 // deletionOfSettings returns the records that delete the settings of a subject or a context.
 func (r *Registry) deletionOfSettings(name subjectName) []table.Record {
-	var rows []table.Record
+	var records []table.Record
 	if _, ok := r.view.ownLevel(name); ok {
-		rows = append(rows, tombstone(levelRecord, name, 0))
+		records = append(records, tombstone(levelRecord, name, 0))
 	}
 	if _, ok := r.view.ownMode(name); ok {
-		rows = append(rows, tombstone(modeRecord, name, 0))
+		records = append(records, tombstone(modeRecord, name, 0))
 	}
-	return rows
+	return records
 }
 
 func tombstone(kind string, name subjectName, version int) table.Record {
@@ -97,6 +98,7 @@ func (r *Registry) DeleteVersion(ctx context.Context, subject string, number int
 		if len(live(r.view.versionsOf(name))) == 0 && !isPermanent {
 			return nil, subjectNotFound(name)
 		}
+
 		v, err := r.view.version(name, number, isPermanent || number != schemas.Latest)
 		if err != nil {
 			return nil, err
@@ -119,12 +121,13 @@ func (r *Registry) DeleteVersion(ctx context.Context, subject string, number int
 		}
 		value := v.value()
 		value.Deleted = true
-		return []table.Record{schemaRow(value)}, nil
+		return []table.Record{newSchemaRecord(value)}, nil
 	})
 	return deleted, err
 }
 
-// DeleteContext deletes the settings of a context that has no subjects any more. The name may be written as for [Qualify].
+// DeleteContext deletes the settings of a context that has no subjects any more. The name may be written as for
+// [Qualify].
 func (r *Registry) DeleteContext(ctx context.Context, contextName string) error {
 	name := parseSubject(Qualify(contextName, ""))
 	return r.change(ctx, func() ([]table.Record, error) {

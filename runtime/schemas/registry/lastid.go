@@ -45,8 +45,8 @@ func (r *Registry) skipLostIDs(ctx context.Context) error {
 	return nil
 }
 
-// noteGivenID stores an id before a client gets it.
-func (r *Registry) noteGivenID(ctx context.Context, subject subjectName, id int) error {
+// storeLastID saves an id of the default context in the LastIDStore. Call it before a client gets the id.
+func (r *Registry) storeLastID(ctx context.Context, subject subjectName, id int) error {
 	if r.lastIDs == nil || subject.context != DefaultContext {
 		return nil
 	}
@@ -54,7 +54,8 @@ func (r *Registry) noteGivenID(ctx context.Context, subject subjectName, id int)
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	if err := r.lastIDs.Raise(ctx, id); err != nil {
-		return schemas.Errorf(schemas.StoreFailed, "The schema is registered, but repeat the call: storing its id: %v", err)
+		return schemas.Errorf(schemas.StoreFailed,
+			"The schema is registered, but repeat the call: storing its id: %v", err)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ const (
 
 var levels = []Level{None, Backward, Forward, Full, BackwardTransitive, ForwardTransitive, FullTransitive}
 
-// parseLevel returns the level for a text in any case.
+// parseLevel parses the name of a level, ignoring case.
 func parseLevel(text string) (Level, error) {
 	level := Level(strings.ToUpper(text))
 	if !slices.Contains(levels, level) {

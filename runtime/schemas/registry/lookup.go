@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// lookup calls find, which looks for something in the view and returns an error if it is missing. Then another worker may
-// just have written it, so the view is brought up to date before the second try.
+// lookup calls find, which searches the view. If find fails, lookup reads the topic to its end and calls it once more,
+// because another worker may just have written what is missing.
 func (r *Registry) lookup(ctx context.Context, find func() error) error {
 	if _, err := r.topic(ctx); err != nil {
 		return err
@@ -26,8 +26,9 @@ func (r *Registry) lookup(ctx context.Context, find func() error) error {
 	return find()
 }
 
-// Locate returns the full name of a subject. One without a context that is not in the default context may be in another, where
-// the first one is taken, by name. If id is not 0, the subject must have a version with that id.
+// Locate returns the name of a subject with its context. If the name has none, Locate searches the default context and
+// then the others in alphabetical order. If id is not 0, the subject must have a version with that id. If nothing
+// matches, it returns the name unchanged.
 func (r *Registry) Locate(ctx context.Context, subject string, id int) string {
 	name := parseSubject(subject)
 	if name.context != DefaultContext || name.name == "" {
@@ -37,11 +38,15 @@ func (r *Registry) Locate(ctx context.Context, subject string, id int) string {
 	_ = r.lookup(ctx, func() error { // without an answer the name stays as it is, and the next call fails
 		r.view.mu.RLock()
 		defer r.view.mu.RUnlock()
-		others := slices.DeleteFunc(slices.Sorted(maps.Keys(r.view.contexts)), func(name string) bool { return name == DefaultContext })
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(r.view.contexts)), func(name string) bool {
+			return name == DefaultContext
+		})
 		for _, context := range append([]string{DefaultContext}, others...) {
 			candidate := subjectName{context, name.name}
-			isThere := slices.ContainsFunc(r.view.versionsLocked(candidate), func(v *version) bool { return id == 0 || v.schema.id == id })
-			if isThere {
+			matches := slices.ContainsFunc(r.view.versionsLocked(candidate), func(v *version) bool {
+				return id == 0 || v.schema.id == id
+			})
+			if matches {
 				subject = candidate.String()
 				return nil
 			}
@@ -83,6 +88,7 @@ func (r *Registry) FindByID(ctx context.Context, id int, subject string) (schema
 	return found, err
 }
 
+// schemaByID returns the schema with an id, or nil. The caller holds the lock.
 func (v *view) schemaByID(context string, id int) *storedSchema {
 	if c := v.contexts[context]; c != nil {
 		return c.byID[id]
@@ -129,7 +135,7 @@ func (v *view) schemasByGUID(guid string) map[string]*storedSchema {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 
-	hash, _ := uuid.Parse(guid) // the zero value is no hash
+	hash, _ := uuid.Parse(guid) // an invalid GUID matches no hash
 	found := map[string]*storedSchema{}
 	for name, context := range v.contexts {
 		if stored := slices.Concat(context.byForeignGUID[guid], context.byHash[schemaHash(hash)]); len(stored) > 0 {
@@ -146,7 +152,8 @@ func (r *Registry) UsersOfID(ctx context.Context, id int, subject string, withDe
 	}
 
 	context := parseSubject(subject).context
-	return r.Versions(ctx, Filter{Prefix: subjectName{context, ""}.String(), Deleted: withDeleted}, func(v schemas.Version) bool {
+	filter := Filter{Prefix: subjectName{context, ""}.String(), Deleted: withDeleted}
+	return r.Versions(ctx, filter, func(v schemas.Version) bool {
 		return v.ID == id
 	})
 }
@@ -191,6 +198,7 @@ func (v *view) version(name subjectName, number int, withDeleted bool) (*version
 	if number == schemas.Latest {
 		return versions[len(versions)-1], nil
 	}
+
 	i, ok := slices.BinarySearchFunc(versions, number, compareNumber)
 	if !ok {
 		return nil, schemas.Errorf(schemas.VersionNotFound, "Version %d not found.", number)
@@ -234,13 +242,15 @@ func subjectNotFound(name subjectName) error {
 }
 
 // Lookup implements [schemas.Registry].
-func (r *Registry) Lookup(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
+func (r *Registry) Lookup(
+	ctx context.Context, subject string, s schemas.Schema, normalize bool,
+) (schemas.Version, error) {
 	return r.FindSchema(ctx, subject, s, LookupOptions{Normalize: normalize})
 }
 
 // LookupOptions changes how [Registry.FindSchema] compares.
 type LookupOptions struct {
-	Normalize bool // the schema first
+	Normalize bool // normalize the schema before comparing
 	Deleted   bool // include deleted versions
 }
 
@@ -272,8 +282,8 @@ func (r *Registry) FindSchema(
 	return found, err
 }
 
-// CheckCompatibility returns why a schema can't become a version of a subject: with a version number, why it is not
-// compatible with that version. It returns nil if it can.
+// CheckCompatibility returns the reasons why a schema is incompatible with a subject, or nil. If number is not nil, it
+// checks only that version. Otherwise the subject's level decides which versions are checked.
 func (r *Registry) CheckCompatibility(
 	ctx context.Context, subject string, number *int, s schemas.Schema, normalize bool,
 ) (problems []string, err error) {
@@ -286,6 +296,7 @@ func (r *Registry) CheckCompatibility(
 	if err != nil {
 		return nil, err
 	}
+
 	versions := live(r.view.versionsOf(name))
 	switch {
 	case number == nil:
@@ -390,6 +401,7 @@ func (v *view) selected(filter Filter) [][]*version {
 		if !isEveryContext && contextName != wanted.context {
 			continue
 		}
+
 		subjects := v.contexts[contextName].subjects
 		for _, name := range slices.Sorted(maps.Keys(subjects)) {
 			if !strings.HasPrefix(name, wanted.name) {

@@ -31,16 +31,19 @@ func Types() []schemas.Type { return []schemas.Type{schemas.JSON, schemas.Protob
 func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, error) {
 	parse := parsers[s.Type]
 	if parse == nil {
-		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema type %s: it must be one of %v", s.Type, Types())
+		return nil, schemas.Errorf(schemas.InvalidSchema,
+			"Invalid schema type %s: it must be one of %v", s.Type, Types())
 	}
 
 	if len(s.Text) > schemas.MaxTextSize {
 		return nil, schemas.Errorf(schemas.SchemaTooLarge, "The schema is longer than %d MB", schemas.MaxTextSize>>20)
 	}
+
 	hash := hashOf(s)
 	if parsed := r.parsed.get(context, hash); parsed != nil {
 		return parsed, nil
 	}
+
 	dependencies, err := r.view.dependencies(context, s)
 	if err != nil {
 		return nil, err
@@ -76,8 +79,8 @@ func noReferenceError(r schemas.Reference) error {
 		"No schema reference found for subject \"%s\" and version %d", r.Subject, r.Version)
 }
 
-// referenced returns the version to which a reference leads, or nil if there is none. The version may be deleted: a schema
-// that uses it still needs it.
+// referenced returns the version to which a reference leads, or nil if there is none. The version may be deleted: a
+// schema that uses it still needs it. The caller holds the lock.
 func (v *view) referenced(context string, r schemas.Reference) *version {
 	versions := v.versionsLocked(referencedKey(context, r).subject)
 	if r.Version == schemas.Latest {
@@ -87,6 +90,7 @@ func (v *view) referenced(context string, r schemas.Reference) *version {
 		}
 		return versions[len(versions)-1]
 	}
+
 	i, ok := slices.BinarySearchFunc(versions, r.Version, compareNumber)
 	if !ok {
 		return nil

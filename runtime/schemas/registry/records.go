@@ -14,8 +14,8 @@ import (
 // The types of records.
 const (
 	schemaRecord        = "SCHEMA"         // a version of a subject
-	deleteSubjectRecord = "DELETE_SUBJECT" // all versions of a subject are deleted, but not for good
-	clearSubjectRecord  = "CLEAR_SUBJECT"  // the deleted versions of a subject are removed for good
+	deleteSubjectRecord = "DELETE_SUBJECT" // all versions of a subject are deleted, but not permanently
+	clearSubjectRecord  = "CLEAR_SUBJECT"  // the deleted versions of a subject are removed permanently
 	levelRecord         = "CONFIG"
 	modeRecord          = "MODE"
 	noopRecord          = "NOOP" // Confluent's registry writes it to find the end of the topic
@@ -55,8 +55,8 @@ type schemaValue struct {
 	Deleted    bool            `json:"deleted"`
 }
 
-// schemaRow returns the record of a version.
-func schemaRow(value schemaValue) table.Record {
+// newSchemaRecord returns the record of a version.
+func newSchemaRecord(value schemaValue) table.Record {
 	if value.Type == schemas.Avro {
 		value.Type = ""
 	}
@@ -71,10 +71,10 @@ type lastIDValue struct {
 	LastID int32 `json:"lastId"`
 }
 
-// lastIDRow returns the record that is written with every permanent deletion. Compaction removes all traces of the
+// newLastIDRecord returns the record that is written with every permanent deletion. Compaction removes all traces of the
 // deleted schema, so without it the id could be given again, and old data would be read with the wrong schema.
 // Confluent's registry ignores the values of NOOP records.
-func lastIDRow(context string, id int) table.Record {
+func newLastIDRecord(context string, id int) table.Record {
 	key := recordKey{Type: noopRecord, Subject: subjectName{context, lastIDSubject}.String()}
 	return table.Record{Key: key.encode(), Value: encodeJSON(lastIDValue{int32(id)})}
 }

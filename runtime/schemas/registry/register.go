@@ -17,7 +17,7 @@ type Registration struct {
 	Schema  schemas.Schema
 	schemas.RegisterOptions
 
-	// ID and Version are only given when schemas are imported. Otherwise they are 0.
+	// ID is only set for an import. Version is optional; except in an import, it must be the next version number.
 	ID      int
 	Version int
 }
@@ -45,6 +45,7 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 		if err != nil {
 			return nil, err
 		}
+
 		versions := r.view.versionsOf(name)
 		if known := r.find(c, live(versions)); known != nil && registration.isFulfilledBy(known) {
 			registered = known.exported()
@@ -62,12 +63,12 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 			ID:      value.ID,
 			GUID:    cmp.Or(value.GUID, hashOf(c.schema).guid()),
 		}
-		return []table.Record{schemaRow(value)}, nil
+		return []table.Record{newSchemaRecord(value)}, nil
 	})
 	if err != nil {
 		return schemas.Version{}, err
 	}
-	return registered, r.noteGivenID(ctx, name, registered.ID)
+	return registered, r.storeLastID(ctx, name, registered.ID)
 }
 
 // isFulfilledBy reports whether an existing version with the same schema makes the registration unnecessary. An import
@@ -116,8 +117,8 @@ func (r *Registry) find(c *candidate, versions []*version) *version {
 
 	// Another registry may have stored the same schema with other white space.
 	for _, v := range slices.Backward(versions) {
-		isPossible := v.schema.Type == c.schema.Type && slices.Equal(v.schema.References, c.schema.References)
-		if !isPossible {
+		canMatch := v.schema.Type == c.schema.Type && slices.Equal(v.schema.References, c.schema.References)
+		if !canMatch {
 			continue
 		}
 		stored, err := r.parse(c.subject.context, v.schema.Schema)
@@ -128,7 +129,8 @@ func (r *Registry) find(c *candidate, versions []*version) *version {
 	return nil
 }
 
-// newVersion returns the record that makes the candidate a version of its subject, if everything allows that.
+// newVersion checks the subject's mode, the schema and its compatibility, and returns the value of the new version's
+// record. It copies the metadata and rules of the latest version into the candidate.
 func (r *Registry) newVersion(c *candidate, registration Registration, versions []*version) (schemaValue, error) {
 	isImport, err := r.checkMode(c.subject, registration)
 	if err != nil {
@@ -137,6 +139,7 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 	if err := c.parsed.Validate(); err != nil && !isImport { // what another registry accepted can be imported
 		return schemaValue{}, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", c.schema.Type, err)
 	}
+
 	level := r.view.levelOf(c.subject)
 	if _, hasOwnLevel := r.view.ownLevel(c.subject); registration.AcceptIncompatible && !hasOwnLevel {
 		level = None
@@ -162,17 +165,21 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 	if registration.Version > 0 {
 		if registration.Version != number && !isImport {
 			return schemaValue{}, schemas.Errorf(schemas.InvalidSchema,
-				"Version %d of subject %s can't be registered: the next one is %d", registration.Version, c.subject, number)
+				"Version %d of subject %s can't be registered: the next one is %d",
+				registration.Version, c.subject, number)
 		}
 		number = registration.Version
 	}
 	if number > math.MaxInt32 {
-		return schemaValue{}, schemas.Errorf(schemas.InvalidSchema, "Subject %s has no version left: the last one is %d", c.subject, math.MaxInt32)
+		return schemaValue{}, schemas.Errorf(schemas.InvalidSchema,
+			"Subject %s has no version left: the last one is %d", c.subject, math.MaxInt32)
 	}
+
 	id, err := r.view.idFor(c, registration.ID)
 	if err != nil {
 		return schemaValue{}, err
 	}
+
 	return schemaValue{
 		Subject:    c.subject.String(),
 		Version:    number,
@@ -224,6 +231,7 @@ func (r *Registry) incompatibilities(c *candidate, level Level, versions []*vers
 		if v.schema.Type != c.schema.Type {
 			return []string{fmt.Sprintf("version %d is a schema of type %s", v.number, v.schema.Type)}, nil
 		}
+
 		parsed, err := r.parse(c.subject.context, v.schema.Schema)
 		if err != nil {
 			return nil, fmt.Errorf("version %d of subject %s, with which the schema must be compatible, can't be used: %w",
@@ -271,7 +279,8 @@ func (v *view) idFor(c *candidate, given int) (int, error) {
 		return known[0].id, nil
 	}
 	if context.lastID == math.MaxInt32 {
-		return 0, schemas.Errorf(schemas.StoreFailed, "The context has no ids left: the highest one, %d, was given to a schema", math.MaxInt32)
+		return 0, schemas.Errorf(schemas.StoreFailed,
+			"The context has no ids left: the highest one, %d, was given to a schema", math.MaxInt32)
 	}
 	return context.lastID + 1, nil
 }

@@ -54,7 +54,8 @@ func (r *Registry) topic(ctx context.Context) (*table.Table, error) {
 		return opened, nil
 	}
 	if err := r.opening.Lock(ctx); err != nil {
-		return nil, schemas.Errorf(schemas.RegistryNotReady, "The schema registry still reads topic %s: %v", r.spec.Name, err)
+		return nil, schemas.Errorf(schemas.RegistryNotReady,
+			"The schema registry still reads topic %s: %v", r.spec.Name, err)
 	}
 	defer r.opening.Unlock()
 	if opened := r.opened.Load(); opened != nil {

@@ -337,14 +337,14 @@ func TestTheTopicOfAnotherRegistryIsTakenOver(t *testing.T) {
 // TestRecordsHaveTheBytesOfOtherRegistries holds the format of the topic. Keys must never change: an old record would stay
 // beside the new one for ever.
 func TestRecordsHaveTheBytesOfOtherRegistries(t *testing.T) {
-	row := schemaRow(schemaValue{
+	row := newSchemaRecord(schemaValue{
 		Subject: "people-value", Version: 2, ID: 7, Type: schemas.Avro, Schema: `{"type":"string","doc":"<a & b>"}`,
 		References: []schemas.Reference{{Name: "x", Subject: "y", Version: 1}},
 	})
 	for got, want := range map[string]string{
-		string(lastIDRow(".", 7).Key):   `{"keytype":"NOOP","subject":"__penstock_last_id","magic":0}`,
-		string(lastIDRow(".", 7).Value): `{"lastId":7}`,
-		string(row.Key):                 `{"keytype":"SCHEMA","subject":"people-value","version":2,"magic":1}`,
+		string(newLastIDRecord(".", 7).Key):   `{"keytype":"NOOP","subject":"__penstock_last_id","magic":0}`,
+		string(newLastIDRecord(".", 7).Value): `{"lastId":7}`,
+		string(row.Key):                       `{"keytype":"SCHEMA","subject":"people-value","version":2,"magic":1}`,
 		string(row.Value): `{"subject":"people-value","version":2,"id":7,"references":[{"name":"x","subject":"y","version":1}],` +
 			`"schema":"{\"type\":\"string\",\"doc\":\"<a & b>\"}","deleted":false}`,
 		string(recordKey{Type: levelRecord}.encode()):                    `{"keytype":"CONFIG","magic":0}`,

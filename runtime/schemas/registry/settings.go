@@ -9,8 +9,8 @@ import (
 
 // Settings belong to a subject, to a context such as ":.name:", or to everything if the subject is "".
 
-// Level returns the level that was set for a subject. If there is none, the error has the code SubjectHasNoLevel, but with
-// orInherited it returns the level of the context, or else the global one.
+// Level returns the level that was set for a subject. If there is none, the error has the code SubjectHasNoLevel, but
+// with orInherited it returns the level of the context, or else the global one.
 func (r *Registry) Level(ctx context.Context, subject string, orInherited bool) (Level, error) {
 	if err := r.readToEnd(ctx); err != nil {
 		return "", err
@@ -61,6 +61,7 @@ func (r *Registry) DeleteLevel(ctx context.Context, subject string) (Level, erro
 		if !ok && name != globalSettings {
 			return nil, subjectNotFound(name)
 		}
+
 		deleted = level
 		if !ok {
 			deleted = defaultLevel
@@ -107,7 +108,8 @@ func (r *Registry) SetMode(ctx context.Context, subject, text string, isForced b
 	name := parseSubject(subject)
 	err = r.change(ctx, func() ([]table.Record, error) {
 		if mode == Import && !isForced && r.view.hasSchemas(name) {
-			return nil, schemas.Errorf(schemas.NotPermitted, "Cannot import since found existing subjects; use force=true")
+			return nil, schemas.Errorf(schemas.NotPermitted,
+				"Cannot import since found existing subjects; use force=true")
 		}
 		return []table.Record{{
 			Key:   recordKey{Type: modeRecord, Subject: name.String()}.encode(),

@@ -16,7 +16,7 @@ const EveryContext = ":*:"
 // subjectName is the name of a subject with its context. In calls and in the topic it is written :.context:name, or
 // just name in the default context. A subject without a name stands for the whole context, which can have settings.
 type subjectName struct {
-	context string // begins with a point
+	context string // begins with a dot
 	name    string
 }
 
@@ -28,8 +28,8 @@ func parseSubject(text string) subjectName {
 	return subjectName{DefaultContext, text}
 }
 
-// Qualify returns the name of a subject with a context, unless it has one already. The context may be written name, .name or
-// :.name:.
+// Qualify returns the name of a subject with a context, unless it has one already. The context may be written name,
+// .name or :.name:.
 func Qualify(context, subject string) string {
 	if strings.HasPrefix(subject, ":.") || strings.HasPrefix(subject, EveryContext) {
 		return subject
@@ -51,13 +51,15 @@ func (s subjectName) isContext() bool { return s.name == "" }
 // globalSettings is the subject of the settings that hold for all contexts.
 var globalSettings = subjectName{DefaultContext, ""}
 
-// checkSubject returns an error if no schema can be registered under the name.
+// checkSubject parses the name of a subject. It returns an error if no schema can be registered under that name.
 func checkSubject(text string) (subjectName, error) {
 	s := parseSubject(text)
 	isReserved := s.name == "__GLOBAL" || s.name == "__EMPTY"
 	if s.name == "" || isReserved || strings.ContainsFunc(text, unicode.IsControl) {
 		return s, schemas.Errorf(schemas.InvalidSubject,
-			"The specified subject '%s' is not a valid subject. Subjects must not be empty or have control characters.", text)
+			"The specified subject '%s' is not a valid subject. Subjects must not be empty or have control "+
+				"characters.",
+			text)
 	}
 	return s, nil
 }

@@ -24,7 +24,7 @@ type view struct {
 	levels   map[subjectName]Level
 	modes    map[subjectName]Mode
 
-	// users has the versions that refer to a version, for versions that are referred to.
+	// users maps a version to the versions that refer to it.
 	users map[versionKey][]*version
 }
 
@@ -94,8 +94,8 @@ func (v *view) ensureContext(name string) *contextView {
 	return c
 }
 
-// apply changes the view by a record of the topic. A record that makes no sense is logged and ignored, as by
-// Confluent's registry: all others are still good.
+// apply changes the view by a record of the topic. An invalid record is logged and ignored, as in
+// Confluent's registry.
 func (v *view) apply(r *kgo.Record) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -118,6 +118,7 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 			v.removeVersion(name, key.Version)
 			return nil
 		}
+
 		decoded, err := decodeSchemaValue(value)
 		if err != nil {
 			return err
@@ -201,9 +202,10 @@ func (v *view) versionsLocked(name subjectName) []*version {
 }
 
 func (v *view) putVersion(name subjectName, value schemaValue) error {
-	isPossible := value.Version >= 1 && value.Version <= math.MaxInt32 && value.ID >= 0 && value.ID <= math.MaxInt32
-	if !isPossible || value.Schema == "" {
-		return fmt.Errorf("version %d with id %d and %d bytes of schema is impossible", value.Version, value.ID, len(value.Schema))
+	isInRange := value.Version >= 1 && value.Version <= math.MaxInt32 && value.ID >= 0 && value.ID <= math.MaxInt32
+	if !isInRange || value.Schema == "" {
+		return fmt.Errorf("version %d with id %d and %d bytes of schema is impossible",
+			value.Version, value.ID, len(value.Schema))
 	}
 	v.removeVersion(name, value.Version)
 
@@ -228,7 +230,7 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	return nil
 }
 
-// removeDeleted removes the deleted versions of a subject for good, or those of all subjects of a context.
+// removeDeleted removes the deleted versions of a subject permanently, or those of all subjects of a context.
 func (v *view) removeDeleted(name subjectName) {
 	candidates := slices.Clone(v.versionsLocked(name))
 	if name.isContext() {
@@ -261,7 +263,7 @@ func (v *view) deleteVersions(name subjectName, last int) {
 		}
 		value := version.value()
 		value.Deleted = true
-		_ = v.putVersion(name, value) // it was put before, so it makes sense
+		_ = v.putVersion(name, value) // can't fail: the same version was accepted before
 	}
 }
 
@@ -295,7 +297,7 @@ func referencedKey(context string, r schemas.Reference) versionKey {
 	return versionKey{name, r.Version}
 }
 
-// store returns the schema of a version. Versions with the same id share it.
+// store adds the schema of a version, or counts one more use if it is known with this id, and returns it.
 func (c *contextView) store(value schemaValue) *storedSchema {
 	schema := schemas.Schema{
 		Type:       cmp.Or(value.Type, schemas.Avro),
@@ -336,7 +338,7 @@ func (v *view) removeVersion(name subjectName, number int) {
 	context.release(removed.schema)
 }
 
-// release is called when a version that has the schema was removed. The last one takes the schema with it.
+// release drops one version's use of a schema, and removes the schema when no version uses it.
 func (c *contextView) release(s *storedSchema) {
 	s.versionCount--
 	if s.versionCount > 0 {
@@ -387,6 +389,7 @@ func (v *view) modeOf(name subjectName) Mode {
 	if v.modes[globalSettings] == ReadOnlyOverride {
 		return ReadOnlyOverride
 	}
+
 	for _, from := range []subjectName{name, {name.context, ""}, globalSettings} {
 		if mode, ok := v.modes[from]; ok {
 			return mode
