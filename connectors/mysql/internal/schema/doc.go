@@ -1,0 +1,2 @@
+// Package schema describes the tables of a MySQL or MariaDB server.
+package schema
