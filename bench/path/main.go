@@ -35,7 +35,7 @@ func main() {
 }
 
 func run(rows, rounds int, only string) error {
-	mysql, err := testenv.StartMySQL()
+	mysql, err := testenv.StartMySQL(testenv.FullSizeMySQL...)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,6 +21,9 @@ type MariaDB struct {
 	args    []string
 	process *process
 }
+
+// smallRedoLog makes a data directory of MariaDB cheap to copy.
+const smallRedoLog = "--innodb-log-file-size=24M"
 
 var sharedMariaDB sharedServer[*MariaDB]
 
@@ -38,17 +42,20 @@ func StartMariaDB(args ...string) (*MariaDB, error) {
 	if err != nil {
 		return nil, err
 	}
-	temp := filepath.Join(dir, "tmp") // not shared, since a server deletes all temporary tables there when it starts
-	if err := os.MkdirAll(temp, 0o755); err != nil {
+	installed, err := os.Stat(install)
+	if err != nil {
 		return nil, err
 	}
 
-	user := currentUser()
-	out, err := exec.Command(install, "--no-defaults", "--user="+user,
-		"--datadir="+filepath.Join(dir, "data"), "--tmpdir="+temp,
-		"--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve", "--force").CombinedOutput()
+	initArgs := []string{
+		"--no-defaults", "--user=" + currentUser(), "--auth-root-authentication-method=normal",
+		"--skip-test-db", "--skip-name-resolve", "--force", smallRedoLog,
+	}
+	err = createDataDir(dir, fmt.Sprint(installed.ModTime().Unix(), initArgs), func(dirArgs []string) *exec.Cmd {
+		return exec.Command(install, slices.Concat(initArgs, dirArgs)...)
+	})
 	if err != nil {
-		return nil, fmt.Errorf("initialising MariaDB: %w\n%s", err, out)
+		return nil, fmt.Errorf("initialising MariaDB: %w", err)
 	}
 	return s, s.Start()
 }
@@ -73,7 +80,7 @@ func (s *MariaDB) Start() error {
 		"--socket=" + s.Socket, "--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1",
 		"--pid-file=" + filepath.Join(s.Dir, "pid"),
 		"--log-bin=mysql-bin", "--binlog-format=ROW", "--binlog-row-image=FULL", "--server-id=1", "--skip-name-resolve",
-		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--character-set-server=utf8mb4",
+		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--character-set-server=utf8mb4", smallRedoLog,
 	}, s.args...)
 	p, err := start(filepath.Join(s.Dir, "log"), exec.Command(bin, args...))
 	if err != nil {

@@ -3,9 +3,13 @@ package testenv
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
@@ -14,18 +18,76 @@ import (
 // MySQL is a running server. Its user root has no password.
 type MySQL struct {
 	Port int
+	Dir  string // contains the data directory, which is called data
 
+	args    []string
 	process *process
 }
 
-// StartMySQL starts a new server. At first use it downloads MySQL, which takes some seconds. The caller has to stop it.
-func StartMySQL() (*MySQL, error) {
-	dir := TempDir("psmysql")
-	s := &MySQL{Port: FreePort()}
-	script := filepath.Join(Root(), "internal/testenv/parts/mysql/start.sh")
-	p, err := start(filepath.Join(dir, "log"), exec.Command("bash", script, filepath.Join(Cache(), "mysql"), dir, strconv.Itoa(s.Port)))
+// smallMySQL contains the arguments that make a server start fast and use little memory.
+var smallMySQL = []string{
+	"--innodb-buffer-pool-size=32M", "--innodb-log-buffer-size=4M", "--innodb-redo-log-capacity=16M",
+	"--innodb-doublewrite=OFF", "--innodb-flush-method=nosync", "--performance-schema=OFF",
+}
+
+// FullSizeMySQL contains the arguments that give a server MySQL's default settings again. Benchmarks use them.
+var FullSizeMySQL = []string{
+	"--innodb-buffer-pool-size=128M", "--innodb-log-buffer-size=64M", "--innodb-redo-log-capacity=100M",
+	"--innodb-doublewrite=ON", "--innodb-flush-method=O_DIRECT", "--performance-schema=ON",
+}
+
+var sharedMySQL sharedServer[*MySQL]
+
+// SharedMySQL returns a server that all tests of a package share. Its binary log has GTIDs and complete rows.
+func SharedMySQL(t testing.TB) *MySQL {
+	t.Helper()
+	return sharedMySQL.get(t, func() (*MySQL, error) { return StartMySQL() })
+}
+
+// StartMySQL starts a new server with a uuid of its own. args are added to its command line. At first use it downloads
+// MySQL, which takes some seconds. The caller has to stop it.
+func StartMySQL(args ...string) (*MySQL, error) {
+	s := &MySQL{Port: FreePort(), Dir: TempDir("psmysql"), args: args}
+	version, err := mysqld("--version").CombinedOutput()
 	if err != nil {
+		return nil, fmt.Errorf("installing MySQL: %w\n%s", err, version)
+	}
+
+	initArgs := append([]string{"--initialize-insecure"}, smallMySQL...)
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "--lower-case-table-names") { // can't be changed later
+			initArgs = append(initArgs, arg)
+		}
+	}
+	err = createDataDir(s.Dir, fmt.Sprint(string(version), initArgs), func(dirArgs []string) *exec.Cmd {
+		return mysqld(slices.Concat(initArgs, dirArgs)...)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("initialising MySQL: %w", err)
+	}
+
+	if err := os.Remove(filepath.Join(s.Dir, "data", "auto.cnf")); err != nil { // contains the uuid
 		return nil, err
+	}
+	return s, s.Start()
+}
+
+func mysqld(args ...string) *exec.Cmd {
+	script := filepath.Join(Root(), "internal/testenv/parts/mysql/mysqld.sh")
+	return exec.Command("bash", append([]string{script, filepath.Join(Cache(), "mysql")}, args...)...)
+}
+
+// Start starts the server. After Stop or Kill it has the same port and the same data again.
+func (s *MySQL) Start() error {
+	args := slices.Concat(dataDirArgs(s.Dir), smallMySQL, []string{
+		"--socket=" + filepath.Join(s.Dir, "s.sock"), "--pid-file=" + filepath.Join(s.Dir, "pid"),
+		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--mysqlx=OFF", "--secure-file-priv=NULL",
+		"--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON",
+		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0",
+	}, s.args)
+	p, err := start(filepath.Join(s.Dir, "log"), mysqld(args...))
+	if err != nil {
+		return err
 	}
 	s.process = p
 
@@ -35,7 +97,7 @@ func StartMySQL() (*MySQL, error) {
 	if err != nil {
 		p.kill()
 	}
-	return s, err
+	return err
 }
 
 // Exec runs SQL statements.
@@ -55,3 +117,6 @@ func (s *MySQL) Exec(statements ...string) error {
 
 // Stop ends the server.
 func (s *MySQL) Stop() { s.process.stop(20 * time.Second) }
+
+// Kill ends the server with SIGKILL.
+func (s *MySQL) Kill() { s.process.kill() }

@@ -1,10 +1,12 @@
 #!/bin/bash
-# start.sh CACHE DATA PORT   a MySQL on 127.0.0.1:PORT, with the socket DATA/s.sock and the user root without a password.
+# mysqld.sh CACHE ARGUMENT...   runs MySQL's server with the arguments.
 #
 # MySQL is not in Debian's stable suites. So the packages of sid are unpacked into CACHE, at first use, and run with the C
 # library they came with; the system is not touched. The pid of this script becomes the server's.
 set -euo pipefail
-cache=$(mkdir -p "$1" && cd "$1" && pwd); data=$(mkdir -p "$2" && cd "$2" && pwd); port=$3
+cache=$(mkdir -p "$1" && cd "$1" && pwd); shift
+
+exec 9> "$cache/.lock"; flock 9 # only one process downloads
 
 if [ ! -e "$cache/.ok" ]; then
   mirror=$(awk '/^URIs:/{print $2; exit}' /etc/apt/sources.list.d/*.sources 2> /dev/null || true)
@@ -20,11 +22,9 @@ if [ ! -e "$cache/.ok" ]; then
   rm -rf "$cache/apt"
   touch "$cache/.ok"
 fi
+exec 9>&-
 
 root=$cache/root; libraries=$root/usr/lib/x86_64-linux-gnu
-run=("$libraries/ld-linux-x86-64.so.2" --library-path "$libraries:$root/usr/lib/mysql/private" "$root/usr/sbin/mysqld"
-  --no-defaults "--user=$(id -un)" "--basedir=$root/usr" "--lc-messages-dir=$root/usr/share/mysql" "--character-sets-dir=$root/usr/share/mysql/charsets"
-  "--plugin-dir=$root/usr/lib/mysql/plugin" "--datadir=$data/data")
-[ -d "$data/data" ] || "${run[@]}" --initialize-insecure
-exec "${run[@]}" --secure-file-priv=NULL "--socket=$data/s.sock" "--pid-file=$data/pid" "--port=$port" --bind-address=127.0.0.1 --mysqlx=OFF \
-  --server-id=1 --gtid-mode=ON --enforce-gtid-consistency=ON --innodb-flush-log-at-trx-commit=0 --sync-binlog=0
+exec "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries:$root/usr/lib/mysql/private" "$root/usr/sbin/mysqld" \
+  --no-defaults "--user=$(id -un)" "--basedir=$root/usr" "--lc-messages-dir=$root/usr/share/mysql" \
+  "--character-sets-dir=$root/usr/share/mysql/charsets" "--plugin-dir=$root/usr/lib/mysql/plugin" "$@"
