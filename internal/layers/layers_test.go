@@ -25,6 +25,9 @@ var allowed = map[string][]string{
 	"worker":                {"runtime", "rest/api", "connect-api"},
 	"rest":                  {"worker", "runtime", "rest/api", "connect-api", "broker"},
 	"cmd/penstock":          {"rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
+
+	// A layer of its own, so that only tests can import it.
+	"connectors/mysql/internal/mysqltest": {"connect-api", "internal/testenv"},
 }
 
 // within orders packages of one folder: each may import only those before it in its list, and folders not listed
@@ -138,7 +141,7 @@ func mayImport(from, layer, to string) bool {
 		return position(order, to) < position(order, from) || position(order, to) < 0
 	}
 	for _, a := range allowed[layer] {
-		if target == a || strings.HasPrefix(target, a+"/") {
+		if to == a || target == a || strings.HasPrefix(target, a+"/") {
 			return true
 		}
 	}

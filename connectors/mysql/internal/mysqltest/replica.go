@@ -1,0 +1,130 @@
+package mysqltest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Replica contains the tables that result from change events. The zero value is empty and strict: a before image must
+// equal the replica's row, and only an incremental snapshot may send a row that exists.
+//
+// DDL changes rows without events. So two rows are compared only in the columns that have the same name and schema in
+// both. A replica can't follow a table that is renamed, is dropped, or gets another key.
+type Replica struct {
+	AllowRepeats bool // events overwrite and delete rows without any check
+
+	rows map[rowKey][]*connectapi.Struct // only a table without a key has several rows under one rowKey
+}
+
+type rowKey struct{ table, key string }
+
+// Apply applies the change events among the records. It stops at the first one that does not fit the replica.
+func (r *Replica) Apply(records ...Record) error {
+	if r.rows == nil {
+		r.rows = map[rowKey][]*connectapi.Struct{}
+	}
+
+	for i, record := range records {
+		if err := r.apply(record); err != nil {
+			return fmt.Errorf("applying record %d (op %s on %s): %w", i, record.Op(), record.Table(), err)
+		}
+	}
+	return nil
+}
+
+func (r *Replica) apply(event Record) error {
+	key := rowKey{table: event.Table(), key: FormatRow(event.Key)}
+	switch event.Op() {
+	case "r", "c":
+		return r.insert(key, event)
+	case "u":
+		if err := r.remove(key, event); err != nil {
+			return err
+		}
+		return r.insert(key, event)
+	case "d":
+		return r.remove(key, event)
+	case "t":
+		for other := range r.rows {
+			if other.table == key.table {
+				delete(r.rows, other)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Replica) insert(key rowKey, event Record) error {
+	if event.Key == nil || len(r.rows[key]) == 0 {
+		r.rows[key] = append(r.rows[key], event.After())
+		return nil
+	}
+
+	if !r.AllowRepeats && Field(event.Value, "source", "snapshot") != "incremental" {
+		return fmt.Errorf("the row %s exists already", key.key)
+	}
+	r.rows[key][0] = event.After()
+	return nil
+}
+
+func (r *Replica) remove(key rowKey, event Record) error {
+	rows := r.rows[key]
+	i := indexOfRow(rows, event.Before())
+	switch {
+	case i >= 0:
+		r.rows[key] = slices.Delete(rows, i, i+1)
+	case r.AllowRepeats:
+		if event.Key != nil {
+			delete(r.rows, key)
+		}
+	case len(rows) == 1:
+		return fmt.Errorf("the before image is %.300s, but the row is %.300s", FormatRow(event.Before()), FormatRow(rows[0]))
+	default:
+		return fmt.Errorf("the row %.300s does not exist", FormatRow(event.Before()))
+	}
+	return nil
+}
+
+// Compare returns an error that shows some of the rows in which r differs from want, or nil if there are none.
+func (r *Replica) Compare(want *Replica) error {
+	return errors.Join(r.rowsNotIn(want, "unexpected"), want.rowsNotIn(r, "missing"))
+}
+
+func (r *Replica) rowsNotIn(other *Replica, label string) error {
+	const maxShown = 5
+	var errs []error
+	for key, rows := range r.rows {
+		unmatched := slices.Clone(other.rows[key])
+		for _, row := range rows {
+			if i := indexOfRow(unmatched, row); i >= 0 {
+				unmatched = slices.Delete(unmatched, i, i+1)
+			} else if len(errs) < maxShown {
+				errs = append(errs, fmt.Errorf("%s row in %s: %.300s", label, key.table, FormatRow(row)))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func indexOfRow(rows []*connectapi.Struct, row *connectapi.Struct) int {
+	return slices.IndexFunc(rows, func(other *connectapi.Struct) bool { return isSameRow(row, other) })
+}
+
+// isSameRow reports whether two rows have the same values in the columns that they have in common.
+func isSameRow(a, b *connectapi.Struct) bool {
+	if a == nil || b == nil {
+		return false
+	}
+
+	for _, field := range a.Schema().Fields() {
+		other, ok := b.Schema().Field(field.Name)
+		isCommon := ok && field.Schema.Equal(other.Schema)
+		if isCommon && !connectapi.EqualValues(a.At(field.Index), b.At(other.Index)) {
+			return false
+		}
+	}
+	return true
+}

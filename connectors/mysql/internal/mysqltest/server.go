@@ -1,0 +1,194 @@
+package mysqltest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// Flavor is a kind of server.
+type Flavor string
+
+// The flavors have the names that events use for them.
+const (
+	MySQL   Flavor = "mysql"
+	MariaDB Flavor = "mariadb"
+)
+
+// Flavors lists all flavors.
+var Flavors = []Flavor{MySQL, MariaDB}
+
+// Process controls a server's process. After Stop or Kill, Start starts it with the same port and data.
+type Process interface {
+	Start() error
+	Stop()
+	Kill()
+}
+
+// Server is a real server on 127.0.0.1. Its user root has no password.
+type Server struct {
+	Process
+	Flavor Flavor
+	Port   int
+
+	dir string
+}
+
+// SharedServer returns a server that all tests of a package share.
+func SharedServer(t testing.TB, flavor Flavor) *Server {
+	t.Helper()
+	s := &Server{Flavor: flavor}
+	if flavor == MySQL {
+		shared := testenv.SharedMySQL(t)
+		s.Process, s.Port, s.dir = shared, shared.Port, shared.Dir
+	} else {
+		shared := testenv.SharedMariaDB(t)
+		s.Process, s.Port, s.dir = shared, shared.Port, shared.Dir
+	}
+
+	s.createMarkerTable(t)
+	return s
+}
+
+// StartServer starts a server that lives until the test ends. args are added to its command line.
+func StartServer(t testing.TB, flavor Flavor, args ...string) *Server {
+	t.Helper()
+	testenv.NeedServers(t)
+	s := &Server{Flavor: flavor}
+	if flavor == MySQL {
+		started, err := testenv.StartMySQL(args...)
+		must(t, err)
+		s.Process, s.Port, s.dir = started, started.Port, started.Dir
+	} else {
+		started, err := testenv.StartMariaDB(args...)
+		must(t, err)
+		s.Process, s.Port, s.dir = started, started.Port, started.Dir
+	}
+	t.Cleanup(func() {
+		s.Kill()
+		_ = os.RemoveAll(s.dir)
+	})
+
+	s.createMarkerTable(t)
+	return s
+}
+
+// Addr returns the server's host and port.
+func (s *Server) Addr() string {
+	return "127.0.0.1:" + strconv.Itoa(s.Port)
+}
+
+// Exec runs statements in a new session. If there is an error, the test fails.
+func (s *Server) Exec(t testing.TB, statements ...string) {
+	t.Helper()
+	session := s.Session(t)
+	defer session.Close()
+	session.Exec(statements...)
+}
+
+// Query runs a query in a new session, see [Session.Query].
+func (s *Server) Query(t testing.TB, query string) [][]string {
+	t.Helper()
+	session := s.Session(t)
+	defer session.Close()
+	return session.Query(query)
+}
+
+// Backup stops the server, copies its data and its binary log, and starts it again. It returns the folder of the copy.
+func (s *Server) Backup(t testing.TB) string {
+	t.Helper()
+	backup := t.TempDir()
+	s.Stop()
+	must(t, os.CopyFS(backup, os.DirFS(filepath.Join(s.dir, "data"))))
+	must(t, s.Start())
+	return backup
+}
+
+// Restore restarts the server with the files of a backup.
+func (s *Server) Restore(t testing.TB, backup string) {
+	t.Helper()
+	data := filepath.Join(s.dir, "data")
+	s.Kill()
+	must(t, os.RemoveAll(data))
+	must(t, os.CopyFS(data, os.DirFS(backup)))
+	must(t, s.Start())
+}
+
+// KillConnections ends all connections of clients. These include the threads that sent the binary log to a task, which
+// the server keeps for a while after the task has ended.
+func (s *Server) KillConnections(t testing.TB) {
+	t.Helper()
+	const others = `SELECT id FROM information_schema.processlist
+		WHERE id <> CONNECTION_ID() AND user NOT IN ('system user', 'event_scheduler')`
+	session := s.Session(t)
+	defer session.Close()
+
+	testenv.Eventually(t, defaultTimeout, "all connections end", func() bool {
+		rows := session.Query(others)
+		for _, row := range rows {
+			_ = session.Try("KILL " + row[0]) // it may have ended meanwhile
+		}
+		return len(rows) == 0
+	})
+}
+
+// ResetLog deletes the binary log and the GTID state, so that both begin again.
+func (s *Server) ResetLog(t testing.TB) {
+	t.Helper()
+	if s.Flavor == MySQL {
+		s.Exec(t, "RESET BINARY LOGS AND GTIDS")
+	} else {
+		s.Exec(t, "RESET MASTER")
+	}
+}
+
+// PurgeLog begins a new file of the binary log, and deletes all others. It waits while a connection reads one of them.
+func (s *Server) PurgeLog(t testing.TB) {
+	t.Helper()
+	s.Exec(t, "FLUSH BINARY LOGS")
+	testenv.Eventually(t, defaultTimeout, "the binary log is purged", func() bool {
+		files := s.Query(t, "SHOW BINARY LOGS")
+		s.Exec(t, "FLUSH LOCAL ENGINE LOGS", fmt.Sprintf("PURGE BINARY LOGS TO '%s'", files[len(files)-1][0]))
+		return len(files) == 1
+	})
+}
+
+// StartReplica starts a server with the id 2 that replicates the whole binary log of s by GTID.
+func (s *Server) StartReplica(t testing.TB) *Server {
+	t.Helper()
+	logUpdates := "--log-replica-updates"
+	connect := "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=%d, SOURCE_USER='root', SOURCE_AUTO_POSITION=1"
+	if s.Flavor == MariaDB {
+		logUpdates = "--log-slave-updates"
+		connect = "CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER='root', MASTER_USE_GTID=slave_pos"
+	}
+
+	replica := StartServer(t, s.Flavor, "--server-id=2", logUpdates)
+	replica.Exec(t, fmt.Sprintf(connect, s.Port), "START REPLICA")
+	return replica
+}
+
+// AwaitReplication waits until s has applied all transactions of its primary.
+func (s *Server) AwaitReplication(t testing.TB, primary *Server) {
+	t.Helper()
+	executed, await := "SELECT @@global.gtid_executed", "SELECT WAIT_FOR_EXECUTED_GTID_SET('%s', 30)"
+	if s.Flavor == MariaDB {
+		executed, await = "SELECT @@gtid_binlog_pos", "SELECT MASTER_GTID_WAIT('%s', 30)"
+	}
+
+	gtids := primary.Query(t, executed)[0][0]
+	if s.Query(t, fmt.Sprintf(await, gtids))[0][0] != "0" {
+		t.Fatalf("the replica has not reached %s: %v", gtids, s.Query(t, "SHOW REPLICA STATUS"))
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

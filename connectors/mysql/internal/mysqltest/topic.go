@@ -1,0 +1,61 @@
+package mysqltest
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Topic returns the records of a raw topic.
+func (c *Connector) Topic(topic string) []connectapi.Record {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.topics[topic])
+}
+
+// Append adds a record to a raw topic, such as a signal or an entry of Debezium's schema history.
+func (c *Connector) Append(topic string, key, value []byte) {
+	c.update(func() { c.appendRaw(topic, key, value) })
+}
+
+// DeleteTopic deletes a raw topic.
+func (c *Connector) DeleteTopic(topic string) {
+	c.update(func() { delete(c.topics, topic) })
+}
+
+// appendRaw adds a record to a raw topic. The caller holds mu.
+func (c *Connector) appendRaw(topic string, key, value []byte) {
+	c.topics[topic] = append(c.topics[topic], connectapi.Record{
+		Topic:  topic,
+		Offset: int64(len(c.topics[topic])),
+		Key:    connectapi.NewValue(connectapi.OptionalBytesSchema, bytes.Clone(key)),
+		Value:  connectapi.NewValue(connectapi.OptionalBytesSchema, bytes.Clone(value)),
+	})
+}
+
+// ReadTopic returns the records of a raw topic. A topic that does not exist is empty.
+func (s *sourceContext) ReadTopic(ctx context.Context, topic string, follow bool) iter.Seq2[connectapi.Record, error] {
+	return func(yield func(connectapi.Record, error) bool) {
+		offset := 0
+		for {
+			changed := s.connector.nextChange()
+			for records := s.connector.Topic(topic); offset < len(records); offset++ {
+				if !yield(records[offset], nil) {
+					return
+				}
+			}
+			if !follow {
+				return
+			}
+
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
