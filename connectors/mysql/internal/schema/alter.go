@@ -1,0 +1,373 @@
+package schema
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+)
+
+// alteration contains the clauses of an ALTER TABLE or the elements of a CREATE TABLE.
+//
+// The server applies all clauses at once. An old name means the column as it was before the statement, so two columns
+// can swap their names. New indexes and AFTER use the names that columns have after the statement.
+type alteration struct {
+	dialect      Dialect
+	isFromServer bool // the result of SHOW CREATE TABLE, whose indexes are final
+
+	columns        []columnSpec // added or changed
+	droppedColumns []dropSpec
+	renamedColumns []renameSpec
+	defaults       []defaultSpec
+
+	addedIndexes       []indexSpec
+	droppedIndexes     []dropSpec
+	renamedIndexes     []renameSpec
+	addedConstraints   []string
+	droppedConstraints []dropSpec
+
+	addedPeriod     Period
+	droppedPeriod   string
+	addsVersioning  bool
+	dropsVersioning bool
+
+	// These are zero if the statement does not set them.
+	newID      TableID
+	charset    string
+	convertTo  string
+	engine     string
+	comment    *string
+	isSequence *bool
+}
+
+// columnSpec is a column as a statement defines it.
+type columnSpec struct {
+	Column
+	labels []token // binary ones cannot be decoded until the character set is known
+
+	oldName       string // empty for ADD
+	isConditional bool   // IF EXISTS, or IF NOT EXISTS for ADD
+	isFirst       bool
+	after         string
+
+	isPrimary    bool
+	isUnique     bool
+	hasReference bool
+	constraint   string // the name of the reference
+	isVersioned  bool
+
+	saysNull          bool
+	hasOnUpdate       bool
+	isLegacyTimestamp bool
+}
+
+func (spec *columnSpec) makeSerial() {
+	spec.IsNullable, spec.IsAutoIncrement, spec.isUnique = false, true, true
+}
+
+type dropSpec struct {
+	name       string
+	ifExists   bool
+	mayBeIndex bool // DROP CONSTRAINT
+}
+
+type renameSpec struct {
+	from, to string
+	ifExists bool
+}
+
+type defaultSpec struct {
+	column   string
+	value    Default
+	ifExists bool
+}
+
+// draftColumn is a column while an alteration is applied.
+type draftColumn struct {
+	Column
+	oldName string      // empty if the column is new
+	spec    *columnSpec // nil if the statement does not define the column
+}
+
+type draftColumns []draftColumn
+
+func (d draftColumns) find(name string) int {
+	return slices.IndexFunc(d, func(c draftColumn) bool { return isSameName(c.Name, name) })
+}
+
+func (d draftColumns) findOld(name string) int {
+	return slices.IndexFunc(d, func(c draftColumn) bool { return isSameName(c.oldName, name) })
+}
+
+// successor returns the name of the column that takes the place of an old one in indexes, or the empty string. That is
+// the first column that had the name before, or is new with it.
+func (d draftColumns) successor(name string) string {
+	for _, c := range d {
+		if isSameName(cmp.Or(c.oldName, c.Name), name) {
+			return c.Name
+		}
+	}
+
+	return ""
+}
+
+func missingColumn(name string) error {
+	return fmt.Errorf("column %s is not known", name)
+}
+
+func (a *alteration) isEmpty() bool {
+	return reflect.DeepEqual(a, &alteration{dialect: a.dialect})
+}
+
+// apply returns the table that the alteration makes of an old one.
+func (a *alteration) apply(old *Table, databaseCharset string) (*Table, error) {
+	t := old.cloneAs(cmp.Or(a.newID, old.ID))
+	a.applyOptions(t, databaseCharset)
+
+	columns, err := a.changeColumns(old)
+	if err != nil {
+		return nil, err
+	}
+	if columns, err = a.placeColumns(old, columns); err != nil {
+		return nil, err
+	}
+	if err := a.resolveColumns(t, columns, databaseCharset); err != nil {
+		return nil, err
+	}
+	if err := a.applyDefaults(t, columns); err != nil {
+		return nil, err
+	}
+
+	a.applyVersioning(t, old)
+	if err := a.applyPeriod(t, columns); err != nil {
+		return nil, err
+	}
+	if err := a.applyIndexes(t, old, columns); err != nil {
+		return nil, err
+	}
+
+	return t, nil
+}
+
+func (a *alteration) applyOptions(t *Table, databaseCharset string) {
+	t.Engine = cmp.Or(a.engine, t.Engine)
+	if a.comment != nil {
+		t.Comment = *a.comment
+	}
+	if a.isSequence != nil {
+		t.IsSequence = *a.isSequence
+	}
+
+	t.Charset = cmp.Or(a.charset, a.convertTo, t.Charset)
+	if t.Charset == inheritedCharset {
+		t.Charset = databaseCharset
+	}
+	if t.IsSequence {
+		t.Charset = "" // the server does not show it
+	}
+}
+
+// changeColumns drops, changes and renames the columns that exist, each at its place.
+func (a *alteration) changeColumns(old *Table) (draftColumns, error) {
+	var columns draftColumns
+	for _, c := range old.visibleColumns() {
+		columns = append(columns, draftColumn{Column: c, oldName: c.Name})
+	}
+
+	for _, drop := range a.droppedColumns {
+		if i := columns.findOld(drop.name); i >= 0 {
+			columns = slices.Delete(columns, i, i+1)
+		} else if !drop.ifExists {
+			return nil, missingColumn(drop.name)
+		}
+	}
+
+	for n, spec := range a.columns {
+		if i := columns.findOld(spec.oldName); i >= 0 && columns[i].spec == nil {
+			columns[i].Name, columns[i].spec = spec.Name, &a.columns[n]
+		}
+	}
+
+	for _, rename := range a.renamedColumns {
+		if i := columns.findOld(rename.from); i >= 0 {
+			columns[i].Name = rename.to
+		} else if !rename.ifExists {
+			return nil, missingColumn(rename.from)
+		}
+	}
+
+	return columns, nil
+}
+
+// placeColumns adds and moves columns, in the order of the statement.
+func (a *alteration) placeColumns(old *Table, columns draftColumns) (draftColumns, error) {
+	var defined []string
+	for n := range a.columns {
+		spec := &a.columns[n]
+		if spec.isSkipped(old, defined) {
+			continue
+		}
+		defined = append(defined, spec.Name)
+
+		column := draftColumn{Column: spec.Column, spec: spec}
+		place := len(columns)
+		if i := slices.IndexFunc(columns, func(c draftColumn) bool { return c.spec == spec }); i >= 0 {
+			column, place = columns[i], i
+			columns = slices.Delete(columns, i, i+1)
+		} else if spec.oldName != "" {
+			// MariaDB can change a column that the same statement has added.
+			if i = columns.find(spec.Name); i < 0 || columns[i].oldName != "" {
+				return nil, missingColumn(spec.oldName)
+			}
+			columns = slices.Delete(columns, i, i+1)
+			place--
+		}
+
+		if spec.isFirst {
+			place = 0
+		} else if spec.after != "" {
+			if place = columns.find(spec.after) + 1; place == 0 {
+				return nil, missingColumn(spec.after)
+			}
+		}
+		columns = slices.Insert(columns, place, column)
+	}
+
+	return columns, nil
+}
+
+// isSkipped evaluates IF EXISTS and IF NOT EXISTS. Both look at the old table, even if the statement drops the column.
+// The latter also looks at the columns that the statement has defined so far.
+func (spec *columnSpec) isSkipped(old *Table, defined []string) bool {
+	switch {
+	case !spec.isConditional:
+		return false
+	case spec.oldName != "":
+		return old.Column(spec.oldName) < 0
+	default:
+		return old.Column(spec.Name) >= 0 || indexOfName(defined, spec.Name) >= 0
+	}
+}
+
+// resolveColumns gives the columns their final types and character sets, and stores them in the table.
+func (a *alteration) resolveColumns(t *Table, columns draftColumns, databaseCharset string) error {
+	if len(columns) == 0 {
+		return errors.New("the table has no columns")
+	}
+
+	convertTo := a.convertTo
+	if convertTo == inheritedCharset {
+		if convertTo = databaseCharset; convertTo == "" {
+			return errors.New("the character set of the database is not known")
+		}
+	}
+
+	t.Columns = make([]Column, 0, len(columns))
+	for _, c := range columns {
+		if t.Column(c.Name) >= 0 {
+			return fmt.Errorf("column %s exists already", c.Name)
+		}
+
+		if c.spec != nil {
+			spec := *c.spec
+			if spec.Charset != binaryCharset {
+				spec.Charset = cmp.Or(convertTo, spec.Charset)
+			}
+
+			var err error
+			if c.Column, err = spec.resolve(a.dialect, t.Charset); err != nil {
+				return err
+			}
+		} else if convertTo != "" {
+			c.convert(convertTo)
+		}
+
+		t.Columns = append(t.Columns, c.Column)
+	}
+
+	return nil
+}
+
+// applyDefaults applies SET DEFAULT and DROP DEFAULT, and adds the implicit defaults of legacy timestamps.
+func (a *alteration) applyDefaults(t *Table, columns draftColumns) error {
+	for _, change := range a.defaults {
+		i := columns.findOld(change.column)
+		if i < 0 {
+			i = columns.find(change.column)
+		}
+
+		if i >= 0 {
+			t.Columns[i].Default = change.value
+		} else if !change.ifExists {
+			return missingColumn(change.column)
+		}
+	}
+
+	firstTimestamp := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Type == "timestamp" })
+	for i, c := range columns {
+		if c.spec == nil || !c.spec.isLegacyTimestamp || t.Columns[i].Default.Kind != NoDefault {
+			continue
+		}
+
+		t.Columns[i].Default = Default{StringDefault, "0000-00-00 00:00:00"}
+		if i == firstTimestamp && !c.spec.hasOnUpdate {
+			t.Columns[i].Default = Default{Kind: NowDefault}
+		}
+	}
+
+	return nil
+}
+
+// applyVersioning adds the implicit columns of a system-versioned table. They always follow all visible columns.
+func (a *alteration) applyVersioning(t, old *Table) {
+	isVersioned := (a.addsVersioning || old.hasRowEnd()) && !a.dropsVersioning
+	if isVersioned && !t.hasRowEnd() {
+		t.Columns = append(t.Columns, implicitVersionColumns()...)
+	}
+}
+
+func (t *Table) hasRowEnd() bool {
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.IsRowEnd })
+}
+
+func implicitVersionColumns() []Column {
+	start := Column{
+		Name:        "row_start",
+		Type:        "timestamp",
+		Length:      NoLength,
+		Scale:       6,
+		IsGenerated: true,
+		IsHidden:    true,
+	}
+
+	end := start
+	end.Name, end.IsRowEnd = "row_end", true
+
+	return []Column{start, end}
+}
+
+// applyPeriod adds, drops or keeps the application-time period, whose columns are NOT NULL.
+func (a *alteration) applyPeriod(t *Table, columns draftColumns) error {
+	if t.Period.Name == "" || isSameName(t.Period.Name, a.droppedPeriod) {
+		t.Period = a.addedPeriod
+	} else {
+		t.Period.Start, t.Period.End = columns.successor(t.Period.Start), columns.successor(t.Period.End)
+	}
+
+	if t.Period.Name == "" {
+		return nil
+	}
+
+	for _, name := range []*string{&t.Period.Start, &t.Period.End} {
+		i := t.Column(*name)
+		if i < 0 {
+			return missingColumn(*name)
+		}
+
+		*name = t.Columns[i].Name
+		t.Columns[i].IsNullable = false
+	}
+
+	return nil
+}

@@ -1,0 +1,137 @@
+package schema
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+)
+
+// Check returns an error if the rows that follow a table map were not written under this definition. It compares
+// whatever the map contains, which depends on binlog_row_metadata. charsetOf returns the character set of a collation,
+// or the empty string if it is not known.
+func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uint64) string) error {
+	columns, err := readTableMap(m, charsetOf)
+	if err != nil {
+		return err
+	}
+
+	if len(columns) < len(t.Columns) || !t.explainsHiddenColumns(columns[len(t.Columns):]) {
+		least, _ := t.countHiddenColumns()
+		return fmt.Errorf("the binary log has %d columns, but the definition has %d",
+			len(columns), len(t.Columns)+least)
+	}
+
+	compare := (*loggedColumn).compareExactly
+	if t.IsApproximate {
+		compare = (*loggedColumn).compare
+	}
+
+	for i := range t.Columns {
+		if err := compare(&columns[i], &t.Columns[i]); err != nil {
+			return fmt.Errorf("column %d is defined as %s, but in the binary log %w", i+1, t.Columns[i].describe(), err)
+		}
+	}
+
+	return nil
+}
+
+// explainsHiddenColumns reports whether the columns that follow those of the table can belong to its indexes.
+func (t *Table) explainsHiddenColumns(hidden []loggedColumn) bool {
+	mayHaveExpressions := t.IsApproximate || slices.ContainsFunc(t.Indexes, func(index Index) bool {
+		return slices.ContainsFunc(index.Parts, IndexPart.isExpression)
+	})
+
+	for _, c := range hidden {
+		const digestLength = 32 // early versions of MySQL 8 name a hidden column with an MD5 digest
+
+		isUsersColumn := c.Name != "" && !c.hasInternalName() && len(c.Name) != digestLength
+		if isUsersColumn || c.Type != "bigint" && !mayHaveExpressions {
+			return false
+		}
+	}
+
+	if t.IsApproximate {
+		// If versioning went unnoticed, old versions of rows would be taken for new rows.
+		return !endsWithVersionColumns(hidden[:min(len(hidden), 2)])
+	}
+
+	least, most := t.countHiddenColumns()
+
+	return len(hidden) >= least && len(hidden) <= most
+}
+
+// compare checks what decides the meaning of a column's values.
+func (c *loggedColumn) compare(defined *Column) error {
+	switch {
+	case c.Name != "" && !isSameName(c.Name, defined.Name):
+		return fmt.Errorf("its name is %s", c.Name)
+	case !c.hasTypeOf(defined):
+		return fmt.Errorf("it is stored as %s", cmp.Or(c.Type, "an unknown type"))
+	case c.Scale != NoLength && c.Scale != max(defined.Scale, 0):
+		return fmt.Errorf("its scale is %d", c.Scale)
+	case c.hasSign && c.IsUnsigned && !defined.IsUnsigned:
+		return errors.New("it is unsigned")
+	case c.hasSign && !c.IsUnsigned && defined.IsUnsigned:
+		return errors.New("it is signed")
+	case c.Charset != "" && c.Charset != cmp.Or(defined.Charset, binaryCharset):
+		return fmt.Errorf("its character set is %s", c.Charset)
+	case c.Labels != nil && !slices.EqualFunc(c.Labels, defined.Labels, isSameLabel):
+		return fmt.Errorf("its labels are %q instead of %q", c.Labels, defined.Labels)
+	default:
+		return nil
+	}
+}
+
+// compareExactly also checks the length and whether the column may be null.
+func (c *loggedColumn) compareExactly(defined *Column) error {
+	if err := c.compare(defined); err != nil {
+		return err
+	}
+
+	// Whether a timestamp is NOT NULL depends on a setting that older servers and Debezium do not record.
+	mayBeLegacy := c.Type == "timestamp"
+
+	switch {
+	case c.Length != NoLength && c.Length != defined.loggedLength():
+		return fmt.Errorf("its size is %d instead of %d", c.Length, defined.loggedLength())
+	case c.IsNullable && !defined.IsNullable:
+		return errors.New("it may be null")
+	case !c.IsNullable && defined.IsNullable && !mayBeLegacy:
+		return errors.New("it is NOT NULL")
+	default:
+		return nil
+	}
+}
+
+func (c *loggedColumn) hasTypeOf(defined *Column) bool {
+	switch {
+	case defined.Type == "vector" && c.Type == "varchar": // as MariaDB logs it
+		return true
+	case defined.family() == labelFamily && c.isUncertain:
+		return c.Type == "char"
+	default:
+		return dataTypes[c.Type].code == dataTypes[defined.Type].code
+	}
+}
+
+// loggedLength returns the Length that the column has as a loggedColumn.
+func (c *Column) loggedLength() int {
+	switch {
+	case c.isLongString(), c.family() == packedFamily:
+		return dataTypes[c.Type].size
+	case c.Type == "vector":
+		return c.Length * bytesPerDimension
+	default:
+		return c.Length * charsetWidth(c.Charset)
+	}
+}
+
+// isSameLabel compares labels, unless one has lost characters. The server puts question marks in place of those that
+// the column's character set lacks, and SHOW CREATE TABLE in place of those that need four bytes.
+func isSameLabel(a, b string) bool {
+	return a == b || strings.ContainsAny(a+b, "?\ufffd")
+}

@@ -1,0 +1,65 @@
+package schema
+
+import "strings"
+
+// Dialect contains the properties of a server that decide what a statement means.
+type Dialect struct {
+	IsMariaDB      bool
+	Version        int    // 90704 is 9.7.4; 0 stands for the newest
+	LowerCaseNames int    // lower_case_table_names
+	Charset        string // character_set_server
+}
+
+// Session contains the settings of the session that ran a statement.
+type Session struct {
+	Database         string
+	SQLMode          uint64 // as in a query event
+	ServerCharset    string // if empty, that of the dialect
+	LegacyTimestamps bool   // explicit_defaults_for_timestamp is OFF
+}
+
+// These are the bits of sql_mode that change the meaning of DDL.
+const (
+	modeRealAsFloat        = 1 << 0
+	modeANSIQuotes         = 1 << 2
+	modeOracle             = 1 << 9
+	modeMSSQL              = 1 << 10
+	modeMaxDB              = 1 << 12
+	modeNoBackslashEscapes = 1 << 20
+	modeEmptyStringIsNull  = 1 << 32 // only in MariaDB
+)
+
+// Normalize returns a name as table maps and information_schema spell it.
+func (d Dialect) Normalize(id TableID) TableID {
+	return TableID{d.normalizeName(id.Database), d.normalizeName(id.Name)}
+}
+
+func (d Dialect) normalizeName(name string) string {
+	if d.LowerCaseNames == 1 {
+		return strings.ToLower(name)
+	}
+
+	return name
+}
+
+// fold returns the form in which names are compared. With lower_case_table_names=2, the server keeps the case of
+// names but ignores it.
+func (d Dialect) fold(id TableID) TableID {
+	return TableID{d.foldName(id.Database), d.foldName(id.Name)}
+}
+
+func (d Dialect) foldName(name string) string {
+	if d.LowerCaseNames != 0 {
+		return strings.ToLower(name)
+	}
+
+	return name
+}
+
+func (d Dialect) isMySQLSince(version int) bool {
+	return !d.IsMariaDB && (d.Version == 0 || d.Version >= version)
+}
+
+func (d Dialect) isMariaDBSince(version int) bool {
+	return d.IsMariaDB && (d.Version == 0 || d.Version >= version)
+}

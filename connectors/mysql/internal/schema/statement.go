@@ -1,0 +1,172 @@
+package schema
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Kind says what a statement does.
+type Kind int
+
+// These are the kinds of statements.
+const (
+	Other Kind = iota // about users, routines, triggers, views, temporary tables and so on
+	Begin
+	Commit
+	Rollback
+	Savepoint
+	RollbackToSavepoint
+	XAStart
+	XAEnd
+	XACommit
+	XARollback
+	Definition // about tables, indexes, sequences or databases
+	Truncate
+	RowChange // DML that was logged as a statement
+)
+
+// Statement is a statement of the binary log.
+type Statement struct {
+	Kind Kind
+
+	// Text is the statement without the passwords in table options. It is empty for Other and RowChange.
+	Text string
+
+	// Database is the one that the statement names, or that of its first table, or else that of the session.
+	Database string
+
+	// Tables contains all tables that the statement may change or write to. It is empty if they cannot be told.
+	Tables []TableID
+
+	Savepoint string
+	XID       string // X'…',X'…',n
+
+	DropsRows  bool // rows may change without row events, as with DROP PARTITION
+	CopiesRows bool // CREATE TABLE … SELECT that was logged as a statement
+
+	dialect       Dialect
+	operations    []operation
+	dropsDatabase bool
+	keepsColumns  bool            // ALTER TABLE that is only about partitions or storage
+	err           error           // why a Definition is unreadable
+	mentions      map[string]bool // all names in an unreadable Definition whose Tables may be incomplete
+}
+
+// Parse reads a statement in UTF-8. If it is a Definition that cannot be read, [Catalog.Apply] returns the error.
+func (d Dialect) Parse(sql string, session Session) *Statement {
+	p := newParser(d, sql, session)
+	s := p.statement
+	s.Kind = p.anyStatement()
+
+	switch s.Kind {
+	case Other:
+	case RowChange:
+		if p.err != nil {
+			s.Tables = nil
+		}
+	case Definition:
+		if !p.isAtEnd() {
+			p.fail("the end of the statement")
+		}
+
+		start := lexer{dialect: d, mode: session.SQLMode, sql: sql}
+		s.Text = redact(start)
+		if s.err = p.err; s.err != nil {
+			s.findMentions(start)
+		}
+	default:
+		s.Text = sql
+	}
+
+	if len(s.Tables) > 0 {
+		s.Database = s.Tables[0].Database
+	}
+
+	return s
+}
+
+// ParseTable reads the result of SHOW CREATE TABLE, from a session with an empty sql_mode.
+func (d Dialect) ParseTable(id TableID, showCreateTable string) (*Table, error) {
+	p := newParser(d, showCreateTable, Session{Database: id.Database})
+	p.expect("CREATE TABLE")
+	p.tableID()
+
+	definition := p.tableDefinition()
+	if p.err != nil {
+		return nil, fmt.Errorf("reading the definition of table %s: %w", id, p.err)
+	}
+
+	definition.isFromServer = true
+	definition.markImplicitIndexes()
+
+	t, err := definition.apply(&Table{ID: d.Normalize(id)}, "")
+	if err != nil {
+		return nil, fmt.Errorf("reading the definition of table %s: %w", id, err)
+	}
+
+	return t, nil
+}
+
+// MayChange reports whether the statement may change the definition of a table.
+func (s *Statement) MayChange(id TableID) bool {
+	if s.Kind != Definition || s.keepsColumns && s.err == nil {
+		return false
+	}
+
+	id = s.dialect.fold(id)
+	if s.dropsDatabase {
+		return id.Database == s.dialect.foldName(s.Database)
+	}
+
+	if s.mentions[id.Name] && s.mentions[id.Database] {
+		return true
+	}
+
+	return slices.ContainsFunc(s.Tables, func(other TableID) bool { return s.dialect.fold(other) == id })
+}
+
+// findMentions collects the names in an unreadable statement, if it may change more tables than the parser has found.
+func (s *Statement) findMentions(l lexer) {
+	names := map[string]bool{s.dialect.foldName(s.Database): true}
+	mayHaveMore := len(s.Tables) == 0
+
+	for t := l.next(); t.kind != endToken; {
+		names[s.dialect.foldName(t.text)] = true
+
+		next := l.next()
+		dropsTables := t.is("DROP") && (next.is("TABLE") || next.is("TABLES"))
+		mayHaveMore = mayHaveMore || dropsTables || t.is("RENAME")
+		t = next
+	}
+
+	if mayHaveMore {
+		s.mentions = names
+	}
+}
+
+// secretOptions are the table options that may contain a password.
+var secretOptions = []string{"CONNECTION", "PASSWORD", "REMOTE_PASSWORD", "OPTION_LIST"}
+
+// redact returns the lexer's statement without the values of secret options.
+func redact(l lexer) string {
+	var text strings.Builder
+	var option token
+	copied := 0
+
+	for t := l.next(); t.kind != endToken; t = l.next() {
+		if t.is("=") {
+			continue
+		}
+
+		isValue := option.isName() && (t.kind == stringToken || t.kind == brokenToken)
+		isSpiderLogin := option.is("COMMENT") && strings.Contains(strings.ToLower(t.text), `password "`)
+		if isValue && (isSpiderLogin || indexOfName(secretOptions, option.text) >= 0) {
+			text.WriteString(l.sql[copied:t.start] + "'[hidden]'")
+			copied = t.end
+		}
+		option = t
+	}
+
+	return text.String() + l.sql[copied:]
+}
