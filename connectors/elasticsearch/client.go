@@ -19,7 +19,7 @@ import (
 
 	"github.com/elastic/elastic-transport-go/v8/elastictransport"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // maxReply bounds an answer's bytes.
@@ -83,7 +83,12 @@ func (c *client) do(ctx context.Context, timeout time.Duration, method, path, co
 		return 0, nil, c.why(ctx, err)
 	}
 	defer resp.Body.Close()
-	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply+1))
+
+	const maxTrustedLength = 1 << 20
+	var buffer bytes.Buffer
+	buffer.Grow(int(min(resp.ContentLength, maxTrustedLength)) + bytes.MinRead)
+	_, err = buffer.ReadFrom(io.LimitReader(resp.Body, maxReply+1))
+	reply := buffer.Bytes()
 	switch {
 	case err != nil:
 		return 0, nil, c.why(ctx, err)

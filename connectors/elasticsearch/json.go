@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // kind is how a value becomes JSON.
@@ -147,7 +147,8 @@ func (n *node) appendPresent(dst []byte, r *connectapi.Reader) []byte {
 	case kindStruct:
 		dst = append(dst, '{')
 		for i := range n.fields {
-			dst = n.fields[i].node.append(append(dst, n.fields[i].name...), r)
+			field := &n.fields[i]
+			dst = field.node.append(append(dst, field.name...), r)
 		}
 		return append(dst, '}')
 	}
@@ -248,17 +249,35 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 
 const hexDigits = "0123456789abcdef"
 
+// isPlain marks the ASCII characters that need no escape in JSON.
+var isPlain = func() (table [256]bool) {
+	for c := ' '; c < utf8.RuneSelf; c++ {
+		table[c] = c != '"' && c != '\\'
+	}
+	return table
+}()
+
+// plainPrefix returns the number of plain characters with which s begins.
+func plainPrefix[S string | []byte](s S) int {
+	for i := range len(s) {
+		if !isPlain[s[i]] {
+			return i
+		}
+	}
+	return len(s)
+}
+
 // appendString appends a JSON string by encoding/json's rules without its HTML escapes: controls and quotes are escaped,
 // bytes that are no UTF-8 become U+FFFD. There is never a line feed in it (I4).
 func appendString[S string | []byte](dst []byte, s S) []byte {
 	dst = append(dst, '"')
 	from := 0
 	for i := 0; i < len(s); {
-		c := s[i]
-		if c >= ' ' && c != '"' && c != '\\' && c < utf8.RuneSelf {
-			i++
-			continue
+		if i += plainPrefix(s[i:]); i == len(s) {
+			break
 		}
+
+		c := s[i]
 		if c < utf8.RuneSelf {
 			dst = append(dst, s[from:i]...)
 			switch c {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // item is one record's lines in a chunk.
@@ -37,7 +37,7 @@ type lane struct {
 
 	mu     sync.Mutex
 	chunks []*chunk // oldest first; the last may still grow
-	free   *chunk
+	free   []*chunk // sent, and kept for their memory
 }
 
 func newLane(t *task, number int) *lane {
@@ -51,10 +51,7 @@ func (l *lane) add(it item, lines []byte) {
 	if n := len(l.chunks); n > 0 && !l.full(l.chunks[n-1], len(lines)) {
 		c = l.chunks[n-1]
 	} else {
-		if c = l.free; c == nil {
-			c = &chunk{}
-		}
-		l.free = nil
+		c = l.emptyChunk()
 		c.since = time.Now()
 		l.chunks = append(l.chunks, c)
 	}
@@ -68,6 +65,17 @@ func (l *lane) add(it item, lines []byte) {
 	if first || full {
 		l.nudge()
 	}
+}
+
+// emptyChunk returns a free chunk or a new one. The caller holds mu.
+func (l *lane) emptyChunk() *chunk {
+	if len(l.free) == 0 {
+		return &chunk{}
+	}
+
+	c := l.free[0]
+	l.free = slices.Delete(l.free, 0, 1)
+	return c
 }
 
 func (l *lane) full(c *chunk, more int) bool {
@@ -98,6 +106,9 @@ func (l *lane) next() (*chunk, time.Duration) {
 	return c, 0
 }
 
+// maxFreeChunks is how many chunks a busy lane usually has: one is being sent, one waits, and one is being filled.
+const maxFreeChunks = 3
+
 // keep lets a chunk's memory be used again.
 func (l *lane) keep(c *chunk) {
 	if cap(c.lines) > 2*int(l.t.set.BulkBytes) {
@@ -106,7 +117,9 @@ func (l *lane) keep(c *chunk) {
 	clear(c.items) // strings and batches they point to
 	c.items, c.lines = c.items[:0], c.lines[:0]
 	l.mu.Lock()
-	l.free = c
+	if len(l.free) < maxFreeChunks {
+		l.free = append(l.free, c)
+	}
 	l.mu.Unlock()
 }
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // task is a sink task. The SDK calls its methods from one goroutine; lanes have one each.
@@ -198,12 +198,7 @@ func (t *task) laneOf(a *action) *lane {
 	if len(t.lanes) == 1 {
 		return t.lanes[0]
 	}
-	var h maphash.Hash
-	h.SetSeed(t.seed)
-	_, _ = h.WriteString(a.index)
-	_ = h.WriteByte(0)
-	_, _ = h.WriteString(a.id)
-	return t.lanes[h.Sum64()%uint64(len(t.lanes))]
+	return t.lanes[uint32(maphash.String(t.seed, a.id))%uint32(len(t.lanes))]
 }
 
 // reserve waits for room.

@@ -51,13 +51,13 @@ const secondsPerDay = 24 * 60 * 60
 func (n *node) appendTime(dst []byte, v int64) []byte {
 	switch n.kind {
 	case kindDate:
-		return appendISO(dst, time.Unix(v*secondsPerDay, 0), time.DateOnly)
+		return n.appendISO(dst, time.Unix(v*secondsPerDay, 0))
 	case kindMillis:
-		return appendISO(dst, time.UnixMilli(v), isoTime)
+		return n.appendISO(dst, time.UnixMilli(v))
 	case kindMicros:
-		return appendISO(dst, time.UnixMicro(v), isoTime)
+		return n.appendISO(dst, time.UnixMicro(v))
 	case kindNanos:
-		return appendISO(dst, time.Unix(0, v), isoTime)
+		return n.appendISO(dst, time.Unix(0, v))
 	case kindTimeMillis:
 		return appendClock(dst, v, 1e3)
 	case kindTimeMicros:
@@ -68,16 +68,41 @@ func (n *node) appendTime(dst []byte, v int64) []byte {
 	return strconv.AppendInt(dst, v, 10)
 }
 
-const isoTime = time.RFC3339Nano
-
 // appendISO appends a point in time as Elasticsearch's strict_date_optional_time reads it: that has years of four digits, so
 // others become milliseconds, which a date reads too.
-func appendISO(dst []byte, t time.Time, layout string) []byte {
+//
+// It writes what time.RFC3339Nano would, in less time.
+func (n *node) appendISO(dst []byte, t time.Time) []byte {
 	t = t.UTC()
-	if y := t.Year(); y < 0 || y > 9999 {
+	year, month, day := t.Date()
+	if year < 0 || year > 9999 {
 		return strconv.AppendInt(dst, t.UnixMilli(), 10)
 	}
-	return append(t.AppendFormat(append(dst, '"'), layout), '"')
+
+	dst = appendTwoDigits(append(dst, '"'), year/100)
+	dst = appendTwoDigits(dst, year%100)
+	dst = appendTwoDigits(append(dst, '-'), int(month))
+	dst = appendTwoDigits(append(dst, '-'), day)
+	if n.kind == kindDate {
+		return append(dst, '"')
+	}
+
+	hour, minute, second := t.Clock()
+	dst = appendTwoDigits(append(dst, 'T'), hour)
+	dst = appendTwoDigits(append(dst, ':'), minute)
+	dst = appendTwoDigits(append(dst, ':'), second)
+
+	if nanos := t.Nanosecond(); nanos > 0 {
+		const firstDigit = 100_000_000
+		for dst = append(dst, '.'); nanos > 0; nanos = nanos % firstDigit * 10 {
+			dst = append(dst, byte('0'+nanos/firstDigit))
+		}
+	}
+	return append(dst, 'Z', '"')
+}
+
+func appendTwoDigits(dst []byte, n int) []byte {
+	return append(dst, byte('0'+n/10), byte('0'+n%10))
 }
 
 // appendClock appends a time of day, or a MySQL TIME, which may be negative and beyond 24 hours.

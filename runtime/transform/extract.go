@@ -64,9 +64,8 @@ func (t *extract) Apply(r *Record) (bool, error) {
 		return true, nil // a tombstone stays one
 	}
 	f, err := v.Field(t.path...)
-	var unknown *connectapi.ValueError
 	switch {
-	case errors.As(err, &unknown) && v.Schema() == nil && strings.Contains(err.Error(), "no such member"):
+	case err != nil && v.Schema() == nil && isAbsentMember(err):
 		f = connectapi.Value{} // an absent member of a map is null, as in Kafka Connect
 	case err != nil:
 		return false, fmt.Errorf("extracting field %s: %w", strings.Join(t.path, "."), err)
@@ -76,4 +75,9 @@ func (t *extract) Apply(r *Record) (bool, error) {
 	}
 	*v = f
 	return true, nil
+}
+
+func isAbsentMember(err error) bool {
+	valueErr, ok := errors.AsType[*connectapi.ValueError](err)
+	return ok && valueErr.Problem == "no such member"
 }
