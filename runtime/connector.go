@@ -99,7 +99,7 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 		if err == nil {
 			tasks, err = makeTaskConfigs(ctx, process, class, resolved.Values)
 		}
-		r.schedule(func() { r.handleTaskConfigs(config, resolved.Restore(tasks), resolved.Error(err)) })
+		r.schedule(func() { r.handleTaskConfigs(config, resolved.Restore(tasks), resolved.HideInError(err)) })
 	}()
 }
 
@@ -182,7 +182,7 @@ func (r *Runner) watch(ctx context.Context, process *host.Process, class string,
 	for {
 		resolved, err := r.rt.cfg.Providers.Resolve(config)
 		if err == nil {
-			err = resolved.Error(process.Watch(ctx, class, resolved.Values, handleChange))
+			err = resolved.HideInError(process.Watch(ctx, class, resolved.Values, handleChange))
 		}
 		if err == nil || ctx.Err() != nil {
 			return

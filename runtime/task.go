@@ -147,7 +147,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	if err := errors.Join(connectorErr, taskErr); err != nil {
 		return fmt.Errorf("starting the task: %w", err)
 	}
-	defer func() { err = connectorConfig.Error(taskConfig.Error(err)) }() // redacts secrets
+	defer func() { err = connectorConfig.HideInError(taskConfig.HideInError(err)) }()
 
 	log := r.log.With("task", t.id)
 	builder := taskBuilder{

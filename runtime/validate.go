@@ -90,15 +90,15 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 
 	v := &Validation{Class: class}
 	if err := r.validateKeys(v, resolved.Values); err != nil {
-		return nil, resolved.Error(err)
+		return nil, resolved.HideInError(err)
 	}
 	if resolveErr == nil { // the plugin needs every value
 		if err := r.validateWithPlugin(ctx, v, resolved.Values); err != nil {
-			return nil, resolved.Error(err)
+			return nil, resolved.HideInError(err)
 		}
 	}
 	if err := r.validateConvertersAndTopics(v, resolved.Values); err != nil {
-		return nil, resolved.Error(err)
+		return nil, resolved.HideInError(err)
 	}
 
 	v.addUnresolved(resolveErr)
@@ -373,6 +373,9 @@ func (v *Validation) hideValues(resolved *providers.Resolved) {
 		item := &v.Items[i]
 		raw, hasReference := resolved.Raw(item.Value.Name)
 		isPassword := item.Key != nil && item.Key.Type == connectapi.PasswordConfig
+		if hasReference {
+			item.Value.Value = nil
+		}
 		if hasReference && !isPassword {
 			item.Text = &raw
 		}

@@ -32,7 +32,8 @@
 //	    durable when Recover returns.
 //	I6. A sync batch is on disk before the first byte of the next one is written.
 //	I7. Only full segments are removed. Reading from a removed segment returns ErrGone.
-//	I8. A batch that is read from a file is checked. A batch is sent unread only if it was written or checked in the
-//	    last five minutes, and if no read of its segment had to wait for the disk since. Damage in a page that
-//	    another process brought back into the page cache in that time is not noticed.
+//	I8. The checksum of a record batch is verified when it is read from a file. The sendfile system call can't do that,
+//	    so it is used only for batches that were written or verified in the last five minutes, and only if no read of
+//	    their segment had to wait for the disk since. Damage in a page that another process brought back into the page
+//	    cache in that time is not noticed.
 package commitlog

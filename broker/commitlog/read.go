@@ -19,7 +19,8 @@ func (l *Log) ReadNextBatch(dst []byte, queue uint32, position int64, size int, 
 
 	n := len(dst)
 	dst = grow(dst, lead+size)
-	if prefix == 0 && l.tail.read(dst[n:n+size], position+HeaderSize) {
+	keepsTailInMemory := l.options.Store != StoreCold
+	if keepsTailInMemory && l.tail.read(dst[n:n+size], position+HeaderSize) {
 		l.metrics.memoryReads.Inc()
 		return dst[:n+size], nil
 	}

@@ -151,7 +151,7 @@ func (s *Store) DeleteRecords(q queue.ID, before int64) (logStart int64, err err
 // waits while it is applied.
 func (s *Store) nextLogStart(q queue.ID, from, to int64) (int64, error) {
 	it := s.batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 
 	count := 0
 	ok, err := it.Seek(q, from)

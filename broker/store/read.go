@@ -72,7 +72,7 @@ func (s *Store) Read(ctx context.Context, budget int, at ...Cursor) (*Result, er
 		it:     s.batches.Iterator(),
 		buffer: append(resultBuffers.Take(smallBuffer), frameRoom[:]...),
 	}
-	defer r.it.Release()
+	defer r.it.CloseQuietly()
 	partEnds := make([]int, len(at)) // where the stretches of each part end
 	for i, c := range at {
 		if ctx.Err() == nil { // otherwise the answer is what was read so far
@@ -179,7 +179,7 @@ func (r *reading) addBatches(c Cursor, end int64) (readTo int64, err error) {
 				return readTo, nil // abortedTransactions needs the iterator that found these batches
 			}
 			relocations++
-			r.it.Release()
+			r.it.CloseQuietly()
 			r.coldAhead = commitlog.ReadAhead{} // the index can now name copies that were written since
 			ok, err = r.it.Seek(c.Queue, next)
 			continue

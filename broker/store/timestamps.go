@@ -39,10 +39,10 @@ func (s *Store) findTime(ctx context.Context, q queue.ID, ms int64) (offset, tim
 		return -1, -1, ErrNoQueue
 	}
 	it := s.batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 
-	// The highest timestamp up to a batch never falls along a queue, so the first batch that can hold the answer is
-	// found by bisection.
+	// An entry's MaxTime is the highest timestamp of its batch and of all batches before it. It never falls, so a binary
+	// search finds the first batch that can hold the answer.
 	low, high := state.LogStart, state.HighWatermark
 	for low < high {
 		middle := low + (high-low)/2
@@ -70,7 +70,7 @@ func (s *Store) findTime(ctx context.Context, q queue.ID, ms int64) (offset, tim
 			return -1, -1, err
 		}
 		if it.Entry.MaxTime < ms {
-			continue
+			continue // no record of this batch is late enough, so it need not be read
 		}
 		if buffer, err = s.batches.Read(buffer[:0], q, &it.Entry); err != nil {
 			return -1, -1, err
@@ -125,7 +125,7 @@ func (s *Store) maxTimestampIn(
 	ctx context.Context, q queue.ID, logStart, first, last int64,
 ) (offset, timestamp int64, err error) {
 	it := s.batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 
 	offset, timestamp = -1, -1
 	var buffer []byte

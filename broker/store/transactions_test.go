@@ -376,7 +376,7 @@ func TestRecordsThatAreDeletedDuringAReadStayAborted(t *testing.T) {
 	put(t, s, 1, newTransactionalBatch(t, 7, 0, 0, 1))
 	put(t, s, 1, newMarker(7, 0, false))
 	r := &reading{store: s, it: s.batches.Iterator()}
-	defer r.it.Release()
+	defer r.it.CloseQuietly()
 	if found, err := r.it.Seek(1, 0); !found {
 		t.Fatal("the batch was not found: ", err)
 	}
@@ -394,7 +394,7 @@ func TestRecordsThatAreDeletedDuringAReadStayAborted(t *testing.T) {
 // abortedBelow returns the aborted transactions of a queue that begin below an offset.
 func abortedBelow(s *Store, q queue.ID, end int64) ([]AbortedTransaction, error) {
 	r := &reading{store: s, it: s.batches.Iterator()}
-	defer r.it.Release()
+	defer r.it.CloseQuietly()
 	if _, err := r.it.Seek(q, 0); err != nil {
 		return nil, err
 	}

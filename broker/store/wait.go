@@ -74,7 +74,7 @@ func (w *waiters) countStable(r *batches.Reader, moves []stableMove) {
 		return
 	}
 	it := r.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 
 	for _, m := range moves {
 		most := int64(0)
@@ -209,7 +209,7 @@ func (w *waiters) remove(gone *waiter, at []Cursor) {
 // readableBytes adds up the sizes of the batches between cursors and ends. It stops when there are enough.
 func (s *Store) readableBytes(at []Cursor, ends []int64, enough int64) (bytes int64, err error) {
 	it := s.batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 	for i, c := range at {
 		if c.Offset >= ends[i] {
 			continue

@@ -99,6 +99,7 @@ func (c *Coordinator) expireTransactionalID(t *transaction, expiredBeforeMs int6
 		return nil
 	}
 
+	// Nothing waits until this record is durable. If a crash loses it, the id comes back and expires again.
 	deleted := Record{Producer: Producer{TransactionalID: t.id}, isDeleted: true}
 	if _, err := c.tryAppend(store.Durable, recordEntry(&deleted)); err != nil {
 		return err

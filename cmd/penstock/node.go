@@ -43,7 +43,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = resolved.Error(err) }() // removes secrets from the error's text
+	defer func() { err = resolved.HideInError(err) }() // removes secrets from the error's text
 
 	log, levels, err := newLogger(s.get("log.level", "info"), s.get("log.format", "text"))
 	if err != nil {

@@ -44,7 +44,13 @@ func (c *Clients) ReadTopic(
 			}
 		}
 	}
-	return c.readRanges(ctx, topic, ranges, options, each)
+
+	return c.readRanges(ctx, topicRead{
+		topic:        topic,
+		ranges:       ranges,
+		isWholeTopic: options.Last <= 0,
+		follows:      options.Follow,
+	}, each)
 }
 
 // offsetRange is a part of a partition. The end is exclusive.
@@ -64,7 +70,8 @@ func (c *Clients) lastRecords(
 			}
 			return nil
 		}
-		if err := c.readRanges(ctx, topic, map[int32]offsetRange{partition: tail}, ReadOptions{Last: count}, note); err != nil {
+		read := topicRead{topic: topic, ranges: map[int32]offsetRange{partition: tail}}
+		if err := c.readRanges(ctx, read, note); err != nil {
 			return whole, err
 		}
 
@@ -77,23 +84,30 @@ func (c *Clients) lastRecords(
 	}
 }
 
-// readRanges is ReadTopic for ranges that are known. Without options.Last they must be the whole partitions.
-func (c *Clients) readRanges(
-	ctx context.Context, topic string, ranges map[int32]offsetRange, options ReadOptions, each func(*kgo.Record) error,
-) error {
+// topicRead says which records of a topic are read.
+type topicRead struct {
+	topic        string
+	ranges       map[int32]offsetRange // by partition
+	isWholeTopic bool                  // all partitions are read from their start, also those that are created later
+	follows      bool                  // reading goes on after the ends of the ranges
+}
+
+// readRanges is ReadTopic for ranges that are known.
+func (c *Clients) readRanges(ctx context.Context, read topicRead, each func(*kgo.Record) error) error {
+	topic := read.topic
 	starts, ends := map[int32]kgo.Offset{}, map[int32]int64{}
-	for partition, r := range ranges {
+	for partition, r := range read.ranges {
 		starts[partition] = kgo.NewOffset().At(r.start)
 		if r.start < r.end {
 			ends[partition] = r.end
 		}
 	}
-	if len(ends) == 0 && !options.Follow {
+	if len(ends) == 0 && !read.follows {
 		return each(nil)
 	}
 
-	selection := kgo.ConsumeTopics(topic) // also finds partitions that are created later
-	if options.Last > 0 {
+	selection := kgo.ConsumeTopics(topic)
+	if !read.isWholeTopic {
 		selection = kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: starts})
 	}
 	client, err := c.Internal("read-"+topic,
@@ -107,7 +121,7 @@ func (c *Clients) readRanges(
 	}
 	defer client.Close()
 
-	for options.Follow || len(ends) > 0 {
+	for read.follows || len(ends) > 0 {
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -86,7 +86,7 @@ func TestNilProvidersResolveNothing(t *testing.T) {
 	if err != nil || resolved.Values["k"] != "${env:X}" {
 		t.Errorf("got %q and %v", resolved.Values["k"], err)
 	}
-	if resolved.Hide("x") != "x" || resolved.Error(nil) != nil {
+	if resolved.Hide("x") != "x" || resolved.HideInError(nil) != nil {
 		t.Error("texts and errors change")
 	}
 }
@@ -239,7 +239,7 @@ func TestErrorsShowReferencesInPlaceOfValues(t *testing.T) {
 	}
 	cause := errors.New("cause")
 
-	got := resolved.Error(fmt.Errorf("access with %q, that is correct horse: %w", "correct horse\n", cause))
+	got := resolved.HideInError(fmt.Errorf("access with %q, that is correct horse: %w", "correct horse\n", cause))
 
 	if want := `access with "${env:PW}", that is ${env:PW}: cause`; got.Error() != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -71,8 +71,8 @@ type hiddenError struct {
 func (e *hiddenError) Error() string { return e.text }
 func (e *hiddenError) Unwrap() error { return e.error }
 
-// Error returns err with references in place of values. It still wraps what err wraps.
-func (r *Resolved) Error(err error) error {
+// HideInError returns err with references in place of values. It still wraps what err wraps.
+func (r *Resolved) HideInError(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -22,8 +22,9 @@ type Work struct {
 	Weight int // of each task, compared with the tasks of other connectors; 0 counts as 1
 }
 
-// Plan is what a member has to do. Add has connectors before tasks, and in both parts the units first that were
-// reserved for the member. It keeps those longest, since a member with too much work gives up first what it got last.
+// Plan is what a member has to do. Add lists connectors first, then tasks. Among the connectors, and among the tasks,
+// those that were reserved for the member come first. The member keeps those longest, because a member with too much
+// work gives up what it got last.
 type Plan struct {
 	Add, Revoke []Unit
 }

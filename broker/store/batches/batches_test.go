@@ -47,7 +47,7 @@ func TestIteratorStaysInItsQueue(t *testing.T) {
 	addEntries(t, r, 1, 3)
 	addEntries(t, r, 2, 1)
 	it := r.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 
 	ok, err := it.Seek(1, 2)
 	if !ok || err != nil || it.Entry.Base != 2 {

@@ -60,9 +60,9 @@ func (i *Iterator) load(found bool) (bool, error) {
 	return err == nil, err
 }
 
-// Release closes the iterator where its error does not matter: after another error, or because Seek and Next have
+// CloseQuietly closes the iterator where its error does not matter: after another error, or because Seek and Next have
 // returned it.
-func (i *Iterator) Release() { _ = i.Close() }
+func (i *Iterator) CloseQuietly() { _ = i.Close() }
 
 // Close closes the iterator. It can be used again after another Seek.
 func (i *Iterator) Close() error {

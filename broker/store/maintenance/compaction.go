@@ -161,7 +161,7 @@ func (c *compactor) measureBacklog(last backlog, q queue.ID, p queue.Policy, now
 	b.growsAt = 0
 
 	it := c.Batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 	ok, err := it.Seek(q, b.measureFrom)
 	for ; ok && err == nil && it.Entry.Last < lastStable; ok, err = it.Next() {
 		at, err := c.batchTime(&it.Entry, now)

@@ -96,7 +96,7 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 	}
 
 	it := r.Batches.Iterator()
-	defer it.Release()
+	defer it.CloseQuietly()
 	bytesLeft := state.Bytes
 	count := 0
 	ok, err = it.Seek(q, state.LogStart)
