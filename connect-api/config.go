@@ -123,10 +123,10 @@ type ConfigKey struct {
 }
 
 // OtherKey describes keys that the connector does not have, but that occur in configurations people bring
-// from similar connectors.
+// from similar connectors. With neither Refused nor Ignored, it describes keys that are read from [RawConfig].
 type OtherKey struct {
 	Pattern string // a regular expression that matches whole names, such as `column\.mask\.with\.\d+\.chars`
-	Refused string // why a configuration with such a key is refused; empty: it is accepted, and the key has no effect
+	Refused string // why a configuration with such a key is refused; empty: it is accepted
 	Ignored string // why the key has no effect, or what to use in its place
 }
 

@@ -34,7 +34,7 @@ import (
 //
 // The type of the field decides the type of the values: string is STRING, bool BOOLEAN, int16 SHORT, int32
 // INT, int and int64 LONG, float64 DOUBLE, []string LIST, [Password] PASSWORD, and [time.Duration] a LONG of
-// milliseconds. Fields of embedded structs count, too. Fields without a tag are ignored.
+// milliseconds. Fields of embedded structs count, too. Fields without a tag are ignored, but see [RawConfig].
 func ConfigOf[Config any]() (*ConfigDef, error) {
 	def := &ConfigDef{}
 	err := visitConfigFields(reflect.TypeFor[Config](), nil, func(f reflect.StructField, _ []int, tag string) error {
@@ -45,6 +45,16 @@ func ConfigOf[Config any]() (*ConfigDef, error) {
 		return def.Define(key)
 	})
 	return def, err
+}
+
+// RawConfig can be embedded in a configuration struct. It then gets all keys as the user wrote them. That is for keys
+// whose names are not fixed, such as column.mask.with.12.chars; declare those in [Info.OtherKeys].
+type RawConfig struct {
+	Raw map[string]string
+}
+
+func (c *RawConfig) setRaw(values map[string]string) {
+	c.Raw = maps.Clone(values)
 }
 
 var (
@@ -218,6 +228,10 @@ func DecodeConfig[Config any](d *ConfigDef, values map[string]string) (Config, e
 	parsed, err := d.Parse(values)
 	if err != nil {
 		return cfg, err
+	}
+
+	if raw, ok := any(&cfg).(interface{ setRaw(map[string]string) }); ok {
+		raw.setRaw(values)
 	}
 
 	target := reflect.ValueOf(&cfg).Elem()

@@ -69,9 +69,20 @@ func (d *ConfigDef) Findings(values map[string]string) []Finding {
 	return findings
 }
 
+// ConfigWarning can be returned by a Validate function, alone or joined with errors. It is shown to the user, but the
+// configuration is accepted.
+type ConfigWarning struct {
+	Key  string
+	Text string
+}
+
+func (w *ConfigWarning) Error() string {
+	return w.Text
+}
+
 // FindingsOf returns the findings that an error of a Validate function stands for. The error may join several. Each
-// [ConfigError] and each [ConfigProblem] becomes a finding. If there is any other error, FindingsOf returns it, because
-// the validation itself has failed.
+// [ConfigError], [ConfigProblem] and [ConfigWarning] becomes a finding. If there is any other error, FindingsOf returns
+// it, because the validation itself has failed.
 func FindingsOf(err error) ([]Finding, error) {
 	if err == nil {
 		return nil, nil
@@ -92,6 +103,9 @@ func FindingsOf(err error) ([]Finding, error) {
 		return all, nil
 	}
 
+	if warning, ok := errors.AsType[*ConfigWarning](err); ok {
+		return []Finding{{Key: warning.Key, Warnings: []string{warning.Text}}}, nil
+	}
 	var problem *ConfigProblem
 	if errors.As(err, &problem) {
 		return []Finding{{Key: problem.Key, Errors: []string{problem.Error()}}}, nil

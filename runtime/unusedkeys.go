@@ -137,8 +137,10 @@ func (s configSections) check(name string, otherKeys []connectapi.OtherKey) (key
 		if key, ok := unlistedAliasKey(name); ok {
 			return key, true
 		}
-		if key, ok := similarConnectorKey(name, otherKeys); ok {
-			return key, true
+		for _, other := range otherKeys {
+			if matchesWhole(other.Pattern, name) {
+				return checkOtherKey(name, other)
+			}
 		}
 	}
 	return section.unknownKey(nameInSection), true
@@ -156,16 +158,12 @@ func unlistedAliasKey(name string) (UnusedKey, bool) {
 	return UnusedKey{}, false
 }
 
-// similarConnectorKey describes a key of similar connectors, for which the plugin says why it has no effect. It returns
-// false for other keys.
-func similarConnectorKey(name string, otherKeys []connectapi.OtherKey) (UnusedKey, bool) {
-	for _, other := range otherKeys {
-		if !matchesWhole(other.Pattern, name) {
-			continue
-		}
-		if other.Refused != "" {
-			return UnusedKey{Name: name, Text: fmt.Sprintf("%s cannot be used: %s", name, other.Refused), IsRefused: true}, true
-		}
+// checkOtherKey reports whether a key that the plugin describes by a pattern is unused, and why.
+func checkOtherKey(name string, other connectapi.OtherKey) (key UnusedKey, isUnused bool) {
+	switch {
+	case other.Refused != "":
+		return UnusedKey{Name: name, Text: fmt.Sprintf("%s cannot be used: %s", name, other.Refused), IsRefused: true}, true
+	case other.Ignored != "":
 		return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect: %s", name, other.Ignored)}, true
 	}
 	return UnusedKey{}, false
