@@ -1,0 +1,101 @@
+package cdc
+
+import connectapi "github.com/penstockio/penstock/connect-api"
+
+// Operation is the field op of an event.
+type Operation byte
+
+// These are the operations.
+const (
+	Read     Operation = 'r' // by a snapshot
+	Create   Operation = 'c'
+	Update   Operation = 'u'
+	Delete   Operation = 'd'
+	Truncate Operation = 't'
+)
+
+// Change is what has happened to a row, or with Truncate to all rows.
+type Change struct {
+	Table         *Table
+	Operation     Operation
+	Before, After *Row   // nil if the operation has none
+	Source        []byte // the encoded source block
+
+	// IsRepeated marks a change that was sent before a restart in the middle of its transaction. It is only counted.
+	IsRepeated bool
+}
+
+// OperationOf returns the operation of a change in the log.
+func OperationOf(before, after *Row) Operation {
+	switch {
+	case before == nil:
+		return Create
+	case after == nil:
+		return Delete
+	}
+	return Update
+}
+
+// AddChange adds the records for a change, unless the configuration skips it. A delete is followed by a tombstone. An
+// update that changes the key becomes a delete and a create.
+func (w *Writer) AddChange(c *Change) {
+	t := c.Table
+	switch {
+	case w.isSkipped[c.Operation]:
+	case c.Operation != Update:
+		w.addEvent(c, nil)
+	case !haveEqualColumns(c.Before, c.After, t.key):
+		w.addKeyChange(c)
+	case !w.settings.SkipsUnchanged || !haveEqualColumns(c.Before, c.After, t.value):
+		w.addEvent(c, nil)
+	}
+}
+
+func (w *Writer) addKeyChange(c *Change) {
+	keyHeader := func(name string, row *Row) *header {
+		return &header{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}
+	}
+
+	if !w.isSkipped[Delete] {
+		deleted := *c
+		deleted.Operation, deleted.After = Delete, nil
+		w.addEvent(&deleted, keyHeader("__debezium.newkey", c.After))
+	}
+	if !w.isSkipped[Create] {
+		created := *c
+		created.Operation, created.Before = Create, nil
+		w.addEvent(&created, keyHeader("__debezium.oldkey", c.Before))
+	}
+}
+
+func (w *Writer) addEvent(c *Change, h *header) {
+	t, b := c.Table, w.current
+	w.countEvent(c)
+	if c.IsRepeated {
+		return
+	}
+
+	event := record{route: t.events, header: h}
+	switch {
+	case c.Operation == Truncate:
+		event.route = t.truncates
+	case !t.HasKey():
+	case c.Operation == Delete:
+		event.key = b.extend(appendColumns(b.data, c.Before, t.key))
+	default:
+		event.key = b.extend(appendColumns(b.data, c.After, t.key))
+	}
+
+	b.noteTime()
+	data := t.appendValue(b.data, c.Before)
+	data = t.appendValue(data, c.After)
+	data = append(data, c.Source...)
+	data = w.transaction.appendBlock(data, t)
+	data = connectapi.AppendBytes(data, []byte{byte(c.Operation)})
+	event.value = b.extend(append(data, b.times...))
+	b.records = append(b.records, event)
+
+	if c.Operation == Delete && w.settings.SendsTombstones && t.HasKey() {
+		b.records = append(b.records, record{route: t.tombstones, key: event.key, header: h})
+	}
+}

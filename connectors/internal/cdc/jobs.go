@@ -1,0 +1,106 @@
+package cdc
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// Job is a table that a snapshot has yet to read, or to finish.
+type Job struct {
+	Table        TableID `json:"table"`
+	SignalID     string  `json:"signal,omitempty"` // empty: the job belongs to the first snapshot
+	Condition    string  `json:"condition,omitempty"`
+	SurrogateKey string  `json:"surrogate_key,omitempty"` // the column to order by, in place of the key
+
+	// The rows up to the bound After were sent. Order describes the columns that the bound refers to. If they change,
+	// the job starts again.
+	After Bound  `json:"after,omitempty"`
+	Order string `json:"order,omitempty"`
+	Rows  int64  `json:"rows,omitempty"`
+}
+
+// Bound is the end of a chunk: the values of a key, in a form that only the database compares. Nil is no bound.
+type Bound []string
+
+// UseOrder sets the order in which the table is read. It discards progress that was made in another order.
+func (j *Job) UseOrder(order string) {
+	if j.Order != order {
+		j.Order, j.After, j.Rows = order, nil, 0
+	}
+}
+
+// Jobs are the jobs of a snapshot, in the order in which they are done.
+type Jobs []Job
+
+// Add adds a job. If the same one is there already, that starts again instead.
+func (jobs Jobs) Add(job Job) Jobs {
+	i := slices.IndexFunc(jobs, func(j Job) bool { return j.Table == job.Table && j.Condition == job.Condition })
+	if i < 0 {
+		return append(jobs, job)
+	}
+
+	jobs[i] = job
+	return jobs
+}
+
+// FollowRename adds jobs for the new name of a table that has some. Those for the old name stay, since tools such as
+// gh-ost put a copy of the table there.
+func (jobs Jobs) FollowRename(from, to TableID) Jobs {
+	for _, job := range slices.Clone(jobs) {
+		if job.Table == from {
+			job.Table = to
+			job.UseOrder("")
+			jobs = jobs.Add(job)
+		}
+	}
+	return jobs
+}
+
+const (
+	maxPlainJobsBytes = 4 << 10
+	maxJobsBytes      = 64 << 20
+)
+
+// Encode returns the jobs as text for an offset: JSON, or if that is long, JSON in gzip and base64.
+func (jobs Jobs) Encode() string {
+	if len(jobs) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(jobs) // strings and numbers always can be
+	if len(text) <= maxPlainJobsBytes {
+		return string(text)
+	}
+
+	var packed bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	_, _ = w.Write(text)
+	_ = w.Close()
+	return base64.StdEncoding.EncodeToString(packed.Bytes())
+}
+
+// DecodeJobs is the reverse of Encode.
+func DecodeJobs(text string) (Jobs, error) {
+	if text == "" {
+		return nil, nil
+	}
+
+	var r io.Reader = strings.NewReader(text)
+	if !strings.HasPrefix(text, "[") {
+		var err error
+		if r, err = gzip.NewReader(base64.NewDecoder(base64.StdEncoding, r)); err != nil {
+			return nil, fmt.Errorf("reading the tables of a snapshot: %w", err)
+		}
+	}
+
+	var jobs Jobs
+	if err := json.NewDecoder(io.LimitReader(r, maxJobsBytes)).Decode(&jobs); err != nil {
+		return nil, fmt.Errorf("reading the tables of a snapshot: %w", err)
+	}
+	return jobs, nil
+}

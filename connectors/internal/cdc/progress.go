@@ -1,0 +1,53 @@
+package cdc
+
+import (
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// ProgressMetrics are the metrics that Progress sets.
+var ProgressMetrics = []connectapi.Metric{
+	{Name: "snapshot_rows", Help: "Rows that the current or last snapshot has read."},
+	{Name: "snapshot_total_rows", Help: "Rows that it has to read, by the server's estimate."},
+	{Name: "snapshot_progress", Help: "How much of it is done, from 0 to 1."},
+	{Name: "snapshot_rows_per_second", Help: "Its average speed."},
+	{Name: "snapshot_seconds_left", Unit: "seconds", Help: "Time until it ends at that speed."},
+	{Name: "snapshot_tables_left", Help: "Tables that it has yet to read or to finish."},
+}
+
+// Progress measures a snapshot since it was started or resumed.
+type Progress struct {
+	Started time.Time
+	Rows    int64
+	Total   int64 // an estimate
+}
+
+// Describe returns the progress as a sentence, and adds it to metrics. left are the jobs that are not finished.
+func (p Progress) Describe(left Jobs, metrics map[string]float64) string {
+	const almostDone = 0.99
+	total, done := p.Rows, 1.0
+	if len(left) > 0 {
+		total = max(p.Total, p.Rows)
+		done = min(float64(p.Rows)/float64(max(total, 1)), almostDone)
+	}
+
+	rate, secondsLeft := float64(p.Rows)/time.Since(p.Started).Seconds(), 0.0
+	if rate > 0 {
+		secondsLeft = float64(total-p.Rows) / rate
+	}
+
+	metrics["snapshot_rows"] = float64(p.Rows)
+	metrics["snapshot_total_rows"] = float64(total)
+	metrics["snapshot_progress"] = done
+	metrics["snapshot_rows_per_second"] = rate
+	metrics["snapshot_seconds_left"] = secondsLeft
+	metrics["snapshot_tables_left"] = float64(len(left))
+
+	if len(left) == 0 {
+		return fmt.Sprintf("finished with %d rows", p.Rows)
+	}
+	return fmt.Sprintf("table %s and %d more; %d of about %d rows, %.0f rows/s, %s left",
+		left[0].Table, len(left)-1, p.Rows, total, rate, time.Duration(secondsLeft)*time.Second)
+}

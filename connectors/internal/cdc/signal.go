@@ -1,0 +1,251 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// These are the types of signals.
+const (
+	ExecuteSnapshot = "execute-snapshot"
+	StopSnapshot    = "stop-snapshot"
+	PauseSnapshot   = "pause-snapshot"
+	ResumeSnapshot  = "resume-snapshot"
+	LogMessage      = "log"
+)
+
+// Signal is a user's request to a running connector.
+type Signal struct {
+	ID      string     `json:"id"`
+	Type    string     `json:"type"`
+	Data    SignalData `json:"data"`
+	Channel string     `json:"channel"` // rest, if the worker has put the signal into the topic
+}
+
+// SignalData contains the arguments of a signal.
+type SignalData struct {
+	Type         string   `json:"type"`             // of a snapshot: incremental, which is the default, or blocking
+	Tables       []string `json:"data-collections"` // patterns
+	Condition    string   `json:"additional-condition"`
+	SurrogateKey string   `json:"surrogate-key"`
+	Message      string   `json:"message"`
+
+	Conditions []struct {
+		Table  string `json:"data-collection"`
+		Filter string `json:"filter"`
+	} `json:"additional-conditions"`
+}
+
+// IsBlocking reports whether the signal asks for a snapshot during which the log is not read.
+func (s *Signal) IsBlocking() bool {
+	return strings.EqualFold(s.Data.Type, "blocking")
+}
+
+// Jobs returns a job for each of the tables that the signal names.
+func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
+	if s.Data.Type != "" && !s.IsBlocking() && !strings.EqualFold(s.Data.Type, "incremental") {
+		return nil, fmt.Errorf("the type of a snapshot must be incremental or blocking, not %q", s.Data.Type)
+	}
+
+	named, err := matchTables(s.Data.Tables, tables)
+	if err != nil {
+		return nil, err
+	}
+	if len(named) == 0 {
+		return nil, fmt.Errorf("data-collections %q matches no captured table; names are database.table", s.Data.Tables)
+	}
+
+	filters := map[TableID]string{}
+	for _, condition := range s.Data.Conditions {
+		matched, err := matchTables([]string{condition.Table}, named)
+		if err != nil {
+			return nil, err
+		}
+		if len(matched) == 0 {
+			return nil, fmt.Errorf("the condition for %q matches no table of data-collections", condition.Table)
+		}
+		for _, table := range matched {
+			filters[table] = cmp.Or(filters[table], condition.Filter)
+		}
+	}
+
+	id := cmp.Or(s.ID, uuid.NewString())
+	var jobs Jobs
+	for _, table := range named {
+		jobs = append(jobs, Job{
+			Table:        table,
+			SignalID:     id,
+			Condition:    cmp.Or(filters[table], s.Data.Condition),
+			SurrogateKey: s.Data.SurrogateKey,
+		})
+	}
+	return jobs, nil
+}
+
+// Stop returns the jobs that are left after a signal to stop. A signal that names no tables stops all.
+func (s *Signal) Stop(jobs Jobs) (Jobs, error) {
+	if len(s.Data.Tables) == 0 {
+		return nil, nil
+	}
+
+	var tables []TableID
+	for _, job := range jobs {
+		tables = append(tables, job.Table)
+	}
+	stopped, err := matchTables(s.Data.Tables, tables)
+	return slices.DeleteFunc(jobs, func(j Job) bool { return slices.Contains(stopped, j.Table) }), err
+}
+
+// matchTables returns the tables that one of the names means. A name is that of a table, perhaps with its parts in
+// quotes, or else a pattern.
+func matchTables(names []string, tables []TableID) ([]TableID, error) {
+	var matched []TableID
+	for _, name := range names {
+		plain := strings.NewReplacer(`"`, "", "`", "").Replace(name)
+		if i := slices.IndexFunc(tables, func(t TableID) bool { return t.String() == plain }); i >= 0 {
+			matched = append(matched, tables[i])
+			continue
+		}
+
+		patterns, err := CompilePatterns(name)
+		if err != nil {
+			return nil, err
+		}
+		for _, table := range tables {
+			matches, err := patterns.Match(table.String())
+			if err != nil {
+				return nil, err
+			}
+			if matches {
+				matched = append(matched, table)
+			}
+		}
+	}
+	return matched, nil
+}
+
+// SignalOfRow returns the signal in a row of the signal table, whose columns have the given schemas.
+func SignalOfRow(row *Row, schemas []*connectapi.Schema) (Signal, error) {
+	var texts [3]string
+	if len(schemas) != len(texts) {
+		return Signal{}, errors.New("the signal table must have three columns: id, type and data")
+	}
+
+	for i, schema := range schemas {
+		r := connectapi.NewReader(row.Value(i))
+		if value := r.Value(schema); !value.IsNull() {
+			text, err := value.AppendText(nil)
+			if err != nil {
+				return Signal{}, err
+			}
+			texts[i] = string(text)
+		}
+	}
+
+	signal := Signal{ID: texts[0], Type: texts[1]}
+	if err := json.Unmarshal([]byte(cmp.Or(texts[2], "{}")), &signal.Data); err != nil {
+		return signal, fmt.Errorf("reading its data as JSON: %w", err)
+	}
+	return signal, nil
+}
+
+// TopicSignal is a signal from the signal topic.
+type TopicSignal struct {
+	Signal
+	Err error // why the record is not a usable signal
+
+	mark signalMark
+}
+
+// SignalCursor remembers which records of the signal topic were handled. It is stored in the offset as JSON.
+type SignalCursor struct {
+	// Since is when the connector first started, in Unix ms. Older signals were meant for another one.
+	Since int64        `json:"since"`
+	Last  []signalMark `json:"last,omitempty"` // of each partition
+}
+
+type signalMark struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	Millis    int64 `json:"ms"`
+}
+
+// NewSignalCursor returns the cursor of a connector that starts for the first time. It includes the last minute,
+// because a signal may be sent before the task runs, and because clocks differ.
+func NewSignalCursor() SignalCursor {
+	return SignalCursor{Since: time.Now().Add(-time.Minute).UnixMilli()}
+}
+
+// Advance moves the cursor to a signal. It reports whether the signal is new.
+func (c *SignalCursor) Advance(s TopicSignal) bool {
+	i := slices.IndexFunc(c.Last, func(m signalMark) bool { return m.Partition == s.mark.Partition })
+	if i < 0 {
+		if s.mark.Millis < c.Since {
+			return false
+		}
+		c.Last = append(c.Last, s.mark)
+		return true
+	}
+
+	// A later time at an earlier offset means that the topic was deleted and created again.
+	last := &c.Last[i]
+	if s.mark.Offset <= last.Offset && s.mark.Millis <= last.Millis {
+		return false
+	}
+	last.Offset, last.Millis = s.mark.Offset, max(last.Millis, s.mark.Millis)
+	return true
+}
+
+// FollowSignals sends the connector's signals from the signal topic to a channel until ctx ends. It begins at the start
+// of the topic, also after an error; a SignalCursor tells which signals are new.
+func (s *Settings) FollowSignals(ctx context.Context, host connectapi.SourceContext, signals chan<- TopicSignal) {
+	topic := cmp.Or(s.SignalTopic, s.Prefix+"-signal")
+	backoff := wait.Backoff{First: time.Second, Max: 10 * time.Minute}
+
+	for {
+		for record, err := range host.ReadTopic(ctx, topic, true) {
+			if ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				host.Log().Warn("reading the signal topic failed; it is tried again", "topic", topic, "error", err)
+				break
+			}
+			if string(record.Key.Encoded()) != s.Prefix {
+				continue
+			}
+
+			select {
+			case signals <- s.signalOfRecord(&record):
+			case <-ctx.Done():
+				return
+			}
+		}
+
+		if !wait.Sleep(ctx, backoff.Next()) {
+			return
+		}
+	}
+}
+
+func (s *Settings) signalOfRecord(record *connectapi.Record) TopicSignal {
+	signal := TopicSignal{mark: signalMark{record.Partition, record.Offset, record.Time.UnixMilli()}}
+
+	if err := json.Unmarshal(record.Value.Encoded(), &signal.Signal); err != nil {
+		signal.Err = fmt.Errorf("reading offset %d of the signal topic as JSON: %w", record.Offset, err)
+	} else if signal.Channel != "rest" && !slices.Contains(s.SignalChannels, "kafka") {
+		signal.Err = errors.New("it comes from the signal topic, but signal.enabled.channels does not contain kafka")
+	}
+	return signal
+}

@@ -1,0 +1,253 @@
+package cdc
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// bufferBytes is the size at which a buffer is full. With the lengths of its records it fits into a batch of 1 MiB.
+const bufferBytes = 896 << 10
+
+// Writer makes records and hands them to the worker. One goroutine adds records and flushes them, and the SDK's
+// goroutine calls Read.
+type Writer struct {
+	settings  *Settings
+	partition connectapi.Partition
+	routes    metadataRoutes
+	context   []header  // that every event has
+	isSkipped [256]bool // by Operation
+
+	current     *buffer
+	transaction transaction
+
+	flushed chan *buffer // closed by Close
+	free    chan *buffer
+	err     error // passed to Close
+
+	// These belong to Read.
+	marksTransactions bool // transaction.boundary is connector
+	isInTransaction   bool
+}
+
+// buffer holds the records that are flushed together.
+type buffer struct {
+	records []record
+	data    []byte // of keys and values
+
+	// All records of a buffer have the time at which the first one was made.
+	millis int64
+	times  []byte // the fields ts_ms, ts_us and ts_ns; empty until they are needed
+
+	checkpoint Checkpoint
+}
+
+type record struct {
+	route      *connectapi.Route
+	key, value []byte // nil is null
+	header     *header
+}
+
+type header struct {
+	name  string
+	value connectapi.Value
+}
+
+// Checkpoint says where a task stands after the records that it flushes.
+type Checkpoint struct {
+	Offset    connectapi.Offset // empty: the task can't resume here
+	IsPartial bool              // more records of the same transaction, or of the same chunk, follow
+}
+
+// NewWriter returns the writer for a task. connector is the kind of database, such as mysql.
+func NewWriter(s *Settings, connector string) *Writer {
+	w := &Writer{
+		settings:          s,
+		partition:         s.Partition(),
+		routes:            newMetadataRoutes(s),
+		current:           &buffer{},
+		flushed:           make(chan *buffer, 2),
+		free:              make(chan *buffer, 4),
+		marksTransactions: s.Raw["transaction.boundary"] == "connector",
+	}
+	for _, operation := range s.SkippedOperations {
+		if len(operation) == 1 {
+			w.isSkipped[operation[0]] = true
+		}
+	}
+
+	if s.SendsContext {
+		w.context = []header{
+			contextHeader("connectorLogicalName", s.Prefix),
+			contextHeader("taskId", "0"),
+			contextHeader("connectorName", connector),
+			contextHeader("runId", uuid.NewString()),
+		}
+	}
+	return w
+}
+
+func contextHeader(name, value string) header {
+	return header{"__debezium.context." + name, connectapi.NewValue(connectapi.StringSchema, []byte(value))}
+}
+
+// Partition returns the only source partition of the connector.
+func (s *Settings) Partition() connectapi.Partition {
+	return connectapi.NewPartition("server", s.Prefix)
+}
+
+// Add adds a record whose key and value are encoded. Nil is null.
+func (w *Writer) Add(route *connectapi.Route, key, value []byte) {
+	b := w.current
+	b.noteTime()
+	b.records = append(b.records, record{route: route, key: b.keep(key), value: b.keep(value)})
+}
+
+// Size returns the number of bytes that were added since the last flush.
+func (w *Writer) Size() int {
+	return len(w.current.data)
+}
+
+// IsFull reports whether Flush must be called before more is added.
+func (w *Writer) IsFull() bool {
+	return w.Size() >= bufferBytes
+}
+
+// IsNearlyFull reports whether a caller at the end of a transaction should flush, so that the next one is not split.
+func (w *Writer) IsNearlyFull() bool {
+	return w.Size() >= bufferBytes*3/4
+}
+
+// Flush hands the records to Read. It waits while the worker takes none.
+func (w *Writer) Flush(ctx context.Context, checkpoint Checkpoint) error {
+	if err := w.settings.Err(); err != nil {
+		return err
+	}
+
+	w.current.checkpoint = checkpoint
+	select {
+	case w.flushed <- w.current:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	select {
+	case w.current = <-w.free:
+	default:
+		w.current = &buffer{}
+	}
+	return nil
+}
+
+// Close makes Read return err after all records that were flushed.
+func (w *Writer) Close(err error) {
+	w.err = err
+	close(w.flushed)
+}
+
+// Read implements [connectapi.SourceTask].
+func (w *Writer) Read(ctx context.Context, batch *connectapi.Batch) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case b, isOpen := <-w.flushed:
+		if !isOpen {
+			return w.err
+		}
+
+		defer w.recycle(b)
+		return w.fill(batch, b)
+	}
+}
+
+func (w *Writer) fill(batch *connectapi.Batch, b *buffer) error {
+	if w.marksTransactions && !w.isInTransaction {
+		batch.BeginTransaction()
+		w.isInTransaction = true
+	}
+
+	for i := range b.records {
+		r := &b.records[i]
+		if r.header == nil && w.context == nil {
+			batch.AppendEncoded(r.route, b.millis, r.key, r.value, connectapi.Headers{})
+		} else if err := w.appendWithHeaders(batch, r, b.millis); err != nil {
+			return err
+		}
+	}
+
+	if b.checkpoint.Offset != "" {
+		batch.Position(w.partition, b.checkpoint.Offset)
+	}
+	if w.isInTransaction && !b.checkpoint.IsPartial {
+		batch.CommitTransaction()
+		w.isInTransaction = false
+	}
+	return nil
+}
+
+func (w *Writer) appendWithHeaders(batch *connectapi.Batch, r *record, millis int64) error {
+	row := batch.Begin(r.route, time.UnixMilli(millis))
+	if r.key != nil {
+		row.Key.Encoded(r.key)
+	}
+	if r.value != nil {
+		row.Value.Encoded(r.value)
+	}
+
+	headers := w.context
+	if r.header != nil {
+		headers = append([]header{*r.header}, headers...)
+	}
+	for _, h := range headers {
+		value, err := h.value.Decode()
+		if err != nil {
+			return err
+		}
+		row.Header(h.name, h.value.Schema(), value)
+	}
+	return row.End()
+}
+
+func (w *Writer) recycle(b *buffer) {
+	if cap(b.data) > 4*bufferBytes { // it held a very large row
+		return
+	}
+
+	clear(b.records)
+	b.records, b.data, b.times = b.records[:0], b.data[:0], b.times[:0]
+	select {
+	case w.free <- b:
+	default:
+	}
+}
+
+// keep returns a copy of a key or value in the buffer's memory. Nil stays nil.
+func (b *buffer) keep(encoded []byte) []byte {
+	if encoded == nil {
+		return nil
+	}
+	return b.extend(append(b.data, encoded...))
+}
+
+// extend takes the result of appending to b.data, and returns the new part.
+func (b *buffer) extend(data []byte) []byte {
+	added := data[len(b.data):]
+	b.data = data
+	return added
+}
+
+// noteTime sets the time of the buffer's records, unless it has one.
+func (b *buffer) noteTime() {
+	if len(b.times) > 0 {
+		return
+	}
+
+	now := time.Now()
+	b.millis = now.UnixMilli()
+	for _, n := range [...]int64{b.millis, now.UnixMicro(), now.UnixNano()} {
+		b.times = connectapi.AppendInt(connectapi.AppendNotNull(b.times), n)
+	}
+}
