@@ -1,0 +1,83 @@
+package types
+
+import "time"
+
+const day = 24 * time.Hour
+
+// DateTime is a date and a time of day without a time zone. The date may be one that no calendar has.
+type DateTime struct {
+	Year, Month, Day int
+	Clock            time.Duration // since midnight
+}
+
+// DateTimeOf returns the date and time of t in UTC.
+func DateTimeOf(t time.Time) DateTime {
+	const secondsPerDay = 86400
+	year, month, dayOfMonth := t.UTC().Date()
+	seconds := (t.Unix()%secondsPerDay + secondsPerDay) % secondsPerDay
+
+	return DateTime{year, int(month), dayOfMonth, time.Duration(seconds)*time.Second + time.Duration(t.Nanosecond())}
+}
+
+// IsValid reports whether the Gregorian calendar has the date.
+func (t DateTime) IsValid() bool {
+	if t.Month < 1 || t.Month > 12 || t.Day < 1 {
+		return false
+	}
+	return t.Day <= 28 || t.midnight().Day() == t.Day
+}
+
+// Time returns the instant that a valid date and time mean in UTC.
+func (t DateTime) Time() time.Time {
+	return t.midnight().Add(t.Clock)
+}
+
+func (t DateTime) midnight() time.Time {
+	return time.Date(t.Year, time.Month(t.Month), t.Day, 0, 0, 0, 0, time.UTC)
+}
+
+// ShortestFraction is the number of digits that asks for a fraction of a second without trailing zeros.
+const ShortestFraction = -1
+
+// appendISODate appends text such as 2018-06-20. The year must be between 0 and 9999.
+func appendISODate(dst []byte, t DateTime) []byte {
+	dst = appendTwoDigits(dst, uint(t.Year)/100)
+	dst = appendTwoDigits(dst, uint(t.Year)%100)
+	dst = appendTwoDigits(append(dst, '-'), uint(t.Month))
+	return appendTwoDigits(append(dst, '-'), uint(t.Day))
+}
+
+// appendISOClock appends text such as 17:51:04.777, with up to six digits after the point.
+func appendISOClock(dst []byte, clock time.Duration, digits int) []byte {
+	seconds, micros := uint(clock/time.Second), uint(clock%time.Second/time.Microsecond)
+	dst = appendTwoDigits(dst, seconds/3600)
+	dst = appendTwoDigits(append(dst, ':'), seconds/60%60)
+	dst = appendTwoDigits(append(dst, ':'), seconds%60)
+
+	if digits == ShortestFraction {
+		digits = 6
+		for rest := micros; digits > 0 && rest%10 == 0; rest /= 10 {
+			digits--
+		}
+	}
+	if digits == 0 {
+		return dst
+	}
+
+	dst = appendTwoDigits(append(dst, '.'), micros/10000)
+	dst = appendTwoDigits(dst, micros/100%100)
+	dst = appendTwoDigits(dst, micros%100)
+	return dst[:len(dst)-6+min(digits, 6)]
+}
+
+// appendISOTimestamp appends a string value such as 2018-06-20T17:51:04.777Z.
+func appendISOTimestamp(dst []byte, t DateTime, digits int) []byte {
+	dst, start := BeginBytes(dst)
+	dst = append(appendISODate(dst, t), 'T')
+	dst = append(appendISOClock(dst, t.Clock, digits), 'Z')
+	return EndBytes(dst, start)
+}
+
+func appendTwoDigits(dst []byte, n uint) []byte {
+	return append(dst, '0'+byte(n/10%10), '0'+byte(n%10))
+}
