@@ -1,0 +1,197 @@
+package values
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+)
+
+// SelectList returns what stands between SELECT and FROM in a query for the selected columns.
+func (t *Table) SelectList() string {
+	if len(t.columns) == 0 {
+		return "1"
+	}
+
+	list := make([]string, len(t.columns))
+	for i, c := range t.columns {
+		list[i] = "`" + strings.ReplaceAll(c.Name, "`", "``") + "`"
+	}
+	return strings.Join(list, ", ")
+}
+
+// Select runs a query and calls each for every row, which is valid until each returns. Columns are matched by name.
+// Those that the result lacks are null, their default or zero. The session must have the time zone +00:00, an empty
+// sql_mode and the character set utf8mb4.
+//
+// After an error that is not a *mysql.MyError, rows may be left unread, and the connection must be closed.
+func (t *Table) Select(conn *client.Conn, query string, each func(*cdc.Row) error) error {
+	statement, fields, err := startQuery(conn, query)
+	if err == nil {
+		err = t.newResultReader(fields).readRows(conn, each)
+	}
+
+	if statement != nil {
+		_ = statement.Close() // if the connection has broken, its next use fails
+	}
+	return err
+}
+
+// errRowsFollow stops go-mysql after the columns of a result, so that it leaves the rows unread.
+var errRowsFollow = errors.New("rows follow")
+
+// startQuery runs a query as a prepared statement, and reads the result up to its first row.
+func startQuery(conn *client.Conn, query string) (statement *client.Stmt, fields []*mysql.Field, err error) {
+	defer recoverMalformed(&err, "reading the columns of a result")
+
+	if statement, err = conn.Prepare(query); err != nil {
+		return nil, nil, err
+	}
+
+	var result mysql.Result
+	err = statement.ExecuteSelectStreaming(&result, nil, func(*mysql.Result) error { return errRowsFollow })
+	switch {
+	case errors.Is(err, errRowsFollow):
+		return statement, result.Fields, nil
+	case err == nil:
+		return statement, nil, fmt.Errorf("the statement %.200q is not a query", query)
+	default:
+		return statement, nil, err
+	}
+}
+
+// resultReader decodes the rows of one result of the binary protocol.
+type resultReader struct {
+	table *Table
+
+	// These have an element for each column of the result.
+	sizes []uint64 // 0 if a length comes first
+	cells []cell
+
+	// These have an element for each selected column.
+	sources  []int // the index in the result, or -1
+	decoders []decoder
+
+	row cdc.Row
+}
+
+func (t *Table) newResultReader(fields []*mysql.Field) *resultReader {
+	r := &resultReader{table: t, cells: make([]cell, len(fields)), decoders: make([]decoder, len(t.columns))}
+	for _, field := range fields {
+		r.sizes = append(r.sizes, resultSizes[field.Type])
+	}
+
+	for i, c := range t.columns {
+		source := findField(fields, c.Name)
+		r.sources = append(r.sources, source)
+		if source >= 0 {
+			r.decoders[i] = c.resultDecoder(fields[source])
+		}
+	}
+	return r
+}
+
+// findField returns the index of the first field with a name, or -1. It prefers the exact spelling.
+func findField(fields []*mysql.Field, name string) int {
+	if index := slices.IndexFunc(fields, func(f *mysql.Field) bool { return string(f.Name) == name }); index >= 0 {
+		return index
+	}
+	return slices.IndexFunc(fields, func(f *mysql.Field) bool { return strings.EqualFold(string(f.Name), name) })
+}
+
+func (r *resultReader) readRows(conn *client.Conn, each func(*cdc.Row) error) error {
+	var buffer bytes.Buffer
+	for {
+		buffer.Reset()
+		if err := conn.ReadPacketTo(&buffer); err != nil {
+			if !errors.Is(err, mysql.ErrBadConn) { // such as the last packet of a killed session, which is out of sequence
+				err = fmt.Errorf("%w: %w", mysql.ErrBadConn, err)
+			}
+			return fmt.Errorf("reading a row of %s: %w", r.table.definition.ID, err)
+		}
+
+		packet := buffer.Bytes()
+		if len(packet) == 0 || packet[0] != mysql.OK_HEADER {
+			return readEndOfRows(conn, packet)
+		}
+
+		if err := r.decodeRow(packet); err != nil {
+			return err
+		}
+		if err := each(&r.row); err != nil {
+			return err
+		}
+	}
+}
+
+// readEndOfRows returns the error in the packet that follows the rows, if there is one.
+func readEndOfRows(conn *client.Conn, packet []byte) error {
+	const minErrorSize = 9 // header, number and SQL state
+
+	switch {
+	case len(packet) > 0 && packet[0] == mysql.EOF_HEADER:
+		return nil
+	case len(packet) >= minErrorSize && packet[0] == mysql.ERR_HEADER:
+		return conn.HandleErrorPacket(packet)
+	default:
+		return fmt.Errorf("reading the end of a result: %w", errMalformed)
+	}
+}
+
+func (r *resultReader) decodeRow(packet []byte) error {
+	err := r.splitRow(packet)
+	if err != nil {
+		return fmt.Errorf("reading a row of %s: %w", r.table.definition.ID, err)
+	}
+
+	dst, ends := r.row.Data[:0], r.row.Ends[:0]
+	for i, c := range r.table.columns {
+		switch source := r.sources[i]; {
+		case source < 0:
+			dst = append(dst, c.fallback...)
+		case r.cells[source].state == cellNull:
+			dst = c.appendNull(dst)
+		default:
+			cell := r.cells[source]
+			if dst, err = c.appendField(dst, r.decoders[i], packet[cell.start:cell.end]); err != nil {
+				return err
+			}
+		}
+		ends = append(ends, len(dst))
+	}
+
+	r.row.Data, r.row.Ends = dst, ends
+	return nil
+}
+
+// splitRow reads a header byte, a bitmap of nulls, and the values.
+func (r *resultReader) splitRow(packet []byte) error {
+	const unusedBits = 2
+	in := cursor{rest: packet}
+	in.take(1)
+	nulls := in.bitmap(unusedBits + len(r.sizes))
+
+	for i, size := range r.sizes {
+		if nulls.has(unusedBits + i) {
+			r.cells[i] = cell{state: cellNull}
+			continue
+		}
+
+		if size == 0 {
+			size = in.packedNumber()
+		}
+		start := len(packet) - len(in.rest)
+		r.cells[i] = cell{cellValue, start, start + len(in.take(size))}
+	}
+
+	if len(in.rest) > 0 {
+		return errMalformed
+	}
+	return in.err
+}

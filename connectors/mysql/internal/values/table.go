@@ -1,0 +1,119 @@
+package values
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// Options say how columns are mapped. An empty mode means Debezium's default.
+//
+// The callbacks get the column as database.table.column. They are called by all goroutines that read rows.
+type Options struct {
+	IsMariaDB bool
+
+	Decimal        string // decimal.handling.mode
+	BigintUnsigned string // bigint.unsigned.handling.mode
+	TimePrecision  string // time.precision.mode
+	Binary         string // binary.handling.mode
+
+	TinyintAsInt8   bool   // a signed TINYINT is INT8 instead of INT16
+	AdjustYears     bool   // enable.time.adjuster: the years 0 to 99 become 1970 to 2069
+	IncludeComments bool   // a column's comment is the doc of its schema
+	Placeholder     string // unavailable.value.placeholder
+
+	// Converters change the mapping of some columns. The first one that applies to a column is used.
+	Converters []Converter
+
+	// OnFailure is called for a value that the mode can't hold. If it returns nil, the value becomes null, the default
+	// or zero. Without OnFailure, such a value is an error.
+	OnFailure func(column string, err error) error
+
+	// OnNotice is called for a value that is written in another way than the user may expect. what is one of a few
+	// constant sentences. OnNotice may be nil.
+	OnNotice func(column, what string)
+}
+
+// These are the sentences for OnNotice.
+const (
+	noticeInvalidDate = "a zero or impossible date was replaced by null, the default or the epoch"
+	noticeNegative    = "a BIGINT UNSIGNED became negative; bigint.unsigned.handling.mode=precise keeps such values"
+	noticeInvalidText = "bytes that are not valid in the character set were replaced by U+FFFD"
+	noticeNull        = "a null in a NOT NULL column was replaced by the default or zero"
+)
+
+// modes are the handling modes of Options, parsed.
+type modes struct {
+	decimal           types.DecimalMode
+	time              types.TimeMode
+	binary            types.BinaryMode
+	isUnsignedPrecise bool
+}
+
+func parseModes(o *Options) (modes, error) {
+	var m modes
+	var decimalErr, timeErr, binaryErr, unsignedErr error
+	m.decimal, decimalErr = types.ParseDecimalMode(o.Decimal)
+	m.time, timeErr = types.ParseTimeMode(o.TimePrecision)
+	m.binary, binaryErr = types.ParseBinaryMode(o.Binary)
+
+	switch strings.ToLower(o.BigintUnsigned) {
+	case "", "long":
+	case "precise":
+		m.isUnsignedPrecise = true
+	default:
+		unsignedErr = fmt.Errorf("bigint.unsigned.handling.mode is %q: use long or precise", o.BigintUnsigned)
+	}
+	return m, errors.Join(decimalErr, timeErr, binaryErr, unsignedErr)
+}
+
+// Table encodes the selected columns of a table. It never changes and is safe for concurrent use.
+type Table struct {
+	definition *schema.Table
+	columns    []*column // the selected ones
+}
+
+// NewTable returns a Table for the columns with the selected indexes, which must be in ascending order. The other
+// columns may have unknown types.
+func NewTable(t *schema.Table, selected []int, o *Options) (*Table, error) {
+	modes, err := parseModes(o)
+	if err != nil {
+		return nil, err
+	}
+
+	table := &Table{definition: t}
+	options := *o
+	previous := -1
+	for _, index := range selected {
+		if index <= previous || index >= len(t.Columns) {
+			return nil, fmt.Errorf("selecting columns of %s: index %d is out of order or out of range", t.ID, index)
+		}
+		previous = index
+
+		c := &column{
+			Column:   t.Columns[index],
+			index:    index,
+			fullName: t.ID.String() + "." + t.Columns[index].Name,
+			options:  &options,
+			modes:    modes,
+		}
+		if err := c.prepare(); err != nil {
+			return nil, fmt.Errorf("mapping column %s: %w", c.fullName, err)
+		}
+		table.columns = append(table.columns, c)
+	}
+	return table, nil
+}
+
+// Schemas returns the schemas of the selected columns.
+func (t *Table) Schemas() []*connectapi.Schema {
+	schemas := make([]*connectapi.Schema, len(t.columns))
+	for i, c := range t.columns {
+		schemas[i] = c.schema
+	}
+	return schemas
+}
