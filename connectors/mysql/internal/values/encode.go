@@ -162,6 +162,15 @@ func (c *column) appendDate(dst []byte, t types.DateTime) ([]byte, error) {
 	}
 }
 
+// appendYear appends a YEAR. Of MariaDB's YEAR(2) only two digits count, because a query returns no more.
+func (c *column) appendYear(dst []byte, year int) []byte {
+	hasTwoDigits := year > 0 && year < 100
+	if hasTwoDigits || c.Length == 2 {
+		year = expandYear(year % 100)
+	}
+	return connectapi.AppendInt(dst, int64(year))
+}
+
 // expandYear returns the year that the servers take two digits to mean.
 func expandYear(year int) int {
 	if year < 70 {

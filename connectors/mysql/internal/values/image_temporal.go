@@ -30,9 +30,9 @@ var timeReaders = map[byte]func(raw []byte, digits int) time.Duration{
 
 func (c *column) decodeStoredYear(dst, raw []byte) ([]byte, error) {
 	if raw[0] == 0 {
-		return c.appendSigned(dst, 0), nil
+		return c.appendYear(dst, 0), nil
 	}
-	return c.appendSigned(dst, 1900+int64(raw[0])), nil
+	return c.appendYear(dst, 1900+int(raw[0])), nil
 }
 
 // readDate reads 15 bits for the year, 4 for the month and 5 for the day.

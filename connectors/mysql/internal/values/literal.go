@@ -53,6 +53,8 @@ func (c *column) encodeDefault() []byte {
 	}
 }
 
+var beyondUTF8MB3 = regexp.MustCompile(`[\x{10000}-\x{10ffff}]`)
+
 // shownDefault returns as much of the default as SHOW CREATE TABLE tells. That way, a schema does not depend on where
 // the column's definition came from.
 func (c *column) shownDefault() schema.Default {
@@ -64,6 +66,9 @@ func (c *column) shownDefault() schema.Default {
 		if number, err := strconv.ParseFloat(literal.Text, 32); err == nil {
 			literal.Text = strconv.FormatFloat(number, 'g', shownDigits, 64)
 		}
+
+	case c.family == textFamily && c.options.IsMariaDB:
+		literal.Text = beyondUTF8MB3.ReplaceAllString(literal.Text, "?")
 
 	case c.family == binaryFamily && c.options.IsMariaDB:
 		// MariaDB shows bytes that are not text as question marks.
@@ -199,8 +204,8 @@ func (c *column) appendIntegerLiteral(dst []byte, text string) ([]byte, error) {
 		return c.appendBits(dst, n), nil
 	case c.family == enumFamily, c.family == setFamily:
 		return c.appendLabels(dst, n)
-	case c.family == yearFamily && n > 0 && n < 100:
-		return c.appendSigned(dst, int64(expandYear(int(n)))), nil
+	case c.family == yearFamily:
+		return c.appendYear(dst, int(n)), nil
 	default:
 		return c.appendUnsigned(dst, n), nil
 	}

@@ -65,11 +65,9 @@ func (c *column) resultIntegerDecoder(field *mysql.Field) decoder {
 	hasOwnType := typeNames[field.Type] == c.Type
 
 	switch {
-	case hasOwnType && c.family == yearFamily && field.ColumnLength == 2: // MariaDB's YEAR(2)
-		return func(dst, raw []byte) ([]byte, error) {
-			return c.appendSigned(dst, int64(expandYear(int(littleEndian(raw)%100)))), nil
-		}
-	case hasOwnType && c.family == yearFamily, hasOwnType && isUnsigned == c.IsUnsigned:
+	case hasOwnType && c.family == yearFamily:
+		return func(dst, raw []byte) ([]byte, error) { return c.appendYear(dst, int(littleEndian(raw))), nil }
+	case hasOwnType && isUnsigned == c.IsUnsigned:
 		return c.integerDecoder()
 	case isUnsigned:
 		return func(dst, raw []byte) ([]byte, error) {

@@ -10,7 +10,8 @@ import (
 )
 
 // DecodeTableMap decodes the body of a table map event, without header and checksum. The result shares no memory with
-// body. Its CollationMap has no entries for compressed columns and vectors.
+// body. Its optional metadata is as the server wrote it. Leave the collations to package schema: CollationMap
+// miscounts after compressed columns and vectors.
 //
 // go-mysql loses its place in the metadata after a type that it does not know. It is therefore given a copy in which
 // similar types stand in for those.
@@ -26,10 +27,11 @@ func DecodeTableMap(body []byte, isMariaDB bool) (_ *replication.TableMapEvent, 
 	if err != nil {
 		return nil, fmt.Errorf("decoding a table map: %w", err)
 	}
-	restoreTypes(m, logTypes)
+	copy(m.ColumnType, logTypes)
 
 	// These panic if the optional metadata is too short. That must happen here and not in the caller.
 	m.UnsignedMap()
+	m.CollationMap()
 	m.EnumSetCollationMap()
 	m.EnumStrValueMap()
 	m.SetStrValueMap()
@@ -59,7 +61,7 @@ func simplifyTableMap(body []byte) (simplified, logTypes []byte, err error) {
 	var kept []byte
 	for _, logType := range logTypes {
 		switch logType {
-		case typeBlobCompressed, mysql.MYSQL_TYPE_VECTOR:
+		case typeBlobCompressed:
 			logType = mysql.MYSQL_TYPE_BLOB
 		case typeVarcharCompressed:
 			logType = mysql.MYSQL_TYPE_VARCHAR
@@ -83,7 +85,7 @@ func metadataSize(logType byte) uint64 {
 	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VAR_STRING, mysql.MYSQL_TYPE_VARCHAR,
 		mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_BIT:
 		return 2
-	case mysql.MYSQL_TYPE_BLOB, mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_JSON,
+	case mysql.MYSQL_TYPE_BLOB, mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_JSON, mysql.MYSQL_TYPE_VECTOR,
 		mysql.MYSQL_TYPE_FLOAT, mysql.MYSQL_TYPE_DOUBLE,
 		mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2, mysql.MYSQL_TYPE_TIMESTAMP2:
 		return 1
@@ -154,21 +156,4 @@ func parseTableMap(body []byte, isMariaDB bool) (*replication.TableMapEvent, err
 		return nil, err
 	}
 	return event.Event.(*replication.TableMapEvent), nil
-}
-
-// restoreTypes puts the original types back. The servers list collations for these types and go-mysql expects none,
-// so those are removed. Otherwise all later columns would get the wrong ones.
-func restoreTypes(m *replication.TableMapEvent, logTypes []byte) {
-	collations := m.CollationMap()
-	if slices.Equal(m.ColumnType, logTypes) {
-		return
-	}
-
-	copy(m.ColumnType, logTypes)
-	m.DefaultCharset, m.ColumnCharset = nil, nil
-	for i := range logTypes {
-		if collation, ok := collations[i]; ok && m.IsCharacterColumn(i) {
-			m.ColumnCharset = append(m.ColumnCharset, collation)
-		}
-	}
 }
