@@ -36,6 +36,19 @@ func (t DateTime) midnight() time.Time {
 	return time.Date(t.Year, time.Month(t.Month), t.Day, 0, 0, 0, 0, time.UTC)
 }
 
+// days returns the days since 1970 of a valid date from the year 0 on. It is several times faster than time.Date.
+func (t DateTime) days() int64 {
+	// Count from March of the year -400, so that nothing is negative and a leap day is the last day of its year.
+	const daysUntil1970 = 865565
+	years, months := uint32(t.Year+400), uint32(t.Month-3)
+	if t.Month < 3 {
+		years, months = years-1, months+12
+	}
+
+	days := years*365 + years/4 - years/100 + years/400 + (153*months+2)/5
+	return int64(days) + int64(t.Day-1) - daysUntil1970
+}
+
 // ShortestFraction is the number of digits that asks for a fraction of a second without trailing zeros.
 const ShortestFraction = -1
 

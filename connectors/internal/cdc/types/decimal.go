@@ -58,7 +58,7 @@ func (m DecimalMode) Append(dst, text []byte) ([]byte, error) {
 	case DecimalString:
 		return connectapi.AppendBytes(dst, text), nil
 	default:
-		return appendUnscaled(dst, unscaled), nil
+		return AppendSmallDecimal(dst, unscaled), nil
 	}
 }
 
@@ -83,13 +83,11 @@ func parseSmallDecimal(text []byte) (unscaled int64, ok bool) {
 	return sign * unscaled, len(text) > 0
 }
 
-// appendUnscaled appends the shortest big-endian two's complement of n, with its length.
-func appendUnscaled(dst []byte, n int64) []byte {
+// AppendSmallDecimal appends a precise decimal whose unscaled value is n.
+func AppendSmallDecimal(dst []byte, n int64) []byte {
 	size := bits.Len64(uint64(n^n>>63))/8 + 1
-
-	var buffer [8]byte
-	binary.BigEndian.PutUint64(buffer[:], uint64(n))
-	return connectapi.AppendBytes(dst, buffer[8-size:])
+	dst = connectapi.AppendInt(dst, int64(size))
+	return binary.BigEndian.AppendUint64(dst, uint64(n)<<(64-8*size))[:len(dst)+size]
 }
 
 // AppendUnsignedDecimal appends n as a precise decimal with the scale 0.

@@ -51,7 +51,7 @@ func (m TimeMode) AppendDate(dst []byte, t DateTime) []byte {
 	case TimeStructured:
 		return appendStructuredDate(dst, t)
 	default:
-		return connectapi.AppendInt(dst, t.midnight().Unix()/int64(day/time.Second))
+		return connectapi.AppendInt(dst, t.days())
 	}
 }
 
@@ -119,10 +119,10 @@ func (m TimeMode) AppendTimestamp(dst []byte, t DateTime, digits int) ([]byte, e
 	case m == TimeStructured:
 		return appendStructuredTimestamp(dst, t, digits), nil
 	case m == TimeConnect, m == TimeAdaptiveMicroseconds && digits <= 3:
-		return connectapi.AppendInt(dst, t.midnight().UnixMilli()+t.Clock.Milliseconds()), nil
+		return connectapi.AppendInt(dst, t.days()*day.Milliseconds()+t.Clock.Milliseconds()), nil
 	}
 
-	micros := t.midnight().UnixMicro() + t.Clock.Microseconds()
+	micros := t.days()*day.Microseconds() + t.Clock.Microseconds()
 	if m != TimeNanoseconds {
 		return connectapi.AppendInt(dst, micros), nil
 	}

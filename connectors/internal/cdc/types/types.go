@@ -18,7 +18,7 @@ func Semantic(t connectapi.Type, name string) *connectapi.Builder {
 	return connectapi.NewSchema(t).Name("io.debezium." + name).Version(1)
 }
 
-// BeginBytes begins a string or bytes whose length is not known yet. Append the content, then pass start to [EndBytes].
+// BeginBytes begins a string or bytes whose length is not known yet. Append the content, then call [EndBytes].
 func BeginBytes(dst []byte) (extended []byte, start int) {
 	return append(dst, 0), len(dst) + 1
 }

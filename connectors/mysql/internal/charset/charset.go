@@ -20,7 +20,7 @@ type Decoder struct {
 const invalid rune = -1
 
 // UTF8 is the decoder for text that should be UTF-8 already.
-var UTF8 = &Decoder{next: nextUTF8, isUTF8: true}
+var UTF8 = &Decoder{next: nextUTF8, isUTF8: true, extendsASCII: true}
 
 var unicodeDecoders = map[string]*Decoder{
 	"":        UTF8,
@@ -62,10 +62,10 @@ func AppendUTF8(dst []byte, name string, text []byte) ([]byte, error) {
 
 // IsUnchanged reports whether text can be used as UTF-8 without conversion.
 func (d *Decoder) IsUnchanged(text []byte) bool {
-	if d.isUTF8 {
-		return utf8.Valid(text)
+	if isASCII(text) {
+		return d.extendsASCII
 	}
-	return d.extendsASCII && isASCII(text)
+	return d.isUTF8 && utf8.Valid(text)
 }
 
 // Append appends text as UTF-8. isValid is false if some bytes had to be replaced by U+FFFD.

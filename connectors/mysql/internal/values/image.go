@@ -300,7 +300,9 @@ func (r *ImageReader) appendPatched(dst []byte, c *column, data []byte) ([]byte,
 		return nil, fmt.Errorf("%w: it has only the changes to column %s", ErrIncompleteImage, c.fullName)
 	}
 
-	decode := func(dst, diffs []byte) ([]byte, error) { return c.appendJSON(dst, data[before.start:before.end], diffs) }
+	decode := func(dst, diffs []byte) ([]byte, error) {
+		return c.appendJSON(dst, data[before.start:before.end], diffs)
+	}
 	return c.appendField(dst, decode, data[after.start:after.end])
 }
 

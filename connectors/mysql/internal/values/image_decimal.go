@@ -1,6 +1,10 @@
 package values
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+)
 
 // A stored decimal consists of big-endian groups of nine digits. The first group of the whole part and the last group
 // of the fraction may be shorter. The first bit is inverted, and in a negative number all bits are inverted again.
@@ -23,12 +27,36 @@ func decimalSize(precision, scale int) (size uint64, isValid bool) {
 
 // storedDecimalDecoder returns a decoder that is not safe for concurrent use.
 func (c *column) storedDecimalDecoder(precision int) decoder {
+	if c.modes.decimal == types.DecimalPrecise && precision <= 2*groupDigits {
+		return smallDecimalDecoder(precision, c.digits)
+	}
+
 	var text []byte
 	return func(dst, raw []byte) (_ []byte, err error) {
 		if text, err = appendDecimalText(text[:0], raw, precision, c.digits); err != nil {
 			return nil, err
 		}
 		return c.modes.decimal.Append(dst, text)
+	}
+}
+
+// smallDecimalDecoder returns a faster decoder for precise decimals that fit an int64.
+func smallDecimalDecoder(precision, scale int) decoder {
+	whole := precision - scale
+	fullGroups := slices.Repeat([]int{groupDigits}, whole/groupDigits+scale/groupDigits)
+	layout := slices.Concat([]int{whole % groupDigits}, fullGroups, []int{scale % groupDigits})
+
+	return func(dst, raw []byte) ([]byte, error) {
+		groups, sign := digitGroups{rest: raw, firstMask: 0x80}, int64(1)
+		if raw[0] < 0x80 {
+			groups.mask, sign = 0xff, -1
+		}
+
+		var unscaled int64
+		for _, digits := range layout {
+			unscaled = unscaled*int64(powersOfTen[digits]) + int64(groups.next(digits))
+		}
+		return types.AppendSmallDecimal(dst, sign*unscaled), groups.err
 	}
 }
 

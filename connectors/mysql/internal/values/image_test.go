@@ -16,8 +16,8 @@ func TestPartialJSONUpdatesAreApplied(t *testing.T) {
 	f := newFixture(t, mysqltest.MySQL, `(id INT PRIMARY KEY, other JSON, j JSON,
 		KEY ((CAST(other AS UNSIGNED ARRAY))))`)
 	table := f.table(Options{})
-	reset := `REPLACE INTO t VALUES (1, '[1]', JSON_SET('{"a": [1, 2, {"x": "long text"}], "cc": 1, "q\\" .[": 2, "é": 3}',
-		'$.padding', REPEAT('x', 300)))`
+	reset := `REPLACE INTO t VALUES (1, '[1]',
+		JSON_SET('{"a": [1, 2, {"x": "long text"}], "cc": 1, "q\\" .[": 2, "é": 3}', '$.padding', REPEAT('x', 300)))`
 	f.Exec("SET binlog_row_value_options = PARTIAL_JSON")
 
 	for _, expression := range []string{
@@ -63,7 +63,8 @@ func TestMissingColumnsAreFilledOrRefused(t *testing.T) {
 func TestHistoryRowsAreLeftOut(t *testing.T) {
 	f := newFixture(t, mysqltest.MariaDB, "(id INT PRIMARY KEY, v TEXT, UNIQUE (v)) WITH SYSTEM VERSIONING")
 
-	events := f.record("INSERT INTO t VALUES (1, 'a')", "UPDATE t SET v = 'b'", "DELETE FROM t", "DELETE HISTORY FROM t")
+	events := f.record("INSERT INTO t VALUES (1, 'a')", "UPDATE t SET v = 'b'", "DELETE FROM t",
+		"DELETE HISTORY FROM t")
 
 	expect(t, f.changes(f.table(Options{}, 0, 1), events), "nil > 1 a", "1 a > 1 b", "1 b > nil")
 }

@@ -110,7 +110,7 @@ func (r *resultReader) readRows(conn *client.Conn, each func(*cdc.Row) error) er
 	for {
 		buffer.Reset()
 		if err := conn.ReadPacketTo(&buffer); err != nil {
-			if !errors.Is(err, mysql.ErrBadConn) { // such as the last packet of a killed session, which is out of sequence
+			if !errors.Is(err, mysql.ErrBadConn) { // a packet is out of sequence
 				err = fmt.Errorf("%w: %w", mysql.ErrBadConn, err)
 			}
 			return fmt.Errorf("reading a row of %s: %w", r.table.definition.ID, err)

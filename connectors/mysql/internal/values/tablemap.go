@@ -108,7 +108,9 @@ func skipArrayMetadata(metadata *cursor) {
 func checkOptionalMetadata(in cursor) error {
 	for len(in.rest) > 0 {
 		kind, field := byte(in.number(1)), cursor{rest: in.packedBytes()}
-		if kind != replication.TABLE_MAP_OPT_META_SET_STR_VALUE && kind != replication.TABLE_MAP_OPT_META_ENUM_STR_VALUE {
+		hasLabels := kind == replication.TABLE_MAP_OPT_META_SET_STR_VALUE ||
+			kind == replication.TABLE_MAP_OPT_META_ENUM_STR_VALUE
+		if !hasLabels {
 			continue
 		}
 
