@@ -15,11 +15,12 @@ import (
 type alteration struct {
 	dialect      Dialect
 	isFromServer bool // the result of SHOW CREATE TABLE, whose indexes are final
+	isCopy       bool // CREATE TABLE … LIKE
 
 	columns        []columnSpec // added or changed
 	droppedColumns []dropSpec
 	renamedColumns []renameSpec
-	defaults       []defaultSpec
+	attributes     []attributeSpec
 
 	addedIndexes       []indexSpec
 	droppedIndexes     []dropSpec
@@ -77,10 +78,12 @@ type renameSpec struct {
 	ifExists bool
 }
 
-type defaultSpec struct {
-	column   string
-	value    Default
-	ifExists bool
+// attributeSpec is an ALTER COLUMN clause. What it does not change is nil.
+type attributeSpec struct {
+	column      string
+	newDefault  *Default
+	isInvisible *bool
+	ifExists    bool
 }
 
 // draftColumn is a column while an alteration is applied.
@@ -120,9 +123,16 @@ func (a *alteration) isEmpty() bool {
 	return reflect.DeepEqual(a, &alteration{dialect: a.dialect})
 }
 
+func (a *alteration) isOnlyRename() bool {
+	return a.newID != TableID{} && reflect.DeepEqual(a, &alteration{dialect: a.dialect, newID: a.newID})
+}
+
 // apply returns the table that the alteration makes of an old one.
 func (a *alteration) apply(old *Table, databaseCharset string) (*Table, error) {
 	t := old.cloneAs(cmp.Or(a.newID, old.ID))
+	if a.isOnlyRename() {
+		return t, nil
+	}
 	a.applyOptions(t, databaseCharset)
 
 	columns, err := a.changeColumns(old)
@@ -135,9 +145,10 @@ func (a *alteration) apply(old *Table, databaseCharset string) (*Table, error) {
 	if err := a.resolveColumns(t, columns, databaseCharset); err != nil {
 		return nil, err
 	}
-	if err := a.applyDefaults(t, columns); err != nil {
+	if err := a.applyAttributes(t, columns); err != nil {
 		return nil, err
 	}
+	addLegacyDefaults(t, columns)
 
 	a.applyVersioning(t, old)
 	if err := a.applyPeriod(t, columns); err != nil {
@@ -234,7 +245,25 @@ func (a *alteration) placeColumns(old *Table, columns draftColumns) (draftColumn
 		columns = slices.Insert(columns, place, column)
 	}
 
+	// A generated primary key stays in front, even of a column that is placed FIRST.
+	if i := columns.findOld(generatedKeyName); i > 0 && a.dialect.isMySQLSince(80030) && old.hasGeneratedKey() {
+		columns = slices.Concat(columns[i:i+1], columns[:i], columns[i+1:])
+	}
+
 	return columns, nil
+}
+
+const generatedKeyName = "my_row_id"
+
+// hasGeneratedKey reports whether the table has the key that sql_generate_invisible_primary_key adds.
+func (t *Table) hasGeneratedKey() bool {
+	if t.Column(generatedKeyName) != 0 || len(t.Key) != 1 || t.findIndex(primaryName) < 0 {
+		return false
+	}
+
+	c := t.Columns[0]
+
+	return c.Name == t.Key[0] && c.Type == "bigint" && c.IsUnsigned && c.IsAutoIncrement && c.IsInvisible
 }
 
 // isSkipped evaluates IF EXISTS and IF NOT EXISTS. Both look at the old table, even if the statement drops the column.
@@ -269,18 +298,19 @@ func (a *alteration) resolveColumns(t *Table, columns draftColumns, databaseChar
 			return fmt.Errorf("column %s exists already", c.Name)
 		}
 
+		var err error
 		if c.spec != nil {
 			spec := *c.spec
 			if spec.Charset != binaryCharset {
 				spec.Charset = cmp.Or(convertTo, spec.Charset)
 			}
 
-			var err error
-			if c.Column, err = spec.resolve(a.dialect, t.Charset); err != nil {
-				return err
-			}
+			c.Column, err = spec.resolve(a.dialect, t.Charset)
 		} else if convertTo != "" {
-			c.convert(convertTo)
+			err = c.convert(convertTo)
+		}
+		if err != nil {
+			return err
 		}
 
 		t.Columns = append(t.Columns, c.Column)
@@ -289,20 +319,29 @@ func (a *alteration) resolveColumns(t *Table, columns draftColumns, databaseChar
 	return nil
 }
 
-// applyDefaults applies SET DEFAULT and DROP DEFAULT, and adds the implicit defaults of legacy timestamps.
-func (a *alteration) applyDefaults(t *Table, columns draftColumns) error {
-	for _, change := range a.defaults {
+func (a *alteration) applyAttributes(t *Table, columns draftColumns) error {
+	for _, change := range a.attributes {
 		i := columns.findOld(change.column)
 		if i < 0 {
 			i = columns.find(change.column)
 		}
 
-		if i >= 0 {
-			t.Columns[i].Default = change.value
-		} else if !change.ifExists {
+		switch {
+		case i < 0 && change.ifExists:
+		case i < 0:
 			return missingColumn(change.column)
+		case change.newDefault != nil:
+			t.Columns[i].Default = *change.newDefault
+		case change.isInvisible != nil:
+			t.Columns[i].IsInvisible = *change.isInvisible
 		}
 	}
+
+	return nil
+}
+
+// addLegacyDefaults adds the defaults that timestamps get with explicit_defaults_for_timestamp=OFF.
+func addLegacyDefaults(t *Table, columns draftColumns) {
 
 	firstTimestamp := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Type == "timestamp" })
 	for i, c := range columns {
@@ -315,8 +354,6 @@ func (a *alteration) applyDefaults(t *Table, columns draftColumns) error {
 			t.Columns[i].Default = Default{Kind: NowDefault}
 		}
 	}
-
-	return nil
 }
 
 // applyVersioning adds the implicit columns of a system-versioned table. They always follow all visible columns.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
 )
 
 const (
@@ -25,8 +25,8 @@ var charsetWidths = map[string]int{
 	"gb18030": 4, "utf16": 4, "utf16le": 4, "utf32": 4, "utf8mb4": 4,
 }
 
-func charsetWidth(charset string) int {
-	return max(charsetWidths[charset], 1)
+func charsetWidth(name string) int {
+	return max(charsetWidths[name], 1)
 }
 
 func normalizeCharset(name string) string {
@@ -41,34 +41,41 @@ func normalizeCharset(name string) string {
 // several, such as MariaDB's uca1400_ai_ci.
 func charsetOfCollation(collation string) string {
 	prefix, _, _ := strings.Cut(collation, "_")
-	if charset := normalizeCharset(prefix); charsetWidths[charset] > 0 {
-		return charset
+	if name := normalizeCharset(prefix); charsetWidths[name] > 0 {
+		return name
 	}
 
 	return ""
 }
 
 // decodeHex is like decodeText for bytes in hexadecimal.
-func decodeHex(digits, charset string) (string, bool) {
+func decodeHex(digits, name string) (string, bool) {
 	data, err := hex.DecodeString(digits)
 	if err != nil {
 		return "", false
 	}
 
-	return decodeText(data, charset)
+	return decodeText(data, name)
 }
 
 // decodeText converts text to UTF-8, and reports whether that was possible.
-func decodeText(data []byte, charset string) (string, bool) {
-	switch charset {
-	case "utf8mb3", "utf8mb4", binaryCharset:
+func decodeText(data []byte, name string) (string, bool) {
+	if name == binaryCharset {
 		return string(data), utf8.Valid(data)
-	case "latin1":
-		text, err := charmap.Windows1252.NewDecoder().Bytes(data)
-		return string(text), err == nil
-	case "ucs2", "utf16", "utf16le", "utf32", "swe7":
-		return "", false
-	default:
-		return string(data), utf8.Valid(data) && utf8.RuneCount(data) == len(data)
 	}
+
+	decoder, err := charset.Lookup(name)
+	if err != nil {
+		return "", false
+	}
+
+	text, isValid := decoder.Append(nil, data)
+
+	return string(text), isValid
+}
+
+// isStoredAsUTF8 reports whether a text has the same bytes in a character set as in UTF-8.
+func isStoredAsUTF8(text, name string) bool {
+	decoded, ok := decodeText([]byte(text), name)
+	return ok && decoded == text
 }

@@ -95,10 +95,13 @@ func (c *loggedColumn) compareExactly(defined *Column) error {
 	// Whether a timestamp is NOT NULL depends on a setting that older servers and Debezium do not record.
 	mayBeLegacy := c.Type == "timestamp"
 
+	// A column that was defined as AUTO_INCREMENT NULL is shown as NOT NULL, but logged as nullable.
+	mayBeNull := defined.IsNullable || defined.IsAutoIncrement
+
 	switch {
 	case c.Length != NoLength && c.Length != defined.loggedLength():
 		return fmt.Errorf("its size is %d instead of %d", c.Length, defined.loggedLength())
-	case c.IsNullable && !defined.IsNullable:
+	case c.IsNullable && !mayBeNull:
 		return errors.New("it may be null")
 	case !c.IsNullable && defined.IsNullable && !mayBeLegacy:
 		return errors.New("it is NOT NULL")

@@ -18,6 +18,9 @@ type Index struct {
 	// IsHash marks a long unique key of MariaDB, which has a hidden column.
 	IsHash bool `json:"isHash,omitzero"`
 
+	// IsDeclaredHash marks an index that was defined with USING HASH. MariaDB forgets that when it rebuilds the table.
+	IsDeclaredHash bool `json:"isDeclaredHash,omitzero"`
+
 	// IsImplicit marks an index that was made for a foreign key. The server drops it when another index can replace it.
 	IsImplicit bool `json:"isImplicit,omitzero"`
 }
@@ -28,7 +31,10 @@ type IndexPart struct {
 	Prefix int    `json:"prefix,omitzero"` // how many characters are indexed; 0 for all
 }
 
-const primaryName = "PRIMARY"
+const (
+	primaryName = "PRIMARY"
+	pointBytes  = 25
+)
 
 // indexSpec is an index as a statement defines it. Its name may be empty.
 type indexSpec struct {
@@ -48,8 +54,14 @@ func (a *alteration) applyIndexes(t, old *Table, columns draftColumns) error {
 		return err
 	}
 
+	// MariaDB decides again which indexes need a hash. Only the native hash indexes of MEMORY stay as declared.
+	for i, index := range t.Indexes {
+		t.Indexes[i].IsHash = index.IsDeclaredHash && old.Engine == "memory"
+	}
+
 	t.followColumns(columns)
-	a.addIndexes(t, old)
+	hasNewIndexes := a.addIndexes(t, old)
+
 	for i := range t.Indexes {
 		index := &t.Indexes[i]
 		if err := t.resolveParts(index); err != nil {
@@ -63,8 +75,12 @@ func (a *alteration) applyIndexes(t, old *Table, columns draftColumns) error {
 	if !a.isFromServer {
 		t.dropReplacedIndexes()
 		t.nameIndexes()
-		slices.SortStableFunc(t.Indexes, func(x, y Index) int { return t.rank(x) - t.rank(y) })
+		if hasNewIndexes || a.reordersOldIndexes(t, old) {
+			t.sortIndexes()
+		}
 	}
+
+	t.forbidNullInPrimaryKey()
 	t.chooseKey()
 
 	return nil
@@ -117,8 +133,7 @@ func (t *Table) followColumns(columns draftColumns) {
 			}
 		}
 
-		// MariaDB forgets USING HASH, and decides again whether the index needs a hash.
-		index.Parts, index.IsHash = parts, false
+		index.Parts = parts
 		if len(parts) > 0 {
 			indexes = append(indexes, index)
 		}
@@ -127,12 +142,12 @@ func (t *Table) followColumns(columns draftColumns) {
 	t.Indexes = indexes
 }
 
-func (a *alteration) addIndexes(t, old *Table) {
+// addIndexes appends the new indexes, and reports whether there were any.
+func (a *alteration) addIndexes(t, old *Table) bool {
 	var added []string
 	for _, spec := range a.addedIndexes {
 		name := cmp.Or(spec.Name, spec.baseName())
-		isDropped := slices.ContainsFunc(a.droppedIndexes, func(d dropSpec) bool { return isSameName(d.name, name) })
-		exists := old.findIndex(name) >= 0 && !isDropped || indexOfName(added, name) >= 0
+		exists := old.findIndex(name) >= 0 || indexOfName(added, name) >= 0
 		if spec.ifNotExists && exists {
 			continue
 		}
@@ -140,6 +155,7 @@ func (a *alteration) addIndexes(t, old *Table) {
 
 		index := spec.Index
 		index.Parts = slices.Clone(index.Parts)
+		index.IsDeclaredHash = index.IsHash && a.dialect.IsMariaDB
 		if spec.hasPeriod {
 			index.Parts = append(index.Parts, IndexPart{Column: t.Period.End}, IndexPart{Column: t.Period.Start})
 		}
@@ -150,9 +166,11 @@ func (a *alteration) addIndexes(t, old *Table) {
 		}
 		t.Indexes = append(t.Indexes, index)
 	}
+
+	return len(added) > 0
 }
 
-// resolveParts spells the parts of an index like the columns, and makes the columns of the primary key NOT NULL.
+// resolveParts spells the parts of an index like the columns, and keeps only the prefixes that have an effect.
 func (t *Table) resolveParts(index *Index) error {
 	var parts []IndexPart
 	for _, part := range index.Parts {
@@ -170,13 +188,12 @@ func (t *Table) resolveParts(index *Index) error {
 		if c.IsRowEnd && index.IsUnique {
 			continue // the server adds it to every unique index
 		}
-		if index.Name == primaryName {
-			c.IsNullable = false
-		}
 
 		isPartial := c.isLongString() || c.family() == geometryFamily || c.isShortString() && part.Prefix < c.Length
 		if !isPartial {
 			part.Prefix = 0
+		} else if c.Type == "point" {
+			part.Prefix = pointBytes
 		}
 		parts = append(parts, IndexPart{c.Name, part.Prefix})
 	}
@@ -240,35 +257,80 @@ func (t *Table) nameIndexes() {
 	}
 }
 
+// reordersOldIndexes reports whether the server sorts the indexes although none is new. MariaDB avoids that, unless
+// the first index can no longer serve as the primary key.
+func (a *alteration) reordersOldIndexes(t, old *Table) bool {
+	if !a.dialect.IsMariaDB || a.isCopy || a.dropsVersioning {
+		return true
+	}
+	if len(old.Indexes) == 0 || len(t.Indexes) == 0 || old.rank(old.Indexes[0]) > notNullRank {
+		return false
+	}
+
+	first := old.Indexes[0].Name
+	isRenamed := slices.ContainsFunc(a.renamedIndexes, func(r renameSpec) bool { return isSameName(r.from, first) })
+	isDropped := t.Indexes[0].Name != first && !isRenamed
+
+	return isDropped || t.Indexes[0].Name != primaryName && t.isNullable(t.Indexes[0])
+}
+
+// sortIndexes puts the indexes into the server's order.
+func (t *Table) sortIndexes() {
+	ranks := map[string]int{}
+	for _, index := range t.Indexes {
+		// For the indexes before it, the columns of a new primary key still count as nullable.
+		if index.Name == primaryName {
+			t.forbidNullInPrimaryKey()
+		}
+		ranks[index.Name] = t.rank(index)
+	}
+
+	slices.SortStableFunc(t.Indexes, func(a, b Index) int { return ranks[a.Name] - ranks[b.Name] })
+}
+
+func (t *Table) forbidNullInPrimaryKey() {
+	primary := t.findIndex(primaryName)
+	if primary < 0 {
+		return
+	}
+
+	for _, part := range t.Indexes[primary].Parts {
+		if i := t.Column(part.Column); i >= 0 {
+			t.Columns[i].IsNullable = false
+		}
+	}
+}
+
+const (
+	primaryRank = iota
+	notNullRank
+	notNullWithPrefixRank
+	nullableRank
+	nullableWithPrefixRank
+	hashRank
+	notUniqueRank
+)
+
 // rank returns the place of an index in the server's order. Indexes of the same rank keep their order.
 func (t *Table) rank(index Index) int {
-	const (
-		primary = iota
-		notNull
-		notNullWithPrefix
-		nullable
-		nullableWithPrefix
-		hash
-		notUnique
-	)
 
 	hasPrefix := slices.ContainsFunc(index.Parts, func(part IndexPart) bool { return part.Prefix > 0 })
 
 	switch isNullable := t.isNullable(index); {
 	case index.Name == primaryName:
-		return primary
+		return primaryRank
 	case !index.IsUnique:
-		return notUnique
+		return notUniqueRank
 	case index.IsHash:
-		return hash
+		return hashRank
 	case isNullable && hasPrefix:
-		return nullableWithPrefix
+		return nullableWithPrefixRank
 	case isNullable:
-		return nullable
+		return nullableRank
 	case hasPrefix:
-		return notNullWithPrefix
+		return notNullWithPrefixRank
 	default:
-		return notNull
+		return notNullRank
 	}
 }
 
@@ -334,7 +396,7 @@ func (t *Table) isLongerThan(index *Index, limit int) bool {
 		switch c := &t.Columns[i]; {
 		case part.Prefix > 0, c.isShortString():
 			bytes += cmp.Or(part.Prefix, c.Length) * charsetWidth(c.Charset)
-		case c.isLongString(), c.family() == geometryFamily && c.Type != "point":
+		case c.isLongString(), c.family() == geometryFamily:
 			return true
 		default:
 			bytes += dataTypes[c.Type].size
@@ -353,7 +415,9 @@ func (t *Table) countHiddenColumns() (least, most int) {
 		if index.IsHash && t.isLongerThan(&index, t.maxKeyBytes()) {
 			least++
 		}
-		if index.IsHash || index.isSecondaryUnique() && t.isLongerThan(&index, maxMyISAMKeyBytes) {
+
+		mayBeHash := index.IsHash || index.IsDeclaredHash || t.isLongerThan(&index, maxMyISAMKeyBytes)
+		if mayBeHash && index.isSecondaryUnique() {
 			most++
 		}
 

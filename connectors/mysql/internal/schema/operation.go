@@ -27,7 +27,7 @@ func (o createTable) apply(c *Catalog) ([]Change, error) {
 
 	definition, original := o.definition, &Table{Charset: inheritedCharset}
 	if definition == nil {
-		definition, original = &alteration{dialect: c.dialect}, c.Table(o.like)
+		definition, original = &alteration{dialect: c.dialect, isCopy: true}, c.Table(o.like)
 	}
 	if original == nil {
 		return c.forget(o.id), nil

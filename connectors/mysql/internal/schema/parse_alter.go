@@ -165,17 +165,22 @@ func (p *parser) renameSpec() renameSpec {
 }
 
 func (p *parser) alterColumnClause(a *alteration) {
-	change := defaultSpec{ifExists: p.accept("IF EXISTS"), column: p.columnName()}
+	change := attributeSpec{ifExists: p.accept("IF EXISTS"), column: p.columnName()}
 
 	switch {
 	case p.accept("SET DEFAULT"):
-		change.value = p.defaultValue()
-		a.defaults = append(a.defaults, change)
+		change.newDefault = new(p.defaultValue())
 	case p.accept("DROP DEFAULT"):
-		a.defaults = append(a.defaults, change)
+		change.newDefault = &Default{}
+	case p.accept("SET VISIBLE"):
+		change.isInvisible = new(false)
+	case p.accept("SET INVISIBLE"):
+		change.isInvisible = new(true)
 	case p.accept("SET MASKING POLICY"):
 		p.name()
 	default:
-		p.expect("SET VISIBLE", "SET INVISIBLE", "DROP MASKING POLICY")
+		p.expect("DROP MASKING POLICY")
 	}
+
+	a.attributes = append(a.attributes, change)
 }

@@ -15,6 +15,9 @@ func (p *parser) column(a *alteration, c columnSpec) {
 		p.columnAttribute(&c)
 	}
 
+	if c.IsAutoIncrement {
+		c.IsNullable = false
+	}
 	if c.Type == "timestamp" && p.session.LegacyTimestamps && !c.saysNull && !c.IsGenerated {
 		c.IsNullable, c.isLegacyTimestamp = false, true
 	}
@@ -126,6 +129,8 @@ func (p *parser) columnAttribute(c *columnSpec) {
 		c.IsUnsigned = true
 	case p.accept("ZEROFILL"):
 		c.IsUnsigned, c.IsZerofill = true, true
+	case p.isAt("VISIBLE", "INVISIBLE"):
+		c.IsInvisible = p.next().is("INVISIBLE")
 	case p.accept("COMMENT"):
 		c.Comment = p.next().text
 
@@ -143,7 +148,7 @@ func (p *parser) columnAttribute(c *columnSpec) {
 		p.defaultValue()
 		c.hasOnUpdate = true
 	case p.accept("AUTO_INCREMENT"):
-		c.IsAutoIncrement, c.IsNullable = true, false
+		c.IsAutoIncrement = true
 	case p.accept("SERIAL DEFAULT VALUE"):
 		c.makeSerial()
 
@@ -165,7 +170,7 @@ func (p *parser) columnAttribute(c *columnSpec) {
 	case p.accept("COLUMN_FORMAT", "STORAGE", "SRID", "ENGINE_ATTRIBUTE", "SECONDARY_ENGINE_ATTRIBUTE",
 		"WITH COMPRESSION_DICTIONARY", "MASKING POLICY"):
 		p.next()
-	case p.accept("SIGNED", "BINARY", "GENERATED ALWAYS", "VIRTUAL", "STORED", "PERSISTENT", "VISIBLE", "INVISIBLE",
+	case p.accept("SIGNED", "BINARY", "GENERATED ALWAYS", "VIRTUAL", "STORED", "PERSISTENT",
 		"COMPRESSED", "ENFORCED", "NOT ENFORCED", "NOT SECONDARY", "WITHOUT SYSTEM VERSIONING"):
 	default:
 		p.fail("an attribute of a column")

@@ -85,6 +85,9 @@ type Column struct {
 	IsGenerated     bool `json:"isGenerated,omitzero"`
 	IsJSON          bool `json:"isJSON,omitzero"` // MariaDB's JSON, which is LONGTEXT with a json_valid check
 
+	// IsInvisible marks a column that SELECT * leaves out.
+	IsInvisible bool `json:"isInvisible,omitzero"`
+
 	// IsRowEnd marks the column of a system-versioned table that says until when a row was valid.
 	IsRowEnd bool `json:"isRowEnd,omitzero"`
 

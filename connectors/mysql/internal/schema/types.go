@@ -229,6 +229,11 @@ func (c *Column) resolveLength(d Dialect) {
 			c.Length = 1
 		}
 
+	case "text", "blob":
+		if c.Length == 0 && d.isMySQLSince(80000) {
+			c.Length = 1
+		}
+
 	case "vector":
 		if c.Length == NoLength {
 			c.Length = defaultDimensions
@@ -271,9 +276,16 @@ func textTypeFor(bytes int) string {
 }
 
 // convert applies CONVERT TO CHARACTER SET. A TEXT column grows so that it holds as many characters as before.
-func (c *Column) convert(charset string) {
-	if !c.hasCharset() || c.Charset == binaryCharset {
-		return
+func (c *Column) convert(charset string) error {
+	if !c.hasCharset() || c.Charset == binaryCharset || c.Charset == charset {
+		return nil
+	}
+
+	// The server does not convert labels. It keeps their bytes, which may mean something else now.
+	for _, label := range c.Labels {
+		if !isStoredAsUTF8(label, c.Charset) || !isStoredAsUTF8(label, charset) {
+			return fmt.Errorf("the labels of column %s are not known after the conversion to %s", c.Name, charset)
+		}
 	}
 
 	if c.family() == textFamily {
@@ -282,4 +294,6 @@ func (c *Column) convert(charset string) {
 
 	c.Charset = charset
 	c.resolveStringType()
+
+	return nil
 }

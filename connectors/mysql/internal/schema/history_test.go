@@ -1,0 +1,98 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+func exampleRecord(t *testing.T) *Record {
+	t.Helper()
+
+	const alter = "ALTER TABLE t ADD e ENUM('it''s') COMMENT 'note', ADD d DATETIME(3) DEFAULT NOW(3), RENAME `a\".b`"
+	c := catalogAfter(t, testMariaDB, "CREATE TABLE t (id SERIAL) WITH SYSTEM VERSIONING")
+	changes, err := c.Apply(testMariaDB.Parse(alter, testSession))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return &Record{
+		Server:    "shop",
+		Position:  map[string]any{"file": "log.000001", "pos": int64(1<<53 + 1), "snapshot": true},
+		Time:      time.UnixMilli(1700000000123),
+		Database:  "d",
+		DDL:       alter,
+		Changes:   append(changes, Change{Type: Drop, ID: testID, IsForgotten: true}),
+		Databases: map[string]string{"d": "utf8mb4", "e": ""},
+	}
+}
+
+func TestRecordMatchesGoldenFile(t *testing.T) {
+	const path = "testdata/record.json"
+	record := exampleRecord(t)
+
+	var got bytes.Buffer
+	if err := json.Indent(&got, append(record.Marshal(), '\n'), "", "  "); err != nil {
+		t.Fatal(err)
+	}
+	if *update {
+		if err := os.WriteFile(path, got.Bytes(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	golden := strings.Join(readLines(t, path), "\n") + "\n"
+	if diff := cmp.Diff(golden, got.String()); diff != "" {
+		t.Error(diff)
+	}
+	if parsed, err := testMariaDB.ParseRecord([]byte(golden)); !reflect.DeepEqual(parsed, record) {
+		t.Errorf("read %+v and %v, want %+v", parsed, err, record)
+	}
+}
+
+func TestRecordsOfOtherWritersAreReplayed(t *testing.T) {
+	c := NewCatalog(testMariaDB)
+
+	for _, line := range readLines(t, "testdata/imported.txt") {
+		want, isResult := strings.CutPrefix(line, "    ")
+		if !isResult {
+			replay(t, c, line)
+			continue
+		}
+
+		got := "unknown"
+		if table := c.Table(testID); table != nil {
+			got = fmt.Sprintf("%s key=%s labels=%q approximate=%t",
+				table, table.Key, table.Columns[0].Labels, table.IsApproximate)
+		}
+		if got != want {
+			t.Errorf("\n got %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestTableChangesFitTheirSchema(t *testing.T) {
+	for _, withComments := range []bool{false, true} {
+		data := AppendTableChanges(nil, exampleRecord(t).Changes, withComments)
+
+		value, err := connectapi.DecodeBytes(TableChangesSchema, data)
+		if changes, _ := value.([]any); err != nil || len(changes) != 2 {
+			t.Errorf("decoded %v and %v", value, err)
+		}
+		if bytes.Contains(data, []byte("note")) != withComments {
+			t.Errorf("withComments=%t has no effect", withComments)
+		}
+	}
+}
