@@ -342,7 +342,6 @@ func (a *alteration) applyAttributes(t *Table, columns draftColumns) error {
 
 // addLegacyDefaults adds the defaults that timestamps get with explicit_defaults_for_timestamp=OFF.
 func addLegacyDefaults(t *Table, columns draftColumns) {
-
 	firstTimestamp := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Type == "timestamp" })
 	for i, c := range columns {
 		if c.spec == nil || !c.spec.isLegacyTimestamp || t.Columns[i].Default.Kind != NoDefault {

@@ -13,12 +13,10 @@ import (
 // Check returns an error if the rows that follow a table map were not written under this definition. It compares
 // whatever the map contains, which depends on binlog_row_metadata. charsetOf returns the character set of a collation,
 // or the empty string if it is not known.
+//
+// The map must come from values.DecodeTableMap, because go-mysql misreads what follows a vector or a compressed column.
 func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uint64) string) error {
-	columns, err := readTableMap(m, charsetOf)
-	if err != nil {
-		return err
-	}
-
+	columns := readTableMap(m, charsetOf)
 	if len(columns) < len(t.Columns) || !t.explainsHiddenColumns(columns[len(t.Columns):]) {
 		least, _ := t.countHiddenColumns()
 		return fmt.Errorf("the binary log has %d columns, but the definition has %d",
@@ -111,14 +109,8 @@ func (c *loggedColumn) compareExactly(defined *Column) error {
 }
 
 func (c *loggedColumn) hasTypeOf(defined *Column) bool {
-	switch {
-	case defined.Type == "vector" && c.Type == "varchar": // as MariaDB logs it
-		return true
-	case defined.family() == labelFamily && c.isUncertain:
-		return c.Type == "char"
-	default:
-		return dataTypes[c.Type].code == dataTypes[defined.Type].code
-	}
+	isVectorOfMariaDB := defined.Type == "vector" && c.Type == "varchar"
+	return isVectorOfMariaDB || dataTypes[c.Type].code == dataTypes[defined.Type].code
 }
 
 // loggedLength returns the Length that the column has as a loggedColumn.

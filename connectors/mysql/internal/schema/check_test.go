@@ -13,8 +13,9 @@ const mappedTable = "CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(5) DEFAULT 'x'
 
 // tableMap is that of mappedTable.
 var tableMap = &replication.TableMapEvent{
-	Schema: []byte("d"),
-	Table:  []byte("t"),
+	Schema:      []byte("d"),
+	Table:       []byte("t"),
+	ColumnCount: 4,
 	ColumnType: []byte{
 		mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_STRING,
 	},

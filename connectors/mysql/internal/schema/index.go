@@ -75,7 +75,7 @@ func (a *alteration) applyIndexes(t, old *Table, columns draftColumns) error {
 	if !a.isFromServer {
 		t.dropReplacedIndexes()
 		t.nameIndexes()
-		if hasNewIndexes || a.reordersOldIndexes(t, old) {
+		if hasNewIndexes || a.reordersOldIndexes(t, old, columns) {
 			t.sortIndexes()
 		}
 	}
@@ -258,20 +258,24 @@ func (t *Table) nameIndexes() {
 }
 
 // reordersOldIndexes reports whether the server sorts the indexes although none is new. MariaDB avoids that, unless
-// the first index can no longer serve as the primary key.
-func (a *alteration) reordersOldIndexes(t, old *Table) bool {
-	if !a.dialect.IsMariaDB || a.isCopy || a.dropsVersioning {
+// the index that serves as the primary key loses a column or becomes nullable.
+func (a *alteration) reordersOldIndexes(t, old *Table, columns draftColumns) bool {
+	if !a.dialect.IsMariaDB || a.isCopy {
 		return true
 	}
-	if len(old.Indexes) == 0 || len(t.Indexes) == 0 || old.rank(old.Indexes[0]) > notNullRank {
+	if len(old.Indexes) == 0 || old.rank(old.Indexes[0]) > notNullRank {
 		return false
 	}
 
-	first := old.Indexes[0].Name
-	isRenamed := slices.ContainsFunc(a.renamedIndexes, func(r renameSpec) bool { return isSameName(r.from, first) })
-	isDropped := t.Indexes[0].Name != first && !isRenamed
+	key := old.Indexes[0]
+	if slices.ContainsFunc(a.droppedIndexes, func(drop dropSpec) bool { return isSameName(drop.name, key.Name) }) {
+		return false
+	}
 
-	return isDropped || t.Indexes[0].Name != primaryName && t.isNullable(t.Indexes[0])
+	return a.dropsVersioning || slices.ContainsFunc(key.Parts, func(part IndexPart) bool {
+		i := t.Column(columns.successor(part.Column))
+		return i < 0 || t.Columns[i].IsNullable && key.Name != primaryName
+	})
 }
 
 // sortIndexes puts the indexes into the server's order.
@@ -313,7 +317,6 @@ const (
 
 // rank returns the place of an index in the server's order. Indexes of the same rank keep their order.
 func (t *Table) rank(index Index) int {
-
 	hasPrefix := slices.ContainsFunc(index.Parts, func(part IndexPart) bool { return part.Prefix > 0 })
 
 	switch isNullable := t.isNullable(index); {

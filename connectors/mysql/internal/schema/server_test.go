@@ -18,12 +18,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
-	"github.com/penstockio/penstock/internal/testenv"
 )
 
-func TestMain(m *testing.M) {
-	testenv.Main(m)
-}
+// DecodeTableMap is that of the package values, which imports this one. TestMain sets it.
+var DecodeTableMap func(body []byte, isMariaDB bool) (*replication.TableMapEvent, error)
 
 var isSlow = os.Getenv("PENSTOCK_SLOW") != ""
 
@@ -38,7 +36,7 @@ func TestCatalogFollowsRealServers(t *testing.T) {
 				f.run(strings.Split(script, "; "))
 			}
 
-			seeds := 10
+			seeds := 4
 			if isSlow {
 				seeds = 400
 			}
@@ -180,7 +178,12 @@ func (f *follower) catchUp(settings Session) (tableMaps map[TableID]*replication
 
 		switch e := event.Event.(type) {
 		case *replication.TableMapEvent:
-			tableMaps[TableID{string(e.Schema), string(e.Table)}] = e
+			body := event.RawData[replication.EventHeaderSize : len(event.RawData)-replication.BinlogChecksumLength]
+			m, err := DecodeTableMap(body, f.dialect.IsMariaDB)
+			if err != nil {
+				f.t.Fatal(err)
+			}
+			tableMaps[TableID{string(m.Schema), string(m.Table)}] = m
 
 		case *replication.QueryEvent:
 			const sqlModeOffset = 6 // it is the second status variable

@@ -127,6 +127,8 @@ func (t *Table) Column(name string) int {
 
 // Equal reports whether two tables have the same name, columns, key, character set and comment, so that their events
 // are the same. It does not compare indexes and engines. Either table may be nil.
+//
+// Defaults are compared as they are written, so 1 differs from the '1.00' that the server makes of it.
 func (t *Table) Equal(other *Table) bool {
 	if t == nil || other == nil {
 		return t == other

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -58,50 +57,49 @@ var geometryTypes = []string{
 // The Length of a short string counts bytes. That of a long string is the number of bytes that store its length.
 type loggedColumn struct {
 	Column
-	hasSign     bool
-	isUncertain bool // the lengths are not known, and CHAR cannot be told from ENUM and SET
+	hasSign bool
 }
 
-// readTableMap returns the columns of a table map. It does not use go-mysql's accessors for the optional metadata,
-// because they miscount after vectors and compressed columns.
-func readTableMap(m *replication.TableMapEvent, charsetOf func(uint64) string) ([]loggedColumn, error) {
-	count := len(m.ColumnType)
-	if len(m.ColumnMeta) < count || len(m.NullBitmap)*8 < count {
-		return nil, errors.New("the table map is incomplete")
-	}
-
-	columns := make([]loggedColumn, count)
-	isUncertain := false
+// readTableMap returns the columns of a table map.
+func readTableMap(m *replication.TableMapEvent, charsetOf func(uint64) string) []loggedColumn {
+	columns := make([]loggedColumn, len(m.ColumnType))
 	for i, code := range m.ColumnType {
 		c := &columns[i]
 		c.Type, c.Length, c.Scale = loggedTypes[code], NoLength, NoLength
+		c.readLength(code, int(m.ColumnMeta[i]))
 		_, c.IsNullable = m.Nullable(i)
-		if i < len(m.ColumnName) {
-			c.Name = string(m.ColumnName[i])
-		}
-
-		// go-mysql skips the metadata of a compressed column, and so misreads that of all later ones.
-		isCompressed := code == compressedBlobCode || code == compressedVarcharCode
-		isUncertain = isUncertain || isCompressed && m.ColumnMeta[i] == 0
-		if c.isUncertain = isUncertain; !isUncertain {
-			c.readLength(code, int(m.ColumnMeta[i]))
-		}
 	}
 
-	readSigns(m, columns)
-	if !isUncertain && charsetOf != nil {
-		readCharsets(m, columns, charsetOf)
-		readLabels(columnsOfType(columns, "enum"), m.EnumStrValue)
-		readLabels(columnsOfType(columns, "set"), m.SetStrValue)
+	for i, name := range m.ColumnName {
+		columns[i].Name = string(name)
 	}
-
-	for i, c := range columnsOfType(columns, "geometry") {
-		if i < len(m.GeometryType) && m.GeometryType[i] < uint64(len(geometryTypes)) {
-			c.Type = geometryTypes[m.GeometryType[i]]
+	for i, isUnsigned := range m.UnsignedMap() {
+		if columns[i].isNumber() {
+			columns[i].hasSign, columns[i].IsUnsigned = true, isUnsigned
+		}
+	}
+	for i, number := range m.GeometryTypeMap() {
+		if number < uint64(len(geometryTypes)) {
+			columns[i].Type = geometryTypes[number]
 		}
 	}
 
-	return columns, nil
+	for _, collations := range []map[int]uint64{m.CollationMap(), m.EnumSetCollationMap()} {
+		for i, collation := range collations {
+			if columns[i].hasCharset() {
+				columns[i].Charset = normalizeCharset(charsetOf(collation))
+			}
+		}
+	}
+
+	for i, labels := range m.EnumStrValueMap() {
+		columns[i].readLabels(labels)
+	}
+	for i, labels := range m.SetStrValueMap() {
+		columns[i].readLabels(labels)
+	}
+
+	return columns
 }
 
 func (c *loggedColumn) readLength(code byte, meta int) {
@@ -128,78 +126,18 @@ func (c *loggedColumn) readLength(code byte, meta int) {
 	}
 }
 
-func columnsOfType(columns []loggedColumn, types ...string) []*loggedColumn {
-	var found []*loggedColumn
-	for i := range columns {
-		if slices.Contains(types, columns[i].Type) {
-			found = append(found, &columns[i])
+// readLabels converts the labels to UTF-8. If that is not possible, they stay unknown.
+func (c *loggedColumn) readLabels(labels []string) {
+	var converted []string
+	for _, label := range labels {
+		text, ok := decodeText([]byte(label), c.Charset)
+		if !ok || c.Charset == "" {
+			return
 		}
+		converted = append(converted, text)
 	}
 
-	return found
-}
-
-func readSigns(m *replication.TableMapEvent, columns []loggedColumn) {
-	numbers := columnsOfType(columns,
-		"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "year")
-
-	for i, c := range numbers {
-		if i/8 < len(m.SignednessBitmap) && c.isNumber() {
-			c.hasSign, c.IsUnsigned = true, m.SignednessBitmap[i/8]&(0x80>>(i%8)) != 0
-		}
-	}
-}
-
-func readCharsets(m *replication.TableMapEvent, columns []loggedColumn, charsetOf func(uint64) string) {
-	// Only MariaDB logs a collation for geometries.
-	types := []string{"char", "varchar", "text", "vector"}
-	if i := slices.Index(m.ColumnType, mysql.MYSQL_TYPE_GEOMETRY); i >= 0 && m.IsCharacterColumn(i) {
-		types = append(types, "geometry")
-	}
-
-	for i, c := range columnsOfType(columns, types...) {
-		if collation, ok := findCollation(i, m.ColumnCharset, m.DefaultCharset); ok && c.hasCharset() {
-			c.Charset = normalizeCharset(charsetOf(collation))
-		}
-	}
-
-	for i, c := range columnsOfType(columns, "enum", "set") {
-		if collation, ok := findCollation(i, m.EnumSetColumnCharset, m.EnumSetDefaultCharset); ok {
-			c.Charset = normalizeCharset(charsetOf(collation))
-		}
-	}
-}
-
-// findCollation returns the nth collation. A table map either lists them all, or has a default that is followed by
-// the exceptions, as pairs of a position and a collation.
-func findCollation(n int, all, withDefault []uint64) (uint64, bool) {
-	if n < len(all) {
-		return all[n], true
-	}
-	if len(withDefault) == 0 {
-		return 0, false
-	}
-
-	for i := 1; i+1 < len(withDefault); i += 2 {
-		if withDefault[i] == uint64(n) {
-			return withDefault[i+1], true
-		}
-	}
-
-	return withDefault[0], true
-}
-
-func readLabels(columns []*loggedColumn, labels [][][]byte) {
-	for i, c := range columns[:min(len(columns), len(labels))] {
-		for _, label := range labels[i] {
-			text, ok := decodeText(label, c.Charset)
-			if !ok {
-				c.Labels = nil
-				break
-			}
-			c.Labels = append(c.Labels, text)
-		}
-	}
+	c.Labels = converted
 }
 
 // hasInternalName reports whether the column is named like a hash or the value of a functional index.
@@ -213,8 +151,7 @@ func (c *loggedColumn) hasInternalName() bool {
 // A table map has neither defaults nor comments, and it cannot tell UUID from BINARY(16). So the columns of known,
 // which may be nil, are kept where they fit.
 func FromTableMap(m *replication.TableMapEvent, charsetOf func(collation uint64) string, known *Table) (*Table, bool) {
-	columns, err := readTableMap(m, charsetOf)
-	if err != nil || len(m.ColumnName) == 0 {
+	if len(m.ColumnName) == 0 {
 		return nil, false
 	}
 
@@ -230,6 +167,7 @@ func FromTableMap(m *replication.TableMapEvent, charsetOf func(collation uint64)
 		IsApproximate: true,
 	}
 
+	columns := readTableMap(m, charsetOf)
 	for n := len(columns) - 1; n > 0 && columns[n].hasInternalName() && known.Column(columns[n].Name) < 0; n-- {
 		columns = columns[:n]
 	}
@@ -277,11 +215,11 @@ func (c *loggedColumn) definition(known *Table) (Column, bool) {
 			column.Labels = c.Labels
 		}
 
-		return column, !c.isUncertain
+		return column, true
 	}
 
 	switch {
-	case c.Type == "", c.isUncertain,
+	case c.Type == "",
 		c.hasCharset() && c.Charset == "",
 		c.family() == labelFamily && c.Labels == nil,
 		c.family() == clockFamily && c.Scale == NoLength:

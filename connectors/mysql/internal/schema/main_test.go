@@ -1,0 +1,14 @@
+package schema_test
+
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	schema.DecodeTableMap = values.DecodeTableMap
+	testenv.Main(m)
+}
