@@ -102,7 +102,8 @@ func TestUnknownCharsetIsAnErrorOnlyIfNeeded(t *testing.T) {
 
 func TestLowerCaseTableNames(t *testing.T) {
 	for setting, want := range []string{"d.Tab (a int)", "d.tab (a int, b int)", "d.Tab (a int, b int)"} {
-		c := catalogAfter(t, Dialect{LowerCaseNames: setting}, "CREATE TABLE Tab (a INT)", "ALTER TABLE D.TAB ADD b INT")
+		d := Dialect{LowerCaseNames: setting}
+		c := catalogAfter(t, d, "CREATE TABLE Tab (a INT)", "ALTER TABLE D.TAB ADD b INT")
 
 		table := c.Tables()[0]
 		if got := fmt.Sprint(table.ID, table); got != want {

@@ -14,7 +14,7 @@ import (
 // whatever the map contains, which depends on binlog_row_metadata. charsetOf returns the character set of a collation,
 // or the empty string if it is not known.
 //
-// The map must come from values.DecodeTableMap, because go-mysql misreads what follows a vector or a compressed column.
+// The map must come from values.DecodeTableMap, because go-mysql misreads what follows a compressed column.
 func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uint64) string) error {
 	columns := readTableMap(m, charsetOf)
 	if len(columns) < len(t.Columns) || !t.explainsHiddenColumns(columns[len(t.Columns):]) {
@@ -30,7 +30,8 @@ func (t *Table) Check(m *replication.TableMapEvent, charsetOf func(collation uin
 
 	for i := range t.Columns {
 		if err := compare(&columns[i], &t.Columns[i]); err != nil {
-			return fmt.Errorf("column %d is defined as %s, but in the binary log %w", i+1, t.Columns[i].describe(), err)
+			return fmt.Errorf("column %d is defined as %s, but in the binary log %w",
+				i+1, t.Columns[i].describe(), err)
 		}
 	}
 

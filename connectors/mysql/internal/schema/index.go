@@ -21,7 +21,7 @@ type Index struct {
 	// IsDeclaredHash marks an index that was defined with USING HASH. MariaDB forgets that when it rebuilds the table.
 	IsDeclaredHash bool `json:"isDeclaredHash,omitzero"`
 
-	// IsImplicit marks an index that was made for a foreign key. The server drops it when another index can replace it.
+	// IsImplicit marks an index that was made for a foreign key. The server drops it when another one can replace it.
 	IsImplicit bool `json:"isImplicit,omitzero"`
 }
 

@@ -29,7 +29,8 @@ type token struct {
 
 // is reports whether the token is the given keyword or symbol.
 func (t token) is(text string) bool {
-	return (t.kind == wordToken || t.kind == symbolToken) && len(t.text) == len(text) && strings.EqualFold(t.text, text)
+	isUnquoted := t.kind == wordToken || t.kind == symbolToken
+	return isUnquoted && len(t.text) == len(text) && strings.EqualFold(t.text, text)
 }
 
 func (t token) isName() bool {

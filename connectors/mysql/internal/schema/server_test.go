@@ -75,7 +75,8 @@ func newFollower(t *testing.T, flavor mysqltest.Flavor) *follower {
 	f.observer.Exec("set sql_mode = '', foreign_key_checks = 0", "set global binlog_row_metadata = FULL")
 
 	var major, minor, patch int
-	if _, err := fmt.Sscanf(f.observer.Query("select @@version")[0][0], "%d.%d.%d", &major, &minor, &patch); err != nil {
+	version := f.observer.Query("select @@version")[0][0]
+	if _, err := fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch); err != nil {
 		t.Fatal(err)
 	}
 	f.dialect = Dialect{IsMariaDB: flavor == mysqltest.MariaDB, Version: major*10000 + minor*100 + patch}
@@ -226,8 +227,8 @@ func (f *follower) compareTable(id TableID, definition string, m *replication.Ta
 		tables["Debezium's format"] = f.dialect.importTable(id, changeJSON{Table: describeTable(got)})
 	}
 
-	mayBeIncomplete := strings.Contains(definition, "COMPRESSED") || strings.Contains(definition, "mariadb-5.3")
-	if len(m.ColumnName) > 0 && !mayBeIncomplete {
+	hasOldTemporals := strings.Contains(definition, "mariadb-5.3")
+	if len(m.ColumnName) > 0 && !hasOldTemporals {
 		tables["the table map"], _ = FromTableMap(m, charsetOf, nil)
 	}
 

@@ -49,7 +49,8 @@ var loggedTypes = map[byte]string{
 
 // geometryTypes are in the order of their numbers in table maps.
 var geometryTypes = []string{
-	"geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
+	"geometry", "point", "linestring", "polygon",
+	"multipoint", "multilinestring", "multipolygon", "geometrycollection",
 }
 
 // loggedColumn is what a table map says about a column. Whatever it does not say is empty or NoLength.
@@ -84,7 +85,7 @@ func readTableMap(m *replication.TableMapEvent, charsetOf func(uint64) string) [
 		}
 	}
 
-	for _, collations := range []map[int]uint64{m.CollationMap(), m.EnumSetCollationMap()} {
+	for _, collations := range []map[int]uint64{stringCollations(m), m.EnumSetCollationMap()} {
 		for i, collation := range collations {
 			if columns[i].hasCharset() {
 				columns[i].Charset = normalizeCharset(charsetOf(collation))
@@ -100,6 +101,25 @@ func readTableMap(m *replication.TableMapEvent, charsetOf func(uint64) string) [
 	}
 
 	return columns
+}
+
+// stringCollations returns the collations of strings, by column. The server also logs one for each vector and
+// compressed column. go-mysql does not expect that, so it is told that these are blobs.
+func stringCollations(m *replication.TableMapEvent) map[int]uint64 {
+	plain := *m
+	plain.ColumnType = slices.Clone(m.ColumnType)
+	for i, code := range m.ColumnType {
+		if code == mysql.MYSQL_TYPE_VECTOR || code == compressedBlobCode || code == compressedVarcharCode {
+			plain.ColumnType[i] = mysql.MYSQL_TYPE_BLOB
+		}
+	}
+
+	// A list that is too short must not cause a panic. No collation has the number 0.
+	if len(m.ColumnCharset) > 0 {
+		plain.ColumnCharset = slices.Concat(m.ColumnCharset, make([]uint64, len(m.ColumnType)))
+	}
+
+	return plain.CollationMap()
 }
 
 func (c *loggedColumn) readLength(code byte, meta int) {

@@ -105,7 +105,8 @@ var dataTypes = map[string]dataType{
 var typeSynonyms = map[string]string{
 	"int1": "tinyint", "int2": "smallint", "int3": "mediumint", "int4": "int", "int8": "bigint",
 	"integer": "int", "middleint": "mediumint", "boolean": "bool", "sql_tsi_year": "year",
-	"dec": "decimal", "numeric": "decimal", "fixed": "decimal", "float4": "float", "float8": "double", "real": "double",
+	"dec": "decimal", "numeric": "decimal", "fixed": "decimal",
+	"float4": "float", "float8": "double", "real": "double",
 	"character": "char", "nchar": "char", "nvarchar": "varchar", "varcharacter": "varchar",
 	"varchar2": "varchar", "raw": "varbinary", "clob": "longtext", "geomcollection": "geometrycollection",
 }
