@@ -12,7 +12,7 @@ import (
 )
 
 // incrementalTimeout is how long the rows of an incremental snapshot may take after the task has caught up with the log.
-const incrementalTimeout = 5 * time.Second
+const incrementalTimeout = 3 * time.Second
 
 // checkEvents compares the events since the last check with the lines of an @expect.
 func (r *reportRun) checkEvents(lines []string) error {

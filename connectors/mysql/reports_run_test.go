@@ -61,7 +61,7 @@ func newReportRun(t *testing.T, report report, server *mysqltest.Server) *report
 		if os.Getenv("PENSTOCK_SLOW") != "1" {
 			t.Skip("needs a server of its own; set PENSTOCK_SLOW=1 to run it")
 		}
-		r.server = mysqltest.StartServer(t, server.Flavor, strings.Fields(strings.ReplaceAll(args, "$ROOT", testenv.Root()))...)
+		r.server = mysqltest.StartServer(t, server.Flavor, strings.Fields(args)...)
 	} else {
 		t.Cleanup(r.cleanServer)
 	}
@@ -188,6 +188,8 @@ func (r *reportRun) runOutageStep(directive string) bool {
 	case "kill-server":
 		r.server.Kill()
 		r.must(r.server.Start())
+	case "load-keyring":
+		r.server.LoadKeyring(r.t)
 	case "backup":
 		r.backup = r.server.Backup(r.t)
 	case "restore":

@@ -77,21 +77,25 @@ func (c *Connector) CatchUp() error {
 		id := lastMarkerID.Add(1)
 		session.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d)", MarkerTable, id))
 
-		var hasCaughtUp bool
+		var progress markerProgress
 		err := c.await(interval, func() bool {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			hasCaughtUp = c.markers.committed >= firstID
-			return hasCaughtUp || c.markers.snapshotted >= id
+			progress = c.markerProgress()
+			return progress.streamed >= firstID || progress.snapshotted >= id
 		})
-		if hasCaughtUp {
-			return nil
+		if progress.streamed >= firstID { // wait for the last marker too, so that the whole log is read
+			return c.Await(func() bool { return c.markerProgress().committed >= id })
 		}
 		if err != nil && !errors.Is(err, ErrTimeout) {
 			return err
 		}
 	}
 	return ErrTimeout
+}
+
+func (c *Connector) markerProgress() markerProgress {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.markers
 }
 
 // MustCatchUp is like CatchUp. If there is an error, the test fails.

@@ -118,6 +118,19 @@ func (s *Server) Restore(t testing.TB, backup string) {
 	must(t, s.Start())
 }
 
+// LoadKeyring restarts a MySQL server with a keyring, which it needs to encrypt its binary log.
+func (s *Server) LoadKeyring(t testing.TB) {
+	t.Helper()
+	data := filepath.Join(s.dir, "data")
+	manifest := `{"components": "file://component_keyring_file"}`
+	config := fmt.Sprintf(`{"path": %q, "read_only": false}`, filepath.Join(s.dir, "keyring"))
+	must(t, os.WriteFile(filepath.Join(data, "mysqld.my"), []byte(manifest), 0o400))
+	must(t, os.WriteFile(filepath.Join(data, "component_keyring_file.cnf"), []byte(config), 0o400))
+
+	s.Stop()
+	must(t, s.Start())
+}
+
 // KillConnections ends all connections of clients. These include the threads that sent the binary log to a task, which
 // the server keeps for a while after the task has ended.
 func (s *Server) KillConnections(t testing.TB) {

@@ -22,6 +22,12 @@ if [ ! -e "$cache/.ok" ]; then
   rm -rf "$cache/apt"
   touch "$cache/.ok"
 fi
+
+# A server loads a keyring if its own data directory asks for one.
+if [ ! -e "$cache/root/usr/sbin/mysqld.my" ]; then
+  echo '{"read_local_config": true}' > "$cache/root/usr/lib/mysql/plugin/component_keyring_file.cnf"
+  echo '{"read_local_manifest": true}' > "$cache/root/usr/sbin/mysqld.my"
+fi
 exec 9>&-
 
 root=$cache/root; libraries=$root/usr/lib/x86_64-linux-gnu
