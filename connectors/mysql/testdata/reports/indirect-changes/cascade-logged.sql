@@ -1,0 +1,15 @@
+-- From version 9.6 on, MySQL logs the rows of a cascade.
+-- Report: https://github.com/dbtrail/dbtrail/issues/548
+
+-- @only mysql
+CREATE TABLE parent (id INT PRIMARY KEY);
+CREATE TABLE line_items (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE);
+INSERT INTO parent VALUES (1);
+INSERT INTO line_items VALUES (7, 1);
+-- @start
+-- @expect r parent id=1
+-- @expect r line_items id=7 p=1
+
+DELETE FROM parent;
+-- @expect d line_items id=7 p=1
+-- @expect d parent id=1
