@@ -71,7 +71,7 @@ func (c *Connector) CatchUp() error {
 	session.Exec("SET binlog_format = ROW, binlog_row_image = FULL")
 
 	// A marker that is older than the task's first position is never streamed, so more than one may be needed.
-	firstID := lastMarkerID.Load() + 1
+	// Only the last one counts, so that none is left unread.
 	deadline := time.Now().Add(c.Timeout)
 	for interval := 25 * time.Millisecond; time.Now().Before(deadline); interval = min(2*interval, time.Second) {
 		id := lastMarkerID.Add(1)
@@ -80,10 +80,10 @@ func (c *Connector) CatchUp() error {
 		var progress markerProgress
 		err := c.await(interval, func() bool {
 			progress = c.markerProgress()
-			return progress.streamed >= firstID || progress.snapshotted >= id
+			return progress.committed >= id || progress.snapshotted >= id
 		})
-		if progress.streamed >= firstID { // wait for the last marker too, so that the whole log is read
-			return c.Await(func() bool { return c.markerProgress().committed >= id })
+		if progress.committed >= id {
+			return nil
 		}
 		if err != nil && !errors.Is(err, ErrTimeout) {
 			return err
