@@ -51,6 +51,9 @@ if ! ls "$cache"/elasticsearch/elasticsearch-*/.ok > /dev/null 2>&1; then
   echo "fetching Elasticsearch into $cache/elasticsearch"
   ES_ONLY_FETCH=1 ES_CACHE="$cache/elasticsearch" bash "$here/internal/testenv/parts/elasticsearch/start.sh" "$cache/elasticsearch" 0
 fi
+for flavor in mysql mariadb; do
+  bash "$here/internal/testenv/parts/debezium/fetch.sh" "$cache" $flavor > /dev/null
+done
 # What the tests need of Python: pyarrow reads what the lake connector wrote; the others are Kafka clients and their codecs.
 python=(pyarrow==26.0.1 "confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0 python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
 if [ "$(cat "$cache/venv/.has" 2> /dev/null)" != "${python[*]}" ]; then
