@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// MinRowSize is the fewest bytes that a row takes.
+// MinRowSize is the fewest bytes that a row takes: one each for its size, route, time, offset, key, value and the number
+// of its headers.
 const MinRowSize = 7
 
 // RawRow is a row of a batch that was received. Its key, value and headers are not decoded, and refer to the

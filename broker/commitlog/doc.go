@@ -9,7 +9,7 @@
 // # Appending
 //
 // The package gives out positions, but no offsets, and it knows nothing about queues. Whoever appends calls
-// Begin, places frames with Put or PutBatch, and calls End. A lock is held between Begin and End, so the caller can
+// Begin or BeginAs, places frames with Put or PutBatch, and calls End. A lock is held until End, so the caller can
 // assign offsets there: one caller after the other, in the order of the log.
 //
 // The frames that are placed form append groups: usually one, which the last frame ends. They go into the current sync

@@ -15,8 +15,10 @@ import (
 // applier turns the frames of the log into index entries and the state of queues, in the order of the log.
 //
 // At a start it runs on the goroutine that replays the log, and from then on on its own goroutine, which takes sync
-// batches from the log's writer. Both use the same code (invariant 4). Changes are collected in an index batch. When
-// that is committed, they become visible to readers.
+// batches from the log's writer. Both use the same code (invariant 4), except for the state of producers: while the
+// store runs, the sequencer computes that, and at a start replay.go does.
+//
+// Changes are collected in an index batch. When that is committed, they become visible to readers.
 type applier struct {
 	store    *Store
 	flusher  *indexFlusher
@@ -335,14 +337,14 @@ func (a *applier) publish() {
 }
 
 func (a *applier) publishQueue(q queue.ID, c *queueChange) {
-	from, to := a.store.queues.Advance(q, a.openTransactions[q].First(), func(state *queue.State) {
+	oldStable, newStable := a.store.queues.Advance(q, a.openTransactions[q].First(), func(state *queue.State) {
 		next := max(state.NextOffset, c.state.HighWatermark) // the sequencer may have given more
 		state.LogStart, state.HighWatermark, state.NextOffset = c.state.LogStart, c.state.HighWatermark, next
 		state.Bytes, state.MaxTime, state.MaxTimeOffset = c.state.Bytes, c.state.MaxTime, c.state.MaxTimeOffset
 		state.HasAborts, state.CompactedTo, state.Epoch = c.state.HasAborts, c.state.CompactedTo, c.state.Epoch
 	})
-	if to > from {
-		a.stableMoves = append(a.stableMoves, stableMove{q, from, to})
+	if newStable > oldStable {
+		a.stableMoves = append(a.stableMoves, stableMove{q, oldStable, newStable})
 	}
 	if c.state.HighWatermark > c.visibleEnd {
 		a.advances = append(a.advances, Advance{Queue: q, From: c.visibleEnd, To: c.state.HighWatermark})

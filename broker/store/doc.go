@@ -6,7 +6,7 @@
 //
 // # How an append goes
 //
-// Append takes the lock of the commit log (Begin and End of commitlog.Log). While it holds the lock, the sequencer
+// Append takes the lock of the commit log (BeginAs and End of commitlog.Log). While it holds the lock, the sequencer
 // gives batches their offsets and checks those of idempotent producers (sequencer.go). The log writes the frames and
 // makes them durable, many appends with one fsync: a sync batch. Then the applier writes to the index where the batches
 // are, moves the ends of the queues, and wakes readers (applier.go). Meanwhile the caller holds a PendingAppend, which
@@ -17,7 +17,8 @@
 // The index is opened, or thrown away if it is damaged or belongs to other data (index.go). The ends of the
 // commit log and of the cold log, which holds batches that were moved out of old segments, are found. What a crash left
 // after them is cut off (recovery.go). Frames that the index has not seen are applied to
-// it (replay.go), by the same code as in normal operation. If log segments were deleted that the index has not seen, it
+// it (replay.go), by the applier, as in normal operation. Only the state of producers is computed in another way.
+// If log segments were deleted that the index has not seen, it
 // is built again from the newest snapshot in the log (rebuild.go).
 //
 // # Packages below

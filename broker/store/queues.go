@@ -10,8 +10,11 @@ import (
 	"github.com/penstockio/penstock/broker/store/maintenance"
 )
 
-// The broker creates and drops queues together with the record of their topic: see AppendOpenEntries and
-// AppendDropEntries. OpenQueues and DropQueue are for tests, which use a store without topics.
+// The broker creates queues in the same append as the record of their topic, see AppendOpenEntries. It drops those of a
+// small topic in the same way, see AppendDropEntries. Those of a large topic do not fit into one append, so it drops them
+// after the topic's record, with DropQueues.
+//
+// OpenQueues and DropQueue, which takes a single queue, are for tests that use a store without topics.
 
 // OpenQueues makes queues, or gives them another policy, in one append: all of them or none.
 func (s *Store) OpenQueues(p Policy, queues ...queue.ID) error {
