@@ -13,6 +13,13 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 )
 
+// connectorFailure is an error with which the connector itself has ended its task. The records that it has sent before
+// are still written and committed, for failureDrainTime at most. Otherwise a connector that fails at the same place
+// after each restart might never deliver what comes before that place.
+type connectorFailure struct{ error }
+
+const failureDrainTime = 5 * time.Second
+
 // runAtLeastOnce produces records in this goroutine, and commits source offsets in another one.
 func (t *Task) runAtLeastOnce(ctx, work context.Context, cutOff context.CancelFunc) error {
 	produceEnded := make(chan struct{})
@@ -24,7 +31,10 @@ func (t *Task) runAtLeastOnce(ctx, work context.Context, cutOff context.CancelFu
 
 	err := t.produceLoop(ctx, work)
 	close(produceEnded)
-	if err != nil {
+	if failure, ok := err.(connectorFailure); ok {
+		err = failure.error
+		defer time.AfterFunc(failureDrainTime, cutOff).Stop()
+	} else if err != nil {
 		cutOff()
 	}
 
@@ -44,6 +54,8 @@ func (t *Task) produceLoop(ctx, work context.Context) error {
 			continue
 		case errors.Is(err, io.EOF):
 			return nil // the plugin has closed the task
+		case errors.As(err, new(*connectapi.Error)):
+			return connectorFailure{err}
 		case err != nil:
 			return err
 		}
