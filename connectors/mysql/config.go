@@ -1,143 +1,116 @@
 package mysql
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"net"
-	"strconv"
-	"strings"
+	"slices"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// Version is the connector's; sourceVersion is what stands in events, the Debezium release whose envelope we write.
-const (
-	Version       = "1.0.0"
-	sourceVersion = "3.6.1.Final"
-)
-
-// Config holds the keys, Debezium's names.
-type Config struct {
-	Class    string `connect:"connector.class,internal,default=" doc:"Class the connector was made with."`
-	Host     string `connect:"database.hostname,required" doc:"Host of the server."`
-	Port     int32  `connect:"database.port,default=3306,min=1,max=65535" doc:"Port of the server."`
-	User     string `connect:"database.user,required" doc:"User with SELECT, RELOAD, REPLICATION SLAVE and REPLICATION CLIENT."`
-	Password string `connect:"database.password,default=,secret" doc:"Password of the user."`
-	ServerID int64  `connect:"database.server.id,default=0,min=0,max=4294967295" doc:"Our replica id, unique among the server's replicas; 0: a random one at each start."`
-	SSLMode  string `connect:"database.ssl.mode,default=preferred,selects,importance=medium" doc:"disabled, preferred, required, verify_ca or verify_identity; MariaDB's words are taken too."`
-	CA       string `connect:"database.ssl.ca,default=,selects,importance=low" doc:"PEM file of the authority that signed the server's certificate."`
-
-	Prefix string `connect:"topic.prefix,required" doc:"Logical name of the server: topics are <prefix>.<database>.<table>. Changing it makes a new connector."`
-
-	DatabaseInclude []string `connect:"database.include.list,default=,selects,importance=medium" doc:"Regular expressions of databases to capture."`
-	DatabaseExclude []string `connect:"database.exclude.list,default=,selects,importance=medium" doc:"Regular expressions of databases not to capture."`
-	TableInclude    []string `connect:"table.include.list,default=,selects,importance=medium" doc:"Regular expressions of database.table to capture."`
-	TableExclude    []string `connect:"table.exclude.list,default=,selects,importance=medium" doc:"Regular expressions of database.table not to capture."`
-	ColumnInclude   []string `connect:"column.include.list,default=,selects,importance=medium" doc:"Regular expressions of database.table.column to send in values."`
-	ColumnExclude   []string `connect:"column.exclude.list,default=,selects,importance=medium" doc:"Regular expressions of database.table.column not to send in values."`
-
-	SnapshotMode string `connect:"snapshot.mode,default=initial,selects,importance=medium" doc:"initial, initial_only, no_data, when_needed or always."`
-	LockTimeout  int64  `connect:"snapshot.lock.timeout.ms,default=10000,min=1000,importance=low" doc:"How long a snapshot waits for its lock (ms); MariaDB needs none."`
-
-	Decimal    string `connect:"decimal.handling.mode,default=precise,importance=medium" doc:"precise (Decimal), double or string."`
-	BigintU    string `connect:"bigint.unsigned.handling.mode,default=long,importance=medium" doc:"long (values from 2^63 come out negative) or precise (Decimal)."`
-	Time       string `connect:"time.precision.mode,default=adaptive_time_microseconds,importance=medium" doc:"adaptive_time_microseconds or connect."`
-	Binary     string `connect:"binary.handling.mode,default=bytes,importance=low" doc:"bytes, base64, base64-url-safe or hex."`
-	Tombstones bool   `connect:"tombstones.on.delete,default=true,importance=medium" doc:"Whether a delete event is followed by a tombstone."`
-	Skipped    string `connect:"skipped.operations,default=t,selects,importance=low" doc:"Of c, u, d and t (truncate), or none: operations that are not sent."`
-
-	SchemaNames string `connect:"schema.name.adjustment.mode,default=none,importance=low" doc:"none, avro (characters that Avro forbids in the names of schemas become _) or avro_unicode (they become _uXXXX)."`
-	FieldNames  string `connect:"field.name.adjustment.mode,default=none,importance=low" doc:"none, avro or avro_unicode: the same for the names of fields."`
-
-	HistoryTopic string `connect:"schema.history.internal.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default <prefix>.schema-history."`
-
-	ConnectTimeout int64 `connect:"connect.timeout.ms,default=30000,min=100,importance=low" doc:"How long a connection may take (ms)."`
-	KeepAlive      int64 `connect:"connect.keep.alive.interval.ms,default=60000,min=1000,importance=low" doc:"Silence after which the connection to the log counts as dead (ms)."`
-}
+// Version is the version of the connector.
+const Version = "2.0.0"
 
 // Source is the connector.
 var Source = connectapi.Source[Config]{
 	Info: connectapi.Info{
-		Name: "mysql", Version: Version,
-		Doc:     "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
-		Aliases: []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
-		Metrics: []connectapi.Metric{
-			{Name: "snapshot_rows", Counter: true, Help: "Rows read by the snapshot."},
-			{Name: "snapshot_progress", Help: "How much of the snapshot is done, from 0 to 1; the server's estimate of the rows until it is over."},
-			{Name: "seconds_behind_source", Unit: "seconds", Help: "Age of the last event when it was read; 0 when all was read."},
-		},
-		OtherKeys: otherKeys,
+		Name:      "mysql",
+		Version:   Version,
+		Doc:       "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
+		Aliases:   []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
+		Metrics:   slices.Concat(cdc.ProgressMetrics, streamMetrics),
+		OtherKeys: slices.Concat(cdc.OtherKeys, otherKeys),
 	},
-	Validate: validate,
-	Tasks:    connectapi.OneTask[Config],
-	// Positions stand at transaction ends. A snapshot that is broken off begins anew, as Debezium's does.
-	ExactlyOnce: func(Config) bool { return true },
-	Open: func(ctx context.Context, cfg Config, t connectapi.SourceContext) (connectapi.SourceTask, error) {
-		return open(ctx, cfg, t)
+	Validate:              validate,
+	Open:                  open,
+	ExactlyOnce:           func(Config) bool { return true }, // see I2
+	TransactionBoundaries: true,
+}
+
+// ConnectionConfig contains the keys for connections.
+type ConnectionConfig = server.Config
+
+// Config contains all keys of the connector.
+type Config struct {
+	ConnectionConfig
+	cdc.Config
+	Options
+}
+
+// Options contains the keys that concern neither connections nor other databases.
+type Options struct {
+	ServerID  int64         `connect:"database.server.id,default=0,min=0,max=4294967295" doc:"Id of the connector among the server's replicas; 0: a random one."`
+	KeepAlive time.Duration `connect:"connect.keep.alive.interval.ms,default=60000,min=1000,importance=low" doc:"Silence after which the connection to the log counts as broken."`
+	Retries   int           `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again before it fails; -1: without end."`
+	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
+
+	DatabaseInclude   string `connect:"database.include.list,default=,selects" doc:"Regular expressions of databases to capture."`
+	DatabaseExclude   string `connect:"database.exclude.list,default=,selects" doc:"Regular expressions of databases not to capture."`
+	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low" doc:"Whether the server's own tables are left out."`
+	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`
+	GTIDSourceExclude string `connect:"gtid.source.excludes,default=,selects,importance=low" doc:"The same for those that do not."`
+	FiltersRowsByGTID bool   `connect:"gtid.source.filter.dml.events,default=true,importance=low" doc:"Whether rows from the other sources are left out."`
+	IgnoresGTIDs      bool   `connect:"gtid.ignore.on.recovery,default=false,importance=low" doc:"Whether the task resumes by file and position only."`
+
+	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|recovery|configuration_based|never|schema_only|schema_only_recovery" doc:"When the tables are read."`
+	LockingMode       string        `connect:"snapshot.locking.mode,default=minimal,importance=low,suggest=minimal|extended|none|minimal_percona|minimal_percona_no_table_locks|minimal_at_least_once" doc:"Whether a snapshot stops writers for a moment, all the time, or never."`
+	LockTimeout       time.Duration `connect:"snapshot.lock.timeout.ms,default=10000,min=0,importance=low" doc:"How long a snapshot waits for a lock."`
+	SnapshotChunkRows int           `connect:"snapshot.chunk.size,default=0,min=0,importance=low" doc:"Rows after which a snapshot can be resumed; 0: about 8 MB."`
+	IsReadOnly        bool          `connect:"read.only,default=false,importance=low" doc:"Whether the connector must not write to the signal table. It only does on MySQL without GTIDs."`
+
+	ReadsRows            bool `connect:"snapshot.mode.configuration.based.snapshot.data,default=false,importance=low" doc:"With configuration_based: whether the first snapshot reads rows."`
+	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the log is followed."`
+	RecoversHistory      bool `connect:"snapshot.mode.configuration.based.snapshot.on.schema.error,default=false,importance=low" doc:"With configuration_based: whether a lost schema history is made again."`
+	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost log leads to a new snapshot."`
+
+	Decimal        string   `connect:"decimal.handling.mode,default=precise,suggest=precise|double|string" doc:"How DECIMAL is sent."`
+	BigintUnsigned string   `connect:"bigint.unsigned.handling.mode,default=long,suggest=long|precise" doc:"How BIGINT UNSIGNED is sent. With long, values from 2^63 come out negative."`
+	TimePrecision  string   `connect:"time.precision.mode,default=adaptive_time_microseconds,suggest=adaptive_time_microseconds|connect|isostring|microseconds|nanoseconds|structured" doc:"How dates and times are sent."`
+	Binary         string   `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low" doc:"How bytes are sent."`
+	Tinyint        string   `connect:"tinyint.schema.type,default=int16,suggest=int16|int8,importance=low" doc:"How TINYINT is sent. Debezium uses int8 since 3.7."`
+	AdjustsYears   bool     `connect:"enable.time.adjuster,default=false,importance=low" doc:"Whether years below 100 are moved to 1970 to 2069."`
+	Placeholder    string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low" doc:"What stands for a BLOB or TEXT that binlog_row_image=NOBLOB has left out."`
+	Converters     []string `connect:"converters,default=,importance=low" doc:"Names of converters. The key <name>.type has the class of one that comes with Debezium."`
+
+	OnBadValue       string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
+	OnBadEvent       string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether changes that can't be read from the log fail the task, or are left out."`
+	OnBadEventOldKey string `connect:"event.deserialization.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Older name of event.processing.failure.handling.mode."`
+	OnUnknownSchema  string `connect:"inconsistent.schema.handling.mode,default=fail,suggest=fail|warn|skip,importance=low" doc:"Whether rows whose table's definition is not known fail the task, or are left out."`
+
+	SendsSchemaChanges    bool   `connect:"include.schema.changes,default=true" doc:"Whether schema changes are sent to the topic <prefix>."`
+	SendsComments         bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of tables and columns are sent."`
+	SendsQueries          bool   `connect:"include.query,default=false,importance=low" doc:"Whether events contain their statement. That also shows columns that are masked or left out."`
+	HistoryTopic          string `connect:"schema.history.internal.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default: <prefix>.schema-history."`
+	OnlyCapturedTables    bool   `connect:"schema.history.internal.store.only.captured.tables.ddl,default=false,importance=low" doc:"Whether the first snapshot and the schema change topic leave out tables that are not captured."`
+	OnlyCapturedDatabases bool   `connect:"schema.history.internal.store.only.captured.databases.ddl,default=false,importance=low" doc:"Whether the schema history leaves out databases that are not captured."`
+}
+
+// otherKeys describes Debezium's keys for MySQL that are not fields of Config.
+var otherKeys = []connectapi.OtherKey{
+	{Pattern: `[^.]+\.(type|selector(\..+)?|length\.checker|treat\.real\.as\.double|fallback\..+)`}, // of converters
+
+	{
+		Pattern: `database\.ssl\.(keystore|truststore).*`,
+		Refused: "key stores of Java are not read; name the authority's PEM file in database.ssl.ca",
 	},
-}
-
-func (c *Config) addr() string { return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))) }
-
-func (c *Config) connectTimeout() time.Duration {
-	return time.Duration(c.ConnectTimeout) * time.Millisecond
-}
-
-func (c *Config) historyTopic() string {
-	if c.HistoryTopic != "" {
-		return c.HistoryTopic
-	}
-	return c.Prefix + ".schema-history"
-}
-
-// snapshotMode gives the mode under its present name.
-func (c *Config) snapshotMode() string {
-	if c.SnapshotMode == "schema_only" {
-		return "no_data"
-	}
-	return c.SnapshotMode
-}
-
-// static checks what needs no server.
-func (c *Config) static() error {
-	var errs []error
-	one := func(key, value string, of ...string) {
-		for _, o := range of {
-			if value == o {
-				return
-			}
-		}
-		errs = append(errs, connectapi.ConfigError(key, fmt.Errorf("Invalid value %s for configuration %s: must be one of %s", value, key, strings.Join(of, ", "))))
-	}
-	one("snapshot.mode", c.snapshotMode(), "initial", "initial_only", "no_data", "when_needed", "always")
-	one("decimal.handling.mode", c.Decimal, "precise", "double", "string")
-	one("bigint.unsigned.handling.mode", c.BigintU, "long", "precise")
-	one("time.precision.mode", c.Time, "adaptive_time_microseconds", "connect")
-	one("schema.name.adjustment.mode", c.SchemaNames, "none", adjustAvro, adjustAvroUnicode)
-	one("field.name.adjustment.mode", c.FieldNames, "none", adjustAvro, adjustAvroUnicode)
-	one("binary.handling.mode", c.Binary, "bytes", "base64", "base64-url-safe", "hex")
-	one("database.ssl.mode", c.SSLMode, "disabled", "disable", "preferred", "required", "trust", "verify_ca", "verify-ca", "verify_identity", "verify-full")
-	if c.Prefix == "" || strings.ContainsFunc(c.Prefix, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
-	}) {
-		errs = append(errs, connectapi.ConfigError("topic.prefix", fmt.Errorf("Invalid value %q for configuration topic.prefix: letters, digits, '.', '_' and '-' only, since topics begin with it", c.Prefix)))
-	}
-	if _, err := newFilter(c); err != nil {
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
-// sourceName is what events call the connector: the class the user named, else the server. Our own name
-// follows the server.
-func (c *Config) sourceName(flavor string) string {
-	switch {
-	case strings.HasSuffix(c.Class, "MariaDbConnector"):
-		return "mariadb"
-	case strings.HasSuffix(c.Class, "MySqlConnector"):
-		return "mysql"
-	}
-	return flavor
+	{
+		Pattern: `schema\.history\.internal\.skip\.unparseable\.ddl|ddl\.parser\.type|resolve\.create\.table\.like\.schema`,
+		Ignored: "after a statement that can't be read, its tables are looked up when their next rows come",
+	},
+	{
+		Pattern: `database\.history.*|schema\.history\.internal.*`,
+		Ignored: "the schema history is kept on the worker's own cluster, in schema.history.internal.kafka.topic",
+	},
+	{Pattern: `snapshot\.mode\.configuration\.based\.snapshot\.schema`, Ignored: "definitions are always read"},
+	{Pattern: `snapshot\.new\.tables`, Ignored: "load a new table with POST /connectors/{name}/signals"},
+	{Pattern: `binlog\.buffer\.size`, Ignored: "rows that were rolled back are always left out"},
+	{Pattern: `min\.row\.count\.to\.stream\.results`, Ignored: "results are always streamed"},
+	{Pattern: `incremental\.snapshot\.watermarking\.strategy`, Ignored: "no rows are left in the signal table"},
+	{Pattern: `(database|driver)\.(connectionTimeZone|serverTimezone)`, Ignored: "TIMESTAMP is always read in UTC"},
+	{
+		Pattern: `connect\.keep\.alive|use\.nongraceful\.disconnect|driver\..*|` +
+			`database\.(server\.id\.offset|allowPublicKeyRetrieval|protocol|jdbc\..*|dbname)`,
+		Ignored: "it concerns Debezium's Java drivers",
+	},
 }

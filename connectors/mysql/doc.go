@@ -1,14 +1,31 @@
-// Package mysql is the MySQL and MariaDB source connector: a consistent snapshot, then the binary log from exactly where
-// the snapshot stood, as change events in Debezium's envelope.
+// Package mysql is the source connector for MySQL and MariaDB. It reads a consistent snapshot, and then the binary log
+// from exactly where the snapshot stood. Its keys and events are Debezium's; DIFFERENCES.md lists the exceptions.
 //
-// It owns the connections, the schema history and the conversion of column values. Schemas of old events never come from
-// information_schema: they come from the connector's own history topic, and every TABLE_MAP proves them.
+// One goroutine does the work (task.go). After each connect it checks that the log is still the one that the offset
+// belongs to (resume.go). It finishes the snapshots that are due (snapshot.go, view.go), and follows the log
+// (stream.go), whose transactions become events (transaction.go). Between two transactions it handles signals
+// (signals.go) and reads the next chunk of an incremental snapshot (incremental.go).
 //
-// Invariants
+// A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,
+// so an event never carries an older state of a row than the one before it.
 //
-//	I1  A position is given out at the end of a transaction only (of the whole snapshot, for its rows), so a restart repeats events and never loses one.
-//	I2  A value is encoded by one function whether it comes from the snapshot or from the log.
-//	I3  A schema change is in the history topic before any row that needs it.
-//	I4  One task, one connection to the log, strict order.
-//	I5  Passwords and statements that may hold one are never logged, stored or sent.
+// The packages under internal are these:
+//
+//	server   connections, and all SQL that differs between servers
+//	binlog   events and transactions of the log
+//	schema   definitions of tables, and the statements that change them
+//	values   values of columns, from row images and from results
+//	charset  text in the servers' character sets
+//
+// What does not depend on MySQL is in connectors/internal/cdc.
+//
+// # Invariants
+//
+//	I1. No row of a transaction is sent before its commit was read.
+//	I2. The offset describes the records that were added so far. A restart from it repeats no event of the log, and at
+//	    most the unfinished chunk of a snapshot.
+//	I3. A row is read with the definition that its table had when the row was logged. The server's present definition
+//	    is used only if the log shows that it has not changed since.
+//	I4. A schema change is in the history topic before any row or offset that needs it.
+//	I5. Statements that may contain a password are never logged, stored or sent.
 package mysql

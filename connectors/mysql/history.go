@@ -2,262 +2,181 @@ package mysql
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/rand"
+	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// The history topic has one partition and keeps everything. Records are Debezium's
-// (io.debezium.relational.history.HistoryRecord), JSON without a schema: source, position, ts_ms, databaseName, ddl and
-// tableChanges. A record is complete in itself: recovery takes tableChanges and parses no statement.
+var errHistoryLost = errors.New("is empty or missing, or lacks records")
 
-// historySettings make the topic.
-var historySettings = map[string]string{"partitions": "1", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
-
-type historyRecord struct {
-	Source   map[string]string `json:"source"`
-	Position historyPosition   `json:"position"`
-	TS       int64             `json:"ts_ms"`
-	Database string            `json:"databaseName"`
-	DDL      string            `json:"ddl"`
-	Changes  []historyChange   `json:"tableChanges"`
+// history keeps the definitions of tables in a topic.
+//
+// The records form chains: the key of each has its own id and that of the record before it, and the offset has the id
+// of the last one. So it is certain which records belong to an offset, also after a crash, a failover or a reset of the
+// log, where positions say nothing. A chain begins with all definitions.
+type history struct {
+	prefix string
+	route  *connectapi.Route
+	out    *cdc.Writer
+	offset *offset
+	length int // of the current chain
 }
 
-type historyPosition struct {
-	File    string `json:"file"`
-	Pos     uint64 `json:"pos"`
-	GTIDs   string `json:"gtids,omitempty"`
-	Seconds int64  `json:"ts_sec,omitempty"`
-}
+const (
+	// maxChainLength is the number of records after which a new chain begins. A task parses only one chain at its start.
+	maxChainLength = 10_000
 
-type historyChange struct {
-	Type     string        `json:"type"` // CREATE, ALTER or DROP
-	ID       string        `json:"id"`
-	Previous string        `json:"previousId,omitempty"`
-	Table    *historyTable `json:"table,omitempty"`
-}
+	// columnsPerRecord keeps the records at the beginning of a chain well below Kafka's limit of 1 MB.
+	columnsPerRecord = 400
 
-type historyTable struct {
-	Charset string          `json:"defaultCharsetName,omitempty"`
-	Key     []string        `json:"primaryKeyColumnNames"`
-	Columns []historyColumn `json:"columns"`
-	Indexes []Index         `json:"penstockIndexes,omitempty"` // ours: what a dropped primary key leaves
-}
+	// maxStatementBytes does the same for statements, which are only there for people to read.
+	maxStatementBytes = 100_000
+)
 
-type historyColumn struct {
-	Name       string   `json:"name"`
-	TypeName   string   `json:"typeName"`
-	TypeExpr   string   `json:"typeExpression"`
-	Charset    string   `json:"charsetName,omitempty"`
-	Length     *int     `json:"length,omitempty"`
-	Scale      *int     `json:"scale,omitempty"`
-	Position   int      `json:"position"`
-	Optional   bool     `json:"optional"`
-	Auto       bool     `json:"autoIncremented"`
-	Generated  bool     `json:"generated"`
-	HasDefault bool     `json:"hasDefaultValue"`
-	Default    *string  `json:"defaultValueExpression,omitempty"`
-	Values     []string `json:"enumValues,omitempty"`
-	Full       string   `json:"penstockType,omitempty"` // ours: the server's whole expression
-	JSON       bool     `json:"penstockJson,omitempty"`
-}
-
-// tableChange is a change as the registry applied it.
-type tableChange struct {
-	Type     string
-	Table    *Table
-	Previous string
-}
-
-// record puts a change into the history, before any later row (I3). Statements that may hold a password never come here.
-func (g *registry) record(at position, db, ddl string, changes []tableChange) {
-	r := historyRecord{
-		Source: map[string]string{"server": g.k.cfg.Prefix}, Position: historyPosition{at.File, at.Pos, at.GTIDs, at.Seconds},
-		TS: time.Now().UnixMilli(), Database: db, DDL: ddl,
-	}
-	for _, c := range changes {
-		h := historyChange{Type: c.Type, ID: historyID(c.Table.id()), Table: historyOf(c.Table)}
-		if c.Previous != "" {
-			h.Previous = historyID(c.Previous)
-		}
-		if c.Type == "DROP" {
-			h.Table = nil
-		}
-		r.Changes = append(r.Changes, h)
-	}
-	b, err := json.Marshal(r)
-	if err != nil {
-		panic(fmt.Sprintf("mysql: encoding a history record: %v", err)) // plain fields
-	}
+func newHistory(s *settings, out *cdc.Writer, o *offset) *history {
 	route := &connectapi.Route{
-		Topic:       g.k.cfg.historyTopic(),
-		Partition:   0,
-		Value:       connectapi.BytesSchema,
-		Raw:         true,
-		TopicConfig: historySettings,
+		Topic: s.HistoryTopic,
+		Key:   connectapi.BytesSchema,
+		Value: connectapi.BytesSchema,
+		Raw:   true,
+		TopicConfig: map[string]string{
+			"partitions":      "1",
+			"cleanup.policy":  "delete",
+			"retention.ms":    "-1",
+			"retention.bytes": "-1",
+		},
 	}
-	g.k.chunk().row(route, time.Now().UnixMilli(), nil, b, nil)
+	return &history{prefix: s.Prefix, route: route, out: out, offset: o}
 }
 
-// historyID writes db.table as Debezium does: "db"."table".
-func historyID(id string) string {
-	db, table, _ := strings.Cut(id, ".")
-	return strconv.Quote(db) + "." + strconv.Quote(table)
+// add appends a record to the chain. Unless the record has a position, it gets that of the offset.
+func (h *history) add(record *schema.Record) {
+	record.Server, record.Time = h.prefix, time.Now()
+	record.DDL = record.DDL[:min(len(record.DDL), maxStatementBytes)]
+	if record.Position == nil {
+		record.Position = h.offset.logFields()
+	}
+
+	id := rand.Text()[:16]
+	h.out.Add(h.route, []byte(id+"<"+h.offset.History), record.Marshal())
+	h.offset.History = id
+	h.length++
 }
 
-func parseHistoryID(s string) (db, table string, err error) {
-	parts := strings.SplitN(s, `"."`, 2)
-	if len(parts) != 2 {
-		return "", "", fmt.Errorf("%q is no table id", s)
-	}
-	return strings.TrimPrefix(parts[0], `"`), strings.TrimSuffix(parts[1], `"`), nil
-}
+// beginChain writes a whole catalog.
+func (h *history) beginChain(ctx context.Context, catalog *schema.Catalog) error {
+	h.offset.History = ""
 
-func historyOf(t *Table) *historyTable {
-	h := &historyTable{Charset: t.Charset, Key: append([]string{}, t.Key...), Indexes: t.Indexes}
-	for i, c := range t.Columns {
-		hc := historyColumn{
-			Name: c.Name, TypeName: strings.ToUpper(c.Type), TypeExpr: strings.ToUpper(c.Type), Charset: c.Charset, Position: i + 1, Optional: c.Nullable,
-			Auto: c.Auto, Generated: c.Generated, HasDefault: c.Default != nil, Default: c.Default, Values: c.Values, Full: c.Expr, JSON: c.JSON,
-		}
-		if c.Unsigned {
-			hc.TypeName += " UNSIGNED"
-		}
-		if c.Length >= 0 {
-			hc.Length = &c.Length
-		}
-		if c.Scale >= 0 {
-			hc.Scale = &c.Scale
-		}
-		h.Columns = append(h.Columns, hc)
-	}
-	return h
-}
-
-func (h *historyTable) table(db, name string) (*Table, error) {
-	t := &Table{DB: db, Name: name, Charset: h.Charset, Key: h.Key, Indexes: h.Indexes}
-	if len(t.Indexes) == 0 && len(h.Key) > 0 {
-		t.Indexes = []Index{{primary, h.Key}} // Debezium's records know no more
-	}
-	for _, hc := range h.Columns {
-		c := Column{
-			Name: hc.Name, Nullable: hc.Optional, Charset: hc.Charset, Default: hc.Default, Auto: hc.Auto, Generated: hc.Generated, JSON: hc.JSON,
-		}
-		expr := hc.Full
-		if expr == "" {
-			expr = hc.expression()
-		}
-		if err := c.parseType(expr); err != nil {
-			return nil, fmt.Errorf("table %s.%s: %w", db, name, err)
-		}
-		if len(hc.Values) > 0 {
-			c.Values = hc.Values // the labels themselves: their form in expr depends on who wrote it
-		}
-		t.Columns = append(t.Columns, c)
-	}
-	return t, nil
-}
-
-// expression puts a type together from Debezium's parts.
-func (hc *historyColumn) expression() string {
-	name, rest, _ := strings.Cut(strings.ToLower(hc.TypeName), " ")
-	var b strings.Builder
-	b.WriteString(name)
-	switch {
-	case len(hc.Values) > 0:
-		b.WriteString("('" + strings.Join(hc.Values, "','") + "')")
-	case hc.Length != nil && hc.Scale != nil:
-		fmt.Fprintf(&b, "(%d,%d)", *hc.Length, *hc.Scale)
-	case hc.Length != nil:
-		fmt.Fprintf(&b, "(%d)", *hc.Length)
-	}
-	return b.String() + " " + rest
-}
-
-// recover reads the history up to a position.
-func (g *registry) recover(ctx context.Context, at position) error {
-	topic := g.k.cfg.historyTopic()
-	for r, err := range g.k.ctx.ReadTopic(ctx, topic, false) {
-		if err != nil {
-			return fmt.Errorf("reading the schema history from topic %s: %w", topic, err)
-		}
-		g.known++
-		b, err := r.Value.Bytes()
-		if err != nil {
-			continue // a null
-		}
-		var h historyRecord
-		if err := json.Unmarshal(b, &h); err != nil {
-			return fmt.Errorf("reading the schema history: record at offset %d of topic %s: %w", r.Offset, topic, err)
-		}
-		if !h.Position.upTo(at) {
-			continue // the log tells it again
-		}
-		if err := g.replay(&h); err != nil {
-			return fmt.Errorf("reading the schema history: record at offset %d of topic %s: %w", r.Offset, topic, err)
-		}
-	}
-	if g.known == 0 {
-		// Older versions wrote nothing for a snapshot without tables.
-		tables, err := g.k.srv.tables(g.k.filter)
-		if err != nil {
-			return err
-		}
-		if len(tables) == 0 {
-			return g.begin(ctx, at, nil)
-		}
-		return fmt.Errorf("the schema history topic %s is empty or missing, but a position is stored: old events could not be read. "+
-			"Restore the topic, or %s", topic, newSnapshot)
-	}
-	g.k.log.Info("schema history read", "topic", topic, "records", g.known, "tables", len(g.tables))
-	return nil
-}
-
-func (g *registry) replay(h *historyRecord) error {
-	for _, c := range h.Changes {
-		db, name, err := parseHistoryID(c.ID)
-		if err != nil {
-			return err
-		}
-		if c.Previous != "" {
-			pdb, pname, err := parseHistoryID(c.Previous)
-			if err != nil {
+	record, columns := &schema.Record{Databases: catalog.Databases()}, 0
+	for _, table := range catalog.Tables() {
+		if columns += len(table.Columns); columns > columnsPerRecord {
+			h.add(record)
+			if err := flushIfFull(ctx, h.out); err != nil {
 				return err
 			}
-			g.drop(pdb + "." + pname)
+			record, columns = &schema.Record{}, len(table.Columns)
 		}
-		if c.Type == "DROP" || c.Table == nil {
-			g.drop(db + "." + name)
-			continue
+		record.Changes = append(record.Changes, schema.Change{Type: schema.Create, ID: table.ID, Table: table})
+	}
+
+	h.add(record)
+	h.length = 0
+	return nil
+}
+
+// load returns the catalog at the offset. For an offset that names no record, such as one of Debezium, it compares
+// positions.
+func (h *history) load(ctx context.Context, host connectapi.SourceContext, conn *server.Conn) (*schema.Catalog, error) {
+	chain, err := h.findChain(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+
+	catalog := schema.NewCatalog(conn.Dialect)
+	h.length = 0
+	err = h.visit(ctx, host, func(id, _ string, value []byte) error {
+		if chain != nil && !chain[id] {
+			return nil
 		}
-		t, err := c.Table.table(db, name)
-		if err != nil {
+		delete(chain, id) // a producer may have written it twice
+
+		record, err := conn.Dialect.ParseRecord(value)
+		if err != nil || record.Server != h.prefix {
 			return err
 		}
-		g.set(t)
+		if chain == nil && h.isAfterOffset(record.Position, conn) {
+			return nil
+		}
+
+		h.length++
+		return catalog.Replay(record)
+	})
+
+	if err == nil && h.length == 0 {
+		err = errHistoryLost
+	}
+	return catalog, err
+}
+
+// findChain returns the ids of the records that lead to the offset, or nil if the offset names none.
+func (h *history) findChain(ctx context.Context, host connectapi.SourceContext) (map[string]bool, error) {
+	if h.offset.History == "" {
+		return nil, nil
+	}
+
+	previous := map[string]string{}
+	err := h.visit(ctx, host, func(id, previousID string, _ []byte) error {
+		previous[id] = previousID
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	chain := map[string]bool{}
+	for id := h.offset.History; id != ""; id = previous[id] {
+		if _, exists := previous[id]; !exists || chain[id] {
+			return nil, errHistoryLost
+		}
+		chain[id] = true
+	}
+	return chain, nil
+}
+
+func (h *history) visit(
+	ctx context.Context, host connectapi.SourceContext, each func(id, previousID string, value []byte) error,
+) error {
+	for record, err := range host.ReadTopic(ctx, h.route.Topic, false) {
+		if err != nil {
+			return fmt.Errorf("reading the schema history from topic %s: %w", h.route.Topic, err)
+		}
+		if record.Value.IsNull() {
+			continue
+		}
+
+		id, previousID, _ := strings.Cut(string(record.Key.Encoded()), "<")
+		if err := each(id, previousID, record.Value.Encoded()); err != nil {
+			return fmt.Errorf("reading the schema history at offset %d of topic %s: %w", record.Offset, h.route.Topic, err)
+		}
 	}
 	return nil
 }
 
-// upTo tells whether a record lies at or before a position of the same server's log; of another's it always does.
-func (p historyPosition) upTo(at position) bool {
-	a, an, ok1 := fileNumber(p.File)
-	b, bn, ok2 := fileNumber(at.File)
-	if !ok1 || !ok2 || a != b {
-		return true
-	}
-	return an < bn || an == bn && p.Pos <= at.Pos
-}
+// isAfterOffset reports whether the log has the statement of a record after the offset.
+func (h *history) isAfterOffset(position offsetFields, conn *server.Conn) bool {
+	gtids, err := conn.ParseGTIDs(position.text("gtids"))
+	hasGTIDs := err == nil && !gtids.IsEmpty() && h.offset.gtids != nil
 
-func fileNumber(file string) (base string, n int64, ok bool) {
-	i := strings.LastIndexByte(file, '.')
-	if i < 0 {
-		return file, 0, false
+	// The GTIDs of a record may lack that of its own statement, so equal ones do not decide.
+	if hasGTIDs && !h.offset.gtids.Equal(gtids) {
+		return !h.offset.gtids.Contain(gtids)
 	}
-	n, err := strconv.ParseInt(file[i+1:], 10, 64)
-	return file[:i], n, err == nil
+	return h.offset.position.IsBefore(position.position())
 }

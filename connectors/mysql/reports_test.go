@@ -3,7 +3,6 @@ package mysql_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +17,6 @@ const reportsDir = "testdata/reports"
 // variables and purge its log.
 func TestReports(t *testing.T) {
 	reports := readReports(t)
-	pending := readLines(t, filepath.Join(reportsDir, "pending.txt"))
 
 	for _, flavor := range mysqltest.Flavors {
 		t.Run(string(flavor), func(t *testing.T) {
@@ -30,9 +28,6 @@ func TestReports(t *testing.T) {
 					continue
 				}
 				t.Run(report.name, func(t *testing.T) {
-					if slices.Contains(pending, report.name) && os.Getenv("PENSTOCK_PENDING") != "1" {
-						t.Skip("known to fail; set PENSTOCK_PENDING=1 to run it")
-					}
 					newReportRun(t, report, server).run()
 				})
 			}

@@ -2,144 +2,210 @@ package mysql
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// resume decides how to go on from a stored position: by GTID where the server can prove that nothing is missing, else by
-// file and position, but only of the server the position was written on. usable is false, with the reason, when neither
-// works.
-func (k *task) resume(_ context.Context, p position) (usable bool, why string, err error) {
-	has, oldest, err := k.srv.hasFile(p.File)
-	if err != nil {
-		return false, "", err
-	}
-	gone := fmt.Sprintf("log file %s is gone, the oldest on the server is %s (purged, or another server)", p.File, oldest)
-	if p.GTIDs == "" {
-		return has, gone, nil
-	}
-	if k.srv.flavor == mysql.MariaDBFlavor {
-		return k.resumeMariaDB(p, has, oldest, gone)
-	}
-	mode, err := k.srv.variable("gtid_mode")
-	if err != nil {
-		return false, "", err
-	}
-	if !strings.EqualFold(mode, "ON") {
-		return has, gone, nil
-	}
-	return k.resumeMySQL(p)
+// lostLogError means that the server's log does not have the changes after the offset.
+type lostLogError struct {
+	position binlog.Position
+	time     time.Time
+	reason   string
 }
 
-// resumeMariaDB joins by file and position if the server puts the stored GTIDs at that very place: then it is the same
-// server and the same log. Otherwise, after a failover, it joins by GTID, unless transactions that were not read lie in front
-// of the oldest log.
-func (k *task) resumeMariaDB(p position, has bool, oldest, gone string) (bool, string, error) {
-	if has {
-		there, err := k.srv.one(fmt.Sprintf("SELECT BINLOG_GTID_POS(%s,%d)", quoteText(p.File), p.Pos))
+func (e *lostLogError) Error() string {
+	return fmt.Sprintf("the log cannot be followed from %s, where the connector stood at %s: %s. "+
+		"Take a new snapshot with snapshot.mode=when_needed", e.position, e.time.UTC().Format(time.RFC3339), e.reason)
+}
+
+func (t *task) lostLog(format string, args ...any) error {
+	return &lostLogError{t.offset.position, time.Unix(t.offset.seconds, 0), fmt.Sprintf(format, args...)}
+}
+
+// logMatch says how the file and position of an offset relate to a server's log.
+type logMatch int
+
+const (
+	logVerified   logMatch = iota // it has the very event that the offset remembers
+	logUnverified                 // it has the position, but the offset remembers no event
+	logPurged                     // all its files are newer
+	logRewritten                  // it ends earlier, or has other events there
+	logOfOtherServer
+)
+
+// locateOffset returns the request that continues the log after the offset, or a lostLogError. If the request is by
+// GTIDs, its From is a position at or before the first transaction that will come.
+func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
+	files, err := t.conn.LogFiles()
+	if err != nil {
+		return binlog.Request{}, err
+	}
+	match, err := t.matchLog(ctx, files)
+	if err != nil {
+		return binlog.Request{}, err
+	}
+	usesGTIDs, err := t.conn.UsesGTIDs()
+	if err != nil {
+		return binlog.Request{}, err
+	}
+
+	byPosition := binlog.Request{From: t.offset.position}
+	byGTIDs := binlog.Request{From: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}}
+	hasPosition := match == logVerified || match == logUnverified
+	hasGTIDs := usesGTIDs && !t.settings.IgnoresGTIDs && t.offset.gtidText() != ""
+
+	if hasPosition && t.conn.Dialect.IsMariaDB {
+		there, err := t.conn.MariaDBGTIDsAt(t.offset.position)
 		if err != nil {
-			return false, "", err
+			return byPosition, err
 		}
-		same, err := sameSet(k.srv.flavor, there, p.GTIDs)
-		if err != nil || same {
-			k.byGTID = false
-			return same, "", err
+		if !hasGTIDs || there != nil && there.Equal(t.offset.gtids) {
+			t.offset.gtids = there
+			return byPosition, nil
 		}
+	} else if match == logVerified || hasPosition && !hasGTIDs {
+		return byPosition, nil
 	}
-	begins, err := k.srv.one(fmt.Sprintf("SELECT BINLOG_GTID_POS(%s,4)", quoteText(oldest)))
-	if err != nil {
-		return false, "", err
+
+	// A server whose log was rewritten gives the same GTIDs to other transactions.
+	isSameServer := t.offset.Server == t.conn.Identity
+	if !hasGTIDs || match == logRewritten && isSameServer {
+		return byPosition, t.explainMismatch(match, files)
 	}
-	if reached, err := reaches(p.GTIDs, begins); err != nil || !reached {
-		return false, fmt.Sprintf("%s, and transactions up to %s, which were not read yet, are purged with it", gone, begins), err
+
+	if t.conn.Dialect.IsMariaDB {
+		byGTIDs.After, err = t.checkMariaDBGTIDs(byGTIDs.From)
+	} else {
+		byGTIDs.After, err = t.checkMySQLGTIDs(byGTIDs.From)
 	}
-	k.moved = true
-	k.log.Warn("the stored file and position are not of this server's log; going on by GTID", "file", p.File, "pos", p.Pos, "gtids", p.GTIDs)
-	k.byGTID = true
-	return true, "", nil
+	return byGTIDs, err
 }
 
-func sameSet(flavor, a, b string) (bool, error) {
-	x, err1 := mysql.ParseGTIDSet(flavor, a)
-	y, err2 := mysql.ParseGTIDSet(flavor, b)
-	if err := errors.Join(err1, err2); err != nil {
-		return false, fmt.Errorf("comparing GTID sets %q and %q: %w", a, b, err)
-	}
-	return x.Equal(y), nil
-}
+func (t *task) matchLog(ctx context.Context, files []binlog.Position) (logMatch, error) {
+	o := &t.offset
+	i := slices.IndexFunc(files, func(end binlog.Position) bool { return end.File == o.position.File })
+	hasPosition := i >= 0 && o.position.Pos <= files[i].Pos
 
-// reaches tells whether a MariaDB position is at or behind another in every domain of the other.
-func reaches(position, other string) (bool, error) {
-	p, err1 := mysql.ParseMariadbGTIDSet(position)
-	o, err2 := mysql.ParseMariadbGTIDSet(other)
-	if err := errors.Join(err1, err2); err != nil {
-		return false, fmt.Errorf("comparing GTID sets %q and %q: %w", position, other, err)
-	}
-	last := func(set mysql.GTIDSet, domain uint32) (seq uint64) {
-		if g := set.(*mysql.MariadbGTIDSet).Sets[domain]; g != nil {
-			seq = g.SequenceNumber
-		}
-		return seq
-	}
-	for domain := range o.(*mysql.MariadbGTIDSet).Sets {
-		if last(p, domain) < last(o, domain) {
-			return false, nil
+	// A copy of a server with its logs has another identity, but the same events.
+	if hasPosition && o.Fingerprint.Start != 0 {
+		found, err := t.conn.FingerprintAt(ctx, binlog.Position{File: o.position.File, Pos: o.Fingerprint.Start})
+		isConclusive := o.Server == t.conn.Identity || o.Fingerprint.Start > binlog.FirstEvent
+		if err != nil || found == o.Fingerprint && isConclusive {
+			return logVerified, err
 		}
 	}
-	return true, nil
+
+	switch {
+	case o.Server != "" && o.Server != t.conn.Identity:
+		return logOfOtherServer, nil
+	case i < 0 && o.position.IsBefore(files[0]):
+		return logPurged, nil
+	case hasPosition && o.Fingerprint.Start == 0:
+		return logUnverified, nil
+	}
+	return logRewritten, nil
 }
 
-// resumeMySQL joins by GTID: all that was read must have been executed there, and nothing that was not read may be purged.
-func (k *task) resumeMySQL(p position) (bool, string, error) {
-	uuid, err := k.srv.one("SELECT @@global.server_uuid")
-	if err != nil {
-		return false, "", err
+const retentionAdvice = "Raise binlog_expire_logs_seconds to keep logs longer"
+
+func (t *task) explainMismatch(match logMatch, files []binlog.Position) error {
+	switch match {
+	case logPurged:
+		return t.lostLog("that file was purged, and the oldest is %s. %s", files[0].File, retentionAdvice)
+	case logOfOtherServer:
+		return t.lostLog("that is a position of server %s, but this is server %s, and there are no GTIDs to go by",
+			t.offset.Server, t.conn.Identity)
 	}
-	k.moved = k.uuid != "" && k.uuid != uuid
-	k.uuid = uuid
-	subset, err := k.srv.one("SELECT GTID_SUBSET(" + quoteText(p.GTIDs) + ", @@global.gtid_executed)")
-	if err != nil {
-		return false, "", err
-	}
-	if subset != "1" {
-		extra, err := k.srv.one("SELECT GTID_SUBTRACT(" + quoteText(p.GTIDs) + ", @@global.gtid_executed)")
-		return false, "transactions " + extra + " were read from another server and are not on this one (errant, or not yet replicated)", err
-	}
-	missing, err := k.srv.one("SELECT GTID_SUBTRACT(@@global.gtid_purged, " + quoteText(p.GTIDs) + ")")
-	if err != nil {
-		return false, "", err
-	}
-	if missing != "" {
-		return false, "transactions " + missing + " were not read yet and are purged from the server's log", nil
-	}
-	k.byGTID = true
-	return true, "", nil
+	return t.lostLog("the log, which now ends at %s, does not have the events that were read from it. It was reset, "+
+		"restored from a backup or cut short by a crash, or it is that of another server", files[len(files)-1])
 }
 
-// rejoin looks at the server anew before the log is joined again: behind the same name may stand another one. Then rows are
-// told apart by transaction alone, no longer by file and position.
-func (s *streamer) rejoin(ctx context.Context) error {
-	srv, err := connect(ctx, &s.k.cfg)
+// checkMySQLGTIDs returns the GTIDs to continue after. The server must have all transactions that were read, and must
+// not have purged others. Sources that the configuration excludes do not count.
+func (t *task) checkMySQLGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) {
+	read := server.QuoteText(t.offset.gtidText())
+	row, err := t.conn.Row(2, fmt.Sprintf(
+		"SELECT GTID_SUBTRACT(%[1]s, @@global.gtid_executed), GTID_SUBTRACT(@@global.gtid_purged, %[1]s)", read))
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("comparing GTIDs: %w", err)
 	}
-	defer func() { _ = srv.Close() }()
-	s.k.srv, s.k.moved = srv, false
-	usable, why, err := s.k.resume(ctx, s.at)
+
+	unknown, purged := row[0], row[1]
+	if gtids := t.includedGTIDs(unknown); gtids != "" {
+		return nil, t.missingTransactions(gtids)
+	}
+	if gtids := t.includedGTIDs(purged); gtids != "" {
+		return nil, t.purgedTransactions(gtids, logStart)
+	}
+	return t.conn.GTIDs(fmt.Sprintf("GTID_SUBTRACT(CONCAT(%s, ',', %s), %s)",
+		read, server.QuoteText(purged), server.QuoteText(unknown)))
+}
+
+// includedGTIDs returns the parts of a set of MySQL whose sources pass the filter.
+func (t *task) includedGTIDs(set string) string {
+	parts := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(set, ",", " ")), func(part string) bool {
+		source, _, _ := strings.Cut(part, ":")
+		return !t.settings.gtidSources(source)
+	})
+	return strings.Join(parts, ",")
+}
+
+// checkMariaDBGTIDs is checkMySQLGTIDs for MariaDB, which has one sequence of transactions in each domain.
+func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) {
+	purged, err := t.conn.MariaDBGTIDsAt(logStart)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !usable {
-		return &unusableError{fmt.Errorf("the log cannot be followed from %s:%d any more: %s", s.at.File, s.at.Pos, why)}
+	logged, err := t.conn.GTIDs("@@global.gtid_binlog_pos")
+	if err != nil {
+		return nil, err
 	}
-	if s.k.moved {
-		s.passedFile, s.passedPos = "", 0
+
+	start := t.offset.gtids.Clone()
+	isIncluded := func(g *mysql.MariadbGTID) bool {
+		return t.settings.gtidSources(fmt.Sprintf("%d-%d", g.DomainID, g.ServerID))
+	}
+	for domain, read := range domainsOf(start) {
+		if last := domainsOf(logged)[domain]; last == nil || last.SequenceNumber < read.SequenceNumber {
+			if isIncluded(read) {
+				return nil, t.missingTransactions("up to " + read.String())
+			}
+			delete(domainsOf(start), domain)
+		}
+	}
+
+	for domain, gone := range domainsOf(purged) {
+		if read := domainsOf(start)[domain]; read == nil || read.SequenceNumber < gone.SequenceNumber {
+			if isIncluded(gone) {
+				return nil, t.purgedTransactions("up to "+gone.String(), logStart)
+			}
+			domainsOf(start)[domain] = gone
+		}
+	}
+	return start, nil
+}
+
+// domainsOf returns the last GTID of each domain in a set of MariaDB.
+func domainsOf(set mysql.GTIDSet) map[uint32]*mysql.MariadbGTID {
+	if set, ok := set.(*mysql.MariadbGTIDSet); ok {
+		return set.Sets
 	}
 	return nil
 }
 
-// unusableError is a position that connecting again cannot mend.
-type unusableError struct{ error }
+func (t *task) missingTransactions(gtids string) error {
+	return t.lostLog("transactions %s were read, but this server does not have them. It was restored from a backup, "+
+		"or they are errant. If it is only a replica that is behind, the task goes on when it has caught up", gtids)
+}
+
+func (t *task) purgedTransactions(gtids string, logStart binlog.Position) error {
+	return t.lostLog("transactions %s were not read yet, and their files are purged; the oldest on the server is %s. %s",
+		gtids, logStart.File, retentionAdvice)
+}

@@ -1,249 +1,281 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
+	"slices"
 	"time"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/google/uuid"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
-// snapshot reads all captured tables as they are at one position of the log, and gives that position. Rows carry no
-// position until the last: a snapshot that is cut off starts again (I1).
-func (k *task) snapshot(ctx context.Context, rows bool) (position, error) {
-	start := time.Now()
-	lp, err := k.consistent()
+// takeFirstSnapshot gives the task its first offset and the definitions of the tables, and reads their rows.
+func (t *task) takeFirstSnapshot(ctx context.Context) error {
+	t.pause(ctx, "snapshot.delay.ms", t.settings.SnapshotDelay)
+	v, err := t.openFirstView(ctx)
 	if err != nil {
-		return position{}, fmt.Errorf("starting a consistent snapshot: %w", err)
+		return err
 	}
-	at := position{File: lp.File, Pos: lp.Pos, GTIDs: lp.GTID, Seconds: start.Unix()}
-	names, err := k.srv.tables(k.filter)
+	defer v.close()
+
+	first, err := t.firstOffset(ctx, v)
 	if err != nil {
-		return at, err
+		return err
 	}
-	k.log.Info("snapshot begins", "tables", len(names), "file", at.File, "pos", at.Pos, "gtid", at.GTIDs)
-	var tables []*Table
-	for _, n := range names {
-		t, err := k.srv.read(n.db, n.name)
-		if err != nil {
-			return at, err
-		}
-		tables = append(tables, t)
-	}
-	if err := k.release(); err != nil {
-		return at, err
-	}
-	if err := k.schemas.begin(ctx, at, tables); err != nil {
-		return at, err
-	}
-	total := 0
-	if rows {
-		k.expectedRows = k.srv.estimateRows(tables)
-		for i, t := range tables {
-			n, err := k.readTable(ctx, t, at, i == 0, i == len(tables)-1, total)
-			if err != nil {
-				return at, fmt.Errorf("reading table %s in the snapshot: %w", t.id(), err)
-			}
-			total += n
-			k.reportSnapshot(total, false)
-			k.log.Info("snapshot of a table is done", "table", t.id(), "rows", n)
-		}
-	}
-	if _, err := k.srv.Execute("COMMIT"); err != nil {
-		return at, fmt.Errorf("ending the snapshot: %w", err)
-	}
-	k.chunk().position(at)
-	if err := k.flush(ctx); err != nil {
-		return at, err
-	}
-	k.reportSnapshot(total, true)
-	k.log.Info("snapshot is done", "rows", total, "seconds", time.Since(start).Seconds())
-	return at, nil
-}
+	t.offset = first
+	t.log.Info("snapshot begins", "tables", len(first.snapshotJobs), "position", v.position.String(), "gtids", first.gtidText())
 
-// reportSnapshot reports how far the snapshot is.
-func (k *task) reportSnapshot(rows int, isDone bool) {
-	const almost = 0.99 // the server's number of rows is an estimate
-	progress := 1.0
-	if !isDone {
-		progress = min(float64(rows)/float64(max(k.expectedRows, 1)), almost)
+	if err := t.useDefinitions(ctx, v.definitions); err != nil {
+		return err
 	}
-	k.ctx.Report("", map[string]float64{"snapshot_rows": float64(rows), "snapshot_progress": progress})
-}
+	if err := t.publishDefinitions(ctx, v); err != nil {
+		return err
+	}
+	t.notifySnapshot("STARTED", map[string]string{"data_collections": first.snapshotJobs.Names()})
 
-// estimateRows returns how many rows the server thinks the tables have; 0 if it does not say.
-func (s *server) estimateRows(tables []*Table) int {
-	included := map[string]bool{}
-	for _, t := range tables {
-		included[t.DB+"."+t.Name] = true
+	// With this offset, rows that are deleted after they were sent get their events, even if the task is killed.
+	if err := t.flush(ctx); err != nil {
+		return err
 	}
-	r, err := s.Execute("SELECT CONCAT(TABLE_SCHEMA,'.',TABLE_NAME),COALESCE(TABLE_ROWS,0) FROM information_schema.TABLES")
-	if err != nil {
-		return 0
+	if err := t.readTables(ctx, v); err != nil {
+		return err
 	}
-	defer r.Close()
 
-	rows := 0
-	for i := range r.RowNumber() {
-		name, _ := text(r, i, 0)
-		if n, err := text(r, i, 1); err == nil && included[name] {
-			count, _ := strconv.Atoi(n)
-			rows += count
-		}
-	}
-	return rows
-}
-
-// consistent begins a transaction whose view stands exactly at the position it gives. MariaDB tells the position of a view
-// without any lock; MySQL needs a global read lock for a moment.
-func (k *task) consistent() (logPosition, error) {
-	if _, err := k.srv.Execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"); err != nil {
-		return logPosition{}, err
-	}
-	if k.srv.flavor == mysql.MariaDBFlavor {
-		return k.consistentMariaDB()
-	}
-	if _, err := k.srv.Execute(fmt.Sprintf("SET SESSION lock_wait_timeout=%d", max(k.cfg.LockTimeout/1000, 1))); err != nil {
-		return logPosition{}, err
-	}
-	if _, err := k.srv.Execute("FLUSH TABLES WITH READ LOCK"); err != nil {
-		if code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
-			return logPosition{}, fmt.Errorf("user %s may not take the global read lock: GRANT RELOAD ON *.* TO %s: %w", k.cfg.User, k.srv.account(k.cfg.User), err)
-		}
-		return logPosition{}, fmt.Errorf("taking the global read lock within snapshot.lock.timeout.ms=%d (a long query may hold it back: see SHOW PROCESSLIST): %w", k.cfg.LockTimeout, err)
-	}
-	if _, err := k.srv.Execute("START TRANSACTION WITH CONSISTENT SNAPSHOT"); err != nil {
-		return logPosition{}, errors.Join(err, k.release())
-	}
-	p, err := k.srv.position()
-	if err != nil {
-		return p, errors.Join(err, k.release())
-	}
-	return p, nil
-}
-
-func (k *task) consistentMariaDB() (logPosition, error) {
-	if _, err := k.srv.Execute("START TRANSACTION WITH CONSISTENT SNAPSHOT"); err != nil {
-		return logPosition{}, err
-	}
-	r, err := k.srv.Execute("SHOW STATUS LIKE 'binlog_snapshot_%'")
-	if err != nil {
-		return logPosition{}, err
-	}
-	defer r.Close()
-	var p logPosition
-	for i := range r.RowNumber() {
-		name, _ := text(r, i, 0)
-		value, _ := text(r, i, 1)
-		switch strings.ToLower(name) {
-		case "binlog_snapshot_file":
-			p.File = value
-		case "binlog_snapshot_position":
-			_, err = fmt.Sscan(value, &p.Pos)
-		}
-	}
-	if err != nil || p.File == "" || p.Pos == 0 {
-		return p, fmt.Errorf("the server did not tell the log position of the snapshot (binlog_snapshot_file=%q): %w", p.File, err)
-	}
-	p.GTID, err = k.srv.one(fmt.Sprintf("SELECT BINLOG_GTID_POS(%s,%d)", quoteText(p.File), p.Pos))
-	return p, err
-}
-
-// release gives the global lock back, if one is held.
-func (k *task) release() error {
-	if k.srv.flavor == mysql.MariaDBFlavor {
-		return nil
-	}
-	if _, err := k.srv.Execute("UNLOCK TABLES"); err != nil {
-		return fmt.Errorf("giving the global read lock back: %w", err)
-	}
+	v.close()
+	t.pause(ctx, "streaming.delay.ms", t.settings.StreamingDelay)
 	return nil
 }
 
-// readTable streams one table. The binary protocol gives values that text would round.
-func (k *task) readTable(ctx context.Context, t *Table, at position, firstTable, lastTable bool, before int) (int, error) {
-	c, err := k.schemas.capture(t)
-	if err != nil {
-		return 0, err
+func (t *task) pause(ctx context.Context, key string, length time.Duration) {
+	if length > 0 {
+		t.status.waitFor("the end of " + key)
+		wait.Sleep(ctx, length)
+		t.status.waitFor("")
 	}
-	names := make([]string, len(t.Columns))
-	for i, col := range t.Columns {
-		names[i] = quoteName(col.Name)
-	}
-	st, err := k.srv.Prepare("SELECT " + strings.Join(names, ",") + " FROM " + quoteName(t.DB) + "." + quoteName(t.Name))
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = st.Close() }()
-	o := origin{connector: k.name, name: k.cfg.Prefix, micros: at.Seconds * 1e6, gtid: "", file: at.File, pos: at.Pos, serverID: 0}
-	row := make([]any, len(t.Columns))
-	held := make([]any, len(t.Columns)) // one row is held back, so that the last can be marked
-	n := 0
-	send := func(values []any, last bool) error {
-		o.snapshot = mark(firstTable && n == 1 && before == 0, n == 1, last, last && lastTable)
-		if err := c.emit(k.chunk(), "r", nil, values, true, &o, &k.cfg); err != nil {
-			return err
-		}
-		if k.cur.full() {
-			k.reportSnapshot(before+n, false)
-			return k.flush(ctx)
-		}
-		return nil
-	}
-	have := false
-	var result mysql.Result
-	err = st.ExecuteSelectStreaming(&result, func(fv []mysql.FieldValue) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if have {
-			n++
-			if err := send(held, false); err != nil {
-				return err
-			}
-		}
-		for i := range fv {
-			row[i] = copyValue(&fv[i])
-		}
-		row, held = held, row
-		have = true
-		return nil
-	}, nil)
-	if err != nil {
-		return n, err
-	}
-	if have {
-		n++
-		if err := send(held, true); err != nil {
-			return n, err
-		}
-	}
-	return n, nil
 }
 
-// mark is source.snapshot of a row.
-func mark(first, firstInTable, lastInTable, last bool) string {
-	switch {
-	case first:
-		return "first"
-	case last:
-		return "last"
-	case lastInTable:
-		return "last_in_data_collection"
-	case firstInTable:
-		return "first_in_data_collection"
+func (t *task) openFirstView(ctx context.Context) (*view, error) {
+	if t.settings.ReadsRows {
+		return t.openView(ctx, t.settings.SnapshotThreads, t.settings.wantsDefinition)
 	}
-	return "true"
+	if t.settings.SnapshotMode != "never" {
+		return t.openView(ctx, 0, t.settings.wantsDefinition)
+	}
+
+	// The mode never reads the log from its start.
+	files, err := t.conn.LogFiles()
+	if err != nil {
+		return nil, err
+	}
+	v := &view{position: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}, isExact: true}
+	v.definitions, err = t.readDefinitions(ctx, v.position, t.settings.wantsDefinition)
+	return v, err
 }
 
-// copyValue takes a field out of the connection's buffer, which the next row reuses.
-func copyValue(f *mysql.FieldValue) any {
-	v := f.Value()
-	if b, ok := v.([]byte); ok {
-		return append([]byte{}, b...)
+func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
+	o = offset{
+		position:  v.position,
+		gtids:     v.gtids,
+		seconds:   time.Now().Unix(),
+		extension: extension{Server: t.conn.Identity, Signals: t.offset.Signals},
 	}
-	return v
+	if t.conn.Dialect.IsMariaDB {
+		if o.gtids, err = t.conn.MariaDBGTIDsAt(v.position); err != nil {
+			return o, err
+		}
+	}
+
+	// Without a fingerprint the task goes by the GTIDs, which are the earlier of the two.
+	if v.isExact {
+		if o.Fingerprint, err = t.conn.FingerprintAt(ctx, binlog.Position{File: v.position.File, Pos: binlog.FirstEvent}); err != nil {
+			return o, err
+		}
+	}
+
+	for _, definition := range v.definitions.tables {
+		id := definition.Table.ID
+		if definition.Table.IsSequence || !t.settings.captures(id) {
+			continue
+		}
+		if err := t.warnOfCascades(id, definition.SQL); err != nil {
+			return o, err
+		}
+		if t.settings.ReadsRows && t.settings.IsInFirstSnapshot(toCDC(id)) {
+			o.snapshotJobs = append(o.snapshotJobs, cdc.Job{Table: toCDC(id)})
+		}
+	}
+	return o, t.sortJobs(o.snapshotJobs)
+}
+
+// sortJobs orders tables by their sizes if the user has asked for that, and else as table.include.list names them.
+func (t *task) sortJobs(jobs cdc.Jobs) error {
+	rank := map[cdc.TableID]int64{}
+	for _, job := range jobs {
+		if t.settings.SnapshotOrder == "disabled" {
+			rank[job.Table] = int64(t.settings.RankInIncludeList(job.Table))
+			continue
+		}
+
+		size, err := t.conn.SizeOf(fromCDC(job.Table))
+		if err != nil {
+			return err
+		}
+		if rank[job.Table] = size.Rows; t.settings.SnapshotOrder == "descending" {
+			rank[job.Table] = -size.Rows
+		}
+	}
+
+	slices.SortStableFunc(jobs, func(a, b cdc.Job) int { return cmp.Compare(rank[a.Table], rank[b.Table]) })
+	return nil
+}
+
+// continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
+func (t *task) continueSnapshot(ctx context.Context) error {
+	if t.offset.isInFirstSnapshot() && !t.settings.ReadsRows && !t.settings.RecoversHistory {
+		t.log.Warn("the snapshot is not finished, because snapshot.mode was changed", "tables", t.offset.snapshotJobs.Names())
+		t.offset.snapshotJobs = nil
+		return nil
+	}
+
+	// Most of the log is read before the view is opened, since the server has to keep old rows for a view.
+	end, err := t.conn.LogEnd()
+	if err != nil {
+		return err
+	}
+	if err := t.followLogTo(ctx, end); err != nil {
+		return err
+	}
+
+	v, err := t.openView(ctx, t.settings.SnapshotThreads, t.settings.captures)
+	if err != nil {
+		return err
+	}
+	defer v.close()
+	if err := t.followLogTo(ctx, v.position); err != nil {
+		return err
+	}
+
+	t.log.Info("snapshot goes on", "tables", len(t.offset.snapshotJobs), "position", v.position.String())
+	return t.readTables(ctx, v)
+}
+
+// readTables does all jobs from a view at the offset's position.
+func (t *task) readTables(ctx context.Context, v *view) error {
+	tables, err := t.planTables(v)
+	if err == nil {
+		err = t.readChunks(ctx, v, tables)
+	}
+
+	// A mistake in a signal, such as in its condition, must not stop the connector for good.
+	if failed, ok := errors.AsType[*jobError](err); ok && failed.isFinal() && failed.job.SignalID != "" {
+		t.status.signalFailed(failed.job.SignalID, err)
+		t.offset.snapshotJobs = slices.DeleteFunc(t.offset.snapshotJobs, failed.job.IsSame)
+		return nil
+	}
+	return err
+}
+
+// jobError is an error in reading one table.
+type jobError struct {
+	job cdc.Job
+	err error
+}
+
+func (e *jobError) Error() string {
+	return fmt.Sprintf("reading table %s in the snapshot: %v", e.job.Table, e.err)
+}
+
+func (e *jobError) Unwrap() error {
+	return e.err
+}
+
+func (e *jobError) isFinal() bool {
+	return !server.IsTransient(e.err) && !errors.Is(e.err, errSchemaChanged) && !errors.Is(e.err, context.Canceled)
+}
+
+// planTables returns a plan for each job. It removes the jobs for tables that are gone, or no longer captured.
+func (t *task) planTables(v *view) ([]*tablePlan, error) {
+	definitions := map[cdc.TableID]*schema.Table{}
+	for _, definition := range v.definitions.tables {
+		definitions[toCDC(definition.Table.ID)] = definition.Table
+	}
+	t.offset.snapshotJobs = slices.DeleteFunc(t.offset.snapshotJobs, func(j cdc.Job) bool { return definitions[j.Table] == nil })
+
+	plans := make([]*tablePlan, len(t.offset.snapshotJobs))
+	for i, job := range t.offset.snapshotJobs {
+		var err error
+		if plans[i], err = t.planTable(definitions[job.Table], job); server.IsMissing(err) {
+			return nil, errSchemaChanged
+		} else if err != nil {
+			return nil, &jobError{job, err}
+		}
+	}
+	return plans, nil
+}
+
+func (t *task) planTable(definition *schema.Table, job cdc.Job) (plan *tablePlan, err error) {
+	t.correctDefinition(definition)
+	plan = &tablePlan{job: job}
+	if plan.capture, err = t.tables.captureOf(definition); err != nil {
+		return nil, err
+	}
+
+	// The condition of a blocking snapshot may be a whole statement, as Debezium has it.
+	if job.HasOwnSelect() {
+		plan.ownSelect = job.Condition
+	} else if job.Condition == "" {
+		plan.ownSelect = t.settings.SelectFor(job.Table)
+	}
+	if plan.chunker, err = t.chunkerFor(definition, definition.Key, &plan.job); err != nil {
+		return nil, err
+	}
+
+	const minRowBytes, bytesPerColumn = 64, 8
+	size, err := t.conn.SizeOf(definition.ID)
+	rowBytes := int(max(size.RowBytes, minRowBytes)) + bytesPerColumn*len(definition.Columns)
+	plan.chunkRows = cmp.Or(t.settings.SnapshotChunkRows, max(cdc.ChunkBytes/rowBytes, 1))
+	return plan, err
+}
+
+// chunkerFor returns the chunker for a job. The job starts again if the order of its table has changed.
+func (t *task) chunkerFor(definition *schema.Table, key []string, job *cdc.Job) (*server.Chunker, error) {
+	if job.SurrogateKey != "" {
+		key = []string{job.SurrogateKey}
+	}
+	chunker, err := server.NewChunker(definition, key, job.Condition)
+	if err != nil {
+		return nil, err
+	}
+
+	order, err := chunker.Order(t.conn)
+	if err != nil {
+		return nil, err
+	}
+	job.UseOrder(order)
+	return chunker, nil
+}
+
+// estimateProgress returns the progress of a snapshot that starts or resumes now.
+func (t *task) estimateProgress(jobs cdc.Jobs) (cdc.Progress, error) {
+	progress := cdc.Progress{Started: time.Now()}
+	for _, job := range jobs {
+		size, err := t.conn.SizeOf(fromCDC(job.Table))
+		if err != nil {
+			return cdc.Progress{}, err
+		}
+		progress.Total += max(size.Rows-job.Rows, 0)
+	}
+	return progress, nil
+}
+
+func (t *task) notifySnapshot(kind string, details map[string]string) {
+	t.out.AddNotification(cdc.Notification{ID: uuid.NewString(), Subject: "Initial Snapshot", Type: kind, Details: details})
 }

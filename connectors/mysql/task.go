@@ -4,207 +4,217 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
-// task reads a server: one goroutine works, Read hands on what it made.
+// newSnapshotAdvice ends the errors after which the log cannot be read on.
+const newSnapshotAdvice = "take a new snapshot: start the connector once with snapshot.mode=always, " +
+	"and set the mode back when it is over"
+
+// task captures the changes of one server. Its state belongs to the goroutine that executes run.
 type task struct {
-	cfg       Config
-	ctx       connectapi.SourceContext
+	settings  *settings
+	host      connectapi.SourceContext
 	log       *slog.Logger
-	filter    *filter
-	partition connectapi.Partition
+	replicaID uint32
+	source    *sourceFormat
+	out       *cdc.Writer
+	status    *status
+	signals   chan cdc.TopicSignal
 
-	srv      *server
-	name     string // mysql or mariadb, as events call it
-	source   *connectapi.Schema
-	serverID uint32
-	schemas  *registry
-	byGTID   bool   // the log is joined by the GTID set, not by file and position
-	moved    bool   // the server is another than the position was written on
-	uuid     string // the server's, MySQL only
+	conn    *server.Conn // for questions; replaced after each failure
+	offset  offset
+	tables  *tables
+	history *history
 
-	expectedRows int // of the snapshot, by the server's estimate
+	nextSignal *cdc.TopicSignal // taken from signals, and not handled yet
 
-	out    chan *chunk
-	free   chan *chunk
-	cur    *chunk
-	cancel context.CancelFunc
-	done   chan struct{}
-	err    error // valid once done is closed
+	stop    context.CancelFunc
+	running sync.WaitGroup
 }
 
-func open(ctx context.Context, cfg Config, t connectapi.SourceContext) (*task, error) {
-	if err := cfg.static(); err != nil {
-		return nil, err
-	}
-	f, err := newFilter(&cfg)
+// open connects once, so that a task with a wrong configuration fails at its start, and then starts the work.
+func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (connectapi.SourceTask, error) {
+	s, err := newSettings(cfg)
 	if err != nil {
 		return nil, err
 	}
-	srv, err := connect(ctx, &cfg)
+	conn, err := server.Connect(ctx, &s.connection)
 	if err != nil {
 		return nil, err
 	}
-	if err := srv.check(&cfg); err != nil {
-		_ = srv.Close()
+	defer conn.Close()
+
+	if err := errors.Join(checkLogSettings(s, conn), checkReplicaID(s, conn)); err != nil {
 		return nil, err
 	}
-	k := &task{
-		cfg: cfg, ctx: t, log: t.Log(), filter: f, partition: partitionOf(cfg.Prefix), srv: srv, name: cfg.sourceName(srv.flavor),
-		serverID: uint32(cfg.ServerID), out: make(chan *chunk, 2), free: make(chan *chunk, 4), done: make(chan struct{}),
+	t := newTask(s, host, conn)
+	if err := t.loadOffset(conn); err != nil {
+		return nil, err
 	}
-	if k.serverID == 0 {
-		k.serverID = 1<<20 + rand.Uint32N(1<<32-2-1<<20) // an id, no secret
-	}
-	k.source = sourceSchema(k.name)
-	k.schemas = newRegistry(k)
-	run, cancel := context.WithCancel(context.Background())
-	k.cancel = cancel
-	go func() {
-		defer close(k.done)
-		k.err = k.run(run)
-	}()
-	return k, nil
+
+	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
+	t.running.Go(func() { t.out.Close(t.run(ctx)) })
+	t.running.Go(func() { s.FollowSignals(ctx, host, t.signals) })
+	return t, nil
 }
 
-// Read hands on chunks; it waits for the first.
-func (k *task) Read(ctx context.Context, b *connectapi.Batch) error {
-	select {
-	case c := <-k.out:
-		if err := k.give(c, b); err != nil {
+func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *task {
+	name := s.connectorName(conn.Flavor())
+	t := &task{
+		settings:  s,
+		host:      host,
+		log:       host.Log(),
+		replicaID: uint32(s.ServerID),
+		source:    newSourceFormat(name, s.Prefix),
+		out:       cdc.NewWriter(s.Settings, name),
+		status:    newStatus(host),
+		signals:   make(chan cdc.TopicSignal, 1),
+	}
+	t.tables = newTables(s, conn.Dialect, t.source, t.status)
+	t.history = newHistory(s, t.out, &t.offset)
+
+	if t.replicaID == 0 {
+		const lowestRandomID = 1 << 20 // people choose small numbers
+		t.replicaID = lowestRandomID + rand.Uint32N(1<<31)
+	}
+	return t
+}
+
+func (t *task) loadOffset(conn *server.Conn) (err error) {
+	stored := t.host.Committed()[t.settings.Partition()]
+	t.offset, err = decodeOffset(stored, conn.ParseGTIDs)
+
+	switch {
+	case t.settings.SnapshotMode == "always" || t.offset.hasUnfinishedSnapshot:
+		t.forgetOffset()
+	case err != nil:
+		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, newSnapshotAdvice)
+	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
+		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
+	case t.offset.hasUnfinishedIncremental:
+		t.log.Warn("a snapshot that a signal has started in Debezium is not continued; send the signal again")
+	}
+	return nil
+}
+
+// forgetOffset makes the task begin with a first snapshot.
+func (t *task) forgetOffset() {
+	t.offset = offset{extension: extension{Signals: t.offset.Signals}}
+}
+
+// Read implements [connectapi.SourceTask].
+func (t *task) Read(ctx context.Context, batch *connectapi.Batch) error {
+	return t.out.Read(ctx, batch)
+}
+
+// Close implements [connectapi.SourceTask].
+func (t *task) Close(context.Context) error {
+	t.stop()
+	t.running.Wait()
+	return nil
+}
+
+// run captures changes until ctx ends, or until there is an error that a new connection does not mend.
+func (t *task) run(ctx context.Context) error {
+	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: t.settings.RetryWait}
+
+	for failures := 0; ; failures++ {
+		started, before := time.Now(), t.offset.encode()
+		err := t.connectAndCapture(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if flushErr := t.flush(ctx); flushErr != nil { // what came before the error
+			return flushErr
+		}
+
+		if t.offset.encode() != before || time.Since(started) > time.Minute {
+			failures = 0
+			backoff.Reset()
+		}
+		if !t.shouldRetry(err, failures) {
 			return err
 		}
-	case <-k.done:
-		select {
-		case c := <-k.out: // made before the end
-			return k.give(c, b)
-		default:
-			return k.err
-		}
-	case <-ctx.Done():
-		return nil
-	}
-	for !b.Full() {
-		select {
-		case c := <-k.out:
-			if err := k.give(c, b); err != nil {
-				return err
-			}
-		default:
+
+		pause := backoff.Next()
+		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
+			"in", pause.String())
+		t.status.waitFor(fmt.Sprintf("connecting to %s again: %v", t.settings.connection.Address(), err))
+		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
 	}
-	return nil
 }
 
-func (k *task) give(c *chunk, b *connectapi.Batch) error {
-	err := c.fill(b, k.partition)
-	c.reset()
-	select {
-	case k.free <- c:
-	default:
+func (t *task) shouldRetry(err error, earlierFailures int) bool {
+	switch {
+	case errors.Is(err, errSchemaChanged):
+		return true
+	case t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
+		return false
+	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
+		return earlierFailures == 0 // the check of the offset may find out why
 	}
-	return err
+	return server.IsTransient(err)
 }
 
-// Close stops reading.
-func (k *task) Close(context.Context) error {
-	k.cancel()
-	_ = k.srv.Close() // breaks a query that is under way
-	<-k.done
-	return nil
-}
-
-// chunk gives the one being filled.
-func (k *task) chunk() *chunk {
-	if k.cur == nil {
-		select {
-		case k.cur = <-k.free:
-		default:
-			k.cur = &chunk{}
-		}
-	}
-	return k.cur
-}
-
-// flush hands the current chunk on.
-func (k *task) flush(ctx context.Context) error {
-	if k.cur == nil || k.cur.empty() {
-		return nil
-	}
-	select {
-	case k.out <- k.cur:
-		k.cur = nil
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// run decides between snapshot and stream, and does them.
-func (k *task) run(ctx context.Context) error {
-	at, done, err := k.stored()
-	if err != nil {
+// connectAndCapture works over one connection. It always returns an error; io.EOF if the log is not to be followed.
+func (t *task) connectAndCapture(ctx context.Context) (err error) {
+	if t.conn, err = server.Connect(ctx, &t.settings.connection); err != nil {
 		return err
 	}
-	mode := k.cfg.snapshotMode()
-	if done {
-		usable, why, err := k.resume(ctx, at)
-		if err != nil {
+	defer t.conn.Close()
+
+	for {
+		t.status.waitFor("")
+		err := t.doNextPhase(ctx)
+
+		mayStartOver := t.settings.SnapshotsIfLogIsLost || t.offset.isInFirstSnapshot()
+		if lost, ok := errors.AsType[*lostLogError](err); ok && mayStartOver {
+			t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
+				"Rows that were deleted in between get no event", "reason", lost.reason)
+			t.forgetOffset()
+		} else if err != nil {
 			return err
 		}
-		switch {
-		case mode == "always":
-			done = false
-		case !usable && mode == "when_needed":
-			k.log.Warn("the stored position is no longer in the server's log: taking a new snapshot; changes in between are only seen as rows", "why", why)
-			done = false
-		case !usable:
-			return fmt.Errorf("the stored position %s:%d cannot be used: %s. Take a new snapshot with snapshot.mode=when_needed", at.File, at.Pos, why)
-		}
 	}
-	if k.schemas.charsets, k.schemas.defaultCharset, err = k.srv.databaseCharsets(); err != nil {
-		return err
-	}
-	if done {
-		if err := k.schemas.recover(ctx, at); err != nil {
-			return err
-		}
-	} else if at, err = k.snapshot(ctx, mode != "no_data"); err != nil {
-		return err
-	}
-	if mode == "initial_only" {
-		if err := k.flush(ctx); err != nil {
-			return nil // stopped
-		}
-		return endOfInput
-	}
-	if err := k.stream(ctx, at); ctx.Err() == nil {
-		return err
-	}
-	return nil
 }
 
-var endOfInput = &connectapi.Error{Kind: connectapi.EndOfInput, Err: errors.New("the snapshot is over and snapshot.mode=initial_only reads no more")}
+func (t *task) doNextPhase(ctx context.Context) error {
+	switch {
+	case t.offset.position.File == "":
+		return t.takeFirstSnapshot(ctx)
+	case len(t.offset.snapshotJobs) == 0 && !t.settings.Streams:
+		return io.EOF
+	case t.tables.catalog == nil:
+		return t.loadCatalog(ctx)
+	case len(t.offset.snapshotJobs) > 0:
+		return t.continueSnapshot(ctx)
+	}
+	return t.followLog(ctx)
+}
 
-// stored gives the committed position; done tells that a snapshot lies behind it.
-func (k *task) stored() (position, bool, error) {
-	o, ok := k.ctx.Committed()[k.partition]
-	if !ok || o == "" {
-		return position{}, false, nil
+// flush hands the records that were added to the worker, together with the offset.
+func (t *task) flush(ctx context.Context) error {
+	return t.out.Flush(ctx, cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.Rows > 0})
+}
+
+// flushIfFull makes room for more records where the task could not resume.
+func flushIfFull(ctx context.Context, out *cdc.Writer) error {
+	if !out.IsFull() {
+		return nil
 	}
-	p, sk, err := parseOffset(o)
-	if err != nil {
-		return p, false, err
-	}
-	if sk != (skip{}) {
-		// Debezium's offset inside a transaction: pos is the transaction's start, so all of it is read again; repeats are
-		// allowed, losses are not.
-		k.log.Info("the stored offset lies inside a transaction; the transaction is read again from its start", "event", sk.Events, "row", sk.Rows)
-	}
-	return p, !p.Snapshot, nil
+	return out.Flush(ctx, cdc.Checkpoint{IsPartial: true})
 }

@@ -108,7 +108,7 @@ func TestDatabaseGoesAway(t *testing.T) {
 	db.Exec(t, "INSERT INTO d.t VALUES (2)")
 	p.count(t, 30*time.Second, 2)
 	db.Kill()
-	testenv.Eventually(t, 20*time.Second, "the loss is told", func() bool { return strings.Contains(s.Log(), "the connection to the log broke") })
+	testenv.Eventually(t, 20*time.Second, "the loss is told", func() bool { return strings.Contains(s.Log(), "capturing was interrupted") })
 	testenv.Eventually(t, 30*time.Second, "the status says what the task waits for", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connectors/away/status", "").body, `"waiting_for":"connecting to `)
 	})

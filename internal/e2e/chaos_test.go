@@ -202,7 +202,8 @@ func TestChangesKilled(t *testing.T) {
 		p.until(t, 90*time.Second, "progress", func(r []*kgo.Record) bool { return len(r) >= had+n })
 	}
 	snapshotOver := func() bool {
-		return strings.Contains(call(t, s, "GET", "/connectors/shop/offsets", "").body, `"pos"`)
+		offsets := call(t, s, "GET", "/connectors/shop/offsets", "").body
+		return strings.Contains(offsets, `"pos"`) && !strings.Contains(offsets, `"snapshot"`)
 	}
 	for k := range snapshotKills {
 		progress(1 + k*shopRows/10)

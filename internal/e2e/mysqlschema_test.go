@@ -13,7 +13,7 @@ import (
 // TestMySQLSourceOfEmptyDatabaseRestarts also deletes the history, since older versions wrote none without tables.
 func TestMySQLSourceOfEmptyDatabaseRestarts(t *testing.T) {
 	t.Parallel()
-	db := testenv.SharedMariaDB(t)
+	db := startMariaDB(t) // the history also has the tables of other databases
 	db.Exec(t, "CREATE DATABASE empty_at_first")
 	s := server(t, "mysql")
 	s.Create(t, "empty", mysqlSource(db, "empty", "empty_at_first", nil))

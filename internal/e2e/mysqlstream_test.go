@@ -234,23 +234,18 @@ func TestMySQLSameServerID(t *testing.T) {
 	db := startMariaDB(t)
 	db.Exec(t, "CREATE DATABASE c036; CREATE TABLE c036.twin (id INT PRIMARY KEY); INSERT INTO c036.twin VALUES (1)")
 	s := server(t, "mysql")
-	for _, name := range []string{"twin-a", "twin-b"} {
-		s.Create(t, name, mysqlSource(db, name, "c036", config{"database.server.id": "18001"}))
-		newTap(t, s, name+".c036.twin").count(t, 30*time.Second, 1)
+	s.Create(t, "twin-a", mysqlSource(db, "twin-a", "c036", config{"database.server.id": "18001"}))
+	testenv.Eventually(t, 30*time.Second, "the first one streams", func() bool {
+		return strings.Contains(db.Exec(t, "SHOW SLAVE HOSTS"), "18001")
+	})
+
+	post(t, s, "twin-b", mysqlSource(db, "twin-b", "c036", config{"database.server.id": "18001"}))
+
+	if trace := awaitTask(t, s, "twin-b", 30*time.Second, "FAILED"); !strings.Contains(trace, "database.server.id=18001") {
+		t.Errorf("the trace does not name the id: %s", trace)
 	}
-	told := func() bool {
-		for _, name := range []string{"twin-a", "twin-b"} {
-			if st := status(t, s, name); len(st.Tasks) == 1 && st.Tasks[0].State == "FAILED" && strings.Contains(st.Tasks[0].Trace, "database.server.id=18001") {
-				return true
-			}
-		}
-		return strings.Contains(s.Log(), "server_id") && strings.Count(s.Log(), "the connection to the log broke") > 1
-	}
-	begun := time.Now()
-	testenv.Eventually(t, 30*time.Second, "the conflict is told", told)
-	if n := strings.Count(s.Log(), "the connection to the log broke"); float64(n) > time.Since(begun).Seconds()+3 {
-		t.Errorf("%d reconnects in %v", n, time.Since(begun))
-	}
+	awaitTask(t, s, "twin-a", 30*time.Second, "RUNNING")
+
 	for _, name := range []string{"twin-a", "twin-b"} {
 		cfg := mysqlSource(db, name, "c036", nil)
 		b, err := json.Marshal(cfg)
@@ -347,4 +342,20 @@ func TestMySQLSchemas(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestMySQLDeliversWhatComesBeforeAFailure(t *testing.T) {
+	t.Parallel()
+	db := startMariaDB(t)
+	db.Exec(t, "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1);"+
+		"SET binlog_format = STATEMENT; INSERT INTO d.t VALUES (2)")
+	s := server(t, "mysql")
+
+	post(t, s, "fails", mysqlSource(db, "fails", "d", config{"snapshot.mode": "never"}))
+
+	awaitTask(t, s, "fails", 30*time.Second, "FAILED")
+	if offsets := call(t, s, "GET", "/connectors/fails/offsets", "").body; !strings.Contains(offsets, `"0-1-3"`) {
+		t.Errorf("the offset is not that of the first row: %s", offsets)
+	}
+	newTap(t, s, "fails.d.t").count(t, 10*time.Second, 1)
 }

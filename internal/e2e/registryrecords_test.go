@@ -63,6 +63,7 @@ func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
 	for name, more := range connectors {
 		cfg := mysqlSource(db, name, "registry", config{
 			"time.precision.mode":          "connect",
+			"include.schema.changes":       "false",
 			"transforms":                   "topic",
 			"transforms.topic.type":        "org.apache.kafka.connect.transforms.RegexRouter",
 			"transforms.topic.regex":       ".*",

@@ -35,12 +35,32 @@ func (j *Job) UseOrder(order string) {
 	}
 }
 
+// IsSame reports whether two jobs read the same rows.
+func (j *Job) IsSame(other Job) bool {
+	return j.Table == other.Table && j.Condition == other.Condition
+}
+
+// HasOwnSelect reports whether the condition is a whole statement.
+func (j *Job) HasOwnSelect() bool {
+	words := strings.Fields(j.Condition)
+	return len(words) > 0 && strings.EqualFold(words[0], "SELECT")
+}
+
 // Jobs are the jobs of a snapshot, in the order in which they are done.
 type Jobs []Job
 
+// Names returns the names of the tables, separated by commas.
+func (jobs Jobs) Names() string {
+	names := make([]string, len(jobs))
+	for i, job := range jobs {
+		names[i] = job.Table.String()
+	}
+	return strings.Join(names, ",")
+}
+
 // Add adds a job. If the same one is there already, that starts again instead.
 func (jobs Jobs) Add(job Job) Jobs {
-	i := slices.IndexFunc(jobs, func(j Job) bool { return j.Table == job.Table && j.Condition == job.Condition })
+	i := slices.IndexFunc(jobs, job.IsSame)
 	if i < 0 {
 		return append(jobs, job)
 	}

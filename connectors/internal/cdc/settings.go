@@ -31,6 +31,7 @@ type Settings struct {
 	snapshotTables   Filter
 	propagatesColumn Matcher
 	propagatesType   Matcher
+	includedTables   []Matcher // one for each pattern of table.include.list
 	keyRules         []keyRule
 	maskRules        []maskRule
 	escapesTopics    bool // characters that topics can't have become _uXXXX instead of _
@@ -58,6 +59,9 @@ func NewSettings(cfg Config) (*Settings, error) {
 	s.snapshotTables = s.NewFilter("snapshot.include.collection.list", "")
 	s.propagatesColumn = s.NewMatcher("column.propagate.source.type", cfg.PropagatedColumns)
 	s.propagatesType = s.NewMatcher("datatype.propagate.source.type", cfg.PropagatedTypes)
+	for _, pattern := range SplitPatterns(cfg.TableInclude) {
+		s.includedTables = append(s.includedTables, s.NewMatcher("table.include.list", pattern))
+	}
 
 	err := errors.Join(s.readKeyRules(), s.readMaskRules(), s.checkTopicNames(), s.checkSelects())
 	return s, errors.Join(s.Err(), err)
@@ -114,6 +118,11 @@ func (s *Settings) NewFilter(includeKey, excludeKey string) Filter {
 // IsInFirstSnapshot reports whether the first snapshot reads a captured table.
 func (s *Settings) IsInFirstSnapshot(id TableID) bool {
 	return s.snapshotTables(id.String())
+}
+
+// RankInIncludeList returns the index of the first pattern in table.include.list that matches a table, or -1.
+func (s *Settings) RankInIncludeList(id TableID) int {
+	return slices.IndexFunc(s.includedTables, func(matches Matcher) bool { return matches(id.String()) })
 }
 
 // IsSignalTable reports whether new rows of a table are signals.

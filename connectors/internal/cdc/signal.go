@@ -187,24 +187,33 @@ func NewSignalCursor() SignalCursor {
 	return SignalCursor{Since: time.Now().Add(-time.Minute).UnixMilli()}
 }
 
-// Advance moves the cursor to a signal. It reports whether the signal is new.
-func (c *SignalCursor) Advance(s TopicSignal) bool {
-	i := slices.IndexFunc(c.Last, func(m signalMark) bool { return m.Partition == s.mark.Partition })
-	if i < 0 {
-		if s.mark.Millis < c.Since {
-			return false
-		}
-		c.Last = append(c.Last, s.mark)
-		return true
+// IsNew reports whether a signal is yet to be handled.
+func (c *SignalCursor) IsNew(s *TopicSignal) bool {
+	last := c.lastIn(s.mark.Partition)
+	if last == nil {
+		return s.mark.Millis >= c.Since
 	}
 
 	// A later time at an earlier offset means that the topic was deleted and created again.
-	last := &c.Last[i]
-	if s.mark.Offset <= last.Offset && s.mark.Millis <= last.Millis {
-		return false
+	return s.mark.Offset > last.Offset || s.mark.Millis > last.Millis
+}
+
+// Advance notes that a new signal was handled.
+func (c *SignalCursor) Advance(s *TopicSignal) {
+	if last := c.lastIn(s.mark.Partition); last != nil {
+		last.Offset, last.Millis = s.mark.Offset, max(last.Millis, s.mark.Millis)
+	} else {
+		c.Last = append(c.Last, s.mark)
 	}
-	last.Offset, last.Millis = s.mark.Offset, max(last.Millis, s.mark.Millis)
-	return true
+}
+
+func (c *SignalCursor) lastIn(partition int32) *signalMark {
+	for i := range c.Last {
+		if c.Last[i].Partition == partition {
+			return &c.Last[i]
+		}
+	}
+	return nil
 }
 
 // FollowSignals sends the connector's signals from the signal topic to a channel until ctx ends. It begins at the start

@@ -12,7 +12,8 @@ import (
 
 // Selection says which columns of a table are read, and what for.
 type Selection struct {
-	ID TableID
+	ID       TableID
+	KeyNames []string // the columns in the keys of events
 
 	// Columns are the indexes of the table's columns that a Row must have, in ascending order.
 	Columns []int
@@ -30,7 +31,12 @@ func (s *Settings) Select(id TableID, columns, primaryKey []string) Selection {
 		key = primaryKey
 	}
 
-	selection := Selection{ID: id, key: make([]int, len(key)), primaryKey: make([]int, len(primaryKey))}
+	selection := Selection{
+		ID:         id,
+		KeyNames:   key,
+		key:        make([]int, len(key)),
+		primaryKey: make([]int, len(primaryKey)),
+	}
 	for i, name := range columns {
 		isSame := func(other string) bool { return strings.EqualFold(name, other) }
 		inKey, inPrimaryKey := slices.IndexFunc(key, isSame), slices.IndexFunc(primaryKey, isSame)

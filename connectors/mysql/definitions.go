@@ -1,0 +1,198 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+// definitions are the tables and databases at a position of the log, as far as the server's present ones show them.
+type definitions struct {
+	tables    []server.Definition
+	databases map[string]string // their character sets
+
+	// changed are the tables that have changed since that position. They are missing from tables.
+	changed []schema.TableID
+}
+
+// readDefinitions returns the definitions of the wanted tables at a position (I3).
+func (t *task) readDefinitions(
+	ctx context.Context, at binlog.Position, isWanted func(schema.TableID) bool,
+) (d definitions, err error) {
+	ids, err := t.conn.TablesAndSequences(isWanted)
+	if err != nil {
+		return d, err
+	}
+	if d.databases, err = t.conn.Databases(); err != nil {
+		return d, err
+	}
+
+	for _, id := range ids {
+		definition, err := t.conn.DefinitionOf(id)
+		switch {
+		case err == nil:
+			d.tables = append(d.tables, definition)
+		case server.IsMissing(err): // dropped just now
+		case server.IsTransient(err) || t.settings.needsDefinition(id):
+			return d, err
+		}
+	}
+
+	changes, err := t.conn.ChangesSince(ctx, at)
+	d.tables = slices.DeleteFunc(d.tables, func(table server.Definition) bool { return changes.Affect(table.Table.ID) })
+	for _, statement := range changes {
+		for _, id := range statement.Tables {
+			if statement.MayChange(id) {
+				d.changed = append(d.changed, id)
+			}
+		}
+		if len(statement.Tables) == 0 {
+			delete(d.databases, statement.Database)
+		}
+	}
+	return d, err
+}
+
+// useDefinitions replaces the catalog, and begins a new history with it.
+func (t *task) useDefinitions(ctx context.Context, d definitions) error {
+	catalog := schema.NewCatalog(t.conn.Dialect)
+	for name, charset := range d.databases {
+		catalog.SetDatabase(name, charset)
+	}
+	for _, definition := range d.tables {
+		catalog.Put(definition.Table)
+	}
+
+	t.tables.catalog = catalog
+	return t.history.beginChain(ctx, catalog)
+}
+
+// correctDefinition puts a definition into the catalog and the history, unless it is there already.
+func (t *task) correctDefinition(table *schema.Table) {
+	if known := t.tables.catalog.Table(table.ID); table.Equal(known) && len(table.Indexes) == len(known.Indexes) {
+		return
+	}
+
+	t.tables.catalog.Put(table)
+	t.history.add(&schema.Record{
+		Database: table.ID.Database,
+		Changes:  []schema.Change{{Type: schema.Alter, ID: table.ID, Table: table}},
+	})
+}
+
+// loadCatalog reads the definitions at the offset from the history.
+func (t *task) loadCatalog(ctx context.Context) error {
+	catalog, err := t.history.load(ctx, t.host, t.conn)
+	if errors.Is(err, errHistoryLost) {
+		return t.recoverCatalog(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	t.log.Info("schema history read", "topic", t.settings.HistoryTopic, "records", t.history.length)
+	t.tables.catalog = catalog
+	if t.offset.History == "" {
+		return t.history.beginChain(ctx, catalog)
+	}
+	return nil
+}
+
+// recoverCatalog replaces a lost history by the server's definitions. Tables that have changed since the offset stay
+// unknown.
+func (t *task) recoverCatalog(ctx context.Context) error {
+	request, err := t.locateOffset(ctx)
+	if err != nil {
+		return err
+	}
+	captured, err := t.conn.Tables(t.settings.captures)
+	if err != nil {
+		return err
+	}
+
+	// The first version of the connector wrote no history as long as there were no tables.
+	if !t.settings.RecoversHistory && len(captured) > 0 {
+		return fmt.Errorf("the schema history topic %s %w, so old events could not be read. Restore the topic, "+
+			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, newSnapshotAdvice)
+	}
+
+	d, err := t.readDefinitions(ctx, request.From, t.settings.wantsDefinition)
+	if err != nil {
+		return err
+	}
+	t.log.Warn("the schema history is made again from the server's tables", "changed_since_offset", d.changed)
+	return t.useDefinitions(ctx, d)
+}
+
+var (
+	errChangedLater  = errors.New("a statement in the log has changed the table after this row")
+	errUnknownSchema = errors.New("is not known")
+)
+
+// presentDefinition returns the server's definition of a table if that was already valid at a position, and else
+// errChangedLater.
+func (t *task) presentDefinition(ctx context.Context, id schema.TableID, at binlog.Position) (*schema.Table, error) {
+	definition, err := t.conn.DefinitionOf(id)
+	if err != nil {
+		return nil, err
+	}
+
+	t.status.waitFor(fmt.Sprintf("a search of the log for changes of table %s", id))
+	defer t.status.waitFor("")
+	changes, err := t.conn.ChangesSince(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	if changes.Affect(id) {
+		return nil, errChangedLater
+	}
+	return definition.Table, nil
+}
+
+// definitionFor returns the definition under which the rows after a table map were written. It is the catalog's if that
+// fits, else the server's present one, else what the map itself says. next is the position after the map's transaction.
+func (s *stream) definitionFor(
+	ctx context.Context, id schema.TableID, m *replication.TableMapEvent, next binlog.Position,
+) (*schema.Table, error) {
+	charsetOf := func(collation uint64) string { return s.parser.Charsets[collation] }
+
+	known, historyProblem := s.tables.catalog.Table(id), "does not have it"
+	if known != nil {
+		err := known.Check(m, charsetOf)
+		if err == nil {
+			return known, nil
+		}
+		historyProblem = fmt.Sprintf("has %s, which does not fit: %v", known, err)
+	}
+
+	table, err := s.presentDefinition(ctx, id, next)
+	if server.IsTransient(err) {
+		return nil, err
+	}
+	if err == nil {
+		err = table.Check(m, charsetOf)
+	}
+	if err != nil {
+		var isComplete bool
+		if table, isComplete = schema.FromTableMap(m, charsetOf, known); !isComplete {
+			return nil, fmt.Errorf("the schema of table %s %w. The schema history %s. The server's present one "+
+				"can't be used: %s. With binlog_row_metadata=FULL the log would have it. "+
+				"The table can be left out with table.exclude.list",
+				id, errUnknownSchema, historyProblem, err.Error())
+		}
+	}
+
+	if !table.IsSequence {
+		s.log.Warn("the definition of a table was taken from the server or from the log", "table", id.String(),
+			"reason", "the schema history "+historyProblem)
+	}
+	s.correctDefinition(table)
+	return table, nil
+}

@@ -1,0 +1,261 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/google/uuid"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+// maxWindowBytes limits the chunk of an incremental snapshot. A larger one is read again with fewer rows.
+const maxWindowBytes = 32 << 20
+
+// incremental reads tables chunk by chunk while the log is followed. For each chunk it does this:
+//
+//  1. It makes sure that a query sees all transactions that were read from the log.
+//  2. It reads the chunk into a window, and notes where the log ends then. That position is the fence.
+//  3. The stream goes on to the fence, and applies the changes that it sends to the window, too.
+//  4. The rows in the window are sent. They are now exactly as the table has them at the stream's position.
+//
+// If the table's definition changes before the fence, the chunk is read again.
+type incremental struct {
+	*stream
+	scan     *tableScan    // of the first job; nil before its first chunk
+	pending  *pendingChunk // nil between step 4 and step 2
+	progress cdc.Progress
+}
+
+// tableScan is what stays the same for the chunks of one definition of a table.
+type tableScan struct {
+	capture   *capture
+	chunker   *server.Chunker
+	highest   cdc.Bound // rows after it are new, and come from the log
+	chunkRows int
+}
+
+// pendingChunk is a chunk that waits for the stream.
+type pendingChunk struct {
+	fence  binlog.Position
+	window *cdc.Window
+	last   cdc.Bound
+	err    error // why it could not be read; a schema change before the fence would explain that
+}
+
+// isDue reports whether step has something to do.
+func (n *incremental) isDue() bool {
+	if len(n.offset.incrementalJobs) == 0 || n.offset.IsPaused {
+		return false
+	}
+	return n.pending == nil || n.scanner.HasReached(n.pending.fence)
+}
+
+// step reads a chunk, or sends the one that the stream has reached.
+func (n *incremental) step(ctx context.Context) error {
+	job := &n.offset.incrementalJobs[0]
+	if chunk := n.pending; chunk != nil {
+		n.pending = nil
+		return n.sendChunk(ctx, job, chunk)
+	}
+
+	chunk := &pendingChunk{}
+	if chunk.err = n.readChunk(ctx, job, chunk); server.IsTransient(chunk.err) {
+		return chunk.err
+	}
+
+	var err error
+	chunk.fence, err = n.conn.LogEnd()
+	n.pending = chunk
+	return err
+}
+
+func (n *incremental) observeChange(change *cdc.Change) {
+	if n.pending != nil && n.pending.window != nil {
+		n.pending.window.Apply(change)
+	}
+}
+
+func (n *incremental) observeStatement(statement *schema.Statement) {
+	if jobs := n.offset.incrementalJobs; len(jobs) > 0 {
+		if id := fromCDC(jobs[0].Table); statement.MayChange(id) || slices.Contains(statement.Tables, id) {
+			n.scan, n.pending = nil, nil
+		}
+	}
+}
+
+func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err error) {
+	if n.progress.Started.IsZero() {
+		if n.progress, err = n.estimateProgress(n.offset.incrementalJobs); err != nil {
+			return nil, err
+		}
+	}
+
+	id := fromCDC(job.Table)
+	if !n.settings.captures(id) {
+		return nil, errors.New("the table is not captured")
+	}
+	definition := n.tables.catalog.Table(id)
+	if definition == nil {
+		if definition, err = n.presentDefinition(ctx, id, n.offset.position); err != nil {
+			return nil, err
+		}
+		n.correctDefinition(definition)
+	}
+
+	scan := &tableScan{chunkRows: n.settings.ChunkRows}
+	if scan.capture, err = n.tables.captureOf(definition); err != nil {
+		return nil, err
+	}
+
+	key := definition.Key
+	if len(key) == 0 {
+		key = scan.capture.events.KeyNames
+	}
+	if scan.chunker, err = n.chunkerFor(definition, key, job); err != nil {
+		return nil, err
+	}
+	if !scan.chunker.HasKey() {
+		return nil, errors.New("the table has no primary key; name a surrogate-key, or use the type blocking")
+	}
+
+	scan.highest, err = scan.chunker.HighestKey(n.conn)
+	return scan, err
+}
+
+func (n *incremental) readChunk(ctx context.Context, job *cdc.Job, chunk *pendingChunk) error {
+	lockClause, err := n.awaitVisibility()
+	if err != nil {
+		return err
+	}
+	if n.scan == nil {
+		if n.scan, err = n.beginScan(ctx, job); err != nil {
+			return err
+		}
+	}
+
+	for scan := n.scan; ; scan.chunkRows /= 2 {
+		keys := server.Range{After: job.After, Last: scan.highest}
+		if chunk.last, err = scan.chunker.NextBound(n.conn, keys, scan.chunkRows); err != nil {
+			return err
+		}
+		if chunk.last != nil {
+			keys.Last = chunk.last
+		}
+
+		chunk.window, err = n.readWindow(scan.chunker.Select(scan.capture.values.SelectList(), keys) + lockClause)
+		if chunk.window != nil || err != nil {
+			return err
+		}
+		if scan.chunkRows == 1 {
+			return errors.New("too many rows have the same surrogate-key")
+		}
+	}
+}
+
+// readWindow returns the rows of a query, or nil if they are too large.
+func (n *incremental) readWindow(query string) (*cdc.Window, error) {
+	window := cdc.NewWindow(n.scan.capture.events)
+	isTooLarge := false
+
+	err := n.scan.capture.values.Select(n.conn.Client, query, func(row *cdc.Row) error {
+		if isTooLarge = window.Size() > maxWindowBytes; !isTooLarge {
+			window.Add(row)
+		}
+		return nil
+	})
+	if err != nil || isTooLarge {
+		return nil, err
+	}
+	return window, nil
+}
+
+// awaitVisibility is step 1. It may leave the waiting to the query, and then returns the clause for that.
+func (n *incremental) awaitVisibility() (lockClause string, err error) {
+	if isCertain, err := n.conn.AwaitLoggedCommits(); isCertain || err != nil {
+		return "", err
+	}
+
+	// Transactions are committed in the order of the log, so one of our own waits for all others.
+	if id, ok := n.settings.writableSignalTable(); ok {
+		if definition := n.tables.catalog.Table(id); definition != nil {
+			table, mark := server.QuoteTable(id), server.QuoteText(uuid.NewString())
+			err := n.conn.Exec("INSERT INTO " + table + " VALUES (" + mark + ", 'snapshot-window-open', '{}')")
+			if err == nil { // without the right to delete, the row stays, as Debezium's do
+				_ = n.conn.Exec("DELETE FROM " + table + " WHERE " + server.QuoteName(definition.Columns[0].Name) + " = " + mark)
+				return "", nil
+			}
+		}
+	}
+
+	// A transaction keeps the locks on its rows until it is committed.
+	return " LOCK IN SHARE MODE", n.conn.Exec("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+}
+
+func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendingChunk) error {
+	if chunk.err != nil {
+		n.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %w", job.Table, chunk.err))
+		n.finishJob("SQL_EXCEPTION")
+		return n.flush(ctx)
+	}
+
+	change := cdc.Change{
+		Table:     n.scan.capture.events,
+		Operation: cdc.Read,
+		Source:    n.source.encode(snapshotOrigin(fromCDC(job.Table), n.offset.position, "incremental")),
+	}
+	for change.After = range chunk.window.Rows() {
+		n.out.AddChange(&change)
+		job.Rows++
+		n.progress.Rows++
+		if err := flushIfFull(ctx, n.out); err != nil {
+			return err
+		}
+	}
+
+	if job.After = chunk.last; chunk.last == nil {
+		n.log.Info("incremental snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
+		n.finishJob("SUCCEEDED")
+	}
+	return n.flush(ctx)
+}
+
+func (n *incremental) finishJob(result string) {
+	job := n.offset.incrementalJobs[0]
+	n.offset.incrementalJobs, n.scan = n.offset.incrementalJobs[1:], nil
+
+	n.notify(job.SignalID, "TABLE_SCAN_COMPLETED", scanDetails(job, result))
+	if len(n.offset.incrementalJobs) == 0 {
+		n.notify(job.SignalID, "COMPLETED", nil)
+	}
+}
+
+func (n *incremental) notify(signalID, kind string, details map[string]string) {
+	n.out.AddNotification(cdc.Notification{ID: signalID, Subject: "Incremental Snapshot", Type: kind, Details: details})
+}
+
+// scanDetails returns the details of the notification for a finished job.
+func scanDetails(job cdc.Job, result string) map[string]string {
+	return map[string]string{
+		"scanned_collection": job.Table.String(),
+		"total_rows_scanned": strconv.FormatInt(job.Rows, 10),
+		"status":             result,
+	}
+}
+
+// describe returns the progress as a part of the task's activity, and adds it to metrics.
+func (n *incremental) describe(metrics map[string]float64) string {
+	switch {
+	case n.offset.IsPaused:
+		return "; incremental snapshot: paused"
+	case n.progress.Started.IsZero():
+		return ""
+	}
+	return "; incremental snapshot: " + n.progress.Describe(n.offset.incrementalJobs, metrics)
+}

@@ -1,0 +1,42 @@
+package binlog
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// FirstEvent is where the first event of each file begins.
+const FirstEvent = 4
+
+// Position is a place in the log of one server.
+type Position struct {
+	File string // such as binlog.000012
+	Pos  uint64
+}
+
+// String returns file:pos.
+func (p Position) String() string {
+	return fmt.Sprintf("%s:%d", p.File, p.Pos)
+}
+
+// IsBefore reports whether p comes before o. The zero position comes before all others.
+func (p Position) IsBefore(o Position) bool {
+	if p.File == o.File {
+		return p.Pos < o.Pos
+	}
+	return cmp.Less(fileNumber(p.File), fileNumber(o.File))
+}
+
+func fileNumber(file string) uint64 {
+	number, _ := strconv.ParseUint(file[strings.LastIndexByte(file, '.')+1:], 10, 64)
+	return number
+}
+
+// Fingerprint identifies an event within a file. A log that was reset, or restored from a backup, uses the same names,
+// positions and GTIDs again, but for events with other fingerprints.
+type Fingerprint struct {
+	Start    uint64 `json:"start"` // 0: there is no fingerprint
+	Checksum uint32 `json:"crc"`
+}

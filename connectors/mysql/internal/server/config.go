@@ -1,0 +1,44 @@
+package server
+
+import (
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Config contains the keys for connections.
+type Config struct {
+	Host     string              `connect:"database.hostname,required" doc:"Host of the server."`
+	Port     int32               `connect:"database.port,default=3306,min=1,max=65535" doc:"Port of the server."`
+	User     string              `connect:"database.user,required" doc:"User with SELECT, RELOAD, REPLICATION SLAVE and REPLICATION CLIENT."`
+	Password connectapi.Password `connect:"database.password,default=" doc:"Password of the user."`
+
+	SSLMode string `connect:"database.ssl.mode,default=preferred,selects,suggest=disabled|preferred|required|verify_ca|verify_identity|disable|trust|verify-ca|verify-full" doc:"Whether connections are encrypted, and what is verified. The last four are MariaDB's words."`
+	CA      string `connect:"database.ssl.ca,default=,selects,importance=low" doc:"PEM file of the authority that signed the server's certificate."`
+
+	InitialStatements string        `connect:"database.initial.statements,default=,importance=low" doc:"SQL that is run on each connection, separated by semicolons. Two semicolons stand for one."`
+	ConnectTimeout    time.Duration `connect:"connect.timeout.ms,default=30000,min=100,importance=low" doc:"How long connecting may take."`
+	QueryTimeout      time.Duration `connect:"database.query.timeout.ms,default=600000,min=0,importance=low" doc:"How long a query may take, except for those that read rows; 0: no limit."`
+	WriteTimeout      int           `connect:"binlog.net.write.timeout,default=0,min=0,importance=low" doc:"Seconds that the server waits while the connector takes no data; 0: an hour."`
+	ReadTimeout       int           `connect:"binlog.net.read.timeout,default=0,min=0,importance=low" doc:"Seconds that the server waits for the rest of a request; 0: an hour."`
+}
+
+// Address returns host:port.
+func (c *Config) Address() string {
+	return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
+}
+
+func (c *Config) initialStatements() []string {
+	const escapedSemicolon = "\x00"
+
+	var statements []string
+	for statement := range strings.SplitSeq(strings.ReplaceAll(c.InitialStatements, ";;", escapedSemicolon), ";") {
+		if strings.TrimSpace(statement) != "" {
+			statements = append(statements, strings.ReplaceAll(statement, escapedSemicolon, ";"))
+		}
+	}
+	return statements
+}

@@ -1,0 +1,266 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// Conn is a connection. Only Abort may be called while another method runs.
+type Conn struct {
+	Client   *client.Conn
+	Dialect  schema.Dialect
+	Identity string // tells the server from its replicas: MySQL's server_uuid, MariaDB's server_id
+
+	cfg          *Config
+	socket       *handshakeConn
+	stopWatching func() bool
+}
+
+// Connect returns a connection, which is aborted when ctx ends.
+func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
+	tlsConfig, err := cfg.tls()
+	if err != nil {
+		return nil, err
+	}
+
+	c := &Conn{cfg: cfg}
+	err = c.logIn(ctx, tlsConfig)
+	if err != nil && cfg.SSLMode == "preferred" && strings.Contains(err.Error(), "does not support TLS") {
+		err = c.logIn(ctx, nil)
+	}
+	if err != nil {
+		return nil, cfg.explain(err)
+	}
+
+	if err := c.prepareSession(); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("preparing a session on %s: %w", cfg.Address(), err)
+	}
+	return c, nil
+}
+
+// logIn connects and logs in. Without tlsConfig the connection is not encrypted.
+func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
+	socket, err := dial(ctx, c.cfg)
+	if err != nil {
+		return err
+	}
+	c.socket, c.stopWatching = socket, context.AfterFunc(ctx, func() { socket.Close() })
+
+	useTLS := func(conn *client.Conn) error {
+		conn.SetTLSConfig(tlsConfig)
+		return nil
+	}
+	c.Client, err = client.ConnectWithDialer(ctx, "tcp", c.cfg.Address(), c.cfg.User, string(c.cfg.Password), "",
+		socket.asDialer, useTLS)
+	if err != nil {
+		c.Abort()
+		return socket.explain(err)
+	}
+
+	socket.liftLimits()
+	return nil
+}
+
+// prepareSession finds out what the server is, and switches off all settings that change or limit what is read.
+func (c *Conn) prepareSession() error {
+	for i, statement := range c.cfg.initialStatements() {
+		if err := c.Exec(statement); IsTransient(err) {
+			return err
+		} else if err != nil {
+			const key = "database.initial.statements"
+			return connectapi.ConfigError(key, fmt.Errorf("statement %d of %s: %w", i+1, key, err))
+		}
+	}
+
+	row, err := c.Row(3, "SELECT @@version, @@lower_case_table_names, @@global.character_set_server LIMIT 1")
+	if err != nil {
+		return err
+	}
+	var major, minor, patch int
+	_, _ = fmt.Sscanf(row[0], "%d.%d.%d", &major, &minor, &patch)
+	c.Dialect = schema.Dialect{
+		IsMariaDB:      strings.Contains(strings.ToLower(row[0]), "mariadb"),
+		Version:        major*10000 + minor*100 + patch,
+		LowerCaseNames: int(toNumber(row[1])),
+		Charset:        row[2],
+	}
+
+	timeLimit, identity := "max_execution_time", "server_uuid"
+	if c.Dialect.IsMariaDB {
+		timeLimit, identity = "max_statement_time", "server_id"
+	}
+	const hour = 3600
+	err = c.Exec(fmt.Sprintf("SET NAMES utf8mb4, time_zone='+00:00', sql_mode='ALLOW_INVALID_DATES', autocommit=1, "+
+		"sql_select_limit=18446744073709551615, sql_big_selects=1, sql_quote_show_create=1, completion_type=0, %s=0, "+
+		"lock_wait_timeout=30, wait_timeout=604800, net_write_timeout=%d, net_read_timeout=%d",
+		timeLimit, cmp.Or(c.cfg.WriteTimeout, hour), cmp.Or(c.cfg.ReadTimeout, hour)))
+	if err != nil {
+		return err
+	}
+
+	// Only MySQL 8.0.30 and later can hide a generated primary key.
+	if err := c.Exec("SET show_gipk_in_create_table_and_information_schema=1"); IsTransient(err) {
+		return err
+	}
+	c.Identity, err = c.Variable(identity)
+	return err
+}
+
+// Another returns a second connection to the same server.
+func (c *Conn) Another(ctx context.Context) (*Conn, error) {
+	other, err := Connect(ctx, c.cfg)
+	if err != nil {
+		return nil, err
+	}
+
+	if other.Identity != c.Identity {
+		other.Close()
+		return nil, fmt.Errorf("%w: %s led to server %s, and now leads to %s",
+			mysql.ErrBadConn, c.cfg.Address(), c.Identity, other.Identity)
+	}
+	return other, nil
+}
+
+// Close says goodbye, so that the server does not log an aborted connection, and closes the connection.
+func (c *Conn) Close() {
+	_ = c.socket.SetDeadline(time.Now().Add(time.Second))
+	_ = c.Client.Quit()
+	c.Abort()
+}
+
+// Abort closes the connection at once. A query that is under way fails.
+func (c *Conn) Abort() {
+	c.stopWatching()
+	c.socket.Close()
+}
+
+// Flavor returns mysql or mariadb.
+func (c *Conn) Flavor() string {
+	if c.Dialect.IsMariaDB {
+		return mysql.MariaDBFlavor
+	}
+	return mysql.MySQLFlavor
+}
+
+// Exec runs statements, one after the other.
+func (c *Conn) Exec(statements ...string) error {
+	for _, statement := range statements {
+		if _, err := c.Rows(0, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Rows returns so many columns of each row of a result, as text. Null, and a column that is not there, are empty.
+func (c *Conn) Rows(columns int, query string) ([][]string, error) {
+	if c.cfg.QueryTimeout > 0 {
+		_ = c.socket.SetDeadline(time.Now().Add(c.cfg.QueryTimeout))
+		defer func() { _ = c.socket.SetDeadline(time.Time{}) }()
+	}
+
+	result, err := c.Client.Execute(query)
+	if err != nil && Code(err) == 0 {
+		err = fmt.Errorf("%w: %w", mysql.ErrBadConn, err) // such as the server's last words, which come out of turn
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer result.Close()
+	if !result.HasResultset() {
+		return nil, nil
+	}
+
+	rows := make([][]string, result.RowNumber())
+	for i := range rows {
+		rows[i] = make([]string, columns)
+		for j := range min(columns, result.ColumnNumber()) {
+			text, err := result.GetString(i, j)
+			if err != nil {
+				return nil, err
+			}
+			rows[i][j] = strings.Clone(text) // the result's memory is reused
+		}
+	}
+	return rows, nil
+}
+
+// Row is like Rows for the first row. If there is none, all columns are empty.
+func (c *Conn) Row(columns int, query string) ([]string, error) {
+	rows, err := c.Rows(columns, query)
+	if len(rows) == 0 {
+		return make([]string, columns), err
+	}
+	return rows[0], nil
+}
+
+// Value returns the value of an SQL expression.
+func (c *Conn) Value(expression string) (string, error) {
+	row, err := c.Row(1, "SELECT "+expression)
+	if err != nil {
+		return "", fmt.Errorf("asking the server for %.200s: %w", expression, err)
+	}
+	return row[0], nil
+}
+
+// Variable returns a global variable, or "" if the server does not have it.
+func (c *Conn) Variable(name string) (string, error) {
+	value, err := c.Value("@@global." + name)
+	if Code(err) == mysql.ER_UNKNOWN_SYSTEM_VARIABLE {
+		return "", nil
+	}
+	return value, err
+}
+
+// rowsOfEither runs a query, or if the server does not know it, the same query under another name.
+func (c *Conn) rowsOfEither(columns int, query, otherName string) ([][]string, error) {
+	rows, err := c.Rows(columns, query)
+	if Code(err) == mysql.ER_PARSE_ERROR {
+		return c.Rows(columns, otherName)
+	}
+	return rows, err
+}
+
+// Grant returns the statement that gives privileges to the connection's user.
+func (c *Conn) Grant(privileges, on string) string {
+	user, host := c.cfg.User, "%"
+	if account, err := c.Value("CURRENT_USER()"); err == nil {
+		if at := strings.LastIndexByte(account, '@'); at >= 0 {
+			user, host = account[:at], account[at+1:]
+		}
+	}
+	return fmt.Sprintf("GRANT %s ON %s TO %s@%s", privileges, on, QuoteText(user), QuoteText(host))
+}
+
+// QuoteName returns the name of a column or database for use in SQL.
+func QuoteName(name string) string {
+	return "`" + strings.ReplaceAll(name, "`", "``") + "`"
+}
+
+// QuoteTable returns the name of a table for use in SQL.
+func QuoteTable(id schema.TableID) string {
+	return QuoteName(id.Database) + "." + QuoteName(id.Name)
+}
+
+// QuoteText returns a string literal.
+func QuoteText(text string) string {
+	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(text) + "'"
+}
+
+// toNumber returns 0 for null.
+func toNumber(text string) uint64 {
+	n, _ := strconv.ParseUint(text, 10, 64)
+	return n
+}

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// These are error codes for which go-mysql has no names.
+const (
+	codeConnectionKilled = 1927 // MariaDB
+	codeOfflineMode      = 3032 // MySQL
+	codeSessionKilled    = 3169 // MySQL
+	codeIdleTooLong      = 4031 // MySQL
+)
+
+// Code returns the server's number for an error, or 0 if the error is not from the server.
+func Code(err error) uint16 {
+	if e, ok := errors.AsType[*mysql.MyError](err); ok {
+		return e.Code
+	}
+	return 0
+}
+
+// IsDenied reports whether the user lacks a privilege.
+func IsDenied(err error) bool {
+	switch Code(err) {
+	case mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR,
+		mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_COLUMNACCESS_DENIED_ERROR:
+		return true
+	}
+	return false
+}
+
+// IsMissing reports whether a table or its database does not exist.
+func IsMissing(err error) bool {
+	return Code(err) == mysql.ER_NO_SUCH_TABLE || Code(err) == mysql.ER_BAD_DB_ERROR
+}
+
+// IsTransient reports whether the same work may succeed over a new connection.
+func IsTransient(err error) bool {
+	switch Code(err) {
+	case mysql.ER_SERVER_SHUTDOWN, mysql.ER_QUERY_INTERRUPTED, mysql.ER_ABORTING_CONNECTION,
+		mysql.ER_CON_COUNT_ERROR, mysql.ER_TOO_MANY_USER_CONNECTIONS,
+		mysql.ER_NET_READ_INTERRUPTED, mysql.ER_NET_WRITE_INTERRUPTED, mysql.ER_NET_ERROR_ON_WRITE,
+		mysql.ER_LOCK_WAIT_TIMEOUT, mysql.ER_LOCK_DEADLOCK,
+		codeConnectionKilled, codeOfflineMode, codeSessionKilled, codeIdleTooLong:
+		return true
+	}
+	return errors.Is(err, mysql.ErrBadConn) || errors.Is(err, errUnreachable)
+}
+
+var errUnreachable = errors.New("the server cannot be reached")
+
+// explain turns an error of connecting into one for the key that the user should look at.
+func (c *Config) explain(err error) error {
+	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (database.ssl.mode=%s)", c.Address(), c.User, c.SSLMode)
+
+	switch Code(err) {
+	case 0:
+		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf(
+			"%s: %w: %w. Check database.hostname, database.port and that the server is running",
+			attempt, errUnreachable, err)))
+	case mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
+		return connectapi.ConfigError("database.password", fmt.Errorf(
+			"%s: the server refused user or password: %w. Check database.user and database.password; "+
+				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'", attempt, err, c.User))
+	}
+	return connectapi.ConfigError("database.user", fmt.Errorf("%s: %w", attempt, err))
+}

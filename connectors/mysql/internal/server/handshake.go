@@ -1,0 +1,82 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// Until the handshake is over, it is not known whether a MySQL server is at the other end. go-mysql would wait for it
+// without end, and keep in memory whatever comes. A real handshake takes a few kilobytes, certificates included.
+const (
+	handshakeMaxBytes = 1 << 20
+	handshakeMaxTime  = 15 * time.Second
+)
+
+// handshakeConn is a connection whose handshake is limited in bytes and time. TLS runs on top of it.
+type handshakeConn struct {
+	net.Conn
+	timeLimit time.Duration
+	timer     *time.Timer // closes the connection; unlike a deadline, go-mysql cannot move it
+	isOverdue atomic.Bool
+	isLimited bool
+	received  int
+}
+
+func dial(ctx context.Context, cfg *Config) (*handshakeConn, error) {
+	dialer := net.Dialer{Timeout: cfg.ConnectTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", cfg.Address())
+	if err != nil {
+		return nil, err
+	}
+
+	c := &handshakeConn{Conn: conn, timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), isLimited: true}
+	c.timer = time.AfterFunc(c.timeLimit, func() {
+		c.isOverdue.Store(true)
+		conn.Close()
+	})
+	return c, nil
+}
+
+// asDialer hands the connection to go-mysql.
+func (c *handshakeConn) asDialer(context.Context, string, string) (net.Conn, error) {
+	return c, nil
+}
+
+// liftLimits is called when the user is logged in.
+func (c *handshakeConn) liftLimits() {
+	c.timer.Stop()
+	c.isLimited = false
+}
+
+// explain returns the limit that has made the handshake fail, or else its error.
+func (c *handshakeConn) explain(err error) error {
+	const notMySQL = "the server did not answer as MySQL does"
+	switch {
+	case c.isOverdue.Load():
+		return fmt.Errorf("%s: it sent %d bytes in %s, and the handshake is not over", notMySQL, c.received, c.timeLimit)
+	case c.received > handshakeMaxBytes:
+		return fmt.Errorf("%s: it sent more than %d bytes before the handshake was over", notMySQL, handshakeMaxBytes)
+	}
+	return err
+}
+
+func (c *handshakeConn) Read(p []byte) (int, error) {
+	if !c.isLimited {
+		return c.Conn.Read(p)
+	}
+	if c.received > handshakeMaxBytes {
+		return 0, net.ErrClosed
+	}
+
+	n, err := c.Conn.Read(p)
+	c.received += n
+	return n, err
+}
+
+func (c *handshakeConn) Close() error {
+	c.timer.Stop()
+	return c.Conn.Close()
+}

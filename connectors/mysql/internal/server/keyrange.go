@@ -1,0 +1,152 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// Chunker divides a table into ranges of a key. Bounds are SQL literals, and only the server compares them: it alone
+// knows the order of a collation.
+type Chunker struct {
+	table     *schema.Table
+	key       []*schema.Column
+	condition string
+}
+
+// Range contains the rows after one bound, up to and including another.
+type Range struct {
+	After, Last cdc.Bound
+}
+
+// NewChunker returns a chunker for the rows that meet a condition, which may be empty. The key need not be unique. It
+// ends at the first later column that can be null. Without a key, the table is one chunk.
+func NewChunker(table *schema.Table, key []string, condition string) (*Chunker, error) {
+	c := &Chunker{table: table, condition: condition}
+	for _, name := range key {
+		i := table.Column(name)
+		if i < 0 {
+			return nil, fmt.Errorf("table %s has no column %s", table.ID, name)
+		}
+		if c.HasKey() && table.Columns[i].IsNullable {
+			break
+		}
+		c.key = append(c.key, &table.Columns[i])
+	}
+	return c, nil
+}
+
+// HasKey reports whether the table can be divided.
+func (c *Chunker) HasKey() bool {
+	return len(c.key) > 0
+}
+
+// Order describes all that the order of the rows depends on. Bounds are only valid while it stays the same.
+func (c *Chunker) Order(conn *Conn) (string, error) {
+	rows, err := conn.Rows(3, "SHOW FULL COLUMNS FROM "+QuoteTable(c.table.ID)) // name, type and collation
+	if err != nil {
+		return "", err
+	}
+
+	var columns []string
+	for _, column := range c.key {
+		if i := slices.IndexFunc(rows, func(row []string) bool { return row[0] == column.Name }); i >= 0 {
+			columns = append(columns, strings.TrimSpace(strings.Join(rows[i], " ")))
+		}
+	}
+	return strings.Join(columns, ", "), nil
+}
+
+// Select returns the query for the rows of a range.
+func (c *Chunker) Select(columns string, r Range) string {
+	return "SELECT " + columns + " FROM " + QuoteTable(c.table.ID) + " WHERE " + c.where(r)
+}
+
+// NextBound returns the key of the nth row of a range, or nil if it has fewer rows.
+func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
+	bound, err := c.keyAt(conn, r, "ASC", n-1)
+	if slices.Equal(bound, r.After) { // the literal is not exactly the value, so the chunks would never end
+		return nil, err
+	}
+	return bound, err
+}
+
+// HighestKey returns the key of the last row, or nil if there is none.
+func (c *Chunker) HighestKey(conn *Conn) (cdc.Bound, error) {
+	return c.keyAt(conn, Range{}, "DESC", 0)
+}
+
+func (c *Chunker) keyAt(conn *Conn, r Range, direction string, offset int) (cdc.Bound, error) {
+	if !c.HasKey() {
+		return nil, nil
+	}
+
+	var literals, order []string
+	for _, column := range c.key {
+		literals = append(literals, literalOf(column))
+		order = append(order, QuoteName(column.Name)+" "+direction)
+	}
+	query := fmt.Sprintf("%s AND %s IS NOT NULL ORDER BY %s LIMIT 1 OFFSET %d",
+		c.Select(strings.Join(literals, ", "), r), QuoteName(c.key[0].Name), strings.Join(order, ", "), offset)
+
+	rows, err := conn.Rows(len(c.key), query)
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0], nil
+}
+
+// literalOf returns an expression whose result is the column's value as an SQL literal.
+func literalOf(column *schema.Column) string {
+	name := QuoteName(column.Name)
+	switch column.Type {
+	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year":
+		return "CONCAT(" + name + ")"
+	case "enum", "set", "bit": // ordered by their numbers
+		return "CONCAT(CAST(" + name + " AS UNSIGNED))"
+	case "float", "double":
+		return "CONCAT(" + name + " + 0e0)"
+	case "date", "time", "datetime", "timestamp", "uuid", "inet4", "inet6":
+		return "CONCAT('''', " + name + ", '''')"
+	}
+	return "CONCAT('_', CHARSET(" + name + "), ' x''', HEX(" + name + "), '''')"
+}
+
+func (c *Chunker) where(r Range) string {
+	conditions := []string{"TRUE"}
+	if c.condition != "" {
+		conditions[0] = "(" + c.condition + "\n)" // it may end with a comment
+	}
+	if r.After != nil {
+		conditions = append(conditions, c.compare(r.After, ">", ">"))
+	}
+
+	if r.Last != nil {
+		upToLast := c.compare(r.Last, "<", "<=")
+		if r.After == nil && c.key[0].IsNullable {
+			upToLast = "(" + upToLast + " OR " + QuoteName(c.key[0].Name) + " IS NULL)"
+		}
+		conditions = append(conditions, upToLast)
+	}
+	return strings.Join(conditions, " AND ")
+}
+
+// compare writes a comparison such as (a, b) <= (1, 2) as (a < 1 OR a = 1 AND b <= 2). Only in this form do all servers
+// use the index.
+func (c *Chunker) compare(bound cdc.Bound, operator, lastOperator string) string {
+	var alternatives []string
+	equalSoFar := ""
+	for i, column := range c.key {
+		if i == len(c.key)-1 {
+			operator = lastOperator
+		}
+
+		name := QuoteName(column.Name)
+		alternatives = append(alternatives, equalSoFar+name+" "+operator+" "+bound[i])
+		equalSoFar += name + " = " + bound[i] + " AND "
+	}
+	return "(" + strings.Join(alternatives, " OR ") + ")"
+}

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// Databases returns the default character set of each database.
+func (c *Conn) Databases() (map[string]string, error) {
+	rows, err := c.Rows(2, "SELECT schema_name, default_character_set_name FROM information_schema.schemata")
+	if err != nil {
+		return nil, fmt.Errorf("listing databases: %w", err)
+	}
+
+	charsets := map[string]string{}
+	for _, row := range rows {
+		charsets[row[0]] = charsetName(row[1])
+	}
+	return charsets, nil
+}
+
+// Tables returns the wanted tables, sorted by name. Views and sequences are not tables.
+func (c *Conn) Tables(isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
+	return c.list("'BASE TABLE', 'SYSTEM VERSIONED'", isWanted)
+}
+
+// TablesAndSequences is like Tables, with MariaDB's sequences. Their changes are in the log like those of tables.
+func (c *Conn) TablesAndSequences(isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
+	return c.list("'BASE TABLE', 'SYSTEM VERSIONED', 'SEQUENCE'", isWanted)
+}
+
+func (c *Conn) list(types string, isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
+	rows, err := c.Rows(2, "SELECT table_schema, table_name FROM information_schema.tables "+
+		"WHERE table_type IN ("+types+") AND table_schema NOT IN ('information_schema', 'performance_schema', 'sys')")
+	if err != nil {
+		return nil, fmt.Errorf("listing tables: %w", err)
+	}
+	slices.SortFunc(rows, slices.Compare)
+
+	var tables []schema.TableID
+	for _, row := range rows {
+		if id := (schema.TableID{Database: row[0], Name: row[1]}); isWanted(id) {
+			tables = append(tables, id)
+		}
+	}
+	return tables, nil
+}
+
+// Size is the server's estimate of a table's size. It may be far off.
+type Size struct {
+	Rows     int64
+	RowBytes int64
+}
+
+// SizeOf returns the size of a table, which is zero if the table does not exist.
+func (c *Conn) SizeOf(id schema.TableID) (Size, error) {
+	row, err := c.Row(2, "SELECT table_rows, avg_row_length FROM information_schema.tables "+
+		"WHERE table_schema = "+QuoteText(id.Database)+" AND table_name = "+QuoteText(id.Name))
+	if err != nil {
+		return Size{}, fmt.Errorf("asking for the size of table %s: %w", id, err)
+	}
+	return Size{Rows: int64(toNumber(row[0])), RowBytes: int64(toNumber(row[1]))}, nil
+}
+
+// Definition is a table as the server has it now.
+type Definition struct {
+	Table *schema.Table
+	SQL   string // CREATE TABLE, without passwords
+}
+
+// DefinitionOf returns the present definition of a table. Use ChangesSince to learn since when it is valid.
+func (c *Conn) DefinitionOf(id schema.TableID) (Definition, error) {
+	row, err := c.Row(2, "SHOW CREATE TABLE "+QuoteTable(id))
+	if err != nil {
+		return Definition{}, fmt.Errorf("reading the definition of table %s: %w", id, err)
+	}
+
+	table, err := c.Dialect.ParseTable(id, row[1])
+	if err == nil {
+		err = c.restoreLabels(table)
+	}
+	if err != nil {
+		return Definition{}, fmt.Errorf("reading the definition of table %s: %w", id, err)
+	}
+	return Definition{table, c.Dialect.Parse(row[1], schema.Session{Database: id.Database}).Text}, nil
+}
+
+// SchemaChanges are statements in the log that change tables or databases.
+type SchemaChanges []*schema.Statement
+
+// Affect reports whether one of the statements may change the definition of a table.
+func (s SchemaChanges) Affect(id schema.TableID) bool {
+	return slices.ContainsFunc(s, func(statement *schema.Statement) bool { return statement.MayChange(id) })
+}
+
+// ChangesSince returns the schema changes from a position to the end of the log. A definition that was read before the
+// call, and that they do not affect, was already valid at that position.
+func (c *Conn) ChangesSince(ctx context.Context, from binlog.Position) (SchemaChanges, error) {
+	end, err := c.LogEnd()
+	if err != nil {
+		return nil, err
+	}
+
+	var changes SchemaChanges
+	err = c.ScanLog(ctx, from, end, func(t *binlog.Transaction) {
+		for _, query := range t.Definitions {
+			changes = append(changes, query.Statement)
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("looking for schema changes after %s: %w", from, err)
+	}
+	return changes, nil
+}
+
+// LogsCascades reports whether the server logs the rows that it changes because of foreign keys. MySQL does since 9.6.
+func (c *Conn) LogsCascades() (bool, error) {
+	leavesThemToInnoDB, err := c.Variable("innodb_native_foreign_keys")
+	return leavesThemToInnoDB == "0", err
+}
+
+// HasCascades reports whether a CREATE or ALTER TABLE has a foreign key that changes rows.
+func HasCascades(sql string) bool {
+	_, actions, _ := strings.Cut(strings.ToUpper(sql), "REFERENCES")
+	return strings.Contains(actions, "CASCADE") || strings.Contains(actions, "SET NULL")
+}
+
+// LongestQuery describes the query that has run longest, without its text. It is empty if the user can see none.
+func (c *Conn) LongestQuery() string {
+	row, err := c.Row(3, "SELECT id, user, time FROM information_schema.processlist "+
+		"WHERE command IN ('Query', 'Execute') AND id <> CONNECTION_ID() ORDER BY time DESC LIMIT 1")
+	if err != nil || row[0] == "" {
+		return ""
+	}
+	return fmt.Sprintf("the query of connection %s (user %s) has run for %s s", row[0], row[1], row[2])
+}

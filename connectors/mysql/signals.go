@@ -1,0 +1,139 @@
+package mysql
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// signalReader reads the rows of the signal table, whatever the filters say about it.
+type signalReader struct {
+	images  *values.ImageReader
+	schemas []*connectapi.Schema
+}
+
+func newSignalReader(definition *schema.Table, m *replication.TableMapEvent, o *values.Options) (*signalReader, error) {
+	var columns []int
+	for i, column := range definition.Columns {
+		if !column.IsInvisible && len(columns) < 3 {
+			columns = append(columns, i)
+		}
+	}
+
+	table, err := values.NewTable(definition, columns, o)
+	if err != nil {
+		return nil, err
+	}
+	images, err := table.NewImageReader(m)
+	return &signalReader{images, table.Schemas()}, err
+}
+
+// read calls handle with the signal in each new row, and with the reason if the row is none.
+func (r *signalReader) read(rows values.Rows, handle func(cdc.Signal, error) error) error {
+	if rows.Kind != values.Insert {
+		return nil
+	}
+	return r.images.Read(rows, func(_, after *cdc.Row) error { return handle(cdc.SignalOfRow(after, r.schemas)) })
+}
+
+// handleTopicSignals handles the signals that have come from the signal topic.
+func (s *stream) handleTopicSignals() error {
+	for {
+		if s.nextSignal == nil {
+			select {
+			case signal := <-s.signals:
+				s.nextSignal = &signal
+			default:
+				return nil
+			}
+		}
+
+		if s.offset.Signals.IsNew(s.nextSignal) {
+			if err := s.handleSignal(s.nextSignal.Signal, s.nextSignal.Err); err != nil {
+				return err
+			}
+			s.offset.Signals.Advance(s.nextSignal)
+		}
+		s.nextSignal = nil
+	}
+}
+
+// handleSignal does what a signal asks for, unless there is a problem with it. A bad signal never fails the task.
+func (s *stream) handleSignal(signal cdc.Signal, problem error) error {
+	if isWatermark := strings.HasPrefix(signal.Type, "snapshot-window-"); isWatermark {
+		return nil
+	}
+	if problem == nil {
+		problem = s.obey(&signal)
+	}
+
+	switch {
+	case problem == nil:
+		s.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
+			"message", signal.Data.Message)
+	case server.IsTransient(problem):
+		return problem
+	default:
+		s.status.signalFailed(signal.ID, problem)
+	}
+	return nil
+}
+
+func (s *stream) obey(signal *cdc.Signal) (err error) {
+	o := &s.offset
+	switch signal.Type {
+	case cdc.LogMessage:
+		return nil
+	case cdc.ExecuteSnapshot:
+		err = s.addJobs(signal)
+	case cdc.StopSnapshot:
+		o.incrementalJobs, err = signal.Stop(o.incrementalJobs)
+		s.incremental.notify(signal.ID, "ABORTED", nil)
+	case cdc.PauseSnapshot:
+		o.IsPaused = true
+		s.incremental.notify(signal.ID, "PAUSED", nil)
+	case cdc.ResumeSnapshot:
+		o.IsPaused = false
+		s.incremental.notify(signal.ID, "RESUMED", nil)
+	default:
+		return fmt.Errorf("its type %q is not known", signal.Type)
+	}
+
+	o.IsPaused = o.IsPaused && len(o.incrementalJobs) > 0
+	s.incremental = incremental{stream: s} // it begins again with the jobs that are left
+	return err
+}
+
+func (s *stream) addJobs(signal *cdc.Signal) error {
+	ids, err := s.conn.Tables(s.settings.captures)
+	if err != nil {
+		return err
+	}
+	var tables []cdc.TableID
+	for _, id := range ids {
+		tables = append(tables, toCDC(id))
+	}
+
+	jobs, err := signal.Jobs(tables)
+	if err != nil {
+		return err
+	}
+	s.status.forgetFailedSignal()
+
+	queue := &s.offset.snapshotJobs
+	if !signal.IsBlocking() {
+		queue = &s.offset.incrementalJobs
+		s.incremental.notify(jobs[0].SignalID, "STARTED", map[string]string{"data_collections": jobs.Names()})
+	}
+	for _, job := range jobs {
+		*queue = queue.Add(job)
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package mysql
+
+import (
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// debeziumVersion is the release of Debezium whose events the connector writes.
+const debeziumVersion = "3.6.1.Final"
+
+// origin is where an event comes from. Zero values are sent as null where the schema allows it.
+type origin struct {
+	table    schema.TableID
+	micros   int64  // when the change was made
+	snapshot string // such as first, true or incremental
+	serverID uint32
+	gtid     string
+	position binlog.Position
+	thread   uint32
+	query    string
+}
+
+// snapshotOrigin returns the origin of what is read from the server now.
+func snapshotOrigin(table schema.TableID, position binlog.Position, mark string) origin {
+	return origin{table: table, micros: time.Now().Unix() * 1e6, snapshot: mark, position: position}
+}
+
+// sourceFormat encodes the field source of events, and the events of the schema change topic.
+type sourceFormat struct {
+	schema        *connectapi.Schema
+	constants     []byte // the first three fields
+	schemaChanges *connectapi.Route
+}
+
+func newSourceFormat(connector, prefix string) *sourceFormat {
+	namespace := "io.debezium.connector." + connector
+	snapshot := connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Enum").Version(1).
+		Parameter("allowed", "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental").
+		Optional().Default("false").MustBuild()
+
+	f := &sourceFormat{}
+	for _, text := range []string{debeziumVersion, connector, prefix} {
+		f.constants = connectapi.AppendString(f.constants, text)
+	}
+
+	f.schema = connectapi.NewStruct(namespace+".Source").Version(1).
+		Field("version", connectapi.StringSchema).
+		Field("connector", connectapi.StringSchema).
+		Field("name", connectapi.StringSchema).
+		Field("ts_ms", connectapi.Int64Schema).
+		Field("snapshot", snapshot).
+		Field("db", connectapi.StringSchema).
+		Field("sequence", connectapi.OptionalStringSchema).
+		Field("ts_us", connectapi.OptionalInt64Schema).
+		Field("ts_ns", connectapi.OptionalInt64Schema).
+		Field("table", connectapi.OptionalStringSchema).
+		Field("server_id", connectapi.Int64Schema).
+		Field("gtid", connectapi.OptionalStringSchema).
+		Field("file", connectapi.StringSchema).
+		Field("pos", connectapi.Int64Schema).
+		Field("row", connectapi.Int32Schema).
+		Field("thread", connectapi.OptionalInt64Schema).
+		Field("query", connectapi.OptionalStringSchema).
+		MustBuild()
+
+	f.schemaChanges = &connectapi.Route{
+		Topic: prefix,
+		Key: connectapi.NewStruct(namespace+".SchemaChangeKey").Version(1).
+			Field("databaseName", connectapi.StringSchema).
+			MustBuild(),
+		Value: connectapi.NewStruct(namespace+".SchemaChangeValue").Version(1).
+			Field("source", f.schema).
+			Field("ts_ms", connectapi.Int64Schema).
+			Field("databaseName", connectapi.OptionalStringSchema).
+			Field("schemaName", connectapi.OptionalStringSchema).
+			Field("ddl", connectapi.OptionalStringSchema).
+			Field("tableChanges", schema.TableChangesSchema).
+			MustBuild(),
+	}
+	return f
+}
+
+// encode returns the source of an event that is not one of several rows.
+func (f *sourceFormat) encode(o origin) []byte {
+	return f.appendFromRow(f.appendBeforeRow(nil, &o), &o, 0)
+}
+
+// appendBeforeRow appends the fields before row. They are the same for all rows of an event in the log.
+func (f *sourceFormat) appendBeforeRow(dst []byte, o *origin) []byte {
+	dst = append(dst, f.constants...)
+	dst = connectapi.AppendInt(dst, o.micros/1000)
+	dst = appendOptionalString(dst, o.snapshot)
+	dst = connectapi.AppendString(dst, o.table.Database)
+	dst = connectapi.AppendNull(dst) // sequence
+	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), o.micros)
+	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), o.micros*1000)
+	dst = appendOptionalString(dst, o.table.Name)
+	dst = connectapi.AppendInt(dst, int64(o.serverID))
+	dst = appendOptionalString(dst, o.gtid)
+	dst = connectapi.AppendString(dst, o.position.File)
+	return connectapi.AppendInt(dst, int64(o.position.Pos))
+}
+
+// appendFromRow appends the other fields.
+func (f *sourceFormat) appendFromRow(dst []byte, o *origin, row int) []byte {
+	dst = connectapi.AppendInt(dst, int64(row))
+	if o.thread == 0 {
+		dst = connectapi.AppendNull(dst)
+	} else {
+		dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), int64(o.thread))
+	}
+	return appendOptionalString(dst, o.query)
+}
+
+func appendOptionalString(dst []byte, text string) []byte {
+	if text == "" {
+		return connectapi.AppendNull(dst)
+	}
+	return connectapi.AppendString(connectapi.AppendNotNull(dst), text)
+}

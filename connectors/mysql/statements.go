@@ -1,0 +1,188 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+const cascadeWarning = "the server does not log the rows that it changes because of a foreign key with CASCADE or " +
+	"SET NULL, so they get no events"
+
+func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) error {
+	query, err := s.parser.Parse(e)
+	if err != nil {
+		return fmt.Errorf("reading the statement at %s: %w", s.origin.position, err)
+	}
+
+	if query.Kind == schema.RowChange || query.CopiesRows {
+		if err := s.handleUnloggedRows(index, query.Statement); err != nil {
+			return err
+		}
+	}
+
+	switch query.Kind {
+	case schema.Truncate:
+		return s.handleTruncate(query.Statement)
+	case schema.Definition:
+		if err := s.warnOfSideEffects(query.Statement); err != nil {
+			return err
+		}
+		created, err := s.lookUpCopyOfTemporary(ctx, query)
+		if err != nil {
+			return err
+		}
+
+		s.handleDefinition(query)
+		if created != nil {
+			s.correctDefinition(created)
+		}
+		s.noteSent(index+1, 0)
+	}
+	return nil
+}
+
+// lookUpCopyOfTemporary returns the server's definition of a table that was created LIKE a temporary one, or nil. For
+// such a table the server logs a CREATE TABLE of its own, which lacks the character set.
+func (s *sender) lookUpCopyOfTemporary(ctx context.Context, query binlog.Query) (*schema.Table, error) {
+	isCopy := query.UsesTemporaryTable && strings.HasPrefix(query.Text, "CREATE") && len(query.Tables) == 1
+	if !isCopy || !s.settings.captures(query.Tables[0]) {
+		return nil, nil
+	}
+
+	table, err := s.presentDefinition(ctx, query.Tables[0], s.commit.End)
+	if err != nil && !server.IsTransient(err) {
+		s.log.Warn("a table was created like a temporary one; it is assumed to have the character set of its database",
+			"table", query.Tables[0].String(), "reason", err)
+		return nil, nil
+	}
+	return table, err
+}
+
+// handleUnloggedRows handles a statement that was logged in place of the rows that it has changed.
+func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) error {
+	if !s.wantsRows {
+		return nil
+	}
+	refuse := func(where string) error {
+		return s.skipOrFail(s.origin.position, fmt.Errorf("a session logged a statement instead of rows in %s, "+
+			"so its changes cannot be read; let no session set binlog_format, which has to be ROW", where))
+	}
+
+	if len(statement.Tables) == 0 && s.settings.capturesDatabase(statement.Database) {
+		return refuse("database " + statement.Database)
+	}
+	for _, id := range statement.Tables {
+		switch {
+		case s.isUndone(index, id) || s.settings.isIgnoredBuiltin(id.Database):
+		case s.settings.captures(id):
+			return refuse("table " + id.String())
+		default:
+			s.status.count(unloggedChanges, warning{
+				"a session logged a statement instead of rows (binlog_format). Its table is not captured, " +
+					"but what it has done to other tables, as a view or by a trigger, gets no events", id.String(),
+			})
+		}
+	}
+	return nil
+}
+
+func (s *sender) handleTruncate(statement *schema.Statement) error {
+	for _, id := range statement.Tables {
+		if !s.wantsRows || !s.settings.captures(id) {
+			continue
+		}
+
+		definition := s.tables.catalog.Table(id)
+		if definition == nil || slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
+			s.status.count(unloggedChanges, warning{"a table was truncated, and no event says so (skipped.operations)", id.String()})
+		}
+		if definition == nil {
+			continue
+		}
+
+		capture, err := s.tables.captureOf(definition)
+		if err != nil {
+			return err
+		}
+		s.origin.table = id
+		s.addChange(&cdc.Change{Table: capture.events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
+	}
+	return nil
+}
+
+func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
+	for _, id := range statement.Tables {
+		if !s.settings.captures(id) {
+			continue
+		}
+
+		if statement.DropsRows {
+			s.status.count(unloggedChanges, warning{
+				"a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
+					"The server does not log them, so they get no events", id.String(),
+			}, "position", s.origin.position.String())
+		}
+		if err := s.warnOfCascades(id, statement.Text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warnOfCascades logs a warning if a statement gives a table a foreign key whose effects are not logged.
+func (t *task) warnOfCascades(id schema.TableID, sql string) error {
+	if !server.HasCascades(sql) {
+		return nil
+	}
+
+	areLogged, err := t.conn.LogsCascades()
+	if err == nil && !areLogged {
+		t.log.Warn(cascadeWarning, "table", id.String())
+	}
+	return err
+}
+
+func (s *sender) handleDefinition(query binlog.Query) {
+	record := s.applyDefinition(query)
+	clear(s.tableMaps)
+	s.incremental.observeStatement(query.Statement)
+
+	for _, change := range record.Changes {
+		if change.PreviousID != (schema.TableID{}) {
+			from, to := toCDC(change.PreviousID), toCDC(change.ID)
+			s.offset.snapshotJobs = s.offset.snapshotJobs.FollowRename(from, to)
+			s.offset.incrementalJobs = s.offset.incrementalJobs.FollowRename(from, to)
+		}
+	}
+
+	s.publishStatement(s.origin, query.Statement, record.Changes)
+	if len(record.Changes) > 0 || len(record.Databases) > 0 {
+		after := offset{position: s.commit.End, gtids: s.offset.gtids, seconds: int64(s.commit.Seconds)}
+		record.Position = after.logFields()
+		s.history.add(record)
+	}
+}
+
+func (s *sender) applyDefinition(query binlog.Query) *schema.Record {
+	isInWantedDatabase := func(id schema.TableID) bool {
+		return s.settings.capturesDatabase(id.Database) || s.settings.wantsDefinition(id)
+	}
+	isUnwanted := len(query.Tables) > 0 && !slices.ContainsFunc(query.Tables, isInWantedDatabase)
+	if isUnwanted || query.HasFailed { // nobody knows how far a failed statement came
+		return s.tables.forget(query.Statement)
+	}
+
+	record, err := s.tables.apply(query.Statement)
+	if err != nil {
+		s.log.Warn("a schema statement could not be applied; its tables are looked up when their next rows come",
+			"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String(), "error", err)
+	}
+	return record
+}

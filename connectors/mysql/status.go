@@ -1,0 +1,103 @@
+package mysql
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// These are the counters of problems.
+const (
+	skippedEvents   = "skipped_events"
+	replacedValues  = "replaced_values"
+	unloggedChanges = "unlogged_changes"
+)
+
+var streamMetrics = []connectapi.Metric{
+	{Name: "seconds_behind_source", Unit: "seconds", Help: "Age of the last transaction; 0 when all was read."},
+	{Name: "bytes_behind_source", Unit: "bytes", Help: "Size of the log that was not read yet."},
+	{Name: skippedEvents, Counter: true, Help: "Events that could not be read, and were left out as configured."},
+	{Name: replacedValues, Counter: true, Help: "Values that could not be sent as they are, such as zero dates."},
+	{Name: unloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
+}
+
+// status tells users what a task does, and what goes wrong. It is safe for concurrent use.
+type status struct {
+	host connectapi.SourceContext
+
+	mu           sync.Mutex
+	counters     map[string]float64
+	warnedAt     map[warning]time.Time
+	failedSignal string // the last one, as a part of the activity
+}
+
+// warning is a kind of problem with a table or a column.
+type warning struct {
+	message, subject string
+}
+
+func newStatus(host connectapi.SourceContext) *status {
+	return &status{
+		host:     host,
+		counters: map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
+		warnedAt: map[warning]time.Time{},
+	}
+}
+
+// waitFor reports what the task waits for; "" if nothing.
+func (s *status) waitFor(reason string) {
+	s.host.Report(reason, nil)
+}
+
+// report shows what the task is doing, where in the log it stands, and its metrics.
+func (s *status) report(activity string, o *offset, metrics map[string]float64) {
+	s.mu.Lock()
+	maps.Copy(metrics, s.counters)
+	activity += s.failedSignal
+	s.mu.Unlock()
+	s.host.Report("", metrics)
+
+	activity += fmt.Sprintf("; at %s", o.position)
+	if gtids := o.gtidText(); gtids != "" {
+		activity += ", GTIDs " + gtids
+	}
+	if host, ok := s.host.(interface{ ReportActivity(string) }); ok {
+		host.ReportActivity(activity)
+	}
+}
+
+// count counts a problem. It logs the same warning at most once in ten minutes.
+func (s *status) count(counter string, w warning, details ...any) {
+	const interval, maxRemembered = 10 * time.Minute, 10_000
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.counters[counter]++
+	if time.Since(s.warnedAt[w]) < interval {
+		return
+	}
+
+	if len(s.warnedAt) >= maxRemembered {
+		clear(s.warnedAt)
+	}
+	s.warnedAt[w] = time.Now()
+	s.host.Log().Warn(w.message, append([]any{"in", w.subject, "metric", counter}, details...)...)
+}
+
+// signalFailed logs why a signal had no effect, and shows that until forgetFailedSignal is called.
+func (s *status) signalFailed(id string, err error) {
+	s.host.Log().Warn("a signal has failed", "id", id, "error", err)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failedSignal = fmt.Sprintf("; signal %.50s has failed: %.300s", id, err)
+}
+
+func (s *status) forgetFailedSignal() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failedSignal = ""
+}

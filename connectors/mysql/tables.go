@@ -1,0 +1,146 @@
+package mysql
+
+import (
+	"fmt"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// tables knows the tables at the position that the task has reached.
+type tables struct {
+	catalog *schema.Catalog // nil until it is loaded
+
+	settings *settings
+	options  *values.Options
+	source   *connectapi.Schema
+	status   *status
+	captures map[schema.TableID]*capture
+}
+
+// capture turns the rows of one definition of a table into events.
+type capture struct {
+	definition *schema.Table
+	values     *values.Table
+	events     *cdc.Table
+}
+
+func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status *status) *tables {
+	options := s.valueOptions(dialect)
+	options.OnNotice = func(column, what string) {
+		status.count(replacedValues, warning{what, column})
+	}
+	options.OnFailure = func(column string, err error) error {
+		const key = "event.converting.failure.handling.mode"
+		if s.OnBadValue == "fail" {
+			return fmt.Errorf("%w; choose another mode for its type, or set %s=warn", err, key)
+		}
+
+		status.count(replacedValues, warning{"a value is sent as null or as the default (" + key + ")", column}, "error", err)
+		return nil
+	}
+
+	return &tables{
+		settings: s,
+		options:  options,
+		source:   source.schema,
+		status:   status,
+		captures: map[schema.TableID]*capture{},
+	}
+}
+
+// captureOf returns the capture for a definition. It keeps the last one of each table.
+func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
+	if c := t.captures[definition.ID]; c != nil && c.definition == definition {
+		return c, nil
+	}
+
+	c, err := newCapture(t.settings, definition, t.options, t.source)
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range c.events.Warnings {
+		t.status.host.Log().Warn(text)
+	}
+
+	t.captures[definition.ID] = c
+	return c, nil
+}
+
+// apply applies a statement of the log, see [schema.Catalog.Apply]. It returns the record for the history.
+func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
+	record := &schema.Record{Database: statement.Database, DDL: statement.Text}
+
+	var err error
+	record.Changes, err = t.catalog.Apply(statement)
+	for _, change := range record.Changes {
+		delete(t.captures, change.ID)
+		delete(t.captures, change.PreviousID)
+	}
+
+	if isAboutDatabase := len(statement.Tables) == 0; isAboutDatabase {
+		record.Databases = map[string]string{statement.Database: t.catalog.Databases()[statement.Database]}
+	}
+	return record, err
+}
+
+// forget makes the tables of a statement unknown. It returns the record for the history.
+func (t *tables) forget(statement *schema.Statement) *schema.Record {
+	record := &schema.Record{Database: statement.Database}
+	for _, id := range statement.Tables {
+		if t.catalog.Table(id) == nil {
+			continue
+		}
+		t.catalog.Remove(id)
+		record.Changes = append(record.Changes, schema.Change{Type: schema.Drop, ID: id, IsForgotten: true})
+	}
+	return record
+}
+
+func newCapture(s *settings, definition *schema.Table, options *values.Options, source *connectapi.Schema) (*capture, error) {
+	names := make([]string, len(definition.Columns))
+	for i, column := range definition.Columns {
+		if !column.IsHidden {
+			names[i] = column.Name
+		}
+	}
+	selection := s.Select(toCDC(definition.ID), names, definition.Key)
+
+	reader, err := values.NewTable(definition, selection.Columns, options)
+	if err != nil {
+		return nil, fmt.Errorf("table %s: %w", definition.ID, err)
+	}
+
+	columns := make([]cdc.Column, len(selection.Columns))
+	for i, columnSchema := range reader.Schemas() {
+		columns[i] = describeColumn(&definition.Columns[selection.Columns[i]], columnSchema)
+	}
+	events, err := s.NewTable(selection, columns, source)
+	if err != nil {
+		return nil, fmt.Errorf("table %s: %w", definition.ID, err)
+	}
+	return &capture{definition: definition, values: reader, events: events}, nil
+}
+
+func describeColumn(column *schema.Column, columnSchema *connectapi.Schema) cdc.Column {
+	described := cdc.Column{
+		Name:     column.Name,
+		Schema:   columnSchema,
+		TypeName: column.TypeName(),
+		Length:   column.Length,
+		Scale:    column.Scale,
+		Comment:  columnSchema.Doc(),
+		IsText:   columnSchema.Type() == connectapi.TypeString,
+	}
+
+	switch column.Type {
+	case "time", "datetime", "timestamp": // Debezium calls the digits of the fraction their length
+		described.IsText, described.Scale = false, schema.NoLength
+		if column.Scale > 0 {
+			described.Length = column.Scale
+		}
+	}
+	return described
+}

@@ -1,0 +1,300 @@
+package mysql
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+)
+
+// maxTableMaps limits the table maps that are remembered. A server gives a table a new number whenever it opens it.
+const maxTableMaps = 10_000
+
+// mappedTable is what a table map has announced.
+type mappedTable struct {
+	id  schema.TableID
+	raw []byte // the body of the event
+
+	// These are set at the first rows, since a server also announces tables that a statement does not change.
+	isPrepared bool
+	problem    error               // why the rows can't be read
+	capture    *capture            // nil if the table is not captured
+	images     *values.ImageReader // for capture
+	signals    *signalReader       // nil unless it is the signal table
+}
+
+// sender makes the events for one transaction.
+type sender struct {
+	*stream
+	commit  *binlog.Transaction
+	content *binlog.Transaction // the same, except for XA
+
+	sent       partialTransaction // before a restart
+	wantsRows  bool
+	origin     origin
+	sourceData []byte // reused
+}
+
+func (s *stream) handleTransaction(ctx context.Context, t *binlog.Transaction) error {
+	if len(s.tableMaps) > maxTableMaps {
+		clear(s.tableMaps)
+	}
+
+	switch {
+	case t.Outcome == binlog.XAPrepared:
+		s.prepared.add(t)
+	case t.Outcome == binlog.XARolledBack:
+		s.prepared.take(t.XID)
+	case t.GTID.IsIn(s.offset.gtids): // it was read from another server, in another order
+	case t.Outcome == binlog.Committed:
+		return s.send(ctx, t, t)
+
+	case t.Outcome == binlog.XACommitted:
+		prepared, err := s.findPrepared(ctx, t)
+		if err != nil {
+			return err
+		}
+		if prepared == nil {
+			return s.skipOrFail(t.Start, s.lostLog("XA transaction %s is committed, but its rows are purged", t.XID))
+		}
+		return s.send(ctx, t, prepared)
+	}
+	return nil
+}
+
+func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) (err error) {
+	s.sender = sender{
+		stream:     s,
+		commit:     commit,
+		content:    content,
+		sent:       s.sentPartOf(commit),
+		wantsRows:  s.settings.capturesRowsOf(commit.GTID),
+		origin:     origin{gtid: commit.GTID.String(), thread: content.Thread},
+		sourceData: s.sender.sourceData,
+	}
+	defer s.out.AbandonTransaction()
+
+	each := func(index int, e *binlog.Event) error { return s.sender.handleEvent(ctx, index, e) }
+	if content.IsInMemory() {
+		err = content.Visit(each)
+	} else {
+		reread := func(r *binlog.Reader) error { return content.Reread(r, each) }
+		err = s.conn.ReadLog(ctx, binlog.Request{From: content.Start}, reread)
+	}
+
+	if err == nil {
+		s.out.EndTransaction()
+	}
+	return err
+}
+
+// sentPartOf returns how much of a transaction was sent before. In doubt that is nothing.
+func (s *stream) sentPartOf(t *binlog.Transaction) partialTransaction {
+	sent := s.offset.Partial
+	isSameLog := s.offset.Server == "" || s.offset.Server == s.conn.Identity
+	isSameTransaction := sent.File == t.Start.File && t.Start.Pos <= sent.Pos && sent.Pos < t.End.Pos
+	isCountedOtherwise := sent.IsFromDebezium && (t.IsCompressed || t.XID != "")
+
+	if !isSameLog || !isSameTransaction || isCountedOtherwise {
+		return partialTransaction{}
+	}
+	return sent
+}
+
+// skipOrFail handles changes that can't be read, as the configuration says.
+func (s *stream) skipOrFail(at binlog.Position, problem error) error {
+	key, mode := "event.processing.failure.handling.mode", s.settings.OnBadEvent
+	if errors.Is(problem, errUnknownSchema) {
+		key, mode = "inconsistent.schema.handling.mode", s.settings.OnUnknownSchema
+	}
+
+	if mode == "fail" {
+		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
+			at, problem, key, newSnapshotAdvice)
+	}
+	s.status.count(skippedEvents, warning{"changes are left out (" + key + ")", problem.Error()}, "position", at.String())
+	return nil
+}
+
+func (s *sender) handleEvent(ctx context.Context, index int, e *binlog.Event) error {
+	s.origin.position = binlog.Position{File: s.content.Start.File, Pos: e.Start}
+	s.origin.micros = cmp.Or(s.commit.CommitMicros, int64(e.Seconds)*1e6)
+	s.origin.serverID = e.ServerID
+	if index == 0 && s.settings.SendsTransactions {
+		id := cmp.Or(s.origin.gtid, fmt.Sprintf("file=%s,pos=%d", s.origin.position.File, e.Start))
+		s.out.BeginTransaction(id, time.UnixMicro(s.origin.micros))
+	}
+
+	switch {
+	case e.HasRows() && s.wantsRows:
+		return s.handleRows(ctx, index, e)
+	case e.Type == replication.TABLE_MAP_EVENT:
+		return s.handleTableMap(e)
+	case e.IsQuery() && index >= s.sent.Events:
+		return s.handleQuery(ctx, index, e)
+	case e.IsAnnotation():
+		s.handleAnnotation(index, e)
+	case e.Type == replication.INCIDENT_EVENT:
+		return s.skipOrFail(s.origin.position, s.lostLog("the server has logged an incident: it could not log some changes"))
+	}
+	return nil
+}
+
+func (s *sender) handleAnnotation(index int, e *binlog.Event) {
+	if s.settings.SendsQueries {
+		s.origin.query = e.Annotation()
+		return
+	}
+
+	// Without include.query, MariaDB has not sent this event to Debezium, so Debezium has not counted it.
+	if s.sent.IsFromDebezium && s.conn.Dialect.IsMariaDB && index <= s.sent.Events {
+		s.sent.Events++
+	}
+}
+
+func (s *sender) handleTableMap(e *binlog.Event) error {
+	if known := s.tableMaps[e.TableNumber()]; known != nil && bytes.Equal(known.raw, e.Body) {
+		return nil
+	}
+
+	id, err := e.MappedTable()
+	if err != nil {
+		return fmt.Errorf("reading the table map at %s: %w", s.origin.position, err)
+	}
+	s.tableMaps[e.TableNumber()] = &mappedTable{id: s.conn.Dialect.Normalize(id), raw: bytes.Clone(e.Body)}
+	return nil
+}
+
+// prepare makes the readers for the rows of a table, if they are needed.
+func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
+	if !s.settings.needsDefinition(table.id) {
+		return nil
+	}
+	m, err := values.DecodeTableMap(table.raw, s.conn.Dialect.IsMariaDB)
+	if err != nil {
+		return fmt.Errorf("reading the table map of %s: %w", table.id, err)
+	}
+	definition, err := s.definitionFor(ctx, table.id, m, s.commit.End)
+	if err != nil || definition.IsSequence {
+		return err
+	}
+
+	if s.settings.IsSignalTable(toCDC(table.id)) {
+		if table.signals, err = newSignalReader(definition, m, s.tables.options); err != nil {
+			return err
+		}
+	}
+	if !s.settings.captures(table.id) {
+		return nil
+	}
+	if table.capture, err = s.tables.captureOf(definition); err != nil {
+		return err
+	}
+	table.images, err = table.capture.values.NewImageReader(m)
+	return err
+}
+
+func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) error {
+	table := s.tableMaps[e.TableNumber()]
+	if table == nil {
+		return s.skipOrFail(s.origin.position, errors.New("there are rows without a table map before them"))
+	}
+	if !table.isPrepared {
+		table.isPrepared, table.problem = true, s.prepare(ctx, table)
+	}
+
+	err := table.problem
+	if err == nil {
+		err = s.readRows(ctx, index, e, table)
+	}
+
+	switch {
+	case err == nil || ctx.Err() != nil || server.IsTransient(err):
+		return err
+	case errors.Is(err, values.ErrIncompleteImage):
+		err = fmt.Errorf("a session logged only some columns of table %s: %w; "+
+			"let no session set binlog_row_image, which has to be FULL", table.id, err)
+	}
+	return s.skipOrFail(s.origin.position, err)
+}
+
+func (s *sender) readRows(ctx context.Context, index int, e *binlog.Event, table *mappedTable) error {
+	if table.capture == nil && table.signals == nil {
+		return nil
+	}
+	if s.isUndone(index, table.id) {
+		return nil
+	}
+	rows, err := e.Rows()
+	if err != nil {
+		return err
+	}
+
+	if table.signals != nil && !s.sent.covers(index, 0) {
+		if err := table.signals.read(rows, s.handleSignal); err != nil {
+			return err
+		}
+	}
+	if table.capture == nil {
+		return nil
+	}
+	return s.sendRows(ctx, index, rows, table)
+}
+
+// isUndone reports whether a rollback has undone what an event did to a table.
+func (s *sender) isUndone(index int, id schema.TableID) bool {
+	if !s.content.IsRolledBack(index) {
+		return false
+	}
+
+	definition := s.tables.catalog.Table(id)
+	return definition == nil || definition.IsTransactional()
+}
+
+func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, table *mappedTable) error {
+	s.origin.table = table.id
+	s.sourceData = s.source.appendBeforeRow(s.sourceData[:0], &s.origin)
+	beforeRow, row := len(s.sourceData), 0
+
+	return table.images.Read(rows, func(before, after *cdc.Row) error {
+		s.sourceData = s.source.appendFromRow(s.sourceData[:beforeRow], &s.origin, row)
+		change := cdc.Change{
+			Table:      table.capture.events,
+			Operation:  cdc.OperationOf(before, after),
+			Before:     before,
+			After:      after,
+			Source:     s.sourceData,
+			IsRepeated: s.sent.covers(index, row),
+		}
+		s.addChange(&change)
+
+		if row++; change.IsRepeated {
+			return nil
+		}
+		s.noteSent(index, row)
+		if s.out.IsFull() {
+			return s.flush(ctx)
+		}
+		return nil
+	})
+}
+
+// noteSent notes in the offset that so many events of the transaction were sent, and so many rows of the next one.
+func (s *sender) noteSent(events, rows int) {
+	s.offset.Partial = partialTransaction{File: s.commit.Start.File, Pos: s.commit.Start.Pos, Events: events, Rows: rows}
+}
+
+func (s *sender) addChange(change *cdc.Change) {
+	s.out.AddChange(change)
+	s.incremental.observeChange(change)
+}

@@ -1,0 +1,287 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+)
+
+const (
+	// tableCheckTime limits how long single tables are checked. A server may have a hundred thousand.
+	tableCheckTime = 5 * time.Second
+
+	// maxFindings limits the findings that single tables can add.
+	maxFindings = 50
+)
+
+// validate checks a configuration against its server. It names each problem with what mends it.
+func validate(ctx context.Context, cfg Config) error {
+	s, err := newSettings(cfg)
+	if err != nil {
+		return err
+	}
+	conn, err := server.Connect(ctx, &s.connection)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	c := &checker{settings: s, conn: conn}
+	c.checkLogSettings()
+	c.checkLogPrivileges(ctx)
+	c.checkLockPrivileges()
+	c.checkOperation()
+	c.checkSignalTable()
+	c.checkTables()
+	return errors.Join(append(c.findings, s.Err())...)
+}
+
+// checkLogSettings returns an error if the server does not log rows.
+func checkLogSettings(s *settings, conn *server.Conn) error {
+	c := &checker{settings: s, conn: conn}
+	c.checkLogSettings()
+	return errors.Join(c.findings...)
+}
+
+const ownReplicaIDAdvice = "choose an id of its own for each connector and replica, or leave the key out"
+
+// checkReplicaID returns an error if another replica uses the connector's id. The server would disconnect that one.
+func checkReplicaID(s *settings, conn *server.Conn) error {
+	if s.ServerID == 0 {
+		return nil
+	}
+
+	replicas, _ := conn.Replicas() // on MariaDB this needs a privilege that the user need not have
+	if host, isUsed := replicas[uint32(s.ServerID)]; isUsed && host != s.replicaName() {
+		return fmt.Errorf("another replica (%q) is connected with database.server.id=%d: %s", host, s.ServerID, ownReplicaIDAdvice)
+	}
+	return nil
+}
+
+// checker collects what is wrong with a server for a configuration.
+type checker struct {
+	*settings
+	conn     *server.Conn
+	findings []error
+}
+
+func (c *checker) refuse(key, format string, args ...any) {
+	c.findings = append(c.findings, connectapi.ConfigError(key, fmt.Errorf(format, args...)))
+}
+
+func (c *checker) warn(key, format string, args ...any) {
+	c.findings = append(c.findings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
+}
+
+// succeeded reports whether a question was answered, and notes the error otherwise.
+func (c *checker) succeeded(err error) bool {
+	if err != nil {
+		c.findings = append(c.findings, err)
+	}
+	return err == nil
+}
+
+func (c *checker) variable(name string) string {
+	value, err := c.conn.Variable(name)
+	c.succeeded(err)
+	return value
+}
+
+func (c *checker) checkLogSettings() {
+	const key, persist = "database.hostname", "set it in the server's configuration too, and let open sessions reconnect"
+	theServer := "the server at " + c.connection.Address()
+
+	if c.variable("log_bin") == "0" {
+		c.refuse(key, "%s has binary logging off (log_bin=OFF): set log-bin in its configuration and restart it", theServer)
+	}
+	if format := c.variable("binlog_format"); format != "ROW" && format != "" {
+		c.refuse(key, "%s logs statements, not only rows (binlog_format=%s): run SET GLOBAL binlog_format=ROW, %s",
+			theServer, format, persist)
+	}
+	if c.variable("binlog_row_image") == "MINIMAL" {
+		c.refuse(key, "%s logs partial rows (binlog_row_image=MINIMAL): run SET GLOBAL binlog_row_image=FULL, %s",
+			theServer, persist)
+	}
+	if c.ServerID != 0 && c.variable("server_id") == strconv.FormatInt(c.ServerID, 10) {
+		c.refuse("database.server.id", "database.server.id=%d is the server's own id: %s", c.ServerID, ownReplicaIDAdvice)
+	}
+
+	if c.variable("log_slave_updates") == "0" || c.variable("log_replica_updates") == "0" {
+		if isReplica, _ := c.conn.IsReplica(); isReplica { // on MariaDB the user may lack the privilege
+			c.refuse(key, "%s is a replica that does not log what it replicates: set log_replica_updates "+
+				"(log_slave_updates on MariaDB) in its configuration and restart it", theServer)
+		}
+	}
+}
+
+// checkLogPrivileges tries what the connector will do, since privileges can come from roles and have several names.
+func (c *checker) checkLogPrivileges(ctx context.Context) {
+	end, err := c.conn.LogEnd()
+	if server.IsDenied(err) {
+		c.refuse("database.user", "the user may not read the server's log position. Run: %s",
+			c.conn.Grant("REPLICATION CLIENT", "*.*"))
+	}
+
+	if _, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent}); server.IsDenied(err) {
+		c.refuse("database.user", "the user may not read the log. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
+	}
+}
+
+// checkLockPrivileges only warns: taking the lock to try it would stop writers, and the snapshot may be over.
+func (c *checker) checkLockPrivileges() {
+	takesLock := c.LockingMode == "extended" || c.LockingMode != "none" && !c.conn.Dialect.IsMariaDB
+	if !c.ReadsRows || !takesLock {
+		return
+	}
+
+	grants, err := c.conn.Rows(1, "SHOW GRANTS")
+	isGranted := func(privilege string) bool { return strings.Contains(fmt.Sprint(grants), privilege) }
+	if c.succeeded(err) && !slices.ContainsFunc([]string{"ALL PRIVILEGES", "RELOAD", "FLUSH_TABLES", "LOCK TABLES"}, isGranted) {
+		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
+			"Set snapshot.locking.mode=none, or run: %s", c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
+	}
+}
+
+// checkOperation warns of what works today, but may hurt later.
+func (c *checker) checkOperation() {
+	const key, day = "database.hostname", 24 * 60 * 60
+
+	if seconds, _ := strconv.Atoi(c.variable("binlog_expire_logs_seconds")); seconds > 0 && seconds < day {
+		c.warn(key, "the server keeps its log for only %d seconds, so a longer outage needs a new snapshot. "+
+			"Run: SET GLOBAL binlog_expire_logs_seconds=%d", seconds, 7*day)
+	}
+	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
+		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: set gtid_mode=ON")
+	}
+	if c.variable("binlog_row_image") == "NOBLOB" {
+		c.warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
+			"Run: SET GLOBAL binlog_row_image=FULL", c.Placeholder)
+	}
+	if err := checkReplicaID(c.settings, c.conn); err != nil {
+		c.warn("database.server.id", "%v", err)
+	}
+
+	for _, name := range []string{"binlog_rows_query_log_events", "binlog_annotate_row_events"} {
+		if c.SendsQueries && c.variable(name) == "0" {
+			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
+		}
+	}
+	for _, channel := range c.SignalChannels {
+		if channel != "source" && channel != "kafka" {
+			c.warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/{name}/signals", channel)
+		}
+	}
+}
+
+func (c *checker) checkSignalTable() {
+	if c.SignalTable == "" {
+		return
+	}
+
+	database, name, _ := strings.Cut(c.SignalTable, ".")
+	id := schema.TableID{Database: database, Name: name}
+	if definition, err := c.conn.DefinitionOf(id); err != nil || len(definition.Table.Columns) < 3 {
+		c.warn("signal.data.collection", "the user sees no table %s with three columns. Run: CREATE TABLE %s "+
+			"(id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", id, server.QuoteTable(id))
+	}
+}
+
+func (c *checker) checkTables() {
+	ids, err := c.conn.Tables(c.captures)
+	if !c.succeeded(err) {
+		return
+	}
+	c.checkIncludeLists(ids)
+
+	logsCascades, err := c.conn.LogsCascades()
+	c.succeeded(err)
+	isLogged, err := c.conn.LoggedDatabases()
+	if err != nil { // checkLogPrivileges has said why
+		return
+	}
+
+	deadline := time.Now().Add(tableCheckTime)
+	for _, id := range ids {
+		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
+			c.warn("table.include.list", "table %s and those after it were not checked", id)
+			return
+		}
+
+		if !isLogged(id.Database) {
+			c.refuse("database.hostname", "the server does not log the changes of table %s: "+
+				"remove binlog-do-db and binlog-ignore-db from its configuration, or leave the table out", id)
+		}
+		if sql := c.checkTable(id); !logsCascades && server.HasCascades(sql) {
+			c.warn("table.include.list", "table %s: %s", id, cascadeWarning)
+		}
+	}
+}
+
+// checkIncludeLists looks for patterns that match nothing, which is most often a mistake.
+func (c *checker) checkIncludeLists(captured []schema.TableID) {
+	const key = "table.include.list"
+	grant := c.conn.Grant("SELECT", "*.*")
+
+	switch {
+	case len(captured) == 0 && c.TableInclude != "":
+		c.refuse(key, "no table of the server matches %s=%s; names are database.table. "+
+			"If the user can't see them, run: %s", key, c.TableInclude, grant)
+		return
+	case len(captured) == 0:
+		c.warn("database.include.list", "no table is captured yet. If the user can't see them, run: %s", grant)
+	}
+
+	for _, pattern := range cdc.SplitPatterns(c.TableInclude) {
+		matches := c.NewMatcher(key, pattern)
+		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.String()) }) {
+			c.warn(key, "%s matches no table that the user can see", pattern)
+		}
+	}
+}
+
+// checkTable checks a captured table, and returns its CREATE TABLE.
+func (c *checker) checkTable(id schema.TableID) (sql string) {
+	const key = "table.include.list"
+
+	definition, err := c.conn.DefinitionOf(id)
+	var table *capture
+	if err == nil {
+		table, err = newCapture(c.settings, definition.Table, c.valueOptions(c.conn.Dialect), connectapi.StringSchema)
+	}
+	if err == nil && c.ReadsRows {
+		err = c.conn.Exec("SELECT " + table.values.SelectList() + " FROM " + server.QuoteTable(id) + " LIMIT 0")
+	}
+
+	switch {
+	case server.IsDenied(err):
+		c.refuse("database.user", "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT", server.QuoteTable(id)))
+		return ""
+	case server.IsMissing(err):
+		return ""
+	case err != nil:
+		c.refuse(key, "%w", err)
+		return ""
+	}
+
+	for _, text := range table.events.Warnings {
+		c.warn("column.exclude.list", "%s", text)
+	}
+	if !table.events.HasKey() {
+		c.warn("message.key.columns", "table %s has no primary key, so its events have no key", id)
+	}
+	if c.ReadsRows && c.LockingMode != "extended" && !definition.Table.IsTransactional() {
+		c.warn("snapshot.locking.mode", "table %s has the engine %s, so changes during a snapshot may be sent twice, "+
+			"unless snapshot.locking.mode is extended", id, definition.Table.Engine)
+	}
+	return definition.SQL
+}

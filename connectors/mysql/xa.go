@@ -1,0 +1,82 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+)
+
+const (
+	maxPreparedBytes = 16 << 20
+	maxPrepared      = 10_000
+)
+
+// preparedTransactions remembers the XA transactions that wait for their decision. It is only a cache: one that is
+// missing, such as after a restart or a snapshot, is looked for in the log. So the offset never waits for a decision.
+type preparedTransactions struct {
+	byXID map[string]*binlog.Transaction
+	bytes int
+}
+
+func (p *preparedTransactions) add(t *binlog.Transaction) {
+	if p.byXID == nil {
+		p.byXID = map[string]*binlog.Transaction{}
+	}
+	if p.take(t.XID); len(p.byXID) >= maxPrepared {
+		return
+	}
+
+	kept := t.Copy(maxPreparedBytes - p.bytes)
+	p.byXID[t.XID] = kept
+	p.bytes += kept.MemorySize()
+}
+
+// take removes a transaction and returns it, or nil.
+func (p *preparedTransactions) take(xid string) *binlog.Transaction {
+	t := p.byXID[xid]
+	if t != nil {
+		delete(p.byXID, xid)
+		p.bytes -= t.MemorySize()
+	}
+	return t
+}
+
+// findPrepared returns the rows that an XA COMMIT commits, or nil if they are not in the log. It searches the files from
+// the commit backwards.
+func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (*binlog.Transaction, error) {
+	if t := s.prepared.take(commit.XID); t != nil {
+		return t, nil
+	}
+
+	s.status.waitFor("a search of the log for the rows of XA transaction " + commit.XID)
+	defer s.status.waitFor("")
+	files, err := s.conn.LogFiles()
+	if err != nil {
+		return nil, err
+	}
+
+	for _, end := range slices.Backward(files) {
+		start := binlog.Position{File: end.File, Pos: binlog.FirstEvent}
+		if commit.Start.IsBefore(end) {
+			end = commit.Start
+		}
+
+		var last *binlog.Transaction // an XID may be used again
+		err := s.conn.ScanLog(ctx, start, end, func(t *binlog.Transaction) {
+			if t.XID == commit.XID {
+				last = t.Copy(maxPreparedBytes)
+			}
+		})
+		switch {
+		case err != nil:
+			return nil, err
+		case last == nil:
+		case last.Outcome == binlog.XAPrepared:
+			return last, nil
+		default:
+			return nil, nil
+		}
+	}
+	return nil, nil
+}
