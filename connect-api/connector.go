@@ -158,6 +158,10 @@ type TaskContext interface {
 	// Report shows users what the task waits for, and sets the values of metrics that are declared in [Info.Metrics].
 	// Use an empty string if the task waits for nothing.
 	Report(waitingFor string, metrics map[string]float64)
+
+	// ReportActivity shows users what the task is doing, in its status. The text stays until the next call. It may be
+	// called often: the status follows within some seconds, and shows at most 4 KB.
+	ReportActivity(text string)
 }
 
 // SourceContext is what the worker offers to a source task.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -20,6 +21,12 @@ const (
 	// waitReportInterval is the least time between two reports of a wait whose reason changes, for example with each
 	// attempt.
 	waitReportInterval = 10 * time.Second
+
+	// activityInterval is the least time between two reports of an activity. Each is a record in the status topic.
+	activityInterval = 3 * time.Second
+
+	// maxActivityBytes limits the activity in a status.
+	maxActivityBytes = 4 << 10
 )
 
 // observable is a running task that can be asked how it gets on.
@@ -29,12 +36,13 @@ type observable interface {
 	Progress() uint64      // grows when records get through
 }
 
-// observer shows how a running task gets on, in its status, in metrics and in the log: what it waits for, and when its
-// last record got through.
+// observer shows how a running task gets on, in its status, in metrics and in the log: what it is doing, what it
+// waits for, and when its last record got through.
 type observer struct {
 	task            observable
 	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
 	onWait          func(waiting.Reason) // called when what the task waits for changes
+	onActivity      func(string)         // called when what the task is doing changes
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
@@ -44,6 +52,8 @@ type observer struct {
 	progress           uint64
 	reportedWait       waiting.Reason
 	reportedAt         time.Time
+	reportedActivity   string
+	activityReportedAt time.Time
 }
 
 // start observes the task in a goroutine, until ctx ends or stop is called.
@@ -83,6 +93,7 @@ func (o *observer) update(now time.Time) {
 	}
 
 	o.reportWait(o.currentWait(report.WaitingFor, now), now)
+	o.reportActivity(report.Activity, now)
 }
 
 func (o *observer) showPluginMetrics(values map[string]float64) {
@@ -156,4 +167,22 @@ func (o *observer) reportWait(reason waiting.Reason, now time.Time) {
 
 	o.reportedWait, o.reportedAt = reason, now
 	o.onWait(reason)
+}
+
+// reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by a
+// later update.
+func (o *observer) reportActivity(text string, now time.Time) {
+	if now.Sub(o.activityReportedAt) < activityInterval {
+		return
+	}
+
+	text = o.hideSecrets(text)
+	if len(text) > maxActivityBytes {
+		text = strings.ToValidUTF8(text[:maxActivityBytes-len("…")], "") + "…"
+	}
+
+	if text != o.reportedActivity {
+		o.reportedActivity, o.activityReportedAt = text, now
+		o.onActivity(text)
+	}
 }

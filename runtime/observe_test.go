@@ -89,3 +89,32 @@ func TestReasonsOfWaitsShowNoSecret(t *testing.T) {
 		t.Fatalf("reported %v", *reported)
 	}
 }
+
+// observeActivities returns what an observer reports of a task that has one of the activities in each second.
+func observeActivities(activities ...string) (reported []string) {
+	o := &observer{
+		onActivity:  func(text string) { reported = append(reported, text) },
+		hideSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
+	}
+
+	for second, text := range activities {
+		o.reportActivity(text, time.Unix(int64(second), 0))
+	}
+	return reported
+}
+
+func TestOnlyChangedActivitiesAreReportedEveryThreeSeconds(t *testing.T) {
+	reported := observeActivities("", "a", "b", "c", "d", "e", "e", "e", "e", "e", "e", "e", "")
+
+	if d := cmp.Diff([]string{"a", "d", "e", ""}, reported); d != "" {
+		t.Error(d)
+	}
+}
+
+func TestLongActivityIsCutAndShowsNoSecret(t *testing.T) {
+	text := observeActivities(strings.Repeat("5ecret", 1000))[0]
+
+	if len(text) > maxActivityBytes || strings.Contains(text, "5") {
+		t.Errorf("reported %d bytes: %s", len(text), text)
+	}
+}

@@ -23,6 +23,7 @@ type Status struct {
 	Connector string
 	Task      int // ConnectorUnit for the connector itself
 	State     State
+	Activity  string // what a running task is doing
 
 	// Of a failed unit:
 	Trace       string // the reason, and whether the unit is started again
@@ -49,9 +50,9 @@ func (s *statusReporter) setState(unit int, state State) {
 	s.report(Status{Task: unit, State: state})
 }
 
-// setRunning reports that a task runs, and what it waits for.
-func (s *statusReporter) setRunning(task int, waits waiting.Reason) {
-	status := Status{Task: task, State: Running}
+// setRunning reports that a task runs, what it is doing, and what it waits for.
+func (s *statusReporter) setRunning(task int, activity string, waits waiting.Reason) {
+	status := Status{Task: task, State: Running, Activity: activity}
 	if waits.For != "" {
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
 	}

@@ -27,6 +27,7 @@ type task struct {
 	phase    taskPhase
 	openedAt time.Time      // when the plugin opened it; zero: never
 	waits    waiting.Reason // what it waits for
+	activity string         // what it is doing
 }
 
 func (t *task) handle(event taskEvent) { t.phase = t.phase.next(event) }
@@ -169,6 +170,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		task:            running,
 		declaredMetrics: t.class.Metrics,
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
+		onActivity:      func(text string) { r.schedule(func() { r.handleTaskActivity(t, text) }) },
 		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
@@ -206,15 +208,25 @@ func (r *Runner) pauseOrResume(t *task, desired DesiredState) {
 	} else {
 		t.handle(eventResume)
 		t.pause.Resume()
-		r.statuses.setRunning(t.id, t.waits)
+		r.statuses.setRunning(t.id, t.activity, t.waits)
 	}
 }
 
 // handleTaskWait is called when what a task waits for has changed.
 func (r *Runner) handleTaskWait(t *task, reason waiting.Reason) {
 	t.waits = reason
+	r.updateRunningStatus(t)
+}
+
+// handleTaskActivity is called when what a task is doing has changed.
+func (r *Runner) handleTaskActivity(t *task, activity string) {
+	t.activity = activity
+	r.updateRunningStatus(t)
+}
+
+func (r *Runner) updateRunningStatus(t *task) {
 	if t.phase != phasePaused && r.statuses.state(t.id) == Running {
-		r.statuses.setRunning(t.id, reason)
+		r.statuses.setRunning(t.id, t.activity, t.waits)
 	}
 }
 

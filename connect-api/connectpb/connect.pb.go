@@ -625,12 +625,13 @@ func (x *Description) GetOtherKeys() []*OtherKey {
 }
 
 // OtherKey describes keys that the connector does not have, but that occur in configurations people bring from similar
-// connectors.
+// connectors. With neither refused nor ignored, it describes keys that the connector reads, although Key does not
+// list them.
 type OtherKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // a regular expression that matches whole names
-	Refused       string                 `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"` // why a configuration with such a key is refused; empty: it is accepted, and the key has no effect
-	Ignored       string                 `protobuf:"bytes,3,opt,name=ignored,proto3" json:"ignored,omitempty"` // why the key has no effect
+	Refused       string                 `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"` // why a configuration with such a key is refused; empty: it is accepted
+	Ignored       string                 `protobuf:"bytes,3,opt,name=ignored,proto3" json:"ignored,omitempty"` // why the key has no effect; empty, and not refused: the connector reads it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2077,11 +2078,12 @@ func (x *Failure) GetTrace() string {
 	return ""
 }
 
-// Report contains what the task waits for, and values of the connector's metrics.
+// Report contains what the task does, what it waits for, and values of the connector's metrics.
 type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WaitingFor    string                 `protobuf:"bytes,1,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // empty: nothing
 	Metrics       map[string]float64     `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	Activity      string                 `protobuf:"bytes,3,opt,name=activity,proto3" json:"activity,omitempty"` // what the task is doing, for people; each report repeats it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2128,6 +2130,13 @@ func (x *Report) GetMetrics() map[string]float64 {
 		return x.Metrics
 	}
 	return nil
+}
+
+func (x *Report) GetActivity() string {
+	if x != nil {
+		return x.Activity
+	}
+	return ""
 }
 
 type Open struct {
@@ -3603,11 +3612,12 @@ const file_connect_proto_rawDesc = "" +
 	"\x04DATA\x10\x02\x12\r\n" +
 	"\tTRANSIENT\x10\x03\x12\x11\n" +
 	"\rNOT_CONNECTED\x10\x04\x12\x10\n" +
-	"\fEND_OF_INPUT\x10\x05\"\xa9\x01\n" +
+	"\fEND_OF_INPUT\x10\x05\"\xc5\x01\n" +
 	"\x06Report\x12\x1f\n" +
 	"\vwaiting_for\x18\x01 \x01(\tR\n" +
 	"waitingFor\x12B\n" +
-	"\ametrics\x18\x02 \x03(\v2(.penstock.connect.v1.Report.MetricsEntryR\ametrics\x1a:\n" +
+	"\ametrics\x18\x02 \x03(\v2(.penstock.connect.v1.Report.MetricsEntryR\ametrics\x12\x1a\n" +
+	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xdd\x02\n" +

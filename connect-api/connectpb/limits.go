@@ -8,6 +8,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
+// MaxActivityBytes is how much of a task's activity the worker keeps. That is more than a status shows, because a
+// secret that is cut in two could not be hidden.
+const MaxActivityBytes = 16 << 10
+
 // Limits bound received messages, except for batches. They are checked before anything is decoded, because a decoded
 // message can take a hundred times the memory of its encoding.
 //

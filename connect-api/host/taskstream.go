@@ -22,6 +22,7 @@ import (
 type Report struct {
 	At         time.Time // zero: the task has reported nothing yet
 	WaitingFor string    // why the task makes no progress; empty: it waits for nothing
+	Activity   string    // what the task is doing
 	Metrics    map[string]float64
 }
 
@@ -193,6 +194,7 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 	s.report.Store(&Report{
 		At:         time.Now(),
 		WaitingFor: shorten(m.GetWaitingFor(), maxWaitingForBytes),
+		Activity:   shorten(m.GetActivity(), connectpb.MaxActivityBytes),
 		Metrics:    m.GetMetrics(),
 	})
 	return nil

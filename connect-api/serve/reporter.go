@@ -15,12 +15,14 @@ const reportInterval = 500 * time.Millisecond
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
 // one is sent. A new reason for waiting is sent at once.
 //
-// Each report contains the last value of every metric, since the worker keeps only the last report.
+// Each report contains the activity and the last value of every metric, since the worker keeps only the last report.
 type reporter struct {
 	send func(*connectpb.Report)
 
 	mu             sync.Mutex
 	metrics        map[string]float64 // the last value of each
+	waitingFor     string
+	activity       string
 	sentAt         time.Time
 	sentWaitingFor string            // of the last report that was sent
 	pending        *connectpb.Report // not sent yet
@@ -40,11 +42,35 @@ func (r *reporter) report(waitingFor string, metrics map[string]float64) {
 		r.metrics = map[string]float64{}
 	}
 	maps.Copy(r.metrics, metrics)
-	waitingFor = strings.ToValidUTF8(waitingFor, "\uFFFD") // protobuf refuses other strings, which ends the stream
-	r.pending = &connectpb.Report{WaitingFor: waitingFor, Metrics: maps.Clone(r.metrics)}
+	r.waitingFor = validText(waitingFor)
+	r.sendSoon()
+}
+
+// reportActivity sends a report with a new activity, now or soon.
+func (r *reporter) reportActivity(text string) {
+	text = validText(text[:min(len(text), connectpb.MaxActivityBytes)])
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isClosed || text == r.activity {
+		return
+	}
+
+	r.activity = text
+	r.sendSoon()
+}
+
+// validText returns a text as valid UTF-8. Protobuf refuses other strings, which ends the stream.
+func validText(text string) string {
+	return strings.ToValidUTF8(text, "\uFFFD")
+}
+
+// sendSoon makes a report, and sends it as soon as reportInterval allows. The caller holds the lock.
+func (r *reporter) sendSoon() {
+	r.pending = &connectpb.Report{WaitingFor: r.waitingFor, Metrics: maps.Clone(r.metrics), Activity: r.activity}
 
 	delay := reportInterval - time.Since(r.sentAt)
-	if waitingFor != r.sentWaitingFor || delay <= 0 {
+	if r.waitingFor != r.sentWaitingFor || delay <= 0 {
 		r.sendPending()
 		return
 	}

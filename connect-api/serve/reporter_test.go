@@ -32,3 +32,19 @@ func TestReportWithInvalidUTF8CanBeSent(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestActivityAndReasonForWaitingKeepEachOther(t *testing.T) {
+	sent := make(chan *connectpb.Report, 3)
+	r := &reporter{send: func(m *connectpb.Report) { sent <- m }}
+	defer r.close()
+
+	r.reportActivity("first")
+	r.report("a lock", nil)
+	r.reportActivity("caf\xe9")
+
+	for _, want := range []string{"first/", "first/a lock", "caf\uFFFD/a lock"} {
+		if got := <-sent; got.Activity+"/"+got.WaitingFor != want {
+			t.Errorf("got the report %v, want %s", got, want)
+		}
+	}
+}

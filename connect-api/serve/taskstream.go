@@ -74,6 +74,11 @@ func (s *taskStream) Report(waitingFor string, metrics map[string]float64) {
 	s.reports.report(waitingFor, metrics)
 }
 
+// ReportActivity sends the worker what the task is doing.
+func (s *taskStream) ReportActivity(text string) {
+	s.reports.reportActivity(text)
+}
+
 // callWithRetries calls code of the connector. While it returns transient errors, it is called again, for as
 // long as the retry timeout in the stream's first message allows. Penstock's worker sends 0, so nothing is retried
 // here: the task fails, and the worker restarts it. The acceptance suite, which restarts nothing, sends a timeout.

@@ -52,6 +52,8 @@ type testHost struct {
 
 func (h *testHost) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&h.text, nil)) }
 
+func (h *testHost) ReportActivity(string) {}
+
 func (h *testHost) Report(waiting string, values map[string]float64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -18,6 +18,7 @@ type statusContext struct {
 
 func (*statusContext) Log() *slog.Logger                                     { return slog.New(slog.DiscardHandler) }
 func (*statusContext) Committed() map[connectapi.Partition]connectapi.Offset { return nil }
+func (c *statusContext) ReportActivity(string)                               {}
 func (c *statusContext) Report(waitingFor string, _ map[string]float64)      { c.waitingFor = waitingFor }
 
 func TestSourceReportsANewReasonForWaiting(t *testing.T) {

@@ -20,6 +20,7 @@ type fakeHost struct {
 }
 
 func (h *fakeHost) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
+func (h *fakeHost) ReportActivity(string)             {}
 func (h *fakeHost) Report(string, map[string]float64) {}
 func (h *fakeHost) RequestCommit()                    { h.commits.Add(1) }
 

@@ -81,6 +81,9 @@ type TaskState struct {
 	// Not in Kafka Connect: what a running task waits for if it makes no progress, and since when (RFC 3339).
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince string `json:"waiting_since,omitempty"`
+
+	// Not in Kafka Connect: what a running task is doing, in the words of its connector.
+	Activity string `json:"activity,omitempty"`
 }
 
 // StateInfo is the answer to GET /connectors/{name}/status. The tasks are sorted by their numbers.

@@ -90,6 +90,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			NextRestart:     formatTime(task.NextRestart),
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
+			Activity:        task.Activity,
 		})
 	}
 	return info, nil

@@ -115,6 +115,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		NextRestart:     s.NextRestart,
 		WaitingFor:      shorten(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
+		Activity:        s.Activity,
 	}
 	if s.Trace != "" {
 		trace := shorten(s.Trace)

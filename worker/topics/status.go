@@ -42,6 +42,9 @@ type Status struct {
 	// For a running task that makes no progress: what it waits for, and since when (Unix ms).
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince int64  `json:"waiting_since_ms,omitempty"`
+
+	// For a running task: what it is doing.
+	Activity string `json:"activity,omitempty"`
 }
 
 // TaskStatus is the status of a task with its number.

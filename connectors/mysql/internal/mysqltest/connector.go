@@ -53,6 +53,7 @@ type Connector struct {
 	topics    map[string][]connectapi.Record // the raw topics
 	logLines  []string
 	reports   []Report
+	activity  string
 	markers   markerProgress
 }
 
@@ -219,6 +220,13 @@ func (c *Connector) Reports() []Report {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.reports)
+}
+
+// Activity returns the last activity that a task has reported.
+func (c *Connector) Activity() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.activity
 }
 
 // update calls change while it holds mu, and wakes all who wait.

@@ -171,6 +171,11 @@ func (s *sourceContext) Report(waitingFor string, metrics map[string]float64) {
 	c.update(func() { c.reports = append(c.reports, Report{WaitingFor: waitingFor, Metrics: maps.Clone(metrics)}) })
 }
 
+func (s *sourceContext) ReportActivity(text string) {
+	c := s.connector
+	c.update(func() { c.activity = text })
+}
+
 func (c *Connector) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(logWriter{c}, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
