@@ -1,31 +1,59 @@
 package cdc
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/dlclark/regexp2/v2"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc/javaregexp"
 )
 
 // matchTimeout limits the time for one pattern and one name. Patterns are matched by backtracking, as in Java.
 const matchTimeout = 5 * time.Second
 
-// Patterns is a list of Java's regular expressions. They match whole names and ignore case.
+// Patterns is a list of Java's regular expressions. They match whole names and ignore the case of ASCII letters.
 type Patterns []*regexp2.Regexp
 
-// SplitPatterns splits a list at its commas.
+// SplitPatterns splits a list as Debezium does: at every comma that no backslash escapes, even between brackets. The
+// parts keep their escapes, so each is a list of one pattern.
 func SplitPatterns(list string) []string {
-	return strings.FieldsFunc(strings.TrimSpace(list), func(r rune) bool { return r == ',' })
+	var parts []string
+	add := func(part string) {
+		if part = strings.TrimSpace(part); part != "" {
+			parts = append(parts, part)
+		}
+	}
+
+	start := 0
+	for i := 0; i < len(list); i++ {
+		switch list[i] {
+		case '\\':
+			i++
+		case ',':
+			add(list[start:i])
+			start = i + 1
+		}
+	}
+
+	add(list[start:])
+	return parts
 }
 
 // CompilePatterns compiles patterns that are separated by commas.
 func CompilePatterns(list string) (Patterns, error) {
+	texts := SplitPatterns(list)
+
 	var patterns Patterns
-	for _, text := range SplitPatterns(list) {
-		pattern, err := regexp2.Compile(`\A(?:`+strings.TrimSpace(text)+`)\z`, regexp2.IgnoreCase)
+	for i, text := range texts {
+		pattern, err := javaregexp.Compile(strings.ReplaceAll(text, `\,`, ","))
+		if errors.Is(err, javaregexp.ErrUnclosed) && i < len(texts)-1 {
+			err = fmt.Errorf(`%w; a comma within a pattern needs a backslash, as in x{1\,3}`, err)
+		}
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("reading the regular expression %.200s: %w", text, err)
 		}
 
 		pattern.MatchTimeout = matchTimeout
