@@ -153,6 +153,25 @@ func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
 	return success(map[string]api.TopicsInfo{name: {Topics: topics}}), err
 }
 
+// maxSignalBytes limits the body of a signal.
+const maxSignalBytes = 64 << 10
+
+func (s *Server) sendSignal(c *gin.Context) (response, error) {
+	var signal api.Signal
+	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, maxSignalBytes)
+	if err := decodeBody(c, &signal); err != nil {
+		return response{}, err
+	}
+	if err := signal.Check(); err != nil {
+		return response{}, api.Errorf(http.StatusBadRequest, "%v", err)
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	info, err := s.worker.Signal(ctx, pathParam(c, "name"), signal)
+	return response{status: http.StatusAccepted, body: info}, err
+}
+
 // restartConnector restarts a connector without its tasks. If the query parameter includeTasks or onlyFailed is set, it
 // instead asks all workers to restart their parts of the connector, as far as the parameters say.
 func (s *Server) restartConnector(c *gin.Context) (response, error) {

@@ -152,6 +152,10 @@ func (w *fakeWorker) RequestRestart(_ context.Context, name string, _, _ bool) (
 	return w.Status(name)
 }
 
+func (w *fakeWorker) Signal(_ context.Context, _ string, signal api.Signal) (api.SignalInfo, error) {
+	return api.SignalInfo{ID: signal.ID}, nil
+}
+
 func (w *fakeWorker) PutTasks(_ context.Context, _ string, signed peer.SignedBody) error {
 	return peer.Default.Verify(w.sessionKey, signed)
 }

@@ -150,6 +150,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	connector.GET("/offsets", respond(s.getOffsets))
 	connector.GET("/topics", respond(s.getActiveTopics))
 	connector.PUT("/topics/reset", respond(change(http.StatusAccepted, s.worker.ResetActiveTopics)))
+	connector.POST("/signals", respond(s.sendSignal))
 	connector.PUT("/pause", respond(change(http.StatusAccepted, s.worker.Pause)))
 	connector.PUT("/resume", respond(change(http.StatusAccepted, s.worker.Resume)))
 	connector.PUT("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))

@@ -49,6 +49,14 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors", `{"name":1}`, 400, `\"name\" must be a string, found a number`},
 		{"POST /connectors", `{"name":"a","config":[]}`, 400, `\"config\" must be an object, found an array`},
 
+		{"POST /connectors/c/signals", `{"id":"7","type":"stop-snapshot"}`, 202, `{"id":"7"}`},
+		{"POST /connectors/c/signals", `{"type":"reload"}`, 400, "one of execute-snapshot"},
+		{"POST /connectors/c/signals", `{"type":"execute-snapshot"}`, 400, "data-collections"},
+		{"POST /connectors/c/signals", `{"type":"stop-snapshot","data":{"tables":["a.b"]}}`, 400, "unknown field"},
+		{"POST /connectors/c/signals", `{"type":"stop-snapshot","data":{"type":"fast"}}`, 400, "or blocking"},
+		{"POST /connectors/c/signals", `{"type":"log","data":{"additional-conditions":[{}]}}`, 400, "filter"},
+		{"POST /connectors/c/signals", strings.Repeat(" ", maxSignalBytes+1), 413, "larger than"},
+
 		{"GET " + existingPath, "", 200, `"name":"a/b c"`},
 		{"GET /connectors/none", "", 404, `{"error_code":404,"message":"Connector none not found"}`},
 		{"DELETE " + existingPath, "", 204, ""},

@@ -45,6 +45,7 @@ type Worker interface {
 	Pause(ctx context.Context, name string) error
 	Resume(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
+	Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error)
 
 	// RestartConnector restarts a connector without its tasks, and RestartTask a task. Both run on this worker.
 	RestartConnector(ctx context.Context, name string) error

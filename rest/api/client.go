@@ -51,6 +51,12 @@ func (c *Client) Offsets(ctx context.Context, name string) (offsets OffsetsInfo,
 	return offsets, err
 }
 
+// Signal sends a signal to a connector. It returns when the signal is stored, not when it was carried out.
+func (c *Client) Signal(ctx context.Context, name string, signal Signal) (info SignalInfo, err error) {
+	err = c.do(ctx, http.MethodPost, connectorPath(name)+"/signals", signal, &info)
+	return info, err
+}
+
 // Delete deletes a connector. Its offsets stay.
 func (c *Client) Delete(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodDelete, connectorPath(name), nil, nil)

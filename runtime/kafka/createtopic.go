@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // TopicSpec is how a topic is created. 0 partitions, or a replication factor of 0, stand for the broker's default.
@@ -19,6 +21,16 @@ type TopicSpec struct {
 	// AllowFewerReplicas lets a cluster with fewer brokers than Replication create as many replicas as it can. It is
 	// for defaults that no user has chosen.
 	AllowFewerReplicas bool
+}
+
+// IsTopicMissing reports whether the cluster says that a topic does not exist. It never creates the topic.
+func IsTopicMissing(ctx context.Context, client *kgo.Client, topic string) (bool, error) {
+	req := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return false, fmt.Errorf("looking for topic %s: %w", topic, err)
+	}
+	return len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code, nil
 }
 
 // EnsureTopic creates a topic unless it exists. It returns the replication factor of a topic that was created, -1 if

@@ -16,6 +16,9 @@ import (
 // readRetryPause is the time between two attempts to read.
 const readRetryPause = 100 * time.Millisecond
 
+// missingTopicPause is the time between two looks for a topic that is followed, but does not exist yet.
+const missingTopicPause = time.Second
+
 // ReadOptions say what [Clients.ReadTopic] reads.
 type ReadOptions struct {
 	Follow bool  // go on at the end of the topic, until ctx ends
@@ -37,6 +40,12 @@ func (c *Clients) ReadTopic(
 		return fmt.Errorf("reading topic %s: %w", topic, err)
 	}
 
+	if options.Follow && len(ranges) == 0 {
+		if err := c.awaitTopic(ctx, topic); err != nil {
+			return err
+		}
+	}
+
 	if options.Last > 0 {
 		for partition, whole := range ranges {
 			if ranges[partition], err = c.lastRecords(ctx, topic, partition, whole, options.Last); err != nil {
@@ -51,6 +60,26 @@ func (c *Clients) ReadTopic(
 		isWholeTopic: options.Last <= 0,
 		follows:      options.Follow,
 	}, each)
+}
+
+// awaitTopic waits while the cluster says that a topic does not exist. A consumer would take that for a passing error,
+// and ask several times a second.
+func (c *Clients) awaitTopic(ctx context.Context, topic string) error {
+	client, err := c.Internal("await-" + topic)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	for {
+		// An error means that no broker has answered, which the worker's other clients report.
+		if isMissing, err := IsTopicMissing(ctx, client, topic); err == nil && !isMissing {
+			return nil
+		}
+		if !wait.Sleep(ctx, missingTopicPause) {
+			return ctx.Err()
+		}
+	}
 }
 
 // offsetRange is a part of a partition. The end is exclusive.

@@ -1,8 +1,11 @@
 package kafka_test
 
 import (
+	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -78,5 +81,31 @@ func TestOnlyAMissingTopicIsReadAsEmpty(t *testing.T) {
 		if !errors.Is(err, want) {
 			t.Errorf("reading the %s topic: got %v, want %v", topic, err, want)
 		}
+	}
+}
+
+func TestFollowingAMissingTopicAsksRarelyAndDoesNotCreateIt(t *testing.T) {
+	t.Parallel()
+	cluster, clients := kafkatest.NewCluster(t, kfake.AllowAutoTopicCreation())
+	var requests atomic.Int32
+	cluster.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
+		requests.Add(1)
+		return nil, nil, false
+	})
+	admin, err := clients.Admin("test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+	defer cancel()
+	err = clients.ReadTopic(ctx, admin, "t", kafka.ReadOptions{Follow: true}, func(*kgo.Record) error { return nil })
+
+	if !errors.Is(err, context.DeadlineExceeded) || requests.Load() > 4 {
+		t.Errorf("got %v after %d requests", err, requests.Load())
+	}
+	if topics, err := admin.ListTopics(t.Context()); err != nil || topics.Has("t") {
+		t.Errorf("the topics are %v (%v)", topics.Names(), err)
 	}
 }

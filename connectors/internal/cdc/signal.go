@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -217,35 +219,52 @@ func (c *SignalCursor) lastIn(partition int32) *signalMark {
 }
 
 // FollowSignals sends the connector's signals from the signal topic to a channel until ctx ends. It begins at the start
-// of the topic, also after an error; a SignalCursor tells which signals are new.
+// of the topic; a SignalCursor tells which signals are new.
 func (s *Settings) FollowSignals(ctx context.Context, host connectapi.SourceContext, signals chan<- TopicSignal) {
 	topic := cmp.Or(s.SignalTopic, s.Prefix+"-signal")
 	backoff := wait.Backoff{First: time.Second, Max: 10 * time.Minute}
+	var seen SignalCursor
 
-	for {
-		for record, err := range host.ReadTopic(ctx, topic, true) {
-			if ctx.Err() != nil {
-				return
-			}
-			if err != nil {
-				host.Log().Warn("reading the signal topic failed; it is tried again", "topic", topic, "error", err)
-				break
-			}
-			if string(record.Key.Encoded()) != s.Prefix {
-				continue
-			}
-
+	for ctx.Err() == nil {
+		pending, err := s.forwardSignals(ctx, host.ReadTopic(ctx, topic, true), &seen, signals)
+		if pending != nil {
 			select {
-			case signals <- s.signalOfRecord(&record):
+			case signals <- *pending:
 			case <-ctx.Done():
-				return
 			}
-		}
-
-		if !wait.Sleep(ctx, backoff.Next()) {
-			return
+		} else if ctx.Err() == nil {
+			host.Log().Warn("reading the signal topic failed; it is tried again", "topic", topic, "error", err)
+			wait.Sleep(ctx, backoff.Next())
 		}
 	}
+}
+
+// forwardSignals sends the signals that were not seen yet to a channel. If one is not taken soon, it stops reading and
+// returns that one. All topics of a task share their credit, so records that wait here would hold up other reads, such
+// as that of a schema history.
+func (s *Settings) forwardSignals(
+	ctx context.Context, records iter.Seq2[connectapi.Record, error], seen *SignalCursor, signals chan<- TopicSignal,
+) (pending *TopicSignal, err error) {
+	for record, err := range records {
+		if err != nil {
+			return nil, err
+		}
+
+		signal := s.signalOfRecord(&record)
+		if string(record.Key.Encoded()) != s.Prefix || !seen.IsNew(&signal) {
+			continue
+		}
+		seen.Advance(&signal)
+
+		select {
+		case signals <- signal:
+		case <-time.After(time.Second):
+			return &signal, nil
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, io.ErrUnexpectedEOF
 }
 
 func (s *Settings) signalOfRecord(record *connectapi.Record) TopicSignal {

@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestOneCallReloadsAMySQLTable(t *testing.T) {
+	t.Parallel()
+	db := testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE again; CREATE TABLE again.t (id INT PRIMARY KEY); INSERT INTO again.t VALUES (1), (2)")
+	s := server(t, "file", "mysql")
+	s.Create(t, "shop", mysqlSource(db, "shop", "again", nil))
+	s.Create(t, "file", fileSink(filepath.Join(s.Dir, "out"), "lines"))
+
+	testenv.Eventually(t, 30*time.Second, "the status shows the activity", func() bool {
+		info, err := s.Client().Status(t.Context(), "shop")
+		return err == nil && len(info.Tasks) == 1 && strings.HasPrefix(info.Tasks[0].Activity, "streaming")
+	})
+	if topics, err := kadm.NewClient(client(t, s)).ListTopics(t.Context()); err != nil || topics.Has("shop-signal") {
+		t.Errorf("the signal topic exists before the first signal (%v)", err)
+	}
+	if log := s.Log(); strings.Contains(log, "shop-signal") || strings.Contains(log, "bytes behind") {
+		t.Errorf("the missing topic or the activity is in the log:\n%s", log)
+	}
+
+	signal := api.Signal{Type: "execute-snapshot", Data: api.SignalData{Tables: []string{"again.t"}}}
+	if info, err := s.Client().Signal(t.Context(), "shop", signal); err != nil || info.ID == "" {
+		t.Fatalf("got the id %q and %v", info.ID, err)
+	}
+
+	for _, record := range newTap(t, s, "shop.again.t").count(t, 10*time.Second, 4)[2:] {
+		if !strings.Contains(string(record.Value), `"snapshot":"incremental"`) {
+			t.Errorf("not from an incremental snapshot: %s", record.Value)
+		}
+	}
+
+	for name, want := range map[string]int{"file": 400, "none": 404} {
+		if a := call(t, s, "POST", "/connectors/"+name+"/signals", `{"type":"log"}`); a.code != want {
+			t.Errorf("a signal to %s: got %d %s, want %d", name, a.code, a.body, want)
+		}
+	}
+}
