@@ -89,10 +89,11 @@ type Options struct {
 // otherKeys describes Debezium's keys for MySQL that are not fields of Config.
 var otherKeys = []connectapi.OtherKey{
 	{Pattern: `[^.]+\.(type|selector(\..+)?|length\.checker|treat\.real\.as\.double|fallback\..+)`}, // of converters
+	{Pattern: server.DriverTLSKeys.String()},
 
 	{
-		Pattern: `database\.ssl\.(keystore|truststore).*`,
-		Refused: "key stores of Java are not read; name the authority's PEM file in database.ssl.ca",
+		Pattern: `(database|driver)\.(?i:(trust|client)CertificateKeyStoreUrl|serverSslCert|trustStore|keyStore)`,
+		Refused: "name the file in database.ssl.truststore or database.ssl.keystore",
 	},
 	{
 		Pattern: `schema\.history\.internal\.skip\.unparseable\.ddl|ddl\.parser\.type|resolve\.create\.table\.like\.schema`,

@@ -48,6 +48,9 @@ func newSettings(cfg Config) (*settings, error) {
 	}
 	s.expandSnapshotMode()
 
+	if err := s.connection.ApplyDriverKeys(cfg.Raw); err != nil {
+		return nil, err
+	}
 	if err := s.readConverters(); err != nil {
 		return nil, err
 	}

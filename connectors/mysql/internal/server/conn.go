@@ -29,15 +29,16 @@ type Conn struct {
 
 // Connect returns a connection, which is aborted when ctx ends.
 func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
-	tlsConfig, err := cfg.tls()
+	tlsConfig, err := cfg.newTLSConfig()
 	if err != nil {
 		return nil, err
 	}
 
 	c := &Conn{cfg: cfg}
-	err = c.logIn(ctx, tlsConfig)
-	if err != nil && cfg.SSLMode == "preferred" && strings.Contains(err.Error(), "does not support TLS") {
-		err = c.logIn(ctx, nil)
+	if cfg.mode() == tlsPreferred {
+		err = c.logInPreferringTLS(ctx, tlsConfig)
+	} else {
+		err = c.logIn(ctx, tlsConfig)
 	}
 	if err != nil {
 		return nil, cfg.explain(err)

@@ -13,6 +13,7 @@ import (
 const (
 	codeConnectionKilled = 1927 // MariaDB
 	codeOfflineMode      = 3032 // MySQL
+	codeTLSRequired      = 3159
 	codeSessionKilled    = 3169 // MySQL
 	codeIdleTooLong      = 4031 // MySQL
 )
@@ -33,6 +34,10 @@ func IsDenied(err error) bool {
 		return true
 	}
 	return false
+}
+
+func isLoginRefused(err error) bool {
+	return Code(err) == mysql.ER_ACCESS_DENIED_ERROR || Code(err) == mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR
 }
 
 // IsMissing reports whether a table or its database does not exist.
@@ -59,14 +64,19 @@ var errUnreachable = errors.New("the server cannot be reached")
 func (c *Config) explain(err error) error {
 	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (database.ssl.mode=%s)", c.Address(), c.User, c.SSLMode)
 
-	switch Code(err) {
-	case 0:
+	if key, advice := c.tlsAdvice(err); key != "" {
+		return keyError(key, "%s: %s. %s", attempt, err.Error(), advice) // not wrapped, since it may look transient
+	}
+
+	switch {
+	case Code(err) == 0:
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf(
 			"%s: %w: %w. Check database.hostname, database.port and that the server is running",
 			attempt, errUnreachable, err)))
-	case mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
+	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
 			"%s: the server refused user or password: %w. Check database.user and database.password; "+
+				"the account may require TLS or a certificate (database.ssl.mode, database.ssl.keystore); "+
 				"an anonymous user ''@'localhost' may stand in front of '%s'@'%%'", attempt, err, c.User))
 	}
 	return connectapi.ConfigError("database.user", fmt.Errorf("%s: %w", attempt, err))

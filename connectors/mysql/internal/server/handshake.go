@@ -76,6 +76,16 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Write ignores errors during the handshake. A server that refuses a certificate says so and closes the connection. The
+// next read returns that reason, or fails too.
+func (c *handshakeConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if c.isLimited {
+		return len(p), nil
+	}
+	return n, err
+}
+
 func (c *handshakeConn) Close() error {
 	c.timer.Stop()
 	return c.Conn.Close()

@@ -1,54 +1,206 @@
 package server
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"maps"
 	"net"
-	"os"
+	"regexp"
+	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// tls gives the settings of the modes that need it; nil: plain.
-func (c *Config) tls() (*tls.Config, error) {
-	switch c.SSLMode {
-	case "disabled", "disable", "preferred":
-		// preferred means encrypted when the server offers it; on a loopback or a server without it, plain.
-		if c.SSLMode != "preferred" || isLoopback(c.Host) {
-			return nil, nil
+const (
+	modeKey       = "database.ssl.mode"
+	caKey         = "database.ssl.ca"
+	truststoreKey = "database.ssl.truststore"
+	keystoreKey   = "database.ssl.keystore"
+)
+
+// tlsMode is how a connection is protected. Each mode promises more than the one before it.
+type tlsMode int
+
+const (
+	tlsDisabled tlsMode = iota
+	tlsPreferred
+	tlsRequired
+	tlsVerifyCA
+	tlsVerifyIdentity
+)
+
+// tlsModes contains MySQL's and MariaDB's names for the modes.
+var tlsModes = map[string]tlsMode{
+	"disabled":        tlsDisabled,
+	"disable":         tlsDisabled,
+	"preferred":       tlsPreferred,
+	"required":        tlsRequired,
+	"trust":           tlsRequired,
+	"verify_ca":       tlsVerifyCA,
+	"verify-ca":       tlsVerifyCA,
+	"verify_identity": tlsVerifyIdentity,
+	"verify-full":     tlsVerifyIdentity,
+}
+
+func (c *Config) mode() tlsMode {
+	return tlsModes[c.SSLMode]
+}
+
+// DriverTLSKeys matches the keys with which Java's drivers are asked for TLS.
+var DriverTLSKeys = regexp.MustCompile(`^(?:database|driver)\.((?i)useSSL|requireSSL|sslMode|verifyServerCertificate)$`)
+
+// ApplyDriverKeys raises SSLMode to what the DriverTLSKeys in a configuration ask for. It never lowers it.
+func (c *Config) ApplyDriverKeys(raw map[string]string) error {
+	for _, key := range slices.Sorted(maps.Keys(raw)) {
+		match := DriverTLSKeys.FindStringSubmatch(key)
+		if match == nil {
+			continue
 		}
-		return &tls.Config{InsecureSkipVerify: true}, nil // "preferred" verifies nothing, as MySQL defines it
-	case "required", "trust":
-		return &tls.Config{InsecureSkipVerify: true}, nil // as MySQL defines it
+
+		name := modeOfDriverKey(strings.ToLower(match[1]), strings.ToLower(strings.TrimSpace(raw[key])))
+		mode, isKnown := tlsModes[name]
+		switch {
+		case !isKnown:
+			return keyError(key, "%s=%s is not understood; use %s instead", key, raw[key], modeKey)
+		case mode > tlsDisabled && c.mode() == tlsDisabled:
+			return keyError(key, "%s=%s contradicts %s=%s; remove one of them", key, raw[key], modeKey, c.SSLMode)
+		case mode > c.mode():
+			c.SSLMode = name
+		}
 	}
-	t := &tls.Config{ServerName: c.Host, MinVersion: tls.VersionTLS12}
-	if c.CA != "" {
-		pem, err := os.ReadFile(c.CA)
+	return nil
+}
+
+// modeOfDriverKey returns the name of the mode that a key asks for. Both arguments are in lower case.
+func modeOfDriverKey(key, value string) string {
+	switch {
+	case value == "false" || value == "no":
+		return "disabled"
+	case key == "sslmode":
+		return value
+	case value != "true" && value != "yes":
+		return ""
+	case key == "verifyservercertificate":
+		return "verify_ca"
+	}
+	return "required"
+}
+
+// IgnoresAuthorities reports whether authorities are configured, although the mode verifies no certificate.
+func (c *Config) IgnoresAuthorities() bool {
+	return (c.CA != "" || c.Truststore != "") && c.mode() < tlsVerifyCA
+}
+
+// newTLSConfig returns nil if TLS is disabled. Files are read each time, so a renewed certificate needs no restart.
+func (c *Config) newTLSConfig() (config *tls.Config, err error) {
+	if c.mode() == tlsDisabled {
+		return nil, nil
+	}
+
+	config = &tls.Config{
+		ServerName:         c.Host,
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: c.mode() < tlsVerifyIdentity,
+	}
+	if c.mode() >= tlsVerifyCA {
+		if config.RootCAs, err = c.readAuthorities(); err != nil {
+			return nil, err
+		}
+	}
+	if c.mode() == tlsVerifyCA {
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			return verifyChain(state.PeerCertificates, config.RootCAs)
+		}
+	}
+
+	if c.Keystore != "" {
+		own, err := c.readClientCertificate()
 		if err != nil {
-			return nil, connectapi.ConfigError("database.ssl.ca", fmt.Errorf("reading the authority's certificate: %w", err))
+			return nil, err
 		}
-		t.RootCAs = x509.NewCertPool()
-		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, connectapi.ConfigError("database.ssl.ca", fmt.Errorf("%s holds no PEM certificate", c.CA))
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	}
+	return config, nil
+}
+
+// verifyChain verifies a server's certificate, except for its name.
+func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) error {
+	intermediates := x509.NewCertPool()
+	for _, certificate := range chain[1:] {
+		intermediates.AddCert(certificate)
+	}
+
+	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: intermediates}); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
+}
+
+// logInPreferringTLS logs in with TLS if the server offers it. Within one machine, where encryption only costs time, it
+// first tries without.
+func (c *Conn) logInPreferringTLS(ctx context.Context, config *tls.Config) error {
+	var refusal error
+	if isLoopback(c.cfg.Host) && c.cfg.Keystore == "" {
+		// An account that requires TLS is refused in the same way as a wrong password.
+		if refusal = c.logIn(ctx, nil); !isLoginRefused(refusal) && Code(refusal) != codeTLSRequired {
+			return refusal
 		}
 	}
-	if c.SSLMode == "verify_ca" || c.SSLMode == "verify-ca" {
-		roots := t.RootCAs
-		t.InsecureSkipVerify = true // the chain is verified below, the name is not, as the mode says
-		t.VerifyConnection = func(cs tls.ConnectionState) error {
-			inter := x509.NewCertPool()
-			for _, cert := range cs.PeerCertificates[1:] {
-				inter.AddCert(cert)
-			}
-			_, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: inter})
-			return err
-		}
+
+	switch err := c.logIn(ctx, config); {
+	case !isTLSNotOffered(err):
+		return err
+	case refusal != nil:
+		return refusal
 	}
-	return t, nil
+	return c.logIn(ctx, nil)
 }
 
 func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+func isTLSNotOffered(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "does not support TLS")
+}
+
+// go-mysql keeps only the text of most errors of TLS. These patterns match it.
+var (
+	certificateAlert = regexp.MustCompile(`remote error: tls: .*(certificate|error decrypting message)`)
+	negotiationError = regexp.MustCompile(`tls: .*(handshake failure|protocol version|security level|certificate)`)
+)
+
+// tlsAdvice returns the key to look at after an error of connecting, and what to do. Both are empty unless TLS has
+// failed in a way that another attempt would not mend.
+func (c *Config) tlsAdvice(err error) (key, advice string) {
+	_, isWrongHost := errors.AsType[x509.HostnameError](err)
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	trustKey := truststoreKey
+	if c.CA != "" {
+		trustKey = caKey
+	}
+
+	switch {
+	case isWrongHost:
+		return "database.hostname", "Use a name from the server's certificate, or set " + modeKey + "=verify_ca"
+	case isUntrusted:
+		return trustKey, "The server's certificate must be valid, and signed by an authority in " + trustKey
+	case isTLSNotOffered(err):
+		return modeKey, "Set ssl-cert and ssl-key in the server's configuration, or change " + modeKey
+	case Code(err) == codeTLSRequired:
+		return modeKey, "Set " + modeKey + "=required"
+	case certificateAlert.MatchString(err.Error()):
+		return keystoreKey, keystoreKey + " must have a valid certificate from an authority in the server's ssl-ca"
+	case negotiationError.MatchString(err.Error()):
+		return modeKey, "The server must offer TLS 1.2 with ECDHE, or TLS 1.3, unless " + modeKey + " is disabled"
+	}
+	return "", ""
+}
+
+func keyError(key, format string, args ...any) error {
+	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
 }
