@@ -64,9 +64,7 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 	if gtids := o.gtidText(); gtids != "" {
 		activity += ", GTIDs " + gtids
 	}
-	if host, ok := s.host.(interface{ ReportActivity(string) }); ok {
-		host.ReportActivity(activity)
-	}
+	s.host.ReportActivity(activity)
 }
 
 // count counts a problem. It logs the same warning at most once in ten minutes.
