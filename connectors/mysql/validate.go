@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,7 +40,6 @@ func validate(ctx context.Context, cfg Config) error {
 	c := &checker{settings: s, conn: conn}
 	c.checkLogSettings()
 	c.checkLogPrivileges(ctx)
-	c.checkLockPrivileges()
 	c.checkOperation()
 	c.checkSignalTable()
 	c.checkTables()
@@ -63,7 +63,8 @@ func checkReplicaID(s *settings, conn *server.Conn) error {
 
 	replicas, _ := conn.Replicas() // on MariaDB this needs a privilege that the user need not have
 	if host, isUsed := replicas[uint32(s.ServerID)]; isUsed && host != s.replicaName() {
-		return fmt.Errorf("another replica (%q) is connected with database.server.id=%d: %s", host, s.ServerID, ownReplicaIDAdvice)
+		return fmt.Errorf("another replica (%q) is connected with database.server.id=%d: %s",
+			host, s.ServerID, ownReplicaIDAdvice)
 	}
 	return nil
 }
@@ -132,21 +133,36 @@ func (c *checker) checkLogPrivileges(ctx context.Context) {
 			c.conn.Grant("REPLICATION CLIENT", "*.*"))
 	}
 
-	if _, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent}); server.IsDenied(err) {
+	_, err = c.conn.FingerprintAt(ctx, binlog.Position{File: end.File, Pos: binlog.FirstEvent})
+	if server.IsDenied(err) {
 		c.refuse("database.user", "the user may not read the log. Run: %s", c.conn.Grant("REPLICATION SLAVE", "*.*"))
+	} else if err != nil {
+		c.refuse("database.user", "reading the log over a second connection: %w", err)
 	}
 }
 
+// globalLockGrant matches a line of SHOW GRANTS that allows a lock on all tables.
+var globalLockGrant = regexp.MustCompile(`^GRANT .*(ALL PRIVILEGES|RELOAD|FLUSH_TABLES|LOCK TABLES).* ON \*\.\* TO `)
+
 // checkLockPrivileges only warns: taking the lock to try it would stop writers, and the snapshot may be over.
-func (c *checker) checkLockPrivileges() {
+func (c *checker) checkLockPrivileges(captured []schema.TableID) {
 	takesLock := c.LockingMode == "extended" || c.LockingMode != "none" && !c.conn.Dialect.IsMariaDB
 	if !c.ReadsRows || !takesLock {
 		return
 	}
 
 	grants, err := c.conn.Rows(1, "SHOW GRANTS")
-	isGranted := func(privilege string) bool { return strings.Contains(fmt.Sprint(grants), privilege) }
-	if c.succeeded(err) && !slices.ContainsFunc([]string{"ALL PRIVILEGES", "RELOAD", "FLUSH_TABLES", "LOCK TABLES"}, isGranted) {
+	allowsLock := func(row []string) bool { return globalLockGrant.MatchString(row[0]) }
+	if !c.succeeded(err) || slices.ContainsFunc(grants, allowsLock) {
+		return
+	}
+
+	var databases []string
+	for _, id := range captured {
+		databases = append(databases, id.Database)
+	}
+	isDenied := func(database string) bool { return !c.conn.MayLockTablesIn(database) }
+	if slices.ContainsFunc(slices.Compact(databases), isDenied) {
 		c.warn("database.user", "a snapshot will fail, because the user may not lock tables. "+
 			"Set snapshot.locking.mode=none, or run: %s", c.conn.Grant("RELOAD, LOCK TABLES", "*.*"))
 	}
@@ -161,11 +177,16 @@ func (c *checker) checkOperation() {
 			"Run: SET GLOBAL binlog_expire_logs_seconds=%d", seconds, 7*day)
 	}
 	if usesGTIDs, err := c.conn.UsesGTIDs(); c.succeeded(err) && !usesGTIDs {
-		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: set gtid_mode=ON")
+		c.warn(key, "the server has no GTIDs, so a failover needs a new snapshot: "+
+			"set gtid_mode=ON and enforce_gtid_consistency=ON in its configuration and restart it")
 	}
 	if c.variable("binlog_row_image") == "NOBLOB" {
 		c.warn(key, "BLOB and TEXT columns that an update does not change are sent as %s. "+
 			"Run: SET GLOBAL binlog_row_image=FULL", c.Placeholder)
+	}
+	if c.connection.IgnoresAuthorities() {
+		c.warn("database.ssl.mode", "the server's certificate is not verified, although authorities are configured: "+
+			"set database.ssl.mode to verify_ca or verify_identity")
 	}
 	if err := checkReplicaID(c.settings, c.conn); err != nil {
 		c.warn("database.server.id", "%v", err)
@@ -190,9 +211,19 @@ func (c *checker) checkSignalTable() {
 
 	database, name, _ := strings.Cut(c.SignalTable, ".")
 	id := schema.TableID{Database: database, Name: name}
-	if definition, err := c.conn.DefinitionOf(id); err != nil || len(definition.Table.Columns) < 3 {
-		c.warn("signal.data.collection", "the user sees no table %s with three columns. Run: CREATE TABLE %s "+
-			"(id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", id, server.QuoteTable(id))
+	definition, err := c.conn.DefinitionOf(id)
+
+	const key = "signal.data.collection"
+	switch table := server.QuoteTable(id); {
+	case server.IsDenied(err):
+		c.warn(key, "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT, INSERT, DELETE", table))
+	case server.IsMissing(err):
+		c.warn(key, "there is no table %s. Run: CREATE TABLE %s "+
+			"(id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", id, table)
+	case err != nil:
+		c.warn(key, "%v; the form is database.table", err)
+	case len(definition.Table.Columns) < 3:
+		c.warn(key, "table %s has %d columns, but needs three: id, type and data", id, len(definition.Table.Columns))
 	}
 }
 
@@ -202,6 +233,7 @@ func (c *checker) checkTables() {
 		return
 	}
 	c.checkIncludeLists(ids)
+	c.checkLockPrivileges(ids)
 
 	logsCascades, err := c.conn.LogsCascades()
 	c.succeeded(err)
@@ -264,7 +296,8 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 
 	switch {
 	case server.IsDenied(err):
-		c.refuse("database.user", "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT", server.QuoteTable(id)))
+		c.refuse("database.user", "the user may not read table %s. Run: %s",
+			id, c.conn.Grant("SELECT", server.QuoteTable(id)))
 		return ""
 	case server.IsMissing(err):
 		return ""

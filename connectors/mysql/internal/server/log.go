@@ -176,6 +176,13 @@ func (c *Conn) Replicas() (map[uint32]string, error) {
 
 // IsReplica reports whether the server replicates from another.
 func (c *Conn) IsReplica() (bool, error) {
+	if c.Dialect.IsMariaDB { // unlike the statement below, this needs no privilege, and counts named connections too
+		running, err := c.Row(2, "SHOW GLOBAL STATUS LIKE 'Slaves_running'")
+		if err != nil || toNumber(running[1]) > 0 {
+			return err == nil, err
+		}
+	}
+
 	rows, err := c.rowsOfEither(0, "SHOW REPLICA STATUS", "SHOW SLAVE STATUS")
 	return len(rows) > 0, err
 }

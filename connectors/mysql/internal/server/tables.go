@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -116,6 +118,13 @@ func (c *Conn) ChangesSince(ctx context.Context, from binlog.Position) (SchemaCh
 		return nil, fmt.Errorf("looking for schema changes after %s: %w", from, err)
 	}
 	return changes, nil
+}
+
+// MayLockTablesIn reports whether the user may lock the tables of a database. It tries one that does not exist, so no
+// writer has to wait.
+func (c *Conn) MayLockTablesIn(database string) bool {
+	err := c.Exec("LOCK TABLES "+QuoteName(database)+".penstock_no_such_table READ", "UNLOCK TABLES")
+	return Code(err) != mysql.ER_DBACCESS_DENIED_ERROR
 }
 
 // LogsCascades reports whether the server logs the rows that it changes because of foreign keys. MySQL does since 9.6.
