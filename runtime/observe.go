@@ -169,8 +169,8 @@ func (o *observer) reportWait(reason waiting.Reason, now time.Time) {
 	o.onWait(reason)
 }
 
-// reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by a
-// later update.
+// reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by
+// a later update.
 func (o *observer) reportActivity(text string, now time.Time) {
 	if now.Sub(o.activityReportedAt) < activityInterval {
 		return

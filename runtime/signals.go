@@ -18,8 +18,8 @@ const signalTopicKey = "signal.kafka.topic"
 // ErrTakesNoSignals means that a connector's class reads no signal topic.
 var ErrTakesNoSignals = errors.New("the connector takes no signals")
 
-// WriteSignal writes a record into the signal topic of a connector, whose configuration may hold references. It creates
-// the topic if needed.
+// WriteSignal writes a record into the signal topic of a connector, whose configuration may hold references. It
+// creates the topic if needed.
 func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value []byte) error {
 	class, err := r.plugins.Find(ctx, cfg["connector.class"])
 	if err != nil {

@@ -100,7 +100,7 @@ func (g generator) pattern(depth int) string {
 		if depth > 0 && g.IntN(3) == 0 {
 			out.WriteString(g.oneOf(`( (?: (?> (?= (?! (?-i: (?s:`) + g.pattern(depth-1) + ")")
 		} else {
-			out.WriteString(g.oneOf(`a a b B . é \w \S \d [ab] [^a] [\w&&[^b]] \p{Lower} \Qa\E ^ $ (?<=a) (?<![ab]b?)`))
+			out.WriteString(g.oneOf(`a b B . é \w \S \d [ab] [^a] [\w&&[^b]] \p{Lower} \Qa\E ^ $ (?<=a) (?<![ab]b?)`))
 		}
 
 		if g.IntN(2) == 0 {

@@ -76,8 +76,8 @@ func (c *handshakeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write ignores errors during the handshake. A server that refuses a certificate says so and closes the connection. The
-// next read returns that reason, or fails too.
+// Write ignores errors during the handshake. A server that refuses a certificate says so and closes the connection.
+// The next read returns that reason, or fails too.
 func (c *handshakeConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	if c.isLimited {

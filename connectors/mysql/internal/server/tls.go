@@ -51,7 +51,7 @@ func (c *Config) mode() tlsMode {
 }
 
 // DriverTLSKeys matches the keys with which Java's drivers are asked for TLS.
-var DriverTLSKeys = regexp.MustCompile(`^(?:database|driver)\.((?i)useSSL|requireSSL|sslMode|verifyServerCertificate)$`)
+var DriverTLSKeys = regexp.MustCompile(`^(database|driver)\.((?i)useSSL|requireSSL|sslMode|verifyServerCertificate)$`)
 
 // ApplyDriverKeys raises SSLMode to what the DriverTLSKeys in a configuration ask for. It never lowers it.
 func (c *Config) ApplyDriverKeys(raw map[string]string) error {
@@ -61,7 +61,7 @@ func (c *Config) ApplyDriverKeys(raw map[string]string) error {
 			continue
 		}
 
-		name := modeOfDriverKey(strings.ToLower(match[1]), strings.ToLower(strings.TrimSpace(raw[key])))
+		name := modeOfDriverKey(strings.ToLower(match[2]), strings.ToLower(strings.TrimSpace(raw[key])))
 		mode, isKnown := tlsModes[name]
 		switch {
 		case !isKnown:
@@ -140,8 +140,8 @@ func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	return nil
 }
 
-// logInPreferringTLS logs in with TLS if the server offers it. Within one machine, where encryption only costs time, it
-// first tries without.
+// logInPreferringTLS logs in with TLS if the server offers it. Within one machine, where encryption only costs time,
+// it first tries without.
 func (c *Conn) logInPreferringTLS(ctx context.Context, config *tls.Config) error {
 	var refusal error
 	if isLoopback(c.cfg.Host) && c.cfg.Keystore == "" {
