@@ -128,7 +128,7 @@ func (r *Reader) Bool() bool {
 		return false
 	}
 	if b[0] > 1 {
-		r.fail("a boolean that is neither 0 nor 1 ends")
+		r.fail("a boolean that is neither 0 nor 1")
 	}
 	return b[0] == 1
 }

@@ -57,7 +57,7 @@ func Open(o Options) (*DB, error) {
 	}
 
 	logger := &pebbleLogger{log: o.Log}
-	disk := &diskState{onChange: o.OnFailing, giveReserve: o.GiveReserve, quit: make(chan struct{})}
+	disk := &diskState{onChange: o.OnFailing, releaseReserve: o.GiveReserve, quit: make(chan struct{})}
 	p, err := pebble.Open(o.Dir, pebbleOptions(&o, logger, disk))
 	if pebble.IsCorruptionError(err) {
 		err = newDamageError(o.Dir, err)

@@ -17,10 +17,10 @@ const retryPause = 250 * time.Millisecond
 // diskState knows whether the index can be flushed to disk. While it can't, the index grows in memory up to a limit,
 // and then writing to it blocks. So the store refuses appends as soon as onChange reports an error.
 type diskState struct {
-	onChange    func(error)
-	giveReserve func() bool // frees the disk space that is kept for a full disk; false if there is none
-	isFailing   atomic.Bool
-	mu          sync.Mutex // keeps calls of onChange in order
+	onChange       func(error)
+	releaseReserve func() bool // frees the disk space that is kept for a full disk; false if there is none
+	isFailing      atomic.Bool
+	mu             sync.Mutex // keeps calls of onChange in order
 
 	quit     chan struct{}
 	quitOnce sync.Once
@@ -29,7 +29,7 @@ type diskState struct {
 // outOfSpace is called by Pebble's file system when a write finds no space. Pebble's writes wait until it returns. Then
 // the failed one is tried again once.
 func (s *diskState) outOfSpace() {
-	if s.giveReserve == nil || !s.giveReserve() {
+	if s.releaseReserve == nil || !s.releaseReserve() {
 		s.pause()
 	}
 }

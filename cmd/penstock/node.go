@@ -62,7 +62,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 
 	n := &node{settings: s, log: log, levels: levels, metrics: prometheus.NewRegistry()}
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", "30s")); err != nil {
+	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", defaultShutdownTimeout)); err != nil {
 		return fmt.Errorf("shutdown.timeout: %w", err)
 	}
 	if err := n.readRESTConfig(); err != nil {
@@ -101,7 +101,7 @@ func (n *node) close() error {
 }
 
 func (n *node) startBroker(ctx context.Context) error {
-	listeners, err := broker.ParseListeners(n.settings.get("broker.listeners", "127.0.0.1:9092"))
+	listeners, err := broker.ParseListeners(n.settings.get("broker.listeners", defaultBrokerListeners))
 	if err != nil {
 		return fmt.Errorf("broker.listeners: %w", err)
 	}
@@ -116,7 +116,7 @@ func (n *node) startBroker(ctx context.Context) error {
 	delete(brokerSettings, "advertised.listeners")
 
 	n.broker, err = broker.Open(broker.Config{
-		DataDir:             n.settings.get("data-dir", "penstock-data"),
+		DataDir:             n.settings.get("data-dir", defaultDataDir),
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
 		Settings:            brokerSettings,

@@ -28,16 +28,18 @@ func (s *settings) print(w io.Writer, p parts) error {
 		if v, isGiven := given[key]; isGiven {
 			value, origin = v, s.origins[key]
 		}
-		_, hasDefault := defaults[key]
-		hasMadeWorker := key == "join" && s.hasJoined
+		_, isKnown := defaults[key]
+		wasReadByJoin := key == "join" && s.hasJoined
 		isOfConverter := p.worker && slices.Contains(converterKeys, key)
-		if !hasDefault && !hasMadeWorker && !isOfConverter && !hasOpenPrefix(key) {
+		if !isKnown && !wasReadByJoin && !isOfConverter && !hasOpenPrefix(key) {
 			origin += ", and nothing reads it"
 		}
 
 		text := fmt.Sprintf("# from %s\n%s=%s\n", origin, key, escaper.Replace(value))
+
+		// The output may be used as a configuration. A converter in it would then replace the one that the group uses.
 		isConverter := key == "key.converter" || key == "value.converter"
-		if isConverter && len(s.withPrefix(key)) == 0 { // a value would change the format of records
+		if isConverter && len(s.withPrefix(key)) == 0 {
 			text = fmt.Sprintf("# %s is the one that the group recorded at its first start\n", key)
 		}
 		if _, err := io.WriteString(w, text); err != nil {
@@ -52,17 +54,17 @@ func defaultValues(p parts) map[string]string {
 	defaults := map[string]string{
 		"log.level":        "info",
 		"log.format":       "text",
-		"shutdown.timeout": "30s",
+		"shutdown.timeout": defaultShutdownTimeout,
 	}
 
 	if p.broker {
-		defaults["data-dir"] = "penstock-data"
+		defaults["data-dir"] = defaultDataDir
 		defaults["listeners"] = "" // of /health and /metrics; none by default
 		defaults["response.http.headers.config"] = ""
 		defaults["access.control.allow.origin"] = ""
 		defaults["access.control.allow.methods"] = ""
 		defaults[providers.KeyPrefix] = ""
-		defaults["broker.listeners"] = "127.0.0.1:9092"
+		defaults["broker.listeners"] = defaultBrokerListeners
 		defaults["broker.advertised.listeners"] = ""
 		for _, key := range broker.Keys {
 			defaults["broker."+key.Name] = key.Default

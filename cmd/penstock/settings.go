@@ -24,6 +24,12 @@ type settings struct {
 	hasJoined bool // join was called, so this server runs only a worker
 }
 
+const (
+	defaultShutdownTimeout = "30s"
+	defaultBrokerListeners = "127.0.0.1:9092"
+	defaultDataDir         = "penstock-data"
+)
+
 // envPrefix begins the names of environment variables that set keys: PENSTOCK_PLUGIN_PATH sets plugin.path.
 const envPrefix = "PENSTOCK_"
 
