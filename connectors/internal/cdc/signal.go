@@ -193,7 +193,8 @@ func NewSignalCursor() SignalCursor {
 func (c *SignalCursor) IsNew(s *TopicSignal) bool {
 	last := c.lastIn(s.mark.Partition)
 	if last == nil {
-		return s.mark.Millis >= c.Since
+		hasNoTime := s.mark.Millis <= 0
+		return hasNoTime || s.mark.Millis >= c.Since
 	}
 
 	// A later time at an earlier offset means that the topic was deleted and created again.

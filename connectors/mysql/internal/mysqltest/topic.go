@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -30,6 +31,7 @@ func (c *Connector) DeleteTopic(topic string) {
 func (c *Connector) appendRaw(topic string, key, value []byte) {
 	c.topics[topic] = append(c.topics[topic], connectapi.Record{
 		Topic:  topic,
+		Time:   time.Now(),
 		Offset: int64(len(c.topics[topic])),
 		Key:    connectapi.NewValue(connectapi.OptionalBytesSchema, bytes.Clone(key)),
 		Value:  connectapi.NewValue(connectapi.OptionalBytesSchema, bytes.Clone(value)),
