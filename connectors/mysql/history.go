@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -27,6 +28,8 @@ type history struct {
 	out    *cdc.Writer
 	offset *offset
 	length int // of the current chain
+
+	ignoresGTIDs bool
 }
 
 const (
@@ -53,7 +56,13 @@ func newHistory(s *settings, out *cdc.Writer, o *offset) *history {
 			"retention.bytes": "-1",
 		},
 	}
-	return &history{prefix: s.Prefix, route: route, out: out, offset: o}
+	return &history{
+		prefix:       s.Prefix,
+		route:        route,
+		out:          out,
+		offset:       o,
+		ignoresGTIDs: s.IgnoresGTIDs,
+	}
 }
 
 // add appends a record to the chain. Unless the record has a position, it gets that of the offset.
@@ -111,7 +120,7 @@ func (h *history) load(ctx context.Context, host connectapi.SourceContext, conn 
 		if err != nil || record.Server != h.prefix {
 			return err
 		}
-		if chain == nil && h.isAfterOffset(record.Position, conn) {
+		if chain == nil && h.isAfterOffset(record, value, conn) {
 			return nil
 		}
 
@@ -169,14 +178,22 @@ func (h *history) visit(
 	return nil
 }
 
-// isAfterOffset reports whether the log has the statement of a record after the offset.
-func (h *history) isAfterOffset(position offsetFields, conn *server.Conn) bool {
+// isAfterOffset reports whether the statement of a record is read again when the log is followed from the offset.
+func (h *history) isAfterOffset(record *schema.Record, value []byte, conn *server.Conn) bool {
+	position := offsetFields(record.Position)
 	gtids, err := conn.ParseGTIDs(position.text("gtids"))
-	hasGTIDs := err == nil && !gtids.IsEmpty() && h.offset.gtids != nil
+	hasGTIDs := err == nil && !gtids.IsEmpty() && h.offset.gtids != nil && !h.ignoresGTIDs
+	isFromFirstConnector := bytes.Contains(value, []byte(`"penstockType"`))
 
-	// The GTIDs of a record may lack that of its own statement, so equal ones do not decide.
-	if hasGTIDs && !h.offset.gtids.Equal(gtids) {
+	switch {
+	case hasGTIDs && !h.offset.gtids.Equal(gtids):
 		return !h.offset.gtids.Contain(gtids)
+	case hasGTIDs && !isFromFirstConnector:
+		// The GTIDs of a statement from the log lack its own. Those of a snapshot are complete.
+		return record.DDL != "" && position.text("snapshot") == "" && position.number("server_id") != 0
+	case position.number("event") > 0 && position.text("snapshot") == "":
+		// Debezium has noted the start of the statement's transaction.
+		return !position.position().IsBefore(h.offset.position)
 	}
 	return h.offset.position.IsBefore(position.position())
 }

@@ -63,6 +63,12 @@ func (p partialTransaction) covers(event, row int) bool {
 	return event < p.Events || event == p.Events && row < p.Rows
 }
 
+// mayEndWithin reports whether only some records of a row may have been sent. Debezium gives the same offset to a
+// delete, its tombstone, and the create that follows if a key has changed.
+func (p partialTransaction) mayEndWithin(event, row int) bool {
+	return p.IsFromDebezium && event == p.Events && row == p.Rows-1
+}
+
 // isInFirstSnapshot reports whether the first snapshot has begun and is not finished.
 func (o *offset) isInFirstSnapshot() bool {
 	return len(o.snapshotJobs) > 0 && o.snapshotJobs[0].SignalID == ""
@@ -184,13 +190,11 @@ func (o *offset) decodeDebezium(fields offsetFields) {
 	o.hasUnfinishedSnapshot = (snapshot == "true" || snapshot == "INITIAL") && fields.text("snapshot_completed") != "true"
 	o.hasUnfinishedIncremental = snapshot == "BLOCKING" || fields.text("incremental_snapshot_collections") != ""
 
-	if rows := fields.number("row"); rows > 0 {
-		o.Partial = partialTransaction{
-			File:           o.position.File,
-			Pos:            o.position.Pos,
-			Events:         int(fields.number("event")),
-			Rows:           int(rows),
-			IsFromDebezium: true,
-		}
+	o.Partial = partialTransaction{
+		File:           o.position.File,
+		Pos:            o.position.Pos,
+		Events:         int(fields.number("event")),
+		Rows:           int(fields.number("row")),
+		IsFromDebezium: true,
 	}
 }

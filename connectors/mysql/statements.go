@@ -29,7 +29,9 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 
 	switch query.Kind {
 	case schema.Truncate:
-		return s.handleTruncate(query.Statement)
+		if !s.wasSentByDebezium() {
+			return s.handleTruncate(query.Statement)
+		}
 	case schema.Definition:
 		if err := s.warnOfSideEffects(query.Statement); err != nil {
 			return err
@@ -65,6 +67,14 @@ func (s *sender) lookUpCopyOfTemporary(ctx context.Context, query binlog.Query) 
 	return table, err
 }
 
+// wasSentByDebezium reports whether Debezium has stopped after it sent a record for the transaction's statement. The
+// GTIDs of such an offset lack that of the statement, so the statement is read again.
+func (s *sender) wasSentByDebezium() bool {
+	stop := s.offset.Partial
+	isAtEnd := binlog.Position{File: stop.File, Pos: stop.Pos} == s.commit.End
+	return stop.IsFromDebezium && (isAtEnd || s.sent.Events > 0)
+}
+
 // handleUnloggedRows handles a statement that was logged in place of the rows that it has changed.
 func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) error {
 	if !s.wantsRows {
@@ -94,6 +104,10 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 }
 
 func (s *sender) handleTruncate(statement *schema.Statement) error {
+	if !s.conn.Dialect.IsMariaDB { // MySQL logs no BEGIN for it, so Debezium names no transaction
+		s.out.AbandonTransaction()
+	}
+
 	for _, id := range statement.Tables {
 		if !s.wantsRows || !s.settings.captures(id) {
 			continue
@@ -162,9 +176,15 @@ func (s *sender) handleDefinition(query binlog.Query) {
 		}
 	}
 
-	s.publishStatement(s.origin, query.Statement, record.Changes)
+	if !s.wasSentByDebezium() {
+		s.publishStatement(s.origin, query.Statement, record.Changes)
+	} else if len(record.Changes) > 1 && len(query.Tables) > 0 { // its records have the same offset
+		s.publishStatement(s.origin, query.Statement, record.Changes[1:])
+	}
+
 	if len(record.Changes) > 0 || len(record.Databases) > 0 {
 		after := offset{position: s.commit.End, gtids: s.offset.gtids, seconds: int64(s.commit.Seconds)}
+		after.serverID = s.commit.ServerID
 		record.Position = after.logFields()
 		s.history.add(record)
 	}

@@ -140,7 +140,7 @@ func (s *sender) handleEvent(ctx context.Context, index int, e *binlog.Event) er
 		return s.handleRows(ctx, index, e)
 	case e.Type == replication.TABLE_MAP_EVENT:
 		return s.handleTableMap(e)
-	case e.IsQuery() && index >= s.sent.Events:
+	case e.IsQuery() && (index >= s.sent.Events || s.sent.IsFromDebezium):
 		return s.handleQuery(ctx, index, e)
 	case e.IsAnnotation():
 		s.handleAnnotation(index, e)
@@ -275,6 +275,8 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 			After:      after,
 			Source:     s.sourceData,
 			IsRepeated: s.sent.covers(index, row),
+
+			MayBeUnfinished: s.sent.mayEndWithin(index, row),
 		}
 		s.addChange(&change)
 

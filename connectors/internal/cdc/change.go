@@ -23,6 +23,9 @@ type Change struct {
 
 	// IsRepeated marks a change that was sent before a restart in the middle of its transaction. It is only counted.
 	IsRepeated bool
+
+	// MayBeUnfinished marks a repeated change of which only the first record was sent for certain. The others are added.
+	MayBeUnfinished bool
 }
 
 // OperationOf returns the operation of a change in the log.
@@ -56,22 +59,21 @@ func (w *Writer) addKeyChange(c *Change) {
 		return &header{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}
 	}
 
-	if !w.isSkipped[Delete] {
-		deleted := *c
-		deleted.Operation, deleted.After = Delete, nil
-		w.addEvent(&deleted, keyHeader("__debezium.newkey", c.After))
-	}
-	if !w.isSkipped[Create] {
-		created := *c
-		created.Operation, created.Before = Create, nil
-		w.addEvent(&created, keyHeader("__debezium.oldkey", c.Before))
-	}
+	// As in Debezium, both count as an update for skipped.operations.
+	deleted := *c
+	deleted.Operation, deleted.After = Delete, nil
+	w.addEvent(&deleted, keyHeader("__debezium.newkey", c.After))
+
+	created := *c
+	created.Operation, created.Before = Create, nil
+	created.IsRepeated = c.IsRepeated && !c.MayBeUnfinished
+	w.addEvent(&created, keyHeader("__debezium.oldkey", c.Before))
 }
 
 func (w *Writer) addEvent(c *Change, h *header) {
 	t, b := c.Table, w.current
 	w.countEvent(c)
-	if c.IsRepeated {
+	if c.IsRepeated && !c.MayBeUnfinished {
 		return
 	}
 
@@ -93,7 +95,9 @@ func (w *Writer) addEvent(c *Change, h *header) {
 	data = w.transaction.appendBlock(data, t)
 	data = connectapi.AppendBytes(data, []byte{byte(c.Operation)})
 	event.value = b.extend(append(data, b.times...))
-	b.records = append(b.records, event)
+	if !c.IsRepeated {
+		b.records = append(b.records, event)
+	}
 
 	if c.Operation == Delete && w.settings.SendsTombstones && t.HasKey() {
 		b.records = append(b.records, record{route: t.tombstones, key: event.key, header: h})
