@@ -157,7 +157,10 @@ func (w *snapshotWriter) addRow(ctx context.Context, c *chunk, row *cdc.Row) err
 			mark = "first"
 		}
 	default:
-		w.sendHeldRow("last_in_data_collection")
+		if w.heldMark != "first" {
+			w.heldMark = "last_in_data_collection"
+		}
+		w.sendHeldRow(w.heldMark)
 		mark = "first_in_data_collection"
 	}
 

@@ -17,6 +17,7 @@ import (
 type definitions struct {
 	tables    []server.Definition
 	databases map[string]string // their character sets
+	locales   server.Locales
 
 	// changed are the tables that have changed since that position. They are missing from tables.
 	changed []schema.TableID
@@ -31,6 +32,9 @@ func (t *task) readDefinitions(
 		return d, err
 	}
 	if d.databases, err = t.conn.Databases(); err != nil {
+		return d, err
+	}
+	if d.locales, err = t.conn.Locales(); err != nil {
 		return d, err
 	}
 

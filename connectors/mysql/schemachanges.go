@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -28,9 +29,32 @@ func (t *task) publishStatement(from origin, statement *schema.Statement, change
 		if change.IsForgotten {
 			t.publishSchemaChange(from, statement.Text)
 		} else {
-			t.publishSchemaChange(from, statement.Text, change)
+			t.publishSchemaChange(from, statementFor(change, statement), change)
 		}
 	}
+}
+
+var (
+	dropTablePrefix   = regexp.MustCompile(`^DROP TABLE (IF EXISTS )?`) // the server writes this statement itself
+	renameTablePrefix = regexp.MustCompile(`(?is)^\s*(/\*.*?\*/\s*)*RENAME\s`)
+)
+
+// statementFor returns the part of a statement that has made one change. As in Debezium, a consumer that runs the
+// statements of all events drops or renames each table once.
+func statementFor(change schema.Change, statement *schema.Statement) string {
+	if prefix := dropTablePrefix.FindString(statement.Text); prefix != "" {
+		return prefix + server.QuoteTable(change.ID)
+	}
+
+	from, to := change.PreviousID, change.ID
+	renamesSeveral := len(statement.Tables) > 2 && renameTablePrefix.MatchString(statement.Text)
+	switch {
+	case !renamesSeveral || from.Name == "":
+		return statement.Text
+	case from.Database == to.Database:
+		return "RENAME TABLE " + server.QuoteName(from.Name) + " TO " + server.QuoteName(to.Name)
+	}
+	return "RENAME TABLE " + server.QuoteTable(from) + " TO " + server.QuoteTable(to)
 }
 
 // publishDefinitions sends statements that would create the tables of a first snapshot to the schema change topic.
@@ -38,6 +62,8 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 	publish := func(id schema.TableID, sql string, changes ...schema.Change) {
 		t.publishSchemaChange(snapshotOrigin(id, v.position, "true"), sql, changes...)
 	}
+
+	publish(schema.TableID{}, v.definitions.locales.Server)
 
 	byDatabase := map[string][]server.Definition{}
 	for _, definition := range v.definitions.tables {
@@ -53,7 +79,7 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 	for _, database := range slices.Sorted(maps.Keys(byDatabase)) {
 		id, name := schema.TableID{Database: database}, server.QuoteName(database)
 		publish(id, "DROP DATABASE IF EXISTS "+name)
-		publish(id, "CREATE DATABASE "+name+" CHARSET "+v.definitions.databases[database])
+		publish(id, "CREATE DATABASE "+name+v.definitions.locales.Databases[database])
 		publish(id, "USE "+name)
 
 		for _, definition := range byDatabase[database] {
@@ -69,7 +95,8 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 
 func (t *task) publishSchemaChange(from origin, sql string, changes ...schema.Change) {
 	s, database := t.settings, from.table.Database
-	if !s.SendsSchemaChanges || !s.capturesDatabase(database) {
+	isAboutServer := database == "" && from.snapshot != ""
+	if !s.SendsSchemaChanges || !isAboutServer && !s.capturesDatabase(database) {
 		return
 	}
 	if s.OnlyCapturedTables && from.table.Name != "" && !s.captures(from.table) {
@@ -78,7 +105,7 @@ func (t *task) publishSchemaChange(from origin, sql string, changes ...schema.Ch
 
 	value := t.source.encode(from)
 	value = connectapi.AppendInt(value, time.Now().UnixMilli())
-	value = appendOptionalString(value, database)
+	value = connectapi.AppendString(connectapi.AppendNotNull(value), database)
 	value = connectapi.AppendNull(value) // schemaName
 	value = appendOptionalString(value, sql)
 	value = schema.AppendTableChanges(value, changes, s.SendsComments)

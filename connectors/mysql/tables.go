@@ -131,11 +131,18 @@ func describeColumn(column *schema.Column, columnSchema *connectapi.Schema) cdc.
 		TypeName: column.TypeName(),
 		Length:   column.Length,
 		Scale:    column.Scale,
-		Comment:  columnSchema.Doc(),
 		IsText:   columnSchema.Type() == connectapi.TypeString,
 	}
 
+	if columnSchema.Doc() == column.Comment { // with include.schema.comments
+		described.Comment = column.Comment
+	}
+
 	switch column.Type {
+	case "enum": // Debezium counts one character for each label, and the commas of a set
+		described.Length = 1
+	case "set":
+		described.Length = 2*len(column.Labels) - 1
 	case "time", "datetime", "timestamp": // Debezium calls the digits of the fraction their length
 		described.IsText, described.Scale = false, schema.NoLength
 		if column.Scale > 0 {

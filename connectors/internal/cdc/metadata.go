@@ -25,7 +25,7 @@ type metadataRoutes struct {
 }
 
 func newMetadataRoutes(s *Settings) metadataRoutes {
-	tableCount := connectapi.NewStruct("event.collection").Version(1).
+	tableCount := connectapi.NewStruct("event.collection").Version(1).Optional().
 		Field("data_collection", connectapi.StringSchema).
 		Field("event_count", connectapi.Int64Schema).
 		MustBuild()
@@ -124,7 +124,8 @@ func (w *Writer) addTransactionRecord(status string) {
 		value = connectapi.AppendInt(connectapi.AppendNotNull(value), t.events)
 		value = connectapi.AppendBlock(connectapi.AppendNotNull(value), len(t.byTable))
 		for _, table := range slices.Sorted(maps.Keys(t.byTable)) {
-			value = connectapi.AppendInt(connectapi.AppendString(value, table), t.byTable[table])
+			value = connectapi.AppendString(connectapi.AppendNotNull(value), table)
+			value = connectapi.AppendInt(value, t.byTable[table])
 		}
 		value = connectapi.AppendEnd(value)
 	}

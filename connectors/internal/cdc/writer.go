@@ -171,7 +171,8 @@ func (w *Writer) fill(batch *connectapi.Batch, b *buffer) error {
 
 	for i := range b.records {
 		r := &b.records[i]
-		if r.header == nil && w.context == nil {
+		hasContext := w.context != nil && r.route != w.routes.heartbeats && r.route != w.routes.transactions
+		if r.header == nil && !hasContext {
 			batch.AppendEncoded(r.route, b.millis, r.key, r.value, connectapi.Headers{})
 		} else if err := w.appendWithHeaders(batch, r, b.millis); err != nil {
 			return err

@@ -161,13 +161,8 @@ func nilIfEmpty(s string) *string {
 // AppendTableChanges appends changes as the value of a struct's field that has [TableChangesSchema].
 func AppendTableChanges(dst []byte, changes []Change, withComments bool) []byte {
 	return appendArray(dst, changes, func(dst []byte, change Change) []byte {
-		id := quoteID(change.ID)
-		if change.PreviousID != (TableID{}) {
-			id = quoteID(change.PreviousID) + "," + id
-		}
-
 		dst = connectapi.AppendString(dst, change.Type.String())
-		dst = connectapi.AppendString(dst, id)
+		dst = connectapi.AppendString(dst, quoteID(change.ID))
 
 		t := change.Table
 		if t != nil && !withComments {

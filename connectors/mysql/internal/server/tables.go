@@ -26,6 +26,28 @@ func (c *Conn) Databases() (map[string]string, error) {
 	return charsets, nil
 }
 
+// Locales contains SQL for the default character sets and collations.
+type Locales struct {
+	Server    string            // a SET statement
+	Databases map[string]string // what follows the name in CREATE DATABASE
+}
+
+// Locales returns the defaults of the server and of its databases.
+func (c *Conn) Locales() (Locales, error) {
+	rows, err := c.Rows(5, "SELECT @@character_set_server, @@collation_server, "+
+		"schema_name, default_character_set_name, default_collation_name FROM information_schema.schemata")
+	if err != nil {
+		return Locales{}, fmt.Errorf("reading the collations of databases: %w", err)
+	}
+
+	locales := Locales{Databases: map[string]string{}}
+	for _, row := range rows {
+		locales.Server = fmt.Sprintf("SET character_set_server=%s, collation_server=%s", row[0], row[1])
+		locales.Databases[row[2]] = fmt.Sprintf(" CHARSET %s COLLATE %s", row[3], row[4])
+	}
+	return locales, nil
+}
+
 // Tables returns the wanted tables, sorted by name. Views and sequences are not tables.
 func (c *Conn) Tables(isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
 	return c.list("'BASE TABLE', 'SYSTEM VERSIONED'", isWanted)

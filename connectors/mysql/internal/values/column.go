@@ -151,6 +151,8 @@ func (c *column) resolveType() (err error) {
 		c.digits = min(c.digits, maxTimeDigits)
 	case enumFamily, setFamily:
 		c.Labels = validLabels(c.Labels)
+	case geometryFamily:
+		c.IsNullable = c.IsNullable || c.Type != "point" // Debezium's schema Geometry is always optional
 	case textFamily:
 		if c.Charset == "binary" {
 			c.family = binaryFamily
@@ -203,6 +205,9 @@ func (c *column) standardSchema() *connectapi.Builder {
 		return connectapi.NewArray(connectapi.Float32Schema).Name("io.debezium.data.FloatVector").Version(1)
 	}
 
+	if c.Type == "uuid" {
+		return types.Semantic(connectapi.TypeString, "data.Uuid")
+	}
 	if c.family == jsonFamily || c.IsJSON {
 		return types.Semantic(connectapi.TypeString, "data.Json")
 	}
@@ -237,14 +242,14 @@ func (c *column) dateSchema() *connectapi.Builder {
 
 func (c *column) geometrySchema() *connectapi.Builder {
 	if c.Type == "point" {
-		return types.Semantic(connectapi.TypeStruct, "data.geometry.Point").
+		return types.Semantic(connectapi.TypeStruct, "data.geometry.Point").Doc("Geometry (POINT)").
 			Field("x", connectapi.Float64Schema).
 			Field("y", connectapi.Float64Schema).
 			Field("wkb", connectapi.OptionalBytesSchema).
 			Field("srid", connectapi.OptionalInt32Schema)
 	}
 
-	return types.Semantic(connectapi.TypeStruct, "data.geometry.Geometry").
+	return types.Semantic(connectapi.TypeStruct, "data.geometry.Geometry").Doc("Geometry").
 		Field("wkb", connectapi.BytesSchema).
 		Field("srid", connectapi.OptionalInt32Schema)
 }

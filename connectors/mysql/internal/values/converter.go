@@ -200,7 +200,10 @@ func (z *zeroDateConverter) apply(c *column) (_ *connectapi.Builder, err error) 
 		c.Default = schema.Default{Kind: schema.StringDefault, Text: "0000-00-00"}
 	}
 
-	// As in Debezium, neither the mode nor the precision counts: a DATETIME is always in milliseconds.
-	c.modes.time, c.digits = types.TimeAdaptiveMicroseconds, types.ShortestFraction
+	// As in Debezium, the mode does not count, and a TIMESTAMP has no zeros at the end of its fraction.
+	c.modes.time = types.TimeAdaptiveMicroseconds
+	if c.Type == "timestamp" {
+		c.digits = types.ShortestFraction
+	}
 	return c.dateSchema(), nil
 }
