@@ -1,0 +1,121 @@
+package oracle
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/mysql"
+	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+var runsSlowTests = os.Getenv("PENSTOCK_SLOW") == "1"
+
+func TestMain(m *testing.M) {
+	testenv.Main(m)
+}
+
+func TestAgainstDebezium(t *testing.T) {
+	seed, scriptsPerFlavor := testenv.Seed(t), 10
+	if runsSlowTests {
+		scriptsPerFlavor = 150
+	}
+
+	for f, flavor := range mysqltest.Flavors {
+		t.Run(string(flavor), func(t *testing.T) {
+			t.Parallel()
+			debezium, server := startDebezium(t, flavor), startServer(t, flavor)
+
+			records := 0
+			for i := range scriptsPerFlavor {
+				v := variants[i%len(variants)]
+				t.Run(fmt.Sprintf("%03d-%s", i, v.name), func(t *testing.T) {
+					script := newScript(t, server, seed+uint64(2*i+f))
+					script.avoid(v.avoids...)
+					records += compareScript(script, debezium, newConnector(t, server, v.config))
+				})
+			}
+			t.Logf("compared %d records", records)
+		})
+	}
+}
+
+// compareScript lets both connectors read a script, and returns how many records it has compared.
+func compareScript(s *script, debezium *debezium, ours *mysqltest.Connector) int {
+	s.fill()
+	theirs := debezium.startTask(s.t, ours.Config)
+	theirs.readUntil(record.endsSnapshot)
+	ours.Start()
+	awaitEndRow(s.t, ours, 1)
+
+	s.change(25)
+	theirs.readUntil(record.endsScript)
+	records := awaitEndRow(s.t, ours, 2)
+
+	return compare(s.t, ours.Config, withoutExtraRecords(theirs.records, 0), describeRecords(s.t, records))
+}
+
+// startServer starts a server that logs the statements for include.query.
+func startServer(t *testing.T, flavor mysqltest.Flavor, args ...string) *mysqltest.Server {
+	if flavor == mysqltest.MySQL {
+		args = append(args, "--binlog-rows-query-log-events=ON")
+	}
+
+	server := mysqltest.StartServer(t, flavor, args...)
+	server.Exec(t, "DROP DATABASE "+mysqltest.MarkerDatabase) // scripts mark their end in a way that Debezium sees, too
+	return server
+}
+
+var connectorClasses = map[mysqltest.Flavor]string{
+	mysqltest.MySQL:   "io.debezium.connector.mysql.MySqlConnector",
+	mysqltest.MariaDB: "io.debezium.connector.mariadb.MariaDbConnector",
+}
+
+// newConnector returns our connector with a configuration that also works for Debezium.
+func newConnector(t *testing.T, server *mysqltest.Server, config map[string]string) *mysqltest.Connector {
+	definition, err := mysql.Source.Definition()
+	must(t, err)
+
+	connector := mysqltest.NewConnector(t, definition, server, map[string]string{
+		"name":                   "oracle",
+		"connector.class":        connectorClasses[server.Flavor],
+		"database.password":      "",
+		"include.schema.changes": "true",
+
+		// The defaults of these differ.
+		"extended.headers.enabled": "false",
+		"enable.time.adjuster":     "false",
+	})
+	maps.Copy(connector.Config, config)
+
+	if converters := config["converters"]; converters != "" && server.Flavor == mysqltest.MariaDB {
+		connector.Config["converters"] = strings.TrimSuffix(converters, ",zero") // Debezium 3.5 does not have it
+	}
+	return connector
+}
+
+// awaitEndRow returns the records of our connector up to the one for a row of the end table.
+func awaitEndRow(t *testing.T, connector *mysqltest.Connector, id int32) []mysqltest.Record {
+	isEnd := func(r mysqltest.Record) bool { return mysqltest.Field(r.Value, "after", "id") == id }
+	must(t, connector.Await(func() bool { return slices.ContainsFunc(connector.Records(), isEnd) }))
+
+	records := connector.Records()
+	return records[:slices.IndexFunc(records, isEnd)+1]
+}
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
