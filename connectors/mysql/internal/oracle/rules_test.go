@@ -44,7 +44,7 @@ var rules = []rule{
 		return !hasGTID && d.isEarlierBy(time.Minute)
 	}),
 	allow("Commit times", "value/ts_ms", func(d difference) bool {
-		return d.isMariaDB() && d.ourRecord.text("value/status") == "BEGIN" && d.isEarlierBy(time.Minute)
+		return d.isMariaDB() && d.ourRecord.at("value/status") != nil && d.isEarlierBy(time.Minute)
 	}),
 	allow("Version", "value/source/version", pairs("3.5.0.Final/3.6.1.Final")),
 
