@@ -23,7 +23,8 @@ type Route struct {
 	// changed the topic.
 	ReadFrom string
 
-	// History is only set for a sink: the history of the topic that the offsets belong to, see [Origin].
+	// History is only set for a sink. It is an id that changes when the topic is created again or restored from a
+	// backup, since offsets are then used a second time. See [Origin].
 	History string
 }
 

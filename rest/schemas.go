@@ -371,7 +371,7 @@ func (h schemaServer) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.
 	if err != nil {
 		return nil, err
 	}
-	return h.registry.UsersOfID(ctx, id, h.locate(ctx, c, id), withDeleted)
+	return h.registry.VersionsWithID(ctx, id, h.locate(ctx, c, id), withDeleted)
 }
 
 func (h schemaServer) getSubjectsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
@@ -558,7 +558,7 @@ func (h schemaServer) getReferencedBy(ctx context.Context, c *gin.Context) (any,
 	if err != nil {
 		return nil, err
 	}
-	ids, err := h.registry.Users(ctx, subjectParam(c), number)
+	ids, err := h.registry.ReferencedBy(ctx, subjectParam(c), number)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -169,6 +171,8 @@ func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRu
 			return nil, err
 		}
 	}
+
+	// This fetches the rules. It creates the topic only if no group has.
 	return kafka.FindOrCreateTopic(ctx, t.producer, topic)
 }
 
@@ -176,24 +180,30 @@ func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRu
 func (t *sourceTopics) EnsureRaw(
 	ctx context.Context, topic string, settings map[string]string,
 ) (*kafka.TopicRules, error) {
-	if _, err := kafka.EnsureTopic(ctx, t.creator, rawTopicSpec(topic, settings)); err != nil {
+	spec, err := rawTopicSpec(topic, settings)
+	if err != nil {
+		return nil, err
+	}
+
+	if _, err := kafka.EnsureTopic(ctx, t.creator, spec); err != nil {
 		return nil, err
 	}
 	return kafka.FindOrCreateTopic(ctx, t.producer, topic)
 }
 
 // rawTopicSpec returns how the topic of a raw route is created.
-func rawTopicSpec(topic string, settings map[string]string) kafka.TopicSpec {
+func rawTopicSpec(topic string, settings map[string]string) (kafka.TopicSpec, error) {
 	spec := kafka.TopicSpec{Name: topic, Settings: map[string]string{}}
 	maps.Copy(spec.Settings, settings)
 	delete(spec.Settings, "partitions")
 	delete(spec.Settings, "replication.factor")
 
-	if n, err := strconv.ParseInt(settings["partitions"], 10, 32); err == nil {
-		spec.Partitions = int32(n)
+	partitions, partitionsErr := strconv.ParseInt(cmp.Or(settings["partitions"], "0"), 10, 32)
+	replication, replicationErr := strconv.ParseInt(cmp.Or(settings["replication.factor"], "0"), 10, 16)
+	if err := errors.Join(partitionsErr, replicationErr); err != nil {
+		return spec, fmt.Errorf("the connector's partitions or replication.factor for topic %s: %w", topic, err)
 	}
-	if n, err := strconv.ParseInt(settings["replication.factor"], 10, 16); err == nil {
-		spec.Replication = int16(n)
-	}
-	return spec
+
+	spec.Partitions, spec.Replication = int32(partitions), int16(replication)
+	return spec, nil
 }

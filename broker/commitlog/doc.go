@@ -17,8 +17,8 @@
 // the next batch. So one fdatasync covers what many clients have appended. The caller of Start learns through Hooks
 // what was written and what is durable. "Synced" and "durable" mean the same: an fdatasync has covered it.
 //
-// A sync batch usually begins with a synced frame, which states up to where the log was durable before. By that,
-// recovery tells damage from the incomplete end that a crash leaves.
+// A sync batch usually begins with a frame of KindSynced, which states up to where the log was durable before.
+// By that, recovery tells damage from the incomplete end that a crash leaves.
 //
 // # Invariants
 //

@@ -97,7 +97,7 @@ func (s *Server) checkCoordinatorKey(r *request, coordinatorType int8, key strin
 	case groupCoordinator:
 		return s.checkGroup(r, Describe, key)
 	case transactionCoordinator:
-		return s.checkTransactionalID(r, Describe, key)
+		return s.authorizeTransactionalID(r, Describe, key)
 	}
 	return fmt.Errorf("coordinators of type %d: %w", coordinatorType, kerr.InvalidRequest)
 }

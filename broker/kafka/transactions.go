@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/broker/txn"
 )
 
-// checkTransactionalID returns an error if the client may not do an operation on a transactional id.
-func (s *Server) checkTransactionalID(r *request, op Operation, id string) error {
+// authorizeTransactionalID returns an error if the client may not do an operation on a transactional id.
+func (s *Server) authorizeTransactionalID(r *request, op Operation, id string) error {
 	if !s.isAllowed(r, op, TransactionalResource, id) {
 		return fmt.Errorf("transactional id %q: %w", id, kerr.TransactionalIDAuthorizationFailed)
 	}
@@ -56,7 +56,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	}
 
 	id := *req.TransactionalID
-	if err := s.checkTransactionalID(r, Write, id); err != nil {
+	if err := s.authorizeTransactionalID(r, Write, id); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -79,7 +79,7 @@ func (s *Server) addPartitionsToTxn(r *request) response {
 	resp.Version = req.Version
 	resp.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(req.Topics))
 
-	refusal := s.checkTransactionalID(r, Write, req.TransactionalID)
+	refusal := s.authorizeTransactionalID(r, Write, req.TransactionalID)
 	var partitions []txn.Partition
 	var added []*kmsg.AddPartitionsToTxnResponseTopicPartition // one for each of partitions
 	hasError := false
@@ -132,7 +132,7 @@ func (s *Server) addOffsetsToTxn(r *request) response {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	resp.Version = req.Version
 
-	err := s.checkTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
 	if err == nil {
 		err = s.checkGroup(r, Read, req.Group)
 	}
@@ -158,7 +158,7 @@ func (s *Server) endTxn(r *request) response {
 	resp := kmsg.NewPtrEndTxnResponse()
 	resp.Version = req.Version
 
-	err := s.checkTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
 	var wait func() error
 	if err == nil {
 		producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
@@ -221,7 +221,7 @@ func (s *Server) txnOffsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
-	err := s.checkTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
 	if err == nil {
 		err = s.checkGroup(r, Read, req.Group)
 	}

@@ -121,7 +121,8 @@ func (a *applier) restoreBatch(f commitlog.Frame, maxTimes map[queue.ID]int64) e
 }
 
 // completeRebuild finishes an index that was built from a snapshot and the logs. It returns an error if log segments
-// are missing that held records which were not deleted. From the last commit on the index has a checkpoint.
+// are missing that held records which were not deleted. Its last commit gives the index a checkpoint, which marks the
+// rebuild as complete.
 func (s *Store) completeRebuild() error {
 	check := repair.NewLossCheck(s.dir, s.queues, s.logger) // nil if no segment is missing
 	if err := s.applier.checkEntriesAndRaiseTimes(check); err != nil {

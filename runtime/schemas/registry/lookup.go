@@ -145,8 +145,8 @@ func (v *view) schemasByGUID(guid string) map[string]*storedSchema {
 	return found
 }
 
-// UsersOfID returns the versions that have the schema with an id.
-func (r *Registry) UsersOfID(ctx context.Context, id int, subject string, withDeleted bool) ([]schemas.Version, error) {
+// VersionsWithID returns the versions that have the schema with an id.
+func (r *Registry) VersionsWithID(ctx context.Context, id int, subject string, withDeleted bool) ([]schemas.Version, error) {
 	if _, err := r.FindByID(ctx, id, subject); err != nil {
 		return nil, err
 	}
@@ -315,8 +315,8 @@ func (r *Registry) CheckCompatibility(
 	return r.incompatibilities(c, r.view.levelOf(name), versions)
 }
 
-// Users returns the ids of the schemas that refer to a version of a subject.
-func (r *Registry) Users(ctx context.Context, subject string, number int) (ids []int, err error) {
+// ReferencedBy returns the ids of the schemas that refer to a version of a subject.
+func (r *Registry) ReferencedBy(ctx context.Context, subject string, number int) (ids []int, err error) {
 	name := parseSubject(subject)
 	err = r.lookup(ctx, func() error {
 		v, err := r.view.version(name, number, false)

@@ -204,7 +204,7 @@ func TestReferencesAreFollowedAndProtected(t *testing.T) {
 	if registered.References[0].Version != 1 {
 		t.Errorf("the reference to the latest version is stored as %d", registered.References[0].Version)
 	}
-	if ids, err := r.Users(t.Context(), "person", 1); err != nil || !slices.Equal(ids, []int{registered.ID}) {
+	if ids, err := r.ReferencedBy(t.Context(), "person", 1); err != nil || !slices.Equal(ids, []int{registered.ID}) {
 		t.Errorf("the users of the referenced version are %v, %v", ids, err)
 	}
 	_, err := r.DeleteSubject(t.Context(), "person", false)
