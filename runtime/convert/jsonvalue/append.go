@@ -113,25 +113,27 @@ func (f Format) appendStruct(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 		return f.appendUnion(dst, s, r)
 	}
 
+	dst = append(dst, '{')
 	start, rest := len(dst), r.Rest()
 	plan := f.plan(s)
-	if text, length := plan.last.Next(rest); length > 0 {
-		r.Advance(length)
-		return append(dst, text...), r.Err()
-	}
+	repeatedFields, length, text := plan.lastWritten.Begin(rest)
+	r.Advance(length)
+	dst = append(dst, text...)
 
-	dst = append(dst, '{')
-	fields := s.Fields()
-	for i, prefix := range plan.prefixes {
-		if dst, err = f.appendPart(append(dst, prefix...), fields[i].Schema, r); err != nil {
+	fields, remembers := s.Fields(), f.plans != nil && plan.lastWritten.IsWorthIt()
+	for i := repeatedFields; i < len(fields); i++ {
+		if dst, err = f.appendPart(append(dst, plan.prefixes[i]...), fields[i].Schema, r); err != nil {
 			return dst, fmt.Errorf("field %s: %w", fields[i].Name, err)
 		}
+		if remembers {
+			plan.lastWritten.Add(len(rest)-r.Len(), len(dst)-start)
+		}
 	}
-	dst = append(dst, '}')
-	if r.Err() == nil {
-		plan.last.Remember(rest[:len(rest)-r.Len()], dst[start:])
+
+	if remembers && r.Err() == nil {
+		plan.lastWritten.End(rest[:len(rest)-r.Len()], dst[start:])
 	}
-	return dst, r.Err()
+	return append(dst, '}'), r.Err()
 }
 
 func (f Format) appendArray(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {

@@ -138,7 +138,7 @@ func (p *Parser) present(dst []byte, s *connectapi.Schema) ([]byte, error) {
 func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err error) {
 	start, encodedStart := p.pos, len(dst)
 	plan := p.Format.plan(s)
-	if encoded, length := plan.last.Next(p.src[p.pos:]); length > 0 {
+	if encoded, length := plan.lastRead.Next(p.src[p.pos:]); length > 0 {
 		p.pos += length
 		return append(dst, encoded...), nil
 	}
@@ -162,7 +162,7 @@ func (p *Parser) structure(dst []byte, s *connectapi.Schema) (_ []byte, err erro
 		p.pos = start
 		return p.unorderedStruct(dst[:encodedStart], s)
 	}
-	plan.last.Remember(p.src[start:p.pos], dst[encodedStart:])
+	plan.lastRead.Remember(p.src[start:p.pos], dst[encodedStart:])
 	return dst, nil
 }
 

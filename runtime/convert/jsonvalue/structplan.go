@@ -7,8 +7,9 @@ import (
 
 // structPlan is what is prepared once for the values of a struct's schema.
 type structPlan struct {
-	prefixes []string // what comes before the value of each field: `"first":`, and then `,"next":`
-	last     repeated.Struct
+	prefixes    []string // what comes before the value of each field: `"first":`, and then `,"next":`
+	lastRead    repeated.Struct
+	lastWritten repeated.Fields
 }
 
 // maxPlans bounds the plans that a format keeps.
