@@ -22,7 +22,7 @@ const (
 	// minGCPercent allows more. The records that a sink reads come in buffers of a megabyte that are soon garbage. The
 	// rest of a worker's heap is small compared with them, so with a percentage alone the collector would use more
 	// CPU than the sink.
-	minHeapGrowth = 48 << 20
+	minHeapGrowth = 24 << 20
 )
 
 // tuneMemory sets the parameters of the garbage collector, unless the user has set them.

@@ -44,6 +44,7 @@ func (t *Task) runAtLeastOnce(ctx, work context.Context, cutOff context.CancelFu
 
 // produceLoop receives batches and produces their records until the plugin has closed the task.
 func (t *Task) produceLoop(ctx, work context.Context) error {
+	pacer := newPacer(t.cfg.Producer)
 	for {
 		_ = t.cfg.Pause.Wait(ctx) // when ctx ends, a paused task drains, too
 
@@ -61,7 +62,7 @@ func (t *Task) produceLoop(ctx, work context.Context) error {
 		}
 
 		_ = t.cfg.Pause.Wait(ctx) // the task may have been paused while it waited for the batch
-		if err := t.produceBatch(work, batch); err != nil {
+		if err := t.produceBatch(work, batch, pacer); err != nil {
 			return err
 		}
 	}
@@ -69,7 +70,7 @@ func (t *Task) produceLoop(ctx, work context.Context) error {
 
 // produceBatch submits the records of a batch to the producer. The batch stays in memory until all of them are
 // acknowledged (I3).
-func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error {
+func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer *pacer) error {
 	if err := t.waitForLease(work); err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch) error
 		}
 
 		submitted.addRecord()
-		t.cfg.Producer.Produce(work, record, onProduced)
+		pacer.produce(work, record, onProduced)
 	}
 	if err := rows.Err(); err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 )
 
 // credit is how many bytes of rows the plugin may send before the task has released earlier ones (I3).
-const credit = 8 << 20
+const credit = 4 << 20
 
 // Topics creates the topics that a task writes to, and reads topics for its plugin.
 type Topics interface {
