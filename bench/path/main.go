@@ -4,6 +4,8 @@
 //
 // CPU is that of the server (worker and broker) together with the sink's plugin. The source's plugin has a column of
 // its own.
+//
+// The last section compares the MySQL connector with Debezium on Kafka Connect.
 package main
 
 import (
@@ -18,7 +20,7 @@ import (
 
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
-	only := flag.String("only", "", "only this section: lake or search")
+	only := flag.String("only", "", "only this section: lake, search, debezium, or capture, which is debezium without Debezium")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds of the lake's section, of which the median by CPU is shown")
 	flag.Parse()
@@ -44,14 +46,19 @@ func run(rows, rounds int, only string) error {
 		return err
 	}
 
-	if only != "search" {
+	if only == "" || only == "lake" {
 		if err := lakeSection(mysql, rows, rounds); err != nil {
 			return fmt.Errorf("to the lake: %w", err)
 		}
 	}
-	if only != "lake" {
+	if only == "" || only == "search" {
 		if err := searchSection(mysql, rows); err != nil {
 			return fmt.Errorf("to Elasticsearch: %w", err)
+		}
+	}
+	if only == "" || only == "debezium" || only == "capture" {
+		if err := debeziumSection(mysql, rows, only); err != nil {
+			return fmt.Errorf("beside Debezium: %w", err)
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ import (
 type server struct {
 	dir     string
 	bin     string
+	broker  string // its address
 	command *exec.Cmd
 	client  *api.Client
 }
@@ -33,11 +34,11 @@ func startServer(plugins ...string) (*server, error) {
 		return nil, err
 	}
 
-	s := &server{dir: testenv.TempDir("pspath"), bin: bin}
+	s := &server{dir: testenv.TempDir("pspath"), bin: bin, broker: "127.0.0.1:" + strconv.Itoa(testenv.FreePort())}
 	rest := "127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 	s.client = &api.Client{Base: "http://" + rest}
 	s.command = exec.Command(filepath.Join(bin, "penstock"), "server", "--data-dir", filepath.Join(s.dir, "data"),
-		"--broker-listen", "127.0.0.1:"+strconv.Itoa(testenv.FreePort()), "--rest-listen", rest, "--log-level", "error")
+		"--broker-listen", s.broker, "--rest-listen", rest, "--log-level", "error")
 	s.command.Stderr = os.Stderr
 	if err := s.command.Start(); err != nil {
 		return nil, err

@@ -1,0 +1,231 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/bench/process"
+	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// contestant is a worker that runs the MySQL source. Both write JSON without schemas into a new Penstock broker.
+type contestant struct {
+	name       string
+	mysql      *testenv.MySQL
+	broker     string
+	rest       *api.Client
+	pids       func() []int // of all its processes, including the broker
+	admin      *kadm.Client
+	residentMB float64 // the most that was seen
+}
+
+// phase is the result of a snapshot, or of reading a backlog of changes.
+type phase struct {
+	rowsPerSecond float64
+	cpuPerRow     time.Duration
+}
+
+type captureResult struct {
+	snapshot, streaming phase
+	p50, p99            time.Duration
+	residentMB          float64
+}
+
+func debeziumSection(mysql *testenv.MySQL, rows int, only string) error {
+	fmt.Printf("\n%d rows from MySQL into a topic, JSON without schemas; CPU and memory of all processes but MySQL\n", rows)
+	fmt.Printf("  %-10s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
+
+	ours, err := measureCapture(mysql, rows, "penstock")
+	if err != nil || only == "capture" {
+		return err
+	}
+	theirs, err := measureCapture(mysql, rows, "Debezium")
+	if err != nil {
+		return err
+	}
+
+	fmt.Printf("  ours divided by theirs: snapshot %.1f, streaming %.1f, p99 %.3f, memory %.3f\n",
+		ours.snapshot.rowsPerSecond/theirs.snapshot.rowsPerSecond, ours.streaming.rowsPerSecond/theirs.streaming.rowsPerSecond,
+		ours.p99.Seconds()/theirs.p99.Seconds(), ours.residentMB/theirs.residentMB)
+	return nil
+}
+
+func measureCapture(mysql *testenv.MySQL, rows int, name string) (captureResult, error) {
+	s, err := startServer("mysql")
+	if err != nil {
+		return captureResult{}, err
+	}
+	defer s.stop()
+
+	c := &contestant{name: name, mysql: mysql, broker: s.broker, rest: s.client}
+	c.pids = func() []int { return append(s.children(), s.command.Process.Pid) }
+	if name == "Debezium" { // the server's own worker stays idle
+		java, err := c.startJava(s.dir)
+		if err != nil {
+			return captureResult{}, err
+		}
+		defer func() { _, _ = java.Process.Kill(), java.Wait() }()
+		c.pids = func() []int { return []int{java.Process.Pid, s.command.Process.Pid} }
+	}
+
+	if c.admin, err = kadm.NewOptClient(kgo.SeedBrokers(s.broker), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
+		return captureResult{}, err
+	}
+	defer c.admin.Close()
+
+	r, err := c.run(rows)
+	if err != nil {
+		return r, fmt.Errorf("%s: %w", name, err)
+	}
+	fmt.Printf("  %-10s %s %s %7.1f ms %6.1f ms %6.0f MB\n", name, r.snapshot, r.streaming,
+		r.p50.Seconds()*1000, r.p99.Seconds()*1000, r.residentMB)
+	return r, nil
+}
+
+func (p phase) String() string {
+	return fmt.Sprintf("%10.0f rows/s %5.1f µs", p.rowsPerSecond, p.cpuPerRow.Seconds()*1e6)
+}
+
+func (c *contestant) startJava(dir string) (*exec.Cmd, error) {
+	jars, err := testenv.DebeziumJars("mysql")
+	if err != nil {
+		return nil, err
+	}
+	plugins := filepath.Join(dir, "java-plugins")
+	if err := os.CopyFS(filepath.Join(plugins, "debezium"), os.DirFS(jars)); err != nil {
+		return nil, err
+	}
+
+	port := strconv.Itoa(testenv.FreePort())
+	c.rest = &api.Client{Base: "http://127.0.0.1:" + port}
+	java := exec.Command("bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-connect.sh"),
+		filepath.Join(testenv.Cache(), "kafka", "lib"), filepath.Join(dir, "java"), c.broker, port, plugins)
+	java.Env = append(os.Environ(), "CONNECT_EXTRA=plugin.discovery=service_load\ngroup.id=java\n"+
+		"config.storage.topic=java-configs\noffset.storage.topic=java-offsets\nstatus.storage.topic=java-status")
+	return java, java.Start()
+}
+
+const changesTopic = "shop.shop.changes"
+
+func (c *contestant) run(rows int) (r captureResult, err error) {
+	ctx := context.Background()
+	if err := c.mysql.Exec("drop table if exists shop.changes", "create table shop.changes like shop.orders"); err != nil {
+		return r, err
+	}
+	if _, err := c.admin.CreateTopics(ctx, 1, 1, nil, "shop.shop.orders", changesTopic); err != nil {
+		return r, err
+	}
+
+	if err := c.createConnector(); err != nil {
+		return r, err
+	}
+	if r.snapshot, err = c.awaitRows("shop.shop.orders", rows); err != nil {
+		return r, err
+	}
+
+	// The changes are made while the connector is paused, because MySQL makes them more slowly than we read them.
+	if err := c.rest.Do(ctx, http.MethodPut, "source", "/pause"); err != nil {
+		return r, err
+	}
+	time.Sleep(2 * time.Second)
+	changes, err := c.makeChanges(rows)
+	if err != nil {
+		return r, err
+	}
+	if err := c.rest.Do(ctx, http.MethodPut, "source", "/resume"); err != nil {
+		return r, err
+	}
+	if r.streaming, err = c.awaitRows(changesTopic, changes); err != nil {
+		return r, err
+	}
+
+	r.p50, r.p99, err = c.measureDelay(int64(changes))
+	r.residentMB = c.residentMB
+	return r, err
+}
+
+// createConnector tries until the worker has started.
+func (c *contestant) createConnector() error {
+	config := sourceConfig(c.mysql, "(orders|changes)")
+	config["connector.class"] = "io.debezium.connector.mysql.MySqlConnector"
+	config["database.server.id"] = strconv.Itoa(testenv.FreePort())
+	config["database.ssl.mode"] = "disabled"
+	config["driver.allowPublicKeyRetrieval"] = "true"
+	config["extended.headers.enabled"] = "false"
+	config["schema.history.internal.kafka.topic"] = "history"
+	config["schema.history.internal.kafka.bootstrap.servers"] = c.broker
+	for _, converter := range []string{"key.converter", "value.converter"} {
+		config[converter] = "org.apache.kafka.connect.json.JsonConverter"
+		config[converter+".schemas.enable"] = "false"
+	}
+
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
+		_, err := c.rest.Create(context.Background(), api.CreateRequest{Name: "source", Config: config})
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// makeChanges commits transactions of 100 inserts and 100 updates. It returns the number of changes, about rows.
+func (c *contestant) makeChanges(rows int) (int, error) {
+	const batch = 100
+
+	var statements []string
+	changes := 0
+	for first := 1; first+batch-1 <= rows/2; first += batch {
+		where := fmt.Sprintf(" where id between %d and %d", first, first+batch-1)
+		statements = append(statements, "begin", "insert into shop.changes select * from shop.orders"+where,
+			"update shop.changes set quantity = quantity + 1"+where, "commit")
+		changes += 2 * batch
+	}
+	return changes, c.mysql.Exec(statements...)
+}
+
+// awaitRows measures from when a topic has its first rows until it has all. So the start of a task does not count.
+func (c *contestant) awaitRows(topic string, rows int) (phase, error) {
+	var start time.Time
+	var startCPU time.Duration
+	var startRows int64
+
+	for deadline := time.Now().Add(10 * time.Minute); time.Now().Before(deadline); time.Sleep(25 * time.Millisecond) {
+		ends, err := c.admin.ListEndOffsets(context.Background(), topic)
+		if err != nil {
+			return phase{}, err
+		}
+		end, _ := ends.Lookup(topic, 0)
+		cpu := c.sample()
+
+		switch {
+		case end.Offset >= int64(rows):
+			counted := end.Offset - startRows
+			return phase{float64(counted) / time.Since(start).Seconds(), (cpu - startCPU) / time.Duration(counted)}, nil
+		case startRows <= 0:
+			start, startCPU, startRows = time.Now(), cpu, end.Offset
+		}
+	}
+	return phase{}, fmt.Errorf("topic %s does not have %d rows after 10 minutes", topic, rows)
+}
+
+// sample returns the CPU time so far, and notes the memory.
+func (c *contestant) sample() (cpu time.Duration) {
+	var resident float64
+	for _, pid := range c.pids() {
+		mb, _ := process.ResidentMB(pid) // 0 if it has just ended
+		resident += mb
+		cpu += process.CPU(pid)
+	}
+
+	c.residentMB = max(c.residentMB, resident)
+	return cpu
+}
