@@ -50,6 +50,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	for i in $$(seq 20); do PENSTOCK_TEST_SEED=$$(date +%s%N) $(GO) test -timeout 15m -count 1 -run 'TestRebuil|TestPowerCuts|TestCrashAtEveryStep|AgainstModel' ./broker/store ./broker/txn ./broker/compact || exit 1; done
 	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut' ./broker
 	$(GO) test -timeout 15m -count 1 -v -run TestChangesKilled ./internal/e2e
+	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 
@@ -59,8 +60,7 @@ clients: ## only the suites of other clients and tools on the broker, with more 
 
 oracle: deps ## compare the rules of the schema registry with those of Apicurio's, which is downloaded at first; run the slow MySQL cases, and 300 scripts beside Debezium
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 30m -run TestReports ./connectors/mysql
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 30m ./connectors/mysql/internal/oracle
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/...
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

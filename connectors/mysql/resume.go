@@ -71,13 +71,23 @@ func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
 			return byPosition, nil
 		}
 	} else if match == logVerified || hasPosition && !hasGTIDs {
-		return byPosition, nil
+		return byPosition, t.checkUnloggedGTIDs()
 	}
 
 	// A server whose log was rewritten gives the same GTIDs to other transactions.
 	isSameServer := t.offset.Server == t.conn.Identity
 	if !hasGTIDs || match == logRewritten && isSameServer {
 		return byPosition, t.explainMismatch(match, files)
+	}
+
+	if match == logPurged && isSameServer {
+		before, err := t.conn.PurgedGTIDs(byGTIDs.From)
+		if err != nil {
+			return byGTIDs, err
+		}
+		if before == nil || !before.Contain(t.offset.gtids) { // the files were not purged, but reset to a higher number
+			return byGTIDs, t.explainMismatch(logRewritten, files)
+		}
 	}
 
 	if t.conn.Dialect.IsMariaDB {
@@ -159,7 +169,7 @@ func (t *task) includedGTIDs(set string) string {
 
 // checkMariaDBGTIDs is checkMySQLGTIDs for MariaDB, which has one sequence of transactions in each domain.
 func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) {
-	purged, err := t.conn.MariaDBGTIDsAt(logStart)
+	purged, err := t.conn.PurgedGTIDs(logStart)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +199,45 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 			domainsOf(start)[domain] = gone
 		}
 	}
-	return start, nil
+	return start, t.warnOfErrantTransactions()
+}
+
+// warnOfErrantTransactions warns at a failover that MariaDB may skip transactions: those that were made on the new server
+// while it was a replica. Its GTIDs do not show whether there are any.
+func (t *task) warnOfErrantTransactions() error {
+	isStrict, err := t.conn.Variable("gtid_strict_mode")
+	if isStrict == "0" && t.offset.Server != t.conn.Identity {
+		t.log.Warn("if this server was written to while it was a replica, those errant transactions get no events; " +
+			"gtid_strict_mode prevents them")
+	}
+	return err
+}
+
+// addEarlierGTIDs adds the GTIDs with which MySQL begins a file to those that were read.
+func (t *task) addEarlierGTIDs(earlier mysql.GTIDSet) (err error) {
+	o := &t.offset
+	if o.gtids == nil {
+		// The GTIDs of a loaded dump are only among the purged ones.
+		if o.gtids, err = t.conn.PurgedGTIDs(binlog.Position{}); err != nil || o.gtids == nil {
+			return err
+		}
+	}
+
+	return o.gtids.Update(earlier.String())
+}
+
+// checkUnloggedGTIDs returns an error if MySQL counts transactions as purged that were never in its log.
+func (t *task) checkUnloggedGTIDs() error {
+	if t.offset.gtids == nil || t.settings.IgnoresGTIDs {
+		return nil
+	}
+
+	unlogged, err := t.conn.Value("GTID_SUBTRACT(@@global.gtid_purged, " + server.QuoteText(t.offset.gtidText()) + ")")
+	if gtids := t.includedGTIDs(unlogged); gtids != "" {
+		return t.lostLog("transactions %s are purged and were not read. If they come from a dump that was loaded, "+
+			"and do not matter, name their source in gtid.source.excludes", gtids)
+	}
+	return err
 }
 
 // domainsOf returns the last GTID of each domain in a set of MariaDB.

@@ -75,7 +75,7 @@ func (t *task) openFirstView(ctx context.Context) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &view{position: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}, isExact: true}
+	v := &view{position: binlog.Position{File: files[0].File, Pos: binlog.FirstEvent}}
 	v.definitions, err = t.readDefinitions(ctx, v.position, t.settings.wantsDefinition)
 	return v, err
 }
@@ -93,11 +93,9 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		}
 	}
 
-	// Without a fingerprint the task goes by the GTIDs, which are the earlier of the two.
-	if v.isExact {
-		if o.Fingerprint, err = t.conn.FingerprintAt(ctx, binlog.Position{File: v.position.File, Pos: binlog.FirstEvent}); err != nil {
-			return o, err
-		}
+	fileStart := binlog.Position{File: v.position.File, Pos: binlog.FirstEvent}
+	if o.Fingerprint, err = t.conn.FingerprintAt(ctx, fileStart); err != nil {
+		return o, err
 	}
 
 	for _, definition := range v.definitions.tables {

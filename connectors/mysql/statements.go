@@ -85,8 +85,8 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 			"so its changes cannot be read; let no session set binlog_format, which has to be ROW", where))
 	}
 
-	if len(statement.Tables) == 0 && s.settings.capturesDatabase(statement.Database) {
-		return refuse("database " + statement.Database)
+	if len(statement.Tables) == 0 {
+		return refuse("tables that it does not name, as a stored function does")
 	}
 	for _, id := range statement.Tables {
 		switch {
@@ -104,21 +104,20 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 }
 
 func (s *sender) handleTruncate(statement *schema.Statement) error {
-	if !s.conn.Dialect.IsMariaDB { // MySQL logs no BEGIN for it, so Debezium names no transaction
-		s.out.AbandonTransaction()
-	}
-
 	for _, id := range statement.Tables {
 		if !s.wantsRows || !s.settings.captures(id) {
 			continue
 		}
-
-		definition := s.tables.catalog.Table(id)
-		if definition == nil || slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
+		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
 			s.status.count(unloggedChanges, warning{"a table was truncated, and no event says so (skipped.operations)", id.String()})
 		}
-		if definition == nil {
-			continue
+
+		definition := s.tables.catalog.Table(id)
+		if definition == nil { // the event has no rows, so any definition will do
+			definition = &schema.Table{ID: id}
+			if present, err := s.conn.DefinitionOf(id); err == nil {
+				definition = present.Table
+			}
 		}
 
 		capture, err := s.tables.captureOf(definition)

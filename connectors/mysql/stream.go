@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -87,7 +88,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err != nil {
 		return err
 	}
-	if err := checkReplicaID(t.settings, t.conn); err != nil {
+	if err := errors.Join(checkLoggedDatabases(t.settings, t.conn), checkReplicaID(t.settings, t.conn)); err != nil {
 		return err
 	}
 	parser, err := t.conn.QueryParser()
@@ -165,6 +166,12 @@ func (s *stream) readStep(ctx context.Context) error {
 
 // advanceOffset moves the offset after what was read.
 func (s *stream) advanceOffset(step binlog.Step) error {
+	if step.EarlierGTIDs != nil {
+		if err := s.addEarlierGTIDs(step.EarlierGTIDs); err != nil {
+			return err
+		}
+	}
+
 	o := &s.offset
 	if t := step.Transaction; t != nil {
 		o.seconds, o.serverID, o.Partial = int64(t.Seconds), t.ServerID, partialTransaction{}
@@ -182,14 +189,6 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 			o.Partial = partialTransaction{} // it may have divided the transaction into other events
 		}
 		o.position, o.Fingerprint, o.Server = step.Resume, step.Fingerprint, s.conn.Identity
-	}
-
-	switch {
-	case step.EarlierGTIDs == nil:
-	case o.gtids == nil:
-		o.gtids = step.EarlierGTIDs
-	default:
-		return o.gtids.Update(step.EarlierGTIDs.String())
 	}
 	return nil
 }

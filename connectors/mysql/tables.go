@@ -73,9 +73,17 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 	record := &schema.Record{Database: statement.Database, DDL: statement.Text}
 
+	before := map[schema.TableID]*schema.Table{}
+	for _, id := range statement.Tables {
+		before[id] = t.catalog.Table(id)
+	}
+
 	var err error
 	record.Changes, err = t.catalog.Apply(statement)
 	for _, change := range record.Changes {
+		if effect := effectOnRows(before[change.ID], change); effect != "" && t.settings.captures(change.ID) {
+			t.status.count(unloggedChanges, warning{effect + "; the log has no events for its rows", change.ID.String()})
+		}
 		delete(t.captures, change.ID)
 		delete(t.captures, change.PreviousID)
 	}
@@ -84,6 +92,29 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 		record.Databases = map[string]string{statement.Database: t.catalog.Databases()[statement.Database]}
 	}
 	return record, err
+}
+
+// effectOnRows describes a change after which a copy of the table may differ from it. For others it returns "".
+func effectOnRows(before *schema.Table, change schema.Change) string {
+	switch {
+	case change.IsForgotten:
+		return ""
+	case change.Type == schema.Drop || change.Type == schema.Create && before != nil:
+		return "a table was dropped"
+	case change.PreviousID != schema.TableID{}:
+		return "a table has got this name"
+	case before == nil:
+		return ""
+	}
+
+	for _, old := range before.Columns {
+		if i := change.Table.Column(old.Name); i >= 0 {
+			if now := change.Table.Columns[i]; now.Type != old.Type || now.Length < old.Length || now.Scale < old.Scale {
+				return "a column of a table has another type, which may have changed its values"
+			}
+		}
+	}
+	return ""
 }
 
 // forget makes the tables of a statement unknown. It returns the record for the history.

@@ -53,6 +53,16 @@ func checkLogSettings(s *settings, conn *server.Conn) error {
 	return errors.Join(c.findings...)
 }
 
+// checkLoggedDatabases returns an error if the server does not log the changes of a captured table.
+func checkLoggedDatabases(s *settings, conn *server.Conn) error {
+	ids, err := conn.UnloggedTables(s.captures)
+	if len(ids) == 0 {
+		return err
+	}
+	return connectapi.ConfigError("database.hostname", fmt.Errorf("the server does not log the changes of table %s: "+
+		"remove binlog-do-db and binlog-ignore-db from its configuration, or leave the table out", ids[0]))
+}
+
 const ownReplicaIDAdvice = "choose an id of its own for each connector and replica, or leave the key out"
 
 // checkReplicaID returns an error if another replica uses the connector's id. The server would disconnect that one.
@@ -233,13 +243,13 @@ func (c *checker) checkTables() {
 		return
 	}
 	c.checkIncludeLists(ids)
+	c.checkTopics(ids)
 	c.checkLockPrivileges(ids)
 
 	logsCascades, err := c.conn.LogsCascades()
 	c.succeeded(err)
-	isLogged, err := c.conn.LoggedDatabases()
-	if err != nil { // checkLogPrivileges has said why
-		return
+	if err := checkLoggedDatabases(c.settings, c.conn); connectapi.KindOf(err) == connectapi.Config {
+		c.findings = append(c.findings, err) // checkLogPrivileges has explained other errors
 	}
 
 	deadline := time.Now().Add(tableCheckTime)
@@ -249,13 +259,23 @@ func (c *checker) checkTables() {
 			return
 		}
 
-		if !isLogged(id.Database) {
-			c.refuse("database.hostname", "the server does not log the changes of table %s: "+
-				"remove binlog-do-db and binlog-ignore-db from its configuration, or leave the table out", id)
-		}
 		if sql := c.checkTable(id); !logsCascades && server.HasCascades(sql) {
 			c.warn("table.include.list", "table %s: %s", id, cascadeWarning)
 		}
+	}
+}
+
+// checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
+func (c *checker) checkTopics(captured []schema.TableID) {
+	byTopic := map[string]schema.TableID{}
+	for _, id := range captured {
+		topic := c.TopicOf(toCDC(id))
+		if other, isTaken := byTopic[topic]; isTaken {
+			c.warn("topic.naming.strategy", "the tables %s and %s both have the topic %s: "+
+				"set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
+			return
+		}
+		byTopic[topic] = id
 	}
 }
 

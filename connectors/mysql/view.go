@@ -26,7 +26,6 @@ type view struct {
 	locker      *server.Conn   // holds the lock that stops writers; nil if there is none
 	position    binlog.Position
 	gtids       mysql.GTIDSet
-	isExact     bool // the position and the GTIDs say the same
 	definitions definitions
 }
 
@@ -154,6 +153,7 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 	}
 
 	// Without a lock the position is taken first. The readers may then see later changes, which are sent twice.
+	// The GTIDs may lack the last few before the position, until the next file of the log lists them.
 	const executed = "IF(@@global.gtid_mode = 'ON', @@global.gtid_executed, NULL)"
 	var err error
 	if v.gtids, err = t.conn.GTIDs(executed); err != nil {
@@ -177,10 +177,7 @@ func (t *task) beginView(ctx context.Context, v *view) error {
 			return err
 		}
 	}
-
-	later, err := t.conn.GTIDs(executed)
-	v.isExact = v.gtids == nil || v.gtids.Equal(later)
-	return err
+	return nil
 }
 
 // beginMariaDBView needs no lock if nothing is committed while the transactions begin.
@@ -215,8 +212,6 @@ func (t *task) beginMariaDBView(ctx context.Context, v *view) (err error) {
 			break
 		}
 	}
-
-	v.isExact = true
 	return nil
 }
 

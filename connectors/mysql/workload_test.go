@@ -101,7 +101,7 @@ func (w *workload) nextStatements(random *rand.Rand, xid string) []string {
 	switch n := random.IntN(100); {
 	case n < 2 && w.hasDDL:
 		return w.alter(random)
-	case n < 10 && w.server.Flavor == mysqltest.MySQL: // MariaDB's own log may be wrong about XA after a crash
+	case n < 10:
 		end := pick(random, "XA COMMIT ", "XA ROLLBACK ")
 		return []string{"XA START " + xid, change(), "XA END " + xid, "XA PREPARE " + xid, "DO SLEEP(0.01)", end + xid}
 	case n < 30:

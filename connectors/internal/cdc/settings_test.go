@@ -40,15 +40,6 @@ func textTable(s *Settings, name string, names ...string) (*Table, error) {
 	return s.NewTable(selection, columns, connectapi.StringSchema)
 }
 
-func textRow(values ...string) *Row {
-	row := &Row{}
-	for _, value := range values {
-		row.Data = connectapi.AppendString(row.Data, value)
-		row.Ends = append(row.Ends, len(row.Data))
-	}
-	return row
-}
-
 func TestBadConfigurationsAreRefused(t *testing.T) {
 	for want, config := range map[string][]string{
 		"exclude each other":          {"table.include.list", "a", "table.exclude.list", "b"},

@@ -9,8 +9,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// bufferBytes is the size at which a buffer is full. With the lengths of its records it fits into a batch of 1 MiB.
-const bufferBytes = 896 << 10
+// bufferBytes is the size at which a buffer is full. Larger ones are no faster.
+const bufferBytes = 256 << 10
 
 // Writer makes records and hands them to the worker. One goroutine adds records and flushes them, and the SDK's
 // goroutine calls Read.
@@ -69,8 +69,8 @@ func NewWriter(s *Settings, connector string) *Writer {
 		partition:         s.Partition(),
 		routes:            newMetadataRoutes(s),
 		current:           &buffer{},
-		flushed:           make(chan *buffer, 2),
-		free:              make(chan *buffer, 4),
+		flushed:           make(chan *buffer),
+		free:              make(chan *buffer, 2),
 		marksTransactions: s.Raw["transaction.boundary"] == "connector",
 	}
 	for _, operation := range s.SkippedOperations {

@@ -3,9 +3,11 @@ package binlog
 import (
 	"fmt"
 	"strings"
+	"unicode"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -178,9 +180,9 @@ func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 		if t.savepoints == nil {
 			t.savepoints = map[string]int{}
 		}
-		t.savepoints[strings.ToLower(q.Savepoint)] = t.count
+		t.savepoints[savepointKey(q.Savepoint)] = t.count
 	case schema.RollbackToSavepoint:
-		t.rollBackTo(t.savepoints[strings.ToLower(q.Savepoint)]) // one before the first change is not logged
+		t.rollBackTo(t.savepoints[savepointKey(q.Savepoint)]) // one before the first change is not logged
 
 	case schema.XAEnd:
 		t.XID = q.XID
@@ -194,4 +196,17 @@ func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 		return true
 	}
 	return !t.hasBegin
+}
+
+// savepointKey returns the same for names that the server takes as equal. It ignores case and accents.
+func savepointKey(name string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Mn, r):
+			return -1
+		case r == 'ß':
+			return 'S'
+		}
+		return unicode.ToUpper(r)
+	}, norm.NFD.String(strings.TrimRight(name, " ")))
 }

@@ -160,7 +160,11 @@ func (c *Connector) Commit(partition connectapi.Partition, offset connectapi.Off
 // commit adds a position. The caller holds mu.
 func (c *Connector) commit(partition connectapi.Partition, offset connectapi.Offset) {
 	c.positions = append(c.positions, Position{Partition: partition, Offset: offset, RecordsBefore: len(c.records)})
-	c.markers.committed = c.markers.streamed
+
+	// A task also streams before it resumes a snapshot.
+	if _, isInSnapshot := offset.Text("snapshot"); !isInSnapshot {
+		c.markers.committed = c.markers.streamed
+	}
 }
 
 // Await waits until isDone returns true. It calls isDone whenever the task has sent, logged or reported something. If the

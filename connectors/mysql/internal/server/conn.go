@@ -57,7 +57,7 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 	if err != nil {
 		return err
 	}
-	c.socket, c.stopWatching = socket, context.AfterFunc(ctx, func() { socket.Close() })
+	c.socket, c.stopWatching = socket, context.AfterFunc(ctx, func() { _ = socket.Close() })
 
 	useTLS := func(conn *client.Conn) error {
 		conn.SetTLSConfig(tlsConfig)
@@ -111,12 +111,26 @@ func (c *Conn) prepareSession() error {
 		return err
 	}
 
-	// Only MySQL 8.0.30 and later can hide a generated primary key.
-	if err := c.Exec("SET show_gipk_in_create_table_and_information_schema=1"); IsTransient(err) {
+	if err := c.showEverythingAsItIs(); IsTransient(err) { // other errors mean that the server has no such setting
 		return err
 	}
+
 	c.Identity, err = c.Variable(identity)
 	return err
+}
+
+// showEverythingAsItIs undoes the settings by which MySQL hides generated keys, and MariaDB shows old versions of rows.
+func (c *Conn) showEverythingAsItIs() error {
+	if !c.Dialect.IsMariaDB {
+		return c.Exec("SET show_gipk_in_create_table_and_information_schema=1")
+	}
+
+	asOf, err := c.Value("@@system_versioning_asof")
+	if err != nil || asOf == "DEFAULT" {
+		return err
+	}
+	// A session can't switch it off. This is the last second in which current rows are valid.
+	return c.Exec("SET system_versioning_asof='2038-01-19 03:14:07'")
 }
 
 // Another returns a second connection to the same server.
@@ -144,7 +158,7 @@ func (c *Conn) Close() {
 // Abort closes the connection at once. A query that is under way fails.
 func (c *Conn) Abort() {
 	c.stopWatching()
-	c.socket.Close()
+	_ = c.socket.Close()
 }
 
 // Flavor returns mysql or mariadb.

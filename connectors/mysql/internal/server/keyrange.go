@@ -74,8 +74,14 @@ func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
 	return bound, err
 }
 
-// HighestKey returns the key of the last row, or nil if there is none.
+// HighestKey returns the key of the last row, or nil if there is none. It also returns nil for a key with strings,
+// because a server may sort those by their beginnings only.
 func (c *Chunker) HighestKey(conn *Conn) (cdc.Bound, error) {
+	for _, column := range c.key {
+		if column.Charset != "" || strings.HasSuffix(column.Type, "binary") || strings.HasSuffix(column.Type, "blob") {
+			return nil, nil
+		}
+	}
 	return c.keyAt(conn, Range{}, "DESC", 0)
 }
 

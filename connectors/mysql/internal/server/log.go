@@ -13,6 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 // LogEnd returns the position after the last transaction in the log.
@@ -24,20 +25,23 @@ func (c *Conn) LogEnd() (binlog.Position, error) {
 	return binlog.Position{File: status[0], Pos: toNumber(status[1])}, nil
 }
 
-// LoggedDatabases returns a function that reports whether the server logs the changes in a database.
-func (c *Conn) LoggedDatabases() (func(database string) bool, error) {
+// UnloggedTables returns the wanted tables whose changes the server keeps out of its log.
+func (c *Conn) UnloggedTables(isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
 	status, err := c.logStatus()
 	if err != nil {
 		return nil, err
 	}
-
 	only, ignored := status[2], status[3]
-	return func(database string) bool {
+	if only == "" && ignored == "" {
+		return nil, nil
+	}
+
+	return c.Tables(func(id schema.TableID) bool {
 		if only != "" {
-			return slices.Contains(strings.Split(only, ","), database)
+			return isWanted(id) && !slices.Contains(strings.Split(only, ","), id.Database)
 		}
-		return !slices.Contains(strings.Split(ignored, ","), database)
-	}, nil
+		return isWanted(id) && slices.Contains(strings.Split(ignored, ","), id.Database)
+	})
 }
 
 // logStatus returns the file, the position, binlog-do-db and binlog-ignore-db.
@@ -100,6 +104,14 @@ func (c *Conn) ParseGTIDs(text string) (mysql.GTIDSet, error) {
 // MariaDBGTIDsAt returns the GTIDs at a position, or nil if no event begins there.
 func (c *Conn) MariaDBGTIDsAt(p binlog.Position) (mysql.GTIDSet, error) {
 	return c.GTIDs(fmt.Sprintf("BINLOG_GTID_POS(%s, %d)", QuoteText(p.File), p.Pos))
+}
+
+// PurgedGTIDs returns the GTIDs before the start of the oldest file.
+func (c *Conn) PurgedGTIDs(logStart binlog.Position) (mysql.GTIDSet, error) {
+	if c.Dialect.IsMariaDB {
+		return c.MariaDBGTIDsAt(logStart)
+	}
+	return c.GTIDs("@@global.gtid_purged")
 }
 
 // BeginView starts a transaction that sees all tables as they are now. MariaDB tells which position of the log that is.

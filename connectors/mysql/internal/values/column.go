@@ -75,7 +75,8 @@ func familyOf(c *schema.Column) family {
 type column struct {
 	schema.Column // a copy, which a converter may change
 
-	index    int    // among all columns of the table
+	index    int // among all columns of the table
+	isInKey  bool
 	fullName string // database.table.column
 	options  *Options
 	modes    modes

@@ -42,6 +42,8 @@ func (c *column) appendAfterError(dst []byte, err error) ([]byte, error) {
 	switch {
 	case errors.Is(err, errNoValue):
 		return c.appendNull(dst), nil
+	case errors.Is(err, errInvalidDate) && c.isInKey && c.options.OnFailure != nil:
+		err = c.options.OnFailure(c.fullName, fmt.Errorf("%w, so different rows may get the same key", err))
 	case errors.Is(err, errInvalidDate):
 		c.notify(noticeInvalidDate)
 		err = nil

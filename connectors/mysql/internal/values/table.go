@@ -3,6 +3,7 @@ package values
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -100,6 +101,7 @@ func NewTable(t *schema.Table, selected []int, o *Options) (*Table, error) {
 			fullName: t.ID.String() + "." + t.Columns[index].Name,
 			options:  &options,
 			modes:    modes,
+			isInKey:  slices.Contains(t.Key, t.Columns[index].Name),
 		}
 		if err := c.prepare(); err != nil {
 			return nil, fmt.Errorf("mapping column %s: %w", c.fullName, err)

@@ -1,0 +1,60 @@
+package mysql
+
+import (
+	"os"
+	"reflect"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+)
+
+func goldenOffset(t *testing.T) connectapi.Offset {
+	text, err := os.ReadFile("testdata/offset.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := connectapi.CanonicalOffset(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stored
+}
+
+func TestOffsetKeepsItsFormat(t *testing.T) {
+	stored := goldenOffset(t)
+
+	o, err := decodeOffset(stored, mysql.ParseMariadbGTIDSet)
+
+	if err != nil || o.encode() != stored {
+		t.Errorf("got %s, %v\nwant %s", o.encode(), err, stored)
+	}
+}
+
+func TestOffsetThatAUserHasMovedForgetsItsOldPlace(t *testing.T) {
+	moved := strings.Replace(string(goldenOffset(t)), `"pos":1200`, `"pos":4`, 1)
+
+	o, err := decodeOffset(connectapi.Offset(moved), mysql.ParseMariadbGTIDSet)
+
+	if err != nil || o.History != "" || o.Fingerprint.Start != 0 || o.Partial.Rows != 0 {
+		t.Errorf("got %+v, %v", o.extension, err)
+	}
+}
+
+func TestOffsetWithManyTablesStaysSmall(t *testing.T) {
+	o, _ := decodeOffset(goldenOffset(t), mysql.ParseMariadbGTIDSet)
+	for i := range 20_000 {
+		o.snapshotJobs = append(o.snapshotJobs, cdc.Job{Table: cdc.TableID{Namespace: "tenant_" + strconv.Itoa(i), Name: "orders"}})
+	}
+
+	stored := o.encode()
+	decoded, err := decodeOffset(stored, mysql.ParseMariadbGTIDSet)
+
+	if err != nil || len(stored) > 100_000 || !reflect.DeepEqual(decoded.snapshotJobs, o.snapshotJobs) {
+		t.Errorf("%d bytes, %d jobs, %v", len(stored), len(decoded.snapshotJobs), err)
+	}
+}

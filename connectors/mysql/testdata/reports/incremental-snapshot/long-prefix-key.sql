@@ -1,0 +1,13 @@
+-- Keys differ only after max_sort_length.
+-- Derived from: https://github.com/apache/flink-cdc/pull/2964
+
+-- @config signal.data.collection=shop.signals
+-- @config snapshot.mode=no_data
+-- @config incremental.snapshot.chunk.size=2
+CREATE TABLE signals (id VARCHAR(64) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048));
+CREATE TABLE t (id INT, k BLOB, PRIMARY KEY (k(2000)));
+-- @repeat 7 INSERT INTO t VALUES ($i, CONCAT(REPEAT('x', 1500), $i))
+-- @start
+
+INSERT INTO signals VALUES ('s1', 'execute-snapshot', '{"data-collections": ["shop.t"]}');
+-- @expect 7 times r t id=$i ...
