@@ -38,7 +38,9 @@ func (s *Settings) Select(id TableID, columns, primaryKey []string) Selection {
 		primaryKey: make([]int, len(primaryKey)),
 	}
 	for i, name := range columns {
-		isSame := func(other string) bool { return strings.EqualFold(name, other) }
+		isSame := func(other string) bool { // the exact spelling is preferred
+			return name == other || strings.EqualFold(name, other) && !slices.Contains(columns, other)
+		}
 		inKey, inPrimaryKey := slices.IndexFunc(key, isSame), slices.IndexFunc(primaryKey, isSame)
 		isInValue := name != "" && s.columns(id.String()+"."+name)
 		if !isInValue && inKey < 0 && inPrimaryKey < 0 {

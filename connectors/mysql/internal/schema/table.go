@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // TableID names a table.
@@ -224,9 +225,10 @@ func (c *Column) describe() string {
 	return text
 }
 
-// isSameName compares names of columns, indexes or constraints. Their case never matters.
+// isSameName compares names of columns, indexes or constraints in lower case, as the server does. Unicode's folding
+// would make more names equal, such as the micro sign and the Greek letter mu.
 func isSameName(a, b string) bool {
-	return strings.EqualFold(a, b)
+	return strings.EqualFold(a, b) && strings.Map(unicode.ToLower, a) == strings.Map(unicode.ToLower, b)
 }
 
 // indexOfName returns the position of a name in a list, or -1.

@@ -166,7 +166,7 @@ func (spec *columnSpec) resolve(d Dialect, tableCharset string) (Column, error) 
 		if label.kind == binaryToken {
 			text, ok = decodeHex(label.text, c.Charset)
 		}
-		if !ok {
+		if !ok && c.Charset != binaryCharset {
 			return c, fmt.Errorf("a label of column %s cannot be converted from %s", c.Name, c.Charset)
 		}
 

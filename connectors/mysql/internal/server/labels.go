@@ -36,7 +36,7 @@ func (c *Conn) restoreLabels(table *schema.Table) error {
 			}
 
 			if row[0] != fmt.Sprint(number) { // unless the server has chosen another type
-				column.Labels[i] = row[0]
+				column.Labels[i] = strings.ToValidUTF8(row[0], "\ufffd")
 			}
 		}
 	}
