@@ -241,7 +241,9 @@ func (s *sender) readRows(ctx context.Context, index int, e *binlog.Event, table
 	if table.capture == nil && table.signals == nil {
 		return nil
 	}
-	if s.isUndone(index, table.id) {
+
+	// The engine does not matter here. Rows that cannot be rolled back are logged as a transaction of their own.
+	if s.content.IsRolledBack(index) {
 		return nil
 	}
 	rows, err := e.Rows()
@@ -260,7 +262,7 @@ func (s *sender) readRows(ctx context.Context, index int, e *binlog.Event, table
 	return s.sendRows(ctx, index, rows, table)
 }
 
-// isUndone reports whether a rollback has undone what an event did to a table.
+// isUndone reports whether a rollback has undone what a logged statement did to a table.
 func (s *sender) isUndone(index int, id schema.TableID) bool {
 	if !s.content.IsRolledBack(index) {
 		return false
