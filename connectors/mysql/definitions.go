@@ -136,34 +136,39 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 }
 
 var (
-	errChangedLater  = errors.New("a statement in the log has changed the table after this row")
+	errChangedLater  = errors.New("a statement in the log has changed the table since")
 	errUnknownSchema = errors.New("is not known")
 )
 
 // presentDefinition returns the server's definition of a table if that was already valid at a position, and else
 // errChangedLater.
-func (t *task) presentDefinition(ctx context.Context, id schema.TableID, at binlog.Position) (*schema.Table, error) {
-	definition, err := t.conn.DefinitionOf(id)
+func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at binlog.Position) (*schema.Table, error) {
+	definition, err := s.conn.DefinitionOf(id)
 	if err != nil {
 		return nil, err
 	}
 
-	t.status.waitFor(fmt.Sprintf("a search of the log for changes of table %s", id))
-	defer t.status.waitFor("")
-	changes, err := t.conn.ChangesSince(ctx, at)
+	effect, err := s.effectAfter(ctx, id, at)
 	if err != nil {
 		return nil, err
 	}
-	if changes.Affect(id) {
+	if effect == server.Changed {
 		return nil, errChangedLater
 	}
 	return definition.Table, nil
 }
 
+func (s *stream) effectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (server.Effect, error) {
+	s.status.waitFor(fmt.Sprintf("a search of the log for changes of table %s", id))
+	defer s.status.waitFor("")
+
+	return s.lookahead.EffectAfter(ctx, id, at)
+}
+
 // definitionFor returns the definition under which the rows after a table map were written. It is the catalog's if that
-// fits, else the server's present one, else what the map itself says. next is the position after the map's transaction.
-func (s *stream) definitionFor(
-	ctx context.Context, id schema.TableID, m *replication.TableMapEvent, next binlog.Position,
+// fits and the server does not contradict it, else the server's present one, else what the map itself says.
+func (s *sender) definitionFor(
+	ctx context.Context, id schema.TableID, m *replication.TableMapEvent,
 ) (*schema.Table, error) {
 	charsetOf := func(collation uint64) string { return s.parser.Charsets[collation] }
 
@@ -171,12 +176,12 @@ func (s *stream) definitionFor(
 	if known != nil {
 		err := known.Check(m, charsetOf)
 		if err == nil {
-			return known, nil
+			return s.verifyForRows(ctx, known, func(t *schema.Table) bool { return t.Check(m, charsetOf) == nil })
 		}
 		historyProblem = fmt.Sprintf("has %s, which does not fit: %v", known, err)
 	}
 
-	table, err := s.presentDefinition(ctx, id, next)
+	table, err := s.presentDefinition(ctx, id, s.commit.End)
 	if server.IsTransient(err) {
 		return nil, err
 	}
@@ -197,6 +202,6 @@ func (s *stream) definitionFor(
 		s.log.Warn("the definition of a table was taken from the server or from the log", "table", id.String(),
 			"reason", "the schema history "+historyProblem)
 	}
-	s.correctDefinition(table)
+	s.replaceDefinition(table)
 	return table, nil
 }

@@ -9,6 +9,10 @@
 // A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,
 // so an event never carries an older state of a row than the one before it.
 //
+// Definitions of tables follow the statements in the log. But not every change is logged, and not every statement has
+// done what it says. So a definition is compared with the server's before it is used (verify.go). Nothing tells exactly
+// when an unlogged change was made, so there is a warning whenever both definitions fit the rows.
+//
 // The packages under internal are these:
 //
 //	server   connections, and all SQL that differs between servers

@@ -47,6 +47,10 @@ type pendingChunk struct {
 	window *cdc.Window
 	last   cdc.Bound
 	err    error // why it could not be read; a schema change before the fence would explain that
+
+	// correction is the server's definition if that differs from the catalog's. The chunk has no rows then. Unless a
+	// statement in the log explains the difference, the correction is valid at the fence.
+	correction *schema.Table
 }
 
 // isDue reports whether step has something to do.
@@ -62,6 +66,10 @@ func (n *incremental) step(ctx context.Context) error {
 	job := &n.offset.incrementalJobs[0]
 	if chunk := n.pending; chunk != nil {
 		n.pending = nil
+		if chunk.correction != nil {
+			n.applyCorrection(chunk.correction)
+			return nil
+		}
 		return n.sendChunk(ctx, job, chunk)
 	}
 
@@ -88,6 +96,27 @@ func (n *incremental) observeStatement(statement *schema.Statement) {
 			n.scan, n.pending = nil, nil
 		}
 	}
+}
+
+// findCorrection returns the server's definition of a table if the catalog has another one, and else nil.
+func (n *incremental) findCorrection(id schema.TableID) (*schema.Table, error) {
+	known := n.tables.catalog.Table(id)
+	if known == nil {
+		return nil, nil
+	}
+
+	present, err := n.conn.DefinitionOf(id)
+	if err != nil || known.ReadsLike(present.Table) {
+		return nil, err
+	}
+	return present.Table, nil
+}
+
+func (n *incremental) applyCorrection(table *schema.Table) {
+	n.log.Warn("the server has another definition of a table than the log has led to, and it is used from here on",
+		"table", table.ID.String(), "position", n.offset.position.String())
+	n.replaceDefinition(table)
+	clear(n.tableMaps)
 }
 
 func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err error) {
@@ -135,6 +164,9 @@ func (n *incremental) readChunk(ctx context.Context, job *cdc.Job, chunk *pendin
 		return err
 	}
 	if n.scan == nil {
+		if chunk.correction, err = n.findCorrection(fromCDC(job.Table)); chunk.correction != nil || err != nil {
+			return err
+		}
 		if n.scan, err = n.beginScan(ctx, job); err != nil {
 			return err
 		}

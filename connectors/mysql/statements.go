@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
@@ -21,6 +20,10 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 		return fmt.Errorf("reading the statement at %s: %w", s.origin.position, err)
 	}
 
+	if s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement) {
+		return nil
+	}
+
 	if query.Kind == schema.RowChange || query.CopiesRows {
 		if err := s.handleUnloggedRows(index, query.Statement); err != nil {
 			return err
@@ -29,6 +32,10 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 
 	switch query.Kind {
 	case schema.Truncate:
+		if query.UsesTemporaryTable && slices.ContainsFunc(query.Tables, s.settings.captures) {
+			s.log.Warn("a TRUNCATE is taken to be about a captured table, but may be about a temporary one of that name",
+				"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String())
+		}
 		if !s.wasSentByDebezium() {
 			return s.handleTruncate(query.Statement)
 		}
@@ -36,35 +43,12 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 		if err := s.warnOfSideEffects(query.Statement); err != nil {
 			return err
 		}
-		created, err := s.lookUpCopyOfTemporary(ctx, query)
-		if err != nil {
-			return err
-		}
 
-		s.handleDefinition(query)
-		if created != nil {
-			s.correctDefinition(created)
-		}
+		changes := s.handleDefinition(query)
 		s.noteSent(index+1, 0)
+		return s.verifyDoubtful(ctx, query, changes)
 	}
 	return nil
-}
-
-// lookUpCopyOfTemporary returns the server's definition of a table that was created LIKE a temporary one, or nil. For
-// such a table the server logs a CREATE TABLE of its own, which lacks the character set.
-func (s *sender) lookUpCopyOfTemporary(ctx context.Context, query binlog.Query) (*schema.Table, error) {
-	isCopy := query.UsesTemporaryTable && strings.HasPrefix(query.Text, "CREATE") && len(query.Tables) == 1
-	if !isCopy || !s.settings.captures(query.Tables[0]) {
-		return nil, nil
-	}
-
-	table, err := s.presentDefinition(ctx, query.Tables[0], s.commit.End)
-	if err != nil && !server.IsTransient(err) {
-		s.log.Warn("a table was created like a temporary one; it is assumed to have the character set of its database",
-			"table", query.Tables[0].String(), "reason", err)
-		return nil, nil
-	}
-	return table, err
 }
 
 // wasSentByDebezium reports whether Debezium has stopped after it sent a record for the transaction's statement. The
@@ -162,7 +146,7 @@ func (t *task) warnOfCascades(id schema.TableID, sql string) error {
 	return err
 }
 
-func (s *sender) handleDefinition(query binlog.Query) {
+func (s *sender) handleDefinition(query binlog.Query) []schema.Change {
 	record := s.applyDefinition(query)
 	clear(s.tableMaps)
 	s.incremental.observeStatement(query.Statement)
@@ -187,6 +171,7 @@ func (s *sender) handleDefinition(query binlog.Query) {
 		record.Position = after.logFields()
 		s.history.add(record)
 	}
+	return record.Changes
 }
 
 func (s *sender) applyDefinition(query binlog.Query) *schema.Record {

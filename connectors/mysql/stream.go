@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
@@ -37,6 +38,10 @@ type stream struct {
 	prepared    preparedTransactions
 	incremental incremental
 	sender      sender
+
+	lookahead *server.Lookahead
+	verified  map[*schema.Table]binlog.Position // where the log ended when a definition was last verified
+	temporary schema.TemporaryTables
 
 	isIdle        bool // the server had nothing more to send
 	flushedAt     time.Time
@@ -108,6 +113,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 			scanner:   binlog.NewScanner(reader, parser),
 			parser:    parser,
 			tableMaps: map[uint64]*mappedTable{},
+			lookahead: server.NewLookahead(t.conn),
+			verified:  map[*schema.Table]binlog.Position{},
+			temporary: schema.TemporaryTables{},
 		}
 		s.incremental.stream = s
 		return follow(s)

@@ -193,7 +193,7 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	if err != nil {
 		return fmt.Errorf("reading the table map of %s: %w", table.id, err)
 	}
-	definition, err := s.definitionFor(ctx, table.id, m, s.commit.End)
+	definition, err := s.definitionFor(ctx, table.id, m)
 	if err != nil || definition.IsSequence {
 		return err
 	}

@@ -123,6 +123,18 @@ func (a *alteration) isEmpty() bool {
 	return reflect.DeepEqual(a, &alteration{dialect: a.dialect})
 }
 
+// onlyAddsPlainIndexes reports whether the alteration does no more than add indexes that can neither become the key nor
+// need a hidden column.
+func (a *alteration) onlyAddsPlainIndexes() bool {
+	for _, index := range a.addedIndexes {
+		if index.IsUnique || slices.ContainsFunc(index.Parts, IndexPart.isExpression) {
+			return false
+		}
+	}
+
+	return reflect.DeepEqual(a, &alteration{dialect: a.dialect, addedIndexes: a.addedIndexes})
+}
+
 func (a *alteration) isOnlyRename() bool {
 	return a.newID != TableID{} && reflect.DeepEqual(a, &alteration{dialect: a.dialect, newID: a.newID})
 }

@@ -131,3 +131,32 @@ func (c *Column) loggedLength() int {
 func isSameLabel(a, b string) bool {
 	return a == b || strings.ContainsAny(a+b, "?\ufffd")
 }
+
+// ReadsLike reports whether a row gets the same names, values and key under this definition as under one that the server
+// has shown.
+func (t *Table) ReadsLike(shown *Table) bool {
+	return slices.Equal(t.Key, shown.Key) && slices.EqualFunc(t.Columns, shown.Columns, func(a, b Column) bool {
+		return a.readsLike(&b)
+	})
+}
+
+func (c *Column) readsLike(shown *Column) bool {
+	return c.Name == shown.Name &&
+		c.Type == shown.Type &&
+		c.IsUnsigned == shown.IsUnsigned &&
+		c.Charset == shown.Charset &&
+		max(c.Scale, 0) == max(shown.Scale, 0) &&
+		slices.EqualFunc(c.Labels, shown.Labels, c.isLabelShownAs)
+}
+
+// isLabelShownAs compares labels. MySQL 5.7 can only show question marks for characters that need four bytes.
+func (c *Column) isLabelShownAs(label, shown string) bool {
+	const lastOfThreeBytes = 0xffff
+
+	return label == shown || shown == strings.Map(func(r rune) rune {
+		if r > lastOfThreeBytes && charsetWidth(c.Charset) == 4 {
+			return '?'
+		}
+		return r
+	}, label)
+}

@@ -63,12 +63,17 @@ func (o alterTable) apply(c *Catalog) ([]Change, error) {
 
 type renameTable struct {
 	from, to TableID
+	ifExists bool
 }
 
 func (o renameTable) apply(c *Catalog) ([]Change, error) {
 	old := c.Table(o.from)
 	if old == nil {
 		c.Remove(o.from)
+		if o.ifExists && c.Table(o.to) != nil { // the statement would have failed if there had been a table to rename
+			return nil, nil
+		}
+
 		return c.forget(o.to), nil
 	}
 

@@ -44,8 +44,8 @@ func (p *parser) anyStatement() Kind {
 		return p.drop()
 
 	case p.accept("RENAME TABLE", "RENAME TABLES"):
-		p.accept("IF EXISTS")
-		p.list(p.rename)
+		ifExists := p.accept("IF EXISTS")
+		p.list(func() { p.rename(ifExists) })
 		return Definition
 
 	case p.accept("TRUNCATE TABLE", "TRUNCATE"):
@@ -102,6 +102,11 @@ func (p *parser) create() Kind {
 	p.accept("ONLINE", "OFFLINE")
 
 	switch {
+	case p.accept("TEMPORARY TABLE"):
+		p.accept("IF NOT EXISTS")
+		p.statement.createdTemporary = []TableID{p.tableID()}
+		return Other
+
 	case p.accept("TABLE", "EXTERNAL TABLE"):
 		p.createTable()
 	case p.accept("SEQUENCE"):
@@ -166,6 +171,11 @@ func (p *parser) drop() Kind {
 	p.accept("ONLINE", "OFFLINE")
 
 	switch {
+	case p.accept("TEMPORARY TABLE"):
+		p.accept("IF EXISTS")
+		p.list(func() { p.statement.droppedTemporary = append(p.statement.droppedTemporary, p.tableID()) })
+		return Other
+
 	case p.accept("TABLE", "TABLES", "SEQUENCE"):
 		p.accept("IF EXISTS")
 		p.list(func() { p.addOperation(dropTable{p.target()}) })
@@ -189,11 +199,11 @@ func (p *parser) drop() Kind {
 	return Definition
 }
 
-func (p *parser) rename() {
+func (p *parser) rename(ifExists bool) {
 	from := p.target()
 	p.skipWait()
 	p.expect("TO")
-	p.addOperation(renameTable{from, p.target()})
+	p.addOperation(renameTable{from, p.target(), ifExists})
 }
 
 func (p *parser) databaseName() string {

@@ -45,6 +45,9 @@ type Statement struct {
 	DropsRows  bool // rows may change without row events, as with DROP PARTITION
 	CopiesRows bool // CREATE TABLE … SELECT that was logged as a statement
 
+	createdTemporary []TableID
+	droppedTemporary []TableID
+
 	dialect       Dialect
 	operations    []operation
 	dropsDatabase bool
@@ -124,6 +127,59 @@ func (s *Statement) MayChange(id TableID) bool {
 	}
 
 	return slices.ContainsFunc(s.Tables, func(other TableID) bool { return s.dialect.fold(other) == id })
+}
+
+// IsConditionalCreate reports whether the statement is a CREATE TABLE IF NOT EXISTS.
+func (s *Statement) IsConditionalCreate() bool {
+	if len(s.operations) != 1 {
+		return false
+	}
+
+	create, ok := s.operations[0].(createTable)
+
+	return ok && create.ifNotExists
+}
+
+// KeepsRowFormat reports whether the rows of all existing tables are read in the same way after the statement.
+func (s *Statement) KeepsRowFormat() bool {
+	if s.err != nil || len(s.operations) != 1 {
+		return false
+	}
+
+	if alter, ok := s.operations[0].(alterTable); ok {
+		return alter.alteration.onlyAddsPlainIndexes()
+	}
+
+	return s.IsConditionalCreate()
+}
+
+// Scope stands for a table, for all tables of a database, or for the tables of one name in all databases.
+type Scope struct {
+	database, name string // folded; empty for all
+}
+
+// ScopesOf returns the scopes that contain a table.
+func (d Dialect) ScopesOf(id TableID) []Scope {
+	id = d.fold(id)
+	return []Scope{{id.Database, id.Name}, {database: id.Database}, {name: id.Name}}
+}
+
+// Scopes returns scopes that contain all tables which the statement may change.
+func (s *Statement) Scopes() []Scope {
+	if s.dropsDatabase {
+		return []Scope{{database: s.dialect.foldName(s.Database)}}
+	}
+
+	var scopes []Scope
+	for _, id := range s.Tables {
+		id = s.dialect.fold(id)
+		scopes = append(scopes, Scope{id.Database, id.Name})
+	}
+	for name := range s.mentions {
+		scopes = append(scopes, Scope{name: name})
+	}
+
+	return scopes
 }
 
 // findMentions collects the names in an unreadable statement, if it may change more tables than the parser has found.

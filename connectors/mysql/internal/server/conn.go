@@ -74,6 +74,9 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 	return nil
 }
 
+// lockWaitSeconds is how long a statement waits for a metadata lock.
+const lockWaitSeconds = 30
+
 // prepareSession finds out what the server is, and switches off all settings that change or limit what is read.
 func (c *Conn) prepareSession() error {
 	for i, statement := range c.cfg.initialStatements() {
@@ -105,8 +108,8 @@ func (c *Conn) prepareSession() error {
 	const hour = 3600
 	err = c.Exec(fmt.Sprintf("SET NAMES utf8mb4, time_zone='+00:00', sql_mode='ALLOW_INVALID_DATES', autocommit=1, "+
 		"sql_select_limit=18446744073709551615, sql_big_selects=1, sql_quote_show_create=1, completion_type=0, %s=0, "+
-		"lock_wait_timeout=30, wait_timeout=604800, net_write_timeout=%d, net_read_timeout=%d",
-		timeLimit, cmp.Or(c.cfg.WriteTimeout, hour), cmp.Or(c.cfg.ReadTimeout, hour)))
+		"lock_wait_timeout=%d, wait_timeout=604800, net_write_timeout=%d, net_read_timeout=%d",
+		timeLimit, lockWaitSeconds, cmp.Or(c.cfg.WriteTimeout, hour), cmp.Or(c.cfg.ReadTimeout, hour)))
 	if err != nil {
 		return err
 	}

@@ -246,6 +246,14 @@ func (c *Conn) ReadLog(ctx context.Context, request binlog.Request, read func(*b
 
 // ScanLog calls each with the transactions between two positions.
 func (c *Conn) ScanLog(ctx context.Context, from, to binlog.Position, each func(*binlog.Transaction)) error {
+	return c.scanLogWhile(ctx, from, to, func(t *binlog.Transaction) bool {
+		each(t)
+		return true
+	})
+}
+
+// scanLogWhile is like ScanLog, but stops when each returns false.
+func (c *Conn) scanLogWhile(ctx context.Context, from, to binlog.Position, each func(*binlog.Transaction) bool) error {
 	if !from.IsBefore(to) {
 		return nil
 	}
@@ -263,8 +271,8 @@ func (c *Conn) ScanLog(ctx context.Context, from, to binlog.Position, each func(
 			if err != nil {
 				return err
 			}
-			if step.Transaction != nil {
-				each(step.Transaction)
+			if step.Transaction != nil && !each(step.Transaction) {
+				return nil
 			}
 		}
 		return nil

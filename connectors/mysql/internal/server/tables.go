@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -112,6 +113,36 @@ func (c *Conn) DefinitionOf(id schema.TableID) (Definition, error) {
 		return Definition{}, fmt.Errorf("reading the definition of table %s: %w", id, err)
 	}
 	return Definition{table, c.Dialect.Parse(row[1], schema.Session{Database: id.Database}).Text}, nil
+}
+
+var errLocked = errors.New("another session has locked the table")
+
+// DefinitionUnlessLocked is like DefinitionOf, but gives up after it has waited a second for a lock. That error is not
+// transient.
+func (c *Conn) DefinitionUnlessLocked(id schema.TableID) (Definition, error) {
+	if err := c.Exec("SET lock_wait_timeout=1"); err != nil {
+		return Definition{}, err
+	}
+
+	definition, err := c.DefinitionOf(id)
+	if Code(err) == mysql.ER_LOCK_WAIT_TIMEOUT {
+		err = errLocked
+	}
+
+	if err := c.Exec(fmt.Sprintf("SET lock_wait_timeout=%d", lockWaitSeconds)); err != nil {
+		return Definition{}, err
+	}
+	return definition, err
+}
+
+// WasBuiltAfter reports whether a table was created or rebuilt after a Unix time. Not every ALTER TABLE counts.
+func (c *Conn) WasBuiltAfter(id schema.TableID, seconds uint32) (bool, error) {
+	row, err := c.Row(1, "SELECT FLOOR(UNIX_TIMESTAMP(create_time)) FROM information_schema.tables "+
+		"WHERE table_schema = "+QuoteText(id.Database)+" AND table_name = "+QuoteText(id.Name))
+	if err != nil {
+		return false, fmt.Errorf("asking for the age of table %s: %w", id, err)
+	}
+	return toNumber(row[0]) > uint64(seconds), nil
 }
 
 // SchemaChanges are statements in the log that change tables or databases.

@@ -1,0 +1,9 @@
+-- The server's own CREATE TABLE has labels outside utf8mb3.
+-- Derived from: https://github.com/vitessio/vitess/issues/15750
+
+CREATE TABLE a (id INT PRIMARY KEY, e ENUM('a😀', 'b'));
+-- @start
+
+CREATE TABLE t (PRIMARY KEY (id)) SELECT * FROM a;
+INSERT INTO t VALUES (1, 1);
+-- @expect c t id=1 e='a😀'
