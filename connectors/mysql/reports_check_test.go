@@ -234,7 +234,7 @@ func (r *reportRun) checkEnd() error {
 		return fmt.Errorf("taking a new snapshot: %w", err)
 	}
 
-	got := mysqltest.Replica{AllowRepeats: r.report.has("allow-repeats")}
+	got := mysqltest.Replica{AllowRepeats: r.report.has("allow-repeats"), HasFixedColumns: !r.report.mayChangeColumns()}
 	if err := got.Apply(r.withoutSignals(r.connector.Records())...); err != nil {
 		return err
 	}

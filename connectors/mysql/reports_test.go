@@ -3,6 +3,7 @@ package mysql_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -62,6 +63,20 @@ func (r report) has(directive string) bool {
 	_, ok := r.find(directive)
 	return ok
 }
+
+// mayChangeColumns reports whether tables or the configuration are changed after the connector's first start.
+func (r report) mayChangeColumns() bool {
+	hasStarted := false
+	for _, step := range r.steps {
+		hasStarted = hasStarted || step.directive == "start"
+		if hasStarted && (step.directive == "config" || columnChangePattern.MatchString(step.argument)) {
+			return true
+		}
+	}
+	return false
+}
+
+var columnChangePattern = regexp.MustCompile(`(?i)\b(ALTER|RENAME)\b`)
 
 func readReports(t *testing.T) []report {
 	paths, err := filepath.Glob(reportsDir + "/*/*.sql")

@@ -11,10 +11,11 @@ import (
 // Replica contains the tables that result from change events. The zero value is empty and strict: a before image must
 // equal the replica's row, and only an incremental snapshot may send a row that exists.
 //
-// DDL changes rows without events. So two rows are compared only in the columns that have the same name and schema in
-// both. A replica can't follow a table that is renamed, is dropped, or gets another key.
+// DDL changes rows without events. So unless HasFixedColumns is set, two rows are compared only in the columns that have
+// the same name and type in both. A replica can't follow a table that is renamed, is dropped, or gets another key.
 type Replica struct {
-	AllowRepeats bool // events overwrite and delete rows without any check
+	AllowRepeats    bool // events overwrite and delete rows without any check
+	HasFixedColumns bool // no DDL has changed rows, so Compare requires the same names and values in all columns
 
 	rows map[rowKey][]*connectapi.Struct // only a table without a key has several rows under one rowKey
 }
@@ -72,7 +73,7 @@ func (r *Replica) insert(key rowKey, event Record) error {
 
 func (r *Replica) remove(key rowKey, event Record) error {
 	rows := r.rows[key]
-	i := indexOfRow(rows, event.Before())
+	i := indexOfRow(rows, event.Before(), isSameRow)
 	switch {
 	case i >= 0:
 		r.rows[key] = slices.Delete(rows, i, i+1)
@@ -90,16 +91,20 @@ func (r *Replica) remove(key rowKey, event Record) error {
 
 // Compare returns an error that shows some of the rows in which r differs from want, or nil if there are none.
 func (r *Replica) Compare(want *Replica) error {
-	return errors.Join(r.rowsNotIn(want, "unexpected"), want.rowsNotIn(r, "missing"))
+	isSame := isSameRow
+	if r.HasFixedColumns {
+		isSame = func(a, b *connectapi.Struct) bool { return FormatRow(a) == FormatRow(b) }
+	}
+	return errors.Join(r.rowsNotIn(want, "unexpected", isSame), want.rowsNotIn(r, "missing", isSame))
 }
 
-func (r *Replica) rowsNotIn(other *Replica, label string) error {
+func (r *Replica) rowsNotIn(other *Replica, label string, isSame rowComparison) error {
 	const maxShown = 5
 	var errs []error
 	for key, rows := range r.rows {
 		unmatched := slices.Clone(other.rows[key])
 		for _, row := range rows {
-			if i := indexOfRow(unmatched, row); i >= 0 {
+			if i := indexOfRow(unmatched, row, isSame); i >= 0 {
 				unmatched = slices.Delete(unmatched, i, i+1)
 			} else if len(errs) < maxShown {
 				errs = append(errs, fmt.Errorf("%s row in %s: %.300s", label, key.table, FormatRow(row)))
@@ -109,8 +114,10 @@ func (r *Replica) rowsNotIn(other *Replica, label string) error {
 	return errors.Join(errs...)
 }
 
-func indexOfRow(rows []*connectapi.Struct, row *connectapi.Struct) int {
-	return slices.IndexFunc(rows, func(other *connectapi.Struct) bool { return isSameRow(row, other) })
+type rowComparison func(a, b *connectapi.Struct) bool
+
+func indexOfRow(rows []*connectapi.Struct, row *connectapi.Struct, isSame rowComparison) int {
+	return slices.IndexFunc(rows, func(other *connectapi.Struct) bool { return isSame(row, other) })
 }
 
 // isSameRow reports whether two rows have the same values in the columns that they have in common.
@@ -121,10 +128,18 @@ func isSameRow(a, b *connectapi.Struct) bool {
 
 	for _, field := range a.Schema().Fields() {
 		other, ok := b.Schema().Field(field.Name)
-		isCommon := ok && field.Schema.Equal(other.Schema)
+		isCommon := ok && isSameType(field.Schema, other.Schema)
 		if isCommon && !connectapi.EqualValues(a.At(field.Index), b.At(other.Index)) {
 			return false
 		}
 	}
 	return true
+}
+
+// isSameType reports whether the values of two schemas can be compared. Labels and defaults may differ.
+func isSameType(a, b *connectapi.Schema) bool {
+	if a.Type() == connectapi.TypeBytes { // the meaning of decimals and bits depends on parameters
+		return a.Equal(b)
+	}
+	return a.Type() == b.Type() && a.Name() == b.Name()
 }
