@@ -60,8 +60,13 @@ func (r *Runtime) Definitions(ctx context.Context, class string) ([]connectapi.C
 }
 
 // SameClass reports whether the class in a request's path is that of a configuration. Like Kafka Connect it takes any
-// end of the class's name, such as the name without its package, and ignores "Connector" at the end.
-func SameClass(inPath, inConfig string) bool {
+// end of the class's name, such as the name without its package, and ignores "Connector" at the end. It also takes
+// another name of the same class.
+func (r *Runtime) SameClass(inPath, inConfig string) bool {
+	if class := r.plugins.Lookup(inPath); class != nil && class == r.plugins.Lookup(inConfig) {
+		return true
+	}
+
 	trim := func(class string) string { return strings.TrimSuffix(class, "Connector") }
 	return strings.HasSuffix(trim(inConfig), trim(inPath))
 }

@@ -73,6 +73,7 @@ func (n *incremental) step(ctx context.Context) error {
 		return n.sendChunk(ctx, job, chunk)
 	}
 
+	defer n.allowInterruption()()
 	chunk := &pendingChunk{}
 	if chunk.err = n.readChunk(ctx, job, chunk); server.IsTransient(chunk.err) {
 		return chunk.err

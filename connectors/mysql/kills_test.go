@@ -69,7 +69,7 @@ func runKills(t *testing.T, flavor mysqltest.Flavor, exactlyOnce string, kills i
 		database.Exec(t, "XA COMMIT '"+prepared[3]+"'")
 	}
 
-	testenv.Eventually(t, 5*time.Minute, "all snapshots are done", func() bool {
+	testenv.Eventually(t, 2*time.Minute, "all snapshots are done", func() bool {
 		offsets, err := penstock.Client().Offsets(t.Context(), "shop")
 		text, _ := json.Marshal(offsets)
 		return err == nil && bytes.Contains(text, []byte(`"pos"`)) && !bytes.Contains(text, []byte("penstock_"))

@@ -1,8 +1,12 @@
 package mysql
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -41,6 +45,44 @@ func (r *signalReader) read(rows values.Rows, handle func(cdc.Signal, error) err
 		return nil
 	}
 	return r.images.Read(rows, func(_, after *cdc.Row) error { return handle(cdc.SignalOfRow(after, r.schemas)) })
+}
+
+// relaySignals passes the signals of the topic on to the task. If the task does not get to a stop-snapshot, because it
+// is reading rows for an earlier signal, that is interrupted.
+func (t *task) relaySignals(ctx context.Context, fromTopic <-chan cdc.TopicSignal) {
+	const patience = time.Second
+	var check <-chan time.Time
+
+	for {
+		select {
+		case <-ctx.Done():
+			return
+
+		case signal := <-fromTopic:
+			select {
+			case t.signals <- signal:
+			case <-ctx.Done():
+			}
+			if signal.Type == cdc.StopSnapshot && signal.Err == nil {
+				check = time.After(patience)
+			}
+
+		case <-check:
+			if len(t.signals) == 0 {
+				continue
+			}
+			if conn := t.interruptible.Load(); conn != nil {
+				conn.Abort()
+			}
+			check = time.After(patience)
+		}
+	}
+}
+
+// allowInterruption lets relaySignals abort the task's connections until the result is called.
+func (t *task) allowInterruption() (end func()) {
+	t.interruptible.Store(t.conn)
+	return func() { t.interruptible.Store(nil) }
 }
 
 // handleTopicSignals handles the signals that have come from the signal topic.
@@ -95,6 +137,9 @@ func (s *stream) obey(signal *cdc.Signal) (err error) {
 		err = s.addJobs(signal)
 	case cdc.StopSnapshot:
 		o.incrementalJobs, err = signal.Stop(o.incrementalJobs)
+		if err == nil && !o.isInFirstSnapshot() && !strings.EqualFold(signal.Data.Type, "incremental") {
+			o.snapshotJobs, err = signal.Stop(o.snapshotJobs)
+		}
 		s.incremental.notify(signal.ID, "ABORTED", nil)
 	case cdc.PauseSnapshot:
 		o.IsPaused = true
@@ -124,6 +169,9 @@ func (s *stream) addJobs(signal *cdc.Signal) error {
 	jobs, err := signal.Jobs(tables)
 	if err != nil {
 		return err
+	}
+	if !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, jobs).FitIntoOffset() {
+		return errors.New("too many tables would wait, or their conditions are too long; send it later, or in parts")
 	}
 	s.status.forgetFailedSignal()
 

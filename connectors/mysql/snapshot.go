@@ -148,7 +148,7 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.followLogTo(ctx, end); err != nil {
+	if err := t.followLogTo(ctx, end); err != nil || len(t.offset.snapshotJobs) == 0 {
 		return err
 	}
 
@@ -167,6 +167,10 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 
 // readTables does all jobs from a view at the offset's position.
 func (t *task) readTables(ctx context.Context, v *view) error {
+	if !t.offset.isInFirstSnapshot() {
+		defer t.allowInterruption()()
+	}
+
 	tables, err := t.planTables(v)
 	if err == nil {
 		err = t.readChunks(ctx, v, tables)

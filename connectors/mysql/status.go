@@ -28,10 +28,11 @@ var streamMetrics = []connectapi.Metric{
 type status struct {
 	host connectapi.SourceContext
 
-	mu           sync.Mutex
-	counters     map[string]float64
-	warnedAt     map[warning]time.Time
-	failedSignal string // the last one, as a part of the activity
+	mu            sync.Mutex
+	counters      map[string]float64
+	warnedAt      map[warning]time.Time
+	failedSignal  string    // the last one, as a part of the activity
+	capturedUntil time.Time // at first, the start of the task
 }
 
 // warning is a kind of problem with a table or a column.
@@ -41,9 +42,10 @@ type warning struct {
 
 func newStatus(host connectapi.SourceContext) *status {
 	return &status{
-		host:     host,
-		counters: map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
-		warnedAt: map[warning]time.Time{},
+		capturedUntil: time.Now(),
+		host:          host,
+		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
+		warnedAt:      map[warning]time.Time{},
 	}
 }
 
@@ -52,9 +54,23 @@ func (s *status) waitFor(reason string) {
 	s.host.Report(reason, nil)
 }
 
+// reportInterruption reports that nothing is captured. The lag grows from what it last was.
+func (s *status) reportInterruption(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.host.Report(reason, map[string]float64{"seconds_behind_source": time.Since(s.capturedUntil).Seconds()})
+	s.host.ReportActivity("interrupted")
+}
+
 // report shows what the task is doing, where in the log it stands, and its metrics.
 func (s *status) report(activity string, o *offset, metrics map[string]float64) {
 	s.mu.Lock()
+	if seconds, isStreaming := metrics["seconds_behind_source"]; isStreaming {
+		s.capturedUntil = time.Now().Add(-time.Duration(seconds) * time.Second)
+	} else {
+		metrics["seconds_behind_source"] = time.Since(s.capturedUntil).Seconds()
+	}
 	maps.Copy(metrics, s.counters)
 	activity += s.failedSignal
 	s.mu.Unlock()

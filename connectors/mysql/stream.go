@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,9 @@ func (t *task) followLog(ctx context.Context) error {
 func (t *task) followLogTo(ctx context.Context, end binlog.Position) error {
 	return t.withStream(ctx, func(s *stream) error {
 		for !s.scanner.HasReached(end) {
+			if err := s.handleTopicSignals(); err != nil {
+				return err
+			}
 			if err := s.readStep(ctx); err != nil {
 				return err
 			}
@@ -182,7 +186,8 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 
 	o := &s.offset
 	if t := step.Transaction; t != nil {
-		o.seconds, o.serverID, o.Partial = int64(t.Seconds), t.ServerID, partialTransaction{}
+		o.seconds = cmp.Or(int64(t.Seconds), o.seconds) // what MariaDB logs while it recovers has no time
+		o.serverID, o.Partial = t.ServerID, partialTransaction{}
 		if t.GTID.IsZero() {
 			o.gtids = nil // they no longer say what was read
 		}

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -84,6 +85,8 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 		if effect := effectOnRows(before[change.ID], change); effect != "" && t.settings.captures(change.ID) {
 			t.status.count(unloggedChanges, warning{effect + "; the log has no events for its rows", change.ID.String()})
 		}
+		t.warnOfUncoveredColumns(before[cmp.Or(change.PreviousID, change.ID)], change.Table)
+
 		delete(t.captures, change.ID)
 		delete(t.captures, change.PreviousID)
 	}
@@ -92,6 +95,27 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 		record.Databases = map[string]string{statement.Database: t.catalog.Databases()[statement.Database]}
 	}
 	return record, err
+}
+
+// warnOfUncoveredColumns warns if a hidden column may have got a name, or a table, that its pattern does not match.
+func (t *tables) warnOfUncoveredColumns(before, after *schema.Table) {
+	if before == nil || after == nil || !t.settings.captures(after.ID) {
+		return
+	}
+	countHidden := func(table *schema.Table) (hidden int) {
+		for _, column := range table.Columns {
+			if t.settings.Hides(toCDC(table.ID), column.Name) {
+				hidden++
+			}
+		}
+		return hidden
+	}
+
+	hiddenBefore, hiddenAfter := countHidden(before), countHidden(after)
+	if hiddenAfter < hiddenBefore && len(after.Columns)-hiddenAfter > len(before.Columns)-hiddenBefore {
+		t.status.host.Log().Warn("a column that was masked or left out seems to have another name now, and is sent in clear",
+			"table", after.ID.String(), "before", before.String(), "after", after.String())
+	}
 }
 
 // effectOnRows describes a change after which a copy of the table may differ from it. For others it returns "".

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -20,7 +21,10 @@ import (
 
 // newSnapshotAdvice ends the errors after which the log cannot be read on.
 const newSnapshotAdvice = "take a new snapshot: start the connector once with snapshot.mode=always, " +
-	"and set the mode back when it is over"
+	"and set the mode back when it is over. Rows that were deleted in between get no event"
+
+// waitingSignals is how many signals of the topic are queued while the task is busy.
+const waitingSignals = 16
 
 // task captures the changes of one server. Its state belongs to the goroutine that executes run.
 type task struct {
@@ -38,7 +42,8 @@ type task struct {
 	tables  *tables
 	history *history
 
-	nextSignal *cdc.TopicSignal // taken from signals, and not handled yet
+	nextSignal    *cdc.TopicSignal            // taken from signals, and not handled yet
+	interruptible atomic.Pointer[server.Conn] // see allowInterruption
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -66,7 +71,10 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 
 	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
 	t.running.Go(func() { t.out.Close(t.run(ctx)) })
-	t.running.Go(func() { s.FollowSignals(ctx, host, t.signals) })
+
+	fromTopic := make(chan cdc.TopicSignal, waitingSignals)
+	t.running.Go(func() { s.FollowSignals(ctx, host, fromTopic) })
+	t.running.Go(func() { t.relaySignals(ctx, fromTopic) })
 	return t, nil
 }
 
@@ -80,7 +88,7 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 		source:    newSourceFormat(name, s.Prefix),
 		out:       cdc.NewWriter(s.Settings, name),
 		status:    newStatus(host),
-		signals:   make(chan cdc.TopicSignal, 1),
+		signals:   make(chan cdc.TopicSignal, waitingSignals),
 	}
 	t.tables = newTables(s, conn.Dialect, t.source, t.status)
 	t.history = newHistory(s, t.out, &t.offset)
@@ -151,7 +159,7 @@ func (t *task) run(ctx context.Context) error {
 		pause := backoff.Next()
 		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
 			"in", pause.String())
-		t.status.waitFor(fmt.Sprintf("connecting to %s again: %v", t.settings.connection.Address(), err))
+		t.status.reportInterruption(fmt.Sprintf("connecting to %s again: %v", t.settings.connection.Address(), err))
 		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
@@ -181,8 +189,7 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 		t.status.waitFor("")
 		err := t.doNextPhase(ctx)
 
-		mayStartOver := t.settings.SnapshotsIfLogIsLost || t.offset.isInFirstSnapshot()
-		if lost, ok := errors.AsType[*lostLogError](err); ok && mayStartOver {
+		if lost, ok := errors.AsType[*lostLogError](err); ok && t.settings.SnapshotsIfLogIsLost {
 			t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
 				"Rows that were deleted in between get no event", "reason", lost.reason)
 			t.forgetOffset()

@@ -83,6 +83,7 @@ func checkReplicaID(s *settings, conn *server.Conn) error {
 type checker struct {
 	*settings
 	conn     *server.Conn
+	columns  map[cdc.TableID][]string // of the tables that were checked
 	findings []error
 }
 
@@ -252,6 +253,7 @@ func (c *checker) checkTables() {
 		c.findings = append(c.findings, err) // checkLogPrivileges has explained other errors
 	}
 
+	c.columns = map[cdc.TableID][]string{}
 	deadline := time.Now().Add(tableCheckTime)
 	for _, id := range ids {
 		if len(c.findings) >= maxFindings || time.Now().After(deadline) {
@@ -263,6 +265,7 @@ func (c *checker) checkTables() {
 			c.warn("table.include.list", "table %s: %s", id, cascadeWarning)
 		}
 	}
+	c.findings = append(c.findings, c.IdlePatterns(c.columns)...)
 }
 
 // checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
@@ -326,6 +329,9 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 		return ""
 	}
 
+	for _, column := range definition.Table.Columns {
+		c.columns[toCDC(id)] = append(c.columns[toCDC(id)], column.Name)
+	}
 	for _, text := range table.events.Warnings {
 		c.warn("column.exclude.list", "%s", text)
 	}

@@ -44,6 +44,9 @@ func (p *preparedTransactions) take(xid string) *binlog.Transaction {
 
 // findPrepared returns the rows that an XA COMMIT commits, or nil if they are not in the log. It searches the files from
 // the commit backwards.
+//
+// MariaDB logs a decision before it carries it out. After a crash in between, the transaction is still prepared, and is
+// decided a second time. If the first decision was a commit, too, findPrepared returns that.
 func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (*binlog.Transaction, error) {
 	if t := s.prepared.take(commit.XID); t != nil {
 		return t, nil
@@ -64,7 +67,8 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 
 		var last *binlog.Transaction // an XID may be used again
 		err := s.conn.ScanLog(ctx, start, end, func(t *binlog.Transaction) {
-			if t.XID == commit.XID {
+			mayBeUndone := t.Outcome == binlog.XARolledBack && t.Start.File != commit.Start.File
+			if t.XID == commit.XID && !mayBeUndone {
 				last = t.Copy(maxPreparedBytes)
 			}
 		})
@@ -72,7 +76,7 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 		case err != nil:
 			return nil, err
 		case last == nil:
-		case last.Outcome == binlog.XAPrepared:
+		case last.Outcome == binlog.XAPrepared, last.Outcome == binlog.XACommitted && last.Start.File != commit.Start.File:
 			return last, nil
 		default:
 			return nil, nil

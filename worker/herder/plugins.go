@@ -40,7 +40,7 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 	if given == "" {
 		return api.ConfigInfos{}, errs.Errorf(errs.Invalid, "%v", runtime.ErrNoClass)
 	}
-	if !runtime.SameClass(class, given) {
+	if !h.cfg.Runtime.SameClass(class, given) {
 		return api.ConfigInfos{}, errs.Errorf(errs.Invalid,
 			"Included connector type %s does not match request type %s", given, class)
 	}

@@ -87,6 +87,17 @@ const (
 	maxJobsBytes      = 64 << 20
 )
 
+// FitIntoOffset reports whether the jobs are few and small enough to be stored with each offset.
+func (jobs Jobs) FitIntoOffset() bool {
+	const maxTextBytes, maxEncodedBytes = 4 << 20, 300 << 10
+
+	size := 0
+	for _, job := range jobs {
+		size += len(job.Table.String()) + len(job.SignalID) + len(job.Condition) + len(job.SurrogateKey)
+	}
+	return size <= maxTextBytes && len(jobs.Encode()) <= maxEncodedBytes
+}
+
 // Encode returns the jobs as text for an offset: JSON, or if that is long, JSON in gzip and base64.
 func (jobs Jobs) Encode() string {
 	if len(jobs) == 0 {

@@ -64,9 +64,10 @@ func CompilePatterns(list string) (Patterns, error) {
 
 // Match reports whether one of the patterns matches a name.
 func (p Patterns) Match(name string) (bool, error) {
+	started := time.Now()
 	for _, pattern := range p {
 		matches, err := pattern.MatchString(name)
-		if err != nil {
+		if err != nil || time.Since(started) > matchTimeout {
 			return false, fmt.Errorf("a pattern took more than %s for %s; make it simpler", matchTimeout, name)
 		}
 		if matches {

@@ -47,6 +47,7 @@ type Filter func(name string) bool
 
 // keyRule is a part of message.key.columns.
 type keyRule struct {
+	text    string
 	table   Matcher
 	columns []Matcher
 }
@@ -125,6 +126,11 @@ func (s *Settings) RankInIncludeList(id TableID) int {
 	return slices.IndexFunc(s.includedTables, func(matches Matcher) bool { return matches(id.String()) })
 }
 
+// Hides reports whether a column is left out of values, masked or truncated.
+func (s *Settings) Hides(id TableID, column string) bool {
+	return !s.columns(id.String()+"."+column) || s.maskRuleFor(id, column) != nil
+}
+
 // IsSignalTable reports whether new rows of a table are signals.
 func (s *Settings) IsSignalTable(id TableID) bool {
 	return strings.EqualFold(s.SignalTable, id.String()) && slices.Contains(s.SignalChannels, "source")
@@ -132,11 +138,12 @@ func (s *Settings) IsSignalTable(id TableID) bool {
 
 const selectsKey = "snapshot.select.statement.overrides"
 
+var withoutQuotes = strings.NewReplacer(`"`, "", "`", "")
+
 // SelectFor returns the user's statement for the snapshot of a table, or "" if there is none.
 func (s *Settings) SelectFor(id TableID) string {
-	unquote := strings.NewReplacer(`"`, "", "`", "")
 	for _, table := range s.SnapshotSelects {
-		if strings.EqualFold(unquote.Replace(table), id.String()) {
+		if strings.EqualFold(withoutQuotes.Replace(table), id.String()) {
 			return s.Raw[selectsKey+"."+table]
 		}
 	}
@@ -170,7 +177,7 @@ func (s *Settings) readKeyRules() error {
 			return InvalidValue(key, text, "the form is database.table:column,column")
 		}
 
-		rule := keyRule{table: s.NewMatcher(key, text[:colon])}
+		rule := keyRule{text: text, table: s.NewMatcher(key, text[:colon])}
 		for _, column := range SplitPatterns(text[colon+1:]) {
 			rule.columns = append(rule.columns, s.NewMatcher(key, column))
 		}

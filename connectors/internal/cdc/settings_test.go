@@ -3,6 +3,7 @@ package cdc
 import (
 	"strings"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -64,5 +65,16 @@ func TestBadConfigurationsAreRefused(t *testing.T) {
 func TestModesMayBeInAnyCase(t *testing.T) {
 	if got := mustSettings(t, "field.name.adjustment.mode", " AVRO").FieldNames; got != "avro" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestPatternsOfASignalShareOneTimeLimit(t *testing.T) {
+	tables := []TableID{{"d", "t"}}
+
+	matched, err := matchTables([]string{".*", "d.t"}, tables, time.Now().Add(time.Minute))
+	_, lateErr := matchTables([]string{".*"}, tables, time.Now().Add(-time.Second))
+
+	if len(matched) != 1 || err != nil || lateErr == nil {
+		t.Errorf("got %v and %v, and after the deadline %v", matched, err, lateErr)
 	}
 }

@@ -60,7 +60,8 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 		return nil, fmt.Errorf("the type of a snapshot must be incremental or blocking, not %q", s.Data.Type)
 	}
 
-	named, err := matchTables(s.Data.Tables, tables)
+	deadline := time.Now().Add(matchTimeout)
+	named, err := matchTables(s.Data.Tables, tables, deadline)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +71,7 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 
 	filters := map[TableID]string{}
 	for _, condition := range s.Data.Conditions {
-		matched, err := matchTables([]string{condition.Table}, named)
+		matched, err := matchTables([]string{condition.Table}, named, deadline)
 		if err != nil {
 			return nil, err
 		}
@@ -105,32 +106,37 @@ func (s *Signal) Stop(jobs Jobs) (Jobs, error) {
 	for _, job := range jobs {
 		tables = append(tables, job.Table)
 	}
-	stopped, err := matchTables(s.Data.Tables, tables)
+	stopped, err := matchTables(s.Data.Tables, tables, time.Now().Add(matchTimeout))
 	return slices.DeleteFunc(jobs, func(j Job) bool { return slices.Contains(stopped, j.Table) }), err
 }
 
 // matchTables returns the tables that one of the names means. A name is that of a table, perhaps with its parts in
 // quotes, or else a pattern.
-func matchTables(names []string, tables []TableID) ([]TableID, error) {
+func matchTables(names []string, tables []TableID, deadline time.Time) ([]TableID, error) {
 	var matched []TableID
-	for _, name := range names {
-		plain := strings.NewReplacer(`"`, "", "`", "").Replace(name)
-		if i := slices.IndexFunc(tables, func(t TableID) bool { return t.String() == plain }); i >= 0 {
-			matched = append(matched, tables[i])
-			continue
-		}
+	isMatched := map[TableID]bool{}
 
+	for _, name := range names {
+		plain := withoutQuotes.Replace(name)
+		isExact := slices.ContainsFunc(tables, func(t TableID) bool { return t.String() == plain })
 		patterns, err := CompilePatterns(name)
-		if err != nil {
+		if err != nil && !isExact {
 			return nil, err
 		}
+
 		for _, table := range tables {
-			matches, err := patterns.Match(table.String())
-			if err != nil {
-				return nil, err
+			if time.Now().After(deadline) {
+				return nil, fmt.Errorf("its patterns took more than %s; make them simpler", matchTimeout)
 			}
-			if matches {
-				matched = append(matched, table)
+
+			matches := table.String() == plain
+			if !isExact {
+				if matches, err = patterns.Match(table.String()); err != nil {
+					return nil, err
+				}
+			}
+			if matches && !isMatched[table] {
+				matched, isMatched[table] = append(matched, table), true
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -23,8 +24,11 @@ type Conn struct {
 	Identity string // tells the server from its replicas: MySQL's server_uuid, MariaDB's server_id
 
 	cfg          *Config
-	socket       *handshakeConn
+	socket       *limitedConn
 	stopWatching func() bool
+
+	aborted context.Context // ends with Abort
+	abort   context.CancelFunc
 }
 
 // Connect returns a connection, which is aborted when ctx ends.
@@ -58,6 +62,7 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 		return err
 	}
 	c.socket, c.stopWatching = socket, context.AfterFunc(ctx, func() { _ = socket.Close() })
+	c.aborted, c.abort = context.WithCancel(context.Background())
 
 	useTLS := func(conn *client.Conn) error {
 		conn.SetTLSConfig(tlsConfig)
@@ -136,7 +141,7 @@ func (c *Conn) showEverythingAsItIs() error {
 	return c.Exec("SET system_versioning_asof='2038-01-19 03:14:07'")
 }
 
-// Another returns a second connection to the same server.
+// Another returns a second connection to the same server. It is aborted together with the first.
 func (c *Conn) Another(ctx context.Context) (*Conn, error) {
 	other, err := Connect(ctx, c.cfg)
 	if err != nil {
@@ -148,6 +153,9 @@ func (c *Conn) Another(ctx context.Context) (*Conn, error) {
 		return nil, fmt.Errorf("%w: %s led to server %s, and now leads to %s",
 			mysql.ErrBadConn, c.cfg.Address(), c.Identity, other.Identity)
 	}
+
+	stop := context.AfterFunc(c.aborted, other.Abort)
+	context.AfterFunc(other.aborted, func() { stop() })
 	return other, nil
 }
 
@@ -161,6 +169,7 @@ func (c *Conn) Close() {
 // Abort closes the connection at once. A query that is under way fails.
 func (c *Conn) Abort() {
 	c.stopWatching()
+	c.abort()
 	_ = c.socket.Close()
 }
 
@@ -189,7 +198,15 @@ func (c *Conn) Rows(columns int, query string) ([][]string, error) {
 		defer func() { _ = c.socket.SetDeadline(time.Time{}) }()
 	}
 
+	const maxResultBytes = 32 << 20
+	c.socket.limitTo(maxResultBytes)
 	result, err := c.Client.Execute(query)
+	if c.socket.isOverLimit() {
+		c.Abort()
+		return nil, fmt.Errorf("the result of a statement has more than %d MiB", maxResultBytes>>20)
+	}
+	c.socket.limitTo(math.MaxInt64)
+
 	if err != nil && Code(err) == 0 {
 		err = fmt.Errorf("%w: %w", mysql.ErrBadConn, err) // such as the server's last words, which come out of turn
 	}

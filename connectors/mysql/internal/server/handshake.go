@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"sync/atomic"
 	"time"
@@ -15,24 +16,26 @@ const (
 	handshakeMaxTime  = 15 * time.Second
 )
 
-// handshakeConn is a connection whose handshake is limited in bytes and time. TLS runs on top of it.
-type handshakeConn struct {
+// limitedConn is a connection whose handshake is limited in bytes and time. Later the limit of bytes applies to
+// results that are kept in memory. TLS runs on top of it.
+type limitedConn struct {
 	net.Conn
-	timeLimit time.Duration
-	timer     *time.Timer // closes the connection; unlike a deadline, go-mysql cannot move it
-	isOverdue atomic.Bool
-	isLimited bool
-	received  int
+	timeLimit  time.Duration
+	timer      *time.Timer // closes the connection; unlike a deadline, go-mysql cannot move it
+	isOverdue  atomic.Bool
+	isLoggedIn bool
+	maxBytes   int64
+	received   int64
 }
 
-func dial(ctx context.Context, cfg *Config) (*handshakeConn, error) {
+func dial(ctx context.Context, cfg *Config) (*limitedConn, error) {
 	dialer := net.Dialer{Timeout: cfg.ConnectTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", cfg.Address())
 	if err != nil {
 		return nil, err
 	}
 
-	c := &handshakeConn{Conn: conn, timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), isLimited: true}
+	c := &limitedConn{Conn: conn, timeLimit: min(cfg.ConnectTimeout, handshakeMaxTime), maxBytes: handshakeMaxBytes}
 	c.timer = time.AfterFunc(c.timeLimit, func() {
 		c.isOverdue.Store(true)
 		conn.Close()
@@ -41,52 +44,59 @@ func dial(ctx context.Context, cfg *Config) (*handshakeConn, error) {
 }
 
 // asDialer hands the connection to go-mysql.
-func (c *handshakeConn) asDialer(context.Context, string, string) (net.Conn, error) {
+func (c *limitedConn) asDialer(context.Context, string, string) (net.Conn, error) {
 	return c, nil
 }
 
 // liftLimits is called when the user is logged in.
-func (c *handshakeConn) liftLimits() {
+func (c *limitedConn) liftLimits() {
 	c.timer.Stop()
-	c.isLimited = false
+	c.limitTo(math.MaxInt64)
+	c.isLoggedIn = true
+}
+
+// limitTo makes reads fail after about so many more bytes.
+func (c *limitedConn) limitTo(bytes int64) {
+	c.maxBytes, c.received = bytes, 0
+}
+
+func (c *limitedConn) isOverLimit() bool {
+	return c.received > c.maxBytes
 }
 
 // explain returns the limit that has made the handshake fail, or else its error.
-func (c *handshakeConn) explain(err error) error {
+func (c *limitedConn) explain(err error) error {
 	const notMySQL = "the server did not answer as MySQL does"
 	switch {
 	case c.isOverdue.Load():
 		return fmt.Errorf("%s: it sent %d bytes in %s, and the handshake is not over", notMySQL, c.received, c.timeLimit)
-	case c.received > handshakeMaxBytes:
+	case c.isOverLimit():
 		return fmt.Errorf("%s: it sent more than %d bytes before the handshake was over", notMySQL, handshakeMaxBytes)
 	}
 	return err
 }
 
-func (c *handshakeConn) Read(p []byte) (int, error) {
-	if !c.isLimited {
-		return c.Conn.Read(p)
-	}
-	if c.received > handshakeMaxBytes {
+func (c *limitedConn) Read(p []byte) (int, error) {
+	if c.isOverLimit() {
 		return 0, net.ErrClosed
 	}
 
 	n, err := c.Conn.Read(p)
-	c.received += n
+	c.received += int64(n)
 	return n, err
 }
 
 // Write ignores errors during the handshake. A server that refuses a certificate says so and closes the connection.
 // The next read returns that reason, or fails too.
-func (c *handshakeConn) Write(p []byte) (int, error) {
+func (c *limitedConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
-	if c.isLimited {
+	if !c.isLoggedIn {
 		return len(p), nil
 	}
 	return n, err
 }
 
-func (c *handshakeConn) Close() error {
+func (c *limitedConn) Close() error {
 	c.timer.Stop()
 	return c.Conn.Close()
 }

@@ -1,0 +1,65 @@
+package cdc
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// IdlePatterns returns a warning for each pattern that has no effect on the captured tables, which are given with the
+// names of their columns. Most often the name of the database was forgotten, and data is sent that should not be.
+func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error) {
+	var tables, columns []string
+	for id, names := range captured {
+		tables = append(tables, id.String())
+		for _, name := range names {
+			columns = append(columns, id.String()+"."+name)
+		}
+	}
+
+	check := func(key, list string, names []string, what string) {
+		for _, pattern := range SplitPatterns(list) {
+			if !slices.ContainsFunc(names, s.NewMatcher(key, pattern)) {
+				text := fmt.Sprintf("%s: %s matches no captured %s", key, pattern, what)
+				warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+			}
+		}
+	}
+
+	const aTable, aColumn = "table; names are database.table", "column; names are database.table.column"
+	check("snapshot.include.collection.list", s.SnapshotTables, tables, aTable)
+	for _, table := range s.SnapshotSelects {
+		check(selectsKey, `\Q`+withoutQuotes.Replace(table)+`\E`, tables, aTable)
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
+		isMask := maskKey.MatchString(key) || hashKey.MatchString(key) || truncateKey.MatchString(key)
+		if isMask || key == "column.include.list" || key == "column.exclude.list" {
+			keyWithoutSalt, _, _ := strings.Cut(key, ".with.salt.")
+			check(keyWithoutSalt, s.Raw[key], columns, aColumn)
+		}
+	}
+
+	for _, rule := range s.keyRules {
+		if !rule.fitsAny(captured) {
+			const key = "message.key.columns"
+			text := fmt.Sprintf("%s: no captured table has the columns of %s; the form is database.table:column", key, rule.text)
+			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+		}
+	}
+	return warnings
+}
+
+// fitsAny reports whether the rule names a table that has all its columns.
+func (r keyRule) fitsAny(tables map[TableID][]string) bool {
+	for id, names := range tables {
+		isMissing := func(column Matcher) bool { return !slices.ContainsFunc(names, column) }
+		if r.table(id.String()) && !slices.ContainsFunc(r.columns, isMissing) {
+			return true
+		}
+	}
+	return false
+}

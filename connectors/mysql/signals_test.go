@@ -1,0 +1,53 @@
+package mysql_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestSnapshotThatHangsCanBeStopped(t *testing.T) {
+	for _, kind := range []string{"blocking", "incremental"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+			f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+			f.run("snapshot.mode", "no_data")
+			f.signal("execute-snapshot", `{"type":"`+kind+`","data-collections":["$db.t"],"additional-condition":"SLEEP(99)"}`)
+			const findQuery = "SELECT id FROM information_schema.processlist WHERE state = 'User sleep' AND info LIKE '%`$db`%'"
+			testenv.Eventually(t, time.Minute, "the query hangs", func() bool { return len(f.session.Query(f.expand(findQuery))) > 0 })
+
+			f.signal("stop-snapshot", "{}")
+			f.awaitLog(1, "type=stop-snapshot")
+			f.session.Exec("INSERT INTO t VALUES (2)")
+			f.MustCatchUp()
+
+			f.wantEvents("c id=2")
+		})
+	}
+}
+
+func TestSignalThatWouldOverfillTheOffsetIsRefused(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
+	f.run()
+
+	f.signal("execute-snapshot", `{"data-collections":["$db.t"],"additional-condition":"1 #`+strings.Repeat("<", 5<<20)+`"}`)
+
+	f.awaitLog(1, "conditions are too long")
+}
+
+func TestHugeResultOfAUsersStatementIsRefused(t *testing.T) {
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.Config["database.initial.statements"] = f.expand("SELECT REPEAT('x', 1000000) FROM $db.seq_1_to_100")
+
+	findings, err := f.Validate()
+
+	if got := fmt.Sprint(findings, err); !strings.Contains(got, "more than 32 MiB") {
+		t.Errorf("got %s", got)
+	}
+}

@@ -1,0 +1,9 @@
+-- A column that is left out gets a name that the pattern does not match.
+-- Manual: column.exclude.list
+
+-- @config column.exclude.list=shop.t.secret
+CREATE TABLE t (id INT PRIMARY KEY, secret INT);
+-- @start
+
+ALTER TABLE t RENAME COLUMN secret TO other;
+-- @warning clear shop.t
