@@ -22,7 +22,7 @@ func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
 	only := flag.String("only", "", "only this section: lake, search, debezium, or capture, which is debezium without Debezium")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
-	rounds := flag.Int("rounds", 5, "rounds of the lake's section, of which the median by CPU is shown")
+	rounds := flag.Int("rounds", 5, "rounds (at most 3 for search), of which the median by CPU is shown")
 	flag.Parse()
 	converters = slices.DeleteFunc(converters, func(c converterChoice) bool {
 		return !strings.Contains(c.name, *converter)
@@ -52,7 +52,7 @@ func run(rows, rounds int, only string) error {
 		}
 	}
 	if only == "" || only == "search" {
-		if err := searchSection(mysql, rows); err != nil {
+		if err := searchSection(mysql, rows, min(rounds, 3)); err != nil {
 			return fmt.Errorf("to Elasticsearch: %w", err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-func searchSection(mysql *testenv.MySQL, rows int) error {
+func searchSection(mysql *testenv.MySQL, rows, rounds int) error {
 	elasticsearch, err := testenv.StartElasticsearch("")
 	if err != nil {
 		return err
@@ -24,11 +24,15 @@ func searchSection(mysql *testenv.MySQL, rows int) error {
 		return err
 	}
 
-	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted)", rows))
+	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted), median of %d rounds", rows, rounds))
 	for _, c := range converters {
-		if err := toSearch(mysql, elasticsearch, rows, c.name, c.config); err != nil {
-			return err
+		results := make([]result, rounds)
+		for i := range results {
+			if results[i], err = toSearch(mysql, elasticsearch, rows, c.name, c.config); err != nil {
+				return err
+			}
 		}
+		typicalRound(results).print()
 	}
 
 	loop, err := bulkLoop(elasticsearch, "loop", rows)
@@ -51,17 +55,17 @@ func countDocuments(elasticsearch *testenv.Elasticsearch, index string) int {
 // toSearch copies the table into Elasticsearch with a new server, and prints the result.
 func toSearch(
 	mysql *testenv.MySQL, elasticsearch *testenv.Elasticsearch, rows int, name string, converters map[string]string,
-) error {
+) (result, error) {
 	s, err := startServer("mysql", "elasticsearch")
 	if err != nil {
-		return err
+		return result{}, err
 	}
 	defer s.stop()
 
 	const index = "shop.shop.orders"
 	start := time.Now()
 	if err := s.create("source", sourceConfig(mysql, "orders"), converters); err != nil {
-		return err
+		return result{}, err
 	}
 
 	err = s.create("search", map[string]string{
@@ -75,24 +79,23 @@ func toSearch(
 		"behavior.on.null.values": "DELETE",
 	}, converters)
 	if err != nil {
-		return err
+		return result{}, err
 	}
 
 	for countDocuments(elasticsearch, index) < rows {
 		if time.Since(start) > 5*time.Minute {
-			return fmt.Errorf("%s: not all documents are there after 5 minutes", name)
+			return result{}, fmt.Errorf("%s: not all documents are there after 5 minutes", name)
 		}
 		time.Sleep(time.Second) // counting makes Elasticsearch write a segment
 	}
 
 	r := result{name: name, rows: rows, took: time.Since(start)}
 	if r.cpu, r.source, err = s.cpu("elasticsearch"); err != nil {
-		return err
+		return result{}, err
 	}
-	r.print()
 
 	_, _, err = elasticsearch.Do("DELETE", "/"+index, "")
-	return err
+	return r, err
 }
 
 // bulkLoop sends documents that resemble the table's rows, one bulk request at a time. Building them is not measured.

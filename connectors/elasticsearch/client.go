@@ -39,7 +39,7 @@ func newClient(set *settings, urls []*url.URL) (*client, error) {
 		return nil, err
 	}
 	h := &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: set.DialTimeout, KeepAlive: 30 * time.Second}).DialContext,
+		DialContext:           dialBulk(&net.Dialer{Timeout: set.DialTimeout, KeepAlive: 30 * time.Second}),
 		TLSClientConfig:       t,
 		TLSHandshakeTimeout:   max(set.DialTimeout, 10*time.Second),
 		MaxIdleConnsPerHost:   int(set.InFlight) + 1,

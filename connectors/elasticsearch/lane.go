@@ -38,6 +38,8 @@ type lane struct {
 	mu     sync.Mutex
 	chunks []*chunk // oldest first; the last may still grow
 	free   []*chunk // sent, and kept for their memory
+
+	lastBytes, lastItems int // of the last full chunk; the next one will be about as large
 }
 
 func newLane(t *task, number int) *lane {
@@ -61,6 +63,9 @@ func (l *lane) add(it item, lines []byte) {
 	c.items = append(c.items, it)
 	first := len(c.items) == 1
 	full := l.full(c, 1)
+	if full {
+		l.lastBytes, l.lastItems = min(len(c.lines), int(l.t.set.BulkBytes)), len(c.items)
+	}
 	l.mu.Unlock()
 	if first || full {
 		l.nudge()
@@ -70,7 +75,7 @@ func (l *lane) add(it item, lines []byte) {
 // emptyChunk returns a free chunk or a new one. The caller holds mu.
 func (l *lane) emptyChunk() *chunk {
 	if len(l.free) == 0 {
-		return &chunk{}
+		return &chunk{lines: make([]byte, 0, l.lastBytes*9/8), items: make([]item, 0, l.lastItems)}
 	}
 
 	c := l.free[0]
@@ -126,7 +131,7 @@ func (l *lane) keep(c *chunk) {
 // forget gives memory back that an idle lane does not need.
 func (l *lane) forget() {
 	l.mu.Lock()
-	l.free = nil
+	l.free, l.lastBytes, l.lastItems = nil, 0, 0
 	l.mu.Unlock()
 }
 
