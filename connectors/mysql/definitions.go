@@ -190,9 +190,10 @@ func (s *sender) definitionFor(
 	}
 	if err != nil {
 		var isComplete bool
-		if table, isComplete = schema.FromTableMap(m, charsetOf, known); !isComplete {
+		table, isComplete = schema.FromTableMap(m, charsetOf, known)
+		if !isComplete || s.conn.Dialect.IsMariaDB && isAmbiguous(table, known) {
 			return nil, fmt.Errorf("the schema of table %s %w. The schema history %s. The server's present one "+
-				"can't be used: %s. With binlog_row_metadata=FULL the log would have it. "+
+				"can't be used: %s. The log describes most tables if binlog_row_metadata is FULL. "+
 				"The table can be left out with table.exclude.list",
 				id, errUnknownSchema, historyProblem, err.Error())
 		}
@@ -204,4 +205,18 @@ func (s *sender) definitionFor(
 	}
 	s.replaceDefinition(table)
 	return table, nil
+}
+
+// isAmbiguous reports whether a definition from a table map of MariaDB has a column that may be something else: a UUID
+// or an address looks like BINARY there, and the end of a row's version like any other timestamp in the key.
+func isAmbiguous(logged, known *schema.Table) bool {
+	return slices.ContainsFunc(logged.Columns, func(c schema.Column) bool {
+		if known != nil && known.Column(c.Name) >= 0 {
+			return false
+		}
+
+		mayBeNative := c.Type == "binary" && (c.Length == 16 || c.Length == 4)
+		mayBeRowEnd := c.Type == "timestamp" && c.Scale == 6 && slices.Contains(logged.Key, c.Name)
+		return mayBeNative || mayBeRowEnd
+	})
 }

@@ -152,7 +152,7 @@ func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan
 		return nil, err
 	}
 	if !scan.chunker.HasKey() {
-		return nil, errors.New("the table has no primary key; name a surrogate-key, or use the type blocking")
+		return nil, errors.New("the table has no key to divide it by; name a surrogate-key, or use the type blocking")
 	}
 
 	scan.highest, err = scan.chunker.HighestKey(n.conn)

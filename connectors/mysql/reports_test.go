@@ -1,6 +1,7 @@
 package mysql_test
 
 import (
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,7 +26,7 @@ func TestReports(t *testing.T) {
 			server := mysqltest.StartServer(t, flavor)
 
 			for _, report := range reports {
-				if only, ok := report.find("only"); ok && only != string(flavor) {
+				if !report.runsOn(flavor) {
 					continue
 				}
 				t.Run(report.name, func(t *testing.T) {
@@ -34,6 +35,14 @@ func TestReports(t *testing.T) {
 			}
 		})
 	}
+}
+
+// runsOn reports whether a case is run on a flavor. To save time, make test runs each on one of them only.
+func (r report) runsOn(flavor mysqltest.Flavor) bool {
+	if only, ok := r.find("only"); ok {
+		return only == string(flavor)
+	}
+	return os.Getenv("PENSTOCK_SLOW") == "1" || flavor == mysqltest.Flavors[crc32.ChecksumIEEE([]byte(r.name))%2]
 }
 
 // report is a parsed file of testdata/reports.

@@ -252,16 +252,12 @@ func (t *task) chunkerFor(definition *schema.Table, key []string, job *cdc.Job) 
 	if job.SurrogateKey != "" {
 		key = []string{job.SurrogateKey}
 	}
-	chunker, err := server.NewChunker(definition, key, job.Condition)
+	chunker, err := server.NewChunker(t.conn, definition, key, job.Condition)
 	if err != nil {
 		return nil, err
 	}
 
-	order, err := chunker.Order(t.conn)
-	if err != nil {
-		return nil, err
-	}
-	job.UseOrder(order)
+	job.UseOrder(chunker.Order())
 	return chunker, nil
 }
 

@@ -14,13 +14,20 @@ import (
 const cascadeWarning = "the server does not log the rows that it changes because of a foreign key with CASCADE or " +
 	"SET NULL, so they get no events"
 
+const sideEffectWarning = "a session logged a statement instead of rows (binlog_format). Its table is not captured, " +
+	"but what it has done to other tables through a view, a trigger or a function gets no events"
+
 func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) error {
 	query, err := s.parser.Parse(e)
 	if err != nil {
 		return fmt.Errorf("reading the statement at %s: %w", s.origin.position, err)
 	}
 
-	if s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement) {
+	isAboutTemporary := s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement)
+	if isAboutTemporary || query.Kind == schema.Other {
+		if query.Kind == schema.RowChange || query.CopiesRows {
+			s.status.count(unloggedChanges, warning{sideEffectWarning, "a temporary table"})
+		}
 		return nil
 	}
 
@@ -78,10 +85,7 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 		case s.settings.captures(id):
 			return refuse("table " + id.String())
 		default:
-			s.status.count(unloggedChanges, warning{
-				"a session logged a statement instead of rows (binlog_format). Its table is not captured, " +
-					"but what it has done to other tables, as a view or by a trigger, gets no events", id.String(),
-			})
+			s.status.count(unloggedChanges, warning{sideEffectWarning, id.String()})
 		}
 	}
 	return nil

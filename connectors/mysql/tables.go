@@ -82,9 +82,7 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 	var err error
 	record.Changes, err = t.catalog.Apply(statement)
 	for _, change := range record.Changes {
-		if effect := effectOnRows(before[change.ID], change); effect != "" && t.settings.captures(change.ID) {
-			t.status.count(unloggedChanges, warning{effect + "; the log has no events for its rows", change.ID.String()})
-		}
+		t.warnOfUnloggedRows(statement.Text, before[change.ID], change)
 		t.warnOfUncoveredColumns(before[cmp.Or(change.PreviousID, change.ID)], change.Table)
 
 		delete(t.captures, change.ID)
@@ -95,50 +93,6 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 		record.Databases = map[string]string{statement.Database: t.catalog.Databases()[statement.Database]}
 	}
 	return record, err
-}
-
-// warnOfUncoveredColumns warns if a hidden column may have got a name, or a table, that its pattern does not match.
-func (t *tables) warnOfUncoveredColumns(before, after *schema.Table) {
-	if before == nil || after == nil || !t.settings.captures(after.ID) {
-		return
-	}
-	countHidden := func(table *schema.Table) (hidden int) {
-		for _, column := range table.Columns {
-			if t.settings.Hides(toCDC(table.ID), column.Name) {
-				hidden++
-			}
-		}
-		return hidden
-	}
-
-	hiddenBefore, hiddenAfter := countHidden(before), countHidden(after)
-	if hiddenAfter < hiddenBefore && len(after.Columns)-hiddenAfter > len(before.Columns)-hiddenBefore {
-		t.status.host.Log().Warn("a column that was masked or left out seems to have another name now, and is sent in clear",
-			"table", after.ID.String(), "before", before.String(), "after", after.String())
-	}
-}
-
-// effectOnRows describes a change after which a copy of the table may differ from it. For others it returns "".
-func effectOnRows(before *schema.Table, change schema.Change) string {
-	switch {
-	case change.IsForgotten:
-		return ""
-	case change.Type == schema.Drop || change.Type == schema.Create && before != nil:
-		return "a table was dropped"
-	case change.PreviousID != schema.TableID{}:
-		return "a table has got this name"
-	case before == nil:
-		return ""
-	}
-
-	for _, old := range before.Columns {
-		if i := change.Table.Column(old.Name); i >= 0 {
-			if now := change.Table.Columns[i]; now.Type != old.Type || now.Length < old.Length || now.Scale < old.Scale {
-				return "a column of a table has another type, which may have changed its values"
-			}
-		}
-	}
-	return ""
 }
 
 // forget makes the tables of a statement unknown. It returns the record for the history.

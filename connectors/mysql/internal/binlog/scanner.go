@@ -198,15 +198,16 @@ func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 	return !t.hasBegin
 }
 
-// savepointKey returns the same for names that the server takes as equal. It ignores case and accents.
+// savepointKey returns the same for names that the server takes as equal. It ignores case, and the accents of most
+// European letters.
 func savepointKey(name string) string {
 	return strings.Map(func(r rune) rune {
-		switch {
-		case unicode.Is(unicode.Mn, r):
-			return -1
+		switch r = unicode.ToUpper(r); {
 		case r == 'ß':
 			return 'S'
+		case r != 'Й' && unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic):
+			return []rune(norm.NFD.String(string(r)))[0]
 		}
-		return unicode.ToUpper(r)
-	}, norm.NFD.String(strings.TrimRight(name, " ")))
+		return r
+	}, strings.TrimRight(name, " "))
 }

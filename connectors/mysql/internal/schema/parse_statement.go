@@ -105,6 +105,8 @@ func (p *parser) create() Kind {
 	case p.accept("TEMPORARY TABLE"):
 		p.accept("IF NOT EXISTS")
 		p.statement.createdTemporary = []TableID{p.tableID()}
+		p.skipUntil("SELECT", "( SELECT")
+		p.statement.CopiesRows = !p.isAtEnd()
 		return Other
 
 	case p.accept("TABLE", "EXTERNAL TABLE"):

@@ -14,6 +14,7 @@ import (
 type Chunker struct {
 	table     *schema.Table
 	key       []*schema.Column
+	order     []string // describes each column of the key
 	condition string
 }
 
@@ -23,20 +24,39 @@ type Range struct {
 }
 
 // NewChunker returns a chunker for the rows that meet a condition, which may be empty. The key need not be unique. It
-// ends at the first later column that can be null. Without a key, the table is one chunk.
-func NewChunker(table *schema.Table, key []string, condition string) (*Chunker, error) {
+// ends before the first column by which rows can't be divided. Without a key, the table is one chunk.
+func NewChunker(conn *Conn, table *schema.Table, key []string, condition string) (*Chunker, error) {
+	rows, err := conn.Rows(3, "SHOW FULL COLUMNS FROM "+QuoteTable(table.ID))
+	if err != nil {
+		return nil, err
+	}
+	types := map[string]string{} // with their collations
+	for _, row := range rows {
+		types[row[0]] = strings.TrimSpace(row[1] + " " + row[2])
+	}
+
 	c := &Chunker{table: table, condition: condition}
 	for _, name := range key {
 		i := table.Column(name)
 		if i < 0 {
 			return nil, fmt.Errorf("table %s has no column %s", table.ID, name)
 		}
-		if c.HasKey() && table.Columns[i].IsNullable {
+
+		column := &table.Columns[i]
+		isLaterAndNullable := c.HasKey() && column.IsNullable
+		if isLaterAndNullable || !comparesLikeItsIndex(types[column.Name]) {
 			break
 		}
-		c.key = append(c.key, &table.Columns[i])
+		c.key, c.order = append(c.key, column), append(c.order, column.Name+" "+types[column.Name])
 	}
 	return c, nil
+}
+
+// comparesLikeItsIndex reports whether WHERE orders the values of a type as an index does. For two types of MariaDB it
+// does not, so some rows would be in no range.
+func comparesLikeItsIndex(typeAndCollation string) bool {
+	isPaddedOnlyInIndex := strings.HasPrefix(typeAndCollation, "char") && strings.Contains(typeAndCollation, "nopad")
+	return !isPaddedOnlyInIndex && typeAndCollation != "year(2)"
 }
 
 // HasKey reports whether the table can be divided.
@@ -45,19 +65,8 @@ func (c *Chunker) HasKey() bool {
 }
 
 // Order describes all that the order of the rows depends on. Bounds are only valid while it stays the same.
-func (c *Chunker) Order(conn *Conn) (string, error) {
-	rows, err := conn.Rows(3, "SHOW FULL COLUMNS FROM "+QuoteTable(c.table.ID)) // name, type and collation
-	if err != nil {
-		return "", err
-	}
-
-	var columns []string
-	for _, column := range c.key {
-		if i := slices.IndexFunc(rows, func(row []string) bool { return row[0] == column.Name }); i >= 0 {
-			columns = append(columns, strings.TrimSpace(strings.Join(rows[i], " ")))
-		}
-	}
-	return strings.Join(columns, ", "), nil
+func (c *Chunker) Order() string {
+	return strings.Join(c.order, ", ")
 }
 
 // Select returns the query for the rows of a range.
@@ -74,11 +83,13 @@ func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
 	return bound, err
 }
 
-// HighestKey returns the key of the last row, or nil if there is none. It also returns nil for a key with strings,
-// because a server may sort those by their beginnings only.
+// HighestKey returns the key of the last row, or nil if there is none. It also returns nil where the result might be
+// too low: a server may sort strings by their beginnings only, and round floats.
 func (c *Chunker) HighestKey(conn *Conn) (cdc.Bound, error) {
 	for _, column := range c.key {
-		if column.Charset != "" || strings.HasSuffix(column.Type, "binary") || strings.HasSuffix(column.Type, "blob") {
+		switch column.Type {
+		case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "date", "datetime", "timestamp":
+		default:
 			return nil, nil
 		}
 	}
@@ -113,8 +124,8 @@ func literalOf(column *schema.Column) string {
 		return "CONCAT(" + name + ")"
 	case "enum", "set", "bit": // ordered by their numbers
 		return "CONCAT(CAST(" + name + " AS UNSIGNED))"
-	case "float", "double":
-		return "CONCAT(" + name + " + 0e0)"
+	case "float", "double": // the text may be rounded, which must not lead out of the type's range
+		return "CONCAT(GREATEST(" + name + " + 0e0, -1e308))"
 	case "date", "time", "datetime", "timestamp", "uuid", "inet4", "inet6":
 		return "CONCAT('''', " + name + ", '''')"
 	}

@@ -1,0 +1,14 @@
+-- Unusual labels (spaces) are read from the server and from the log.
+-- Derived from: https://github.com/github/gh-ost/issues/637
+
+SET sql_mode = '';
+CREATE TABLE s (id INT PRIMARY KEY, v ENUM(' a  ', 'b'));
+-- @start
+-- @stop
+CREATE TABLE t (id INT PRIMARY KEY, v ENUM(' a  ', 'b'));
+INSERT INTO s VALUES (1, 1);
+INSERT INTO t VALUES (1, 1);
+ALTER TABLE t ADD w INT;
+-- @start
+-- @expect c s id=1 v=' a'
+-- @expect c t id=1 v=' a'

@@ -1,0 +1,14 @@
+-- An unlogged ALTER changes the labels, and a logged one follows.
+-- Derived from: https://github.com/zendesk/maxwell/issues/2215
+
+-- @global binlog_row_metadata=FULL
+CREATE TABLE t (id INT PRIMARY KEY, v ENUM('a','b'));
+-- @start
+-- @stop
+SET sql_log_bin = 0;
+ALTER TABLE t MODIFY v ENUM('b','a');
+SET sql_log_bin = 1;
+INSERT INTO t VALUES (1, 'a');
+ALTER TABLE t ADD w INT;
+-- @start
+-- @expect c t id=1 v='a'

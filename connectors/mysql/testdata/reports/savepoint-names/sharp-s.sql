@@ -1,0 +1,18 @@
+-- For the server, these savepoint names are equal.
+-- Derived from: https://github.com/zendesk/maxwell/pull/45
+
+-- @only mariadb
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+CREATE TABLE m (id INT PRIMARY KEY) ENGINE=MyISAM;
+-- @config table.include.list=shop.t
+-- @start
+BEGIN;
+INSERT INTO t VALUES (1, 1);
+SAVEPOINT `ß`;
+INSERT INTO t VALUES (2, 2);
+SAVEPOINT `s`;
+INSERT INTO t VALUES (3, 3);
+INSERT INTO m VALUES (1);
+ROLLBACK TO `ß`;
+COMMIT;
+-- @expect 2 times c t id=$i v=$i
