@@ -44,7 +44,7 @@ func (t *task) readChunks(ctx context.Context, v *view, tables []*tablePlan) err
 		OnEnd:  w.endChunk,
 	}
 	for _, conn := range v.readers {
-		if err := conn.Exec(t.settings.setLockTimeout(), "SAVEPOINT no_tables"); err != nil {
+		if err := conn.Exec(t.settings.lockTimeoutSQL(), "SAVEPOINT no_tables"); err != nil {
 			return err
 		}
 		plan.Readers = append(plan.Readers, chunkReader{conn}.read)

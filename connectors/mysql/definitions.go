@@ -159,8 +159,8 @@ func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at bi
 }
 
 func (s *stream) effectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (server.Effect, error) {
-	s.status.waitFor(fmt.Sprintf("a search of the log for changes of table %s", id))
-	defer s.status.waitFor("")
+	s.status.setWaiting(fmt.Sprintf("a search of the log for changes of table %s", id))
+	defer s.status.setWaiting("")
 
 	return s.lookahead.EffectAfter(ctx, id, at)
 }

@@ -3,8 +3,8 @@
 //
 // One goroutine does the work (task.go). After each connect it checks that the log is still the one that the offset
 // belongs to (resume.go). It finishes the snapshots that are due (snapshot.go, view.go), and follows the log
-// (stream.go), whose transactions become events (transaction.go). Between two transactions it handles signals
-// (signals.go) and reads the next chunk of an incremental snapshot (incremental.go).
+// (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, or from a topic
+// (signals.go). Between two transactions it reads the next chunk of an incremental snapshot (incremental.go).
 //
 // A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,
 // so an event never carries an older state of a row than the one before it.
@@ -15,7 +15,7 @@
 //
 // The packages under internal are these:
 //
-//	server   connections, and all SQL that differs between servers
+//	server   connections, and most questions to the server
 //	binlog   events and transactions of the log
 //	schema   definitions of tables, and the statements that change them
 //	values   values of columns, from row images and from results

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,12 +27,9 @@ type settings struct {
 }
 
 func newSettings(cfg Config) (*settings, error) {
-	cfg, err := cdc.NormalizeModes[Config](cfg.Raw)
-	if err != nil {
-		return nil, err
-	}
+	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
 	common, err := cdc.NewSettings(cfg.Config)
-	if err != nil {
+	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
 	}
 

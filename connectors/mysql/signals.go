@@ -72,6 +72,7 @@ func (t *task) relaySignals(ctx context.Context, fromTopic <-chan cdc.TopicSigna
 				continue
 			}
 			if conn := t.interruptible.Load(); conn != nil {
+				t.wasInterrupted.Store(true)
 				conn.Abort()
 			}
 			check = time.After(patience)
@@ -136,23 +137,40 @@ func (s *stream) obey(signal *cdc.Signal) (err error) {
 	case cdc.ExecuteSnapshot:
 		err = s.addJobs(signal)
 	case cdc.StopSnapshot:
-		o.incrementalJobs, err = signal.Stop(o.incrementalJobs)
-		if err == nil && !o.isInFirstSnapshot() && !strings.EqualFold(signal.Data.Type, "incremental") {
-			o.snapshotJobs, err = signal.Stop(o.snapshotJobs)
-		}
-		s.incremental.notify(signal.ID, "ABORTED", nil)
+		err = s.stopJobs(signal)
 	case cdc.PauseSnapshot:
-		o.IsPaused = true
-		s.incremental.notify(signal.ID, "PAUSED", nil)
+		if len(o.incrementalJobs) > 0 && !o.IsPaused {
+			o.IsPaused = true
+			s.incremental.notify(signal.ID, "PAUSED", nil)
+		}
 	case cdc.ResumeSnapshot:
-		o.IsPaused = false
-		s.incremental.notify(signal.ID, "RESUMED", nil)
+		if o.IsPaused {
+			o.IsPaused = false
+			s.incremental.notify(signal.ID, "RESUMED", nil)
+		}
 	default:
 		return fmt.Errorf("its type %q is not known", signal.Type)
 	}
 
 	o.IsPaused = o.IsPaused && len(o.incrementalJobs) > 0
 	s.incremental = incremental{stream: s} // it begins again with the jobs that are left
+	return err
+}
+
+// stopJobs removes the jobs that a signal names. A signal without a type means both kinds of snapshots.
+func (s *stream) stopJobs(signal *cdc.Signal) (err error) {
+	o := &s.offset
+	if mayMeanBlocking := signal.IsBlocking() || signal.Data.Type == ""; mayMeanBlocking && !o.isInFirstSnapshot() {
+		o.snapshotJobs, err = signal.Stop(o.snapshotJobs)
+	}
+	if err != nil || signal.IsBlocking() {
+		return err
+	}
+
+	before := len(o.incrementalJobs)
+	if o.incrementalJobs, err = signal.Stop(o.incrementalJobs); len(o.incrementalJobs) < before {
+		s.incremental.notify(signal.ID, "ABORTED", nil)
+	}
 	return err
 }
 

@@ -16,7 +16,7 @@ func TestSnapshotThatHangsCanBeStopped(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
 			f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
-			f.run("snapshot.mode", "no_data")
+			f.run("snapshot.mode", "no_data", "errors.max.retries", "0")
 			f.signal("execute-snapshot", `{"type":"`+kind+`","data-collections":["$db.t"],"additional-condition":"SLEEP(99)"}`)
 			const findQuery = "SELECT id FROM information_schema.processlist WHERE state = 'User sleep' AND info LIKE '%`$db`%'"
 			testenv.Eventually(t, time.Minute, "the query hangs", func() bool { return len(f.session.Query(f.expand(findQuery))) > 0 })

@@ -56,9 +56,9 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 
 func (t *task) pause(ctx context.Context, key string, length time.Duration) {
 	if length > 0 {
-		t.status.waitFor("the end of " + key)
+		t.status.setWaiting("the end of " + key)
 		wait.Sleep(ctx, length)
-		t.status.waitFor("")
+		t.status.setWaiting("")
 	}
 }
 
@@ -70,7 +70,7 @@ func (t *task) openFirstView(ctx context.Context) (*view, error) {
 		return t.openView(ctx, 0, t.settings.wantsDefinition)
 	}
 
-	// The mode never reads the log from its start.
+	// With snapshot.mode=never, the log is read from its start.
 	files, err := t.conn.LogFiles()
 	if err != nil {
 		return nil, err

@@ -93,6 +93,7 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 
 func (s *sender) handleTruncate(statement *schema.Statement) error {
 	for _, id := range statement.Tables {
+		s.warnIfMergeTable(id)
 		if !s.wantsRows || !s.settings.captures(id) {
 			continue
 		}
@@ -130,7 +131,13 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 					"The server does not log them, so they get no events", id.String(),
 			}, "position", s.origin.position.String())
 		}
-		if err := s.warnOfCascades(id, statement.Text); err != nil {
+
+		sql := statement.Text
+		if isNewName := len(statement.Tables) > 1 && s.tables.catalog.Table(id) == nil; isNewName {
+			present, _ := s.conn.DefinitionUnlessLocked(id) // it is only for a warning
+			sql = present.SQL
+		}
+		if err := s.warnOfCascades(id, sql); err != nil {
 			return err
 		}
 	}

@@ -49,8 +49,8 @@ func newStatus(host connectapi.SourceContext) *status {
 	}
 }
 
-// waitFor reports what the task waits for; "" if nothing.
-func (s *status) waitFor(reason string) {
+// setWaiting reports what the task waits for; "" if nothing.
+func (s *status) setWaiting(reason string) {
 	s.host.Report(reason, nil)
 }
 

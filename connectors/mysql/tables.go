@@ -82,8 +82,8 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 	var err error
 	record.Changes, err = t.catalog.Apply(statement)
 	for _, change := range record.Changes {
-		t.warnOfUnloggedRows(statement.Text, before[change.ID], change)
-		t.warnOfUncoveredColumns(before[cmp.Or(change.PreviousID, change.ID)], change.Table)
+		t.warnOfUnloggedRows(statement, before[change.ID], change)
+		t.warnOfUncoveredColumns(statement, before[cmp.Or(change.PreviousID, change.ID)], change.Table)
 
 		delete(t.captures, change.ID)
 		delete(t.captures, change.PreviousID)

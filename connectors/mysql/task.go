@@ -37,13 +37,14 @@ type task struct {
 	status    *status
 	signals   chan cdc.TopicSignal
 
-	conn    *server.Conn // for questions; replaced after each failure
+	conn    *server.Conn // for all but the log and views; replaced after each failure
 	offset  offset
 	tables  *tables
 	history *history
 
-	nextSignal    *cdc.TopicSignal            // taken from signals, and not handled yet
-	interruptible atomic.Pointer[server.Conn] // see allowInterruption
+	nextSignal     *cdc.TopicSignal            // taken from signals, and not handled yet
+	interruptible  atomic.Pointer[server.Conn] // see allowInterruption
+	wasInterrupted atomic.Bool
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -168,7 +169,7 @@ func (t *task) run(ctx context.Context) error {
 
 func (t *task) shouldRetry(err error, earlierFailures int) bool {
 	switch {
-	case errors.Is(err, errSchemaChanged):
+	case t.wasInterrupted.Swap(false), errors.Is(err, errSchemaChanged):
 		return true
 	case t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
 		return false
@@ -186,7 +187,7 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 	defer t.conn.Close()
 
 	for {
-		t.status.waitFor("")
+		t.status.setWaiting("")
 		err := t.doNextPhase(ctx)
 
 		if lost, ok := errors.AsType[*lostLogError](err); ok && t.settings.SnapshotsIfLogIsLost {

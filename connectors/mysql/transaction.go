@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -20,8 +19,6 @@ import (
 
 // maxTableMaps limits the table maps that are remembered. A server gives a table a new number whenever it opens it.
 const maxTableMaps = 10_000
-
-var mergeEngines = []string{"merge", "mrg_myisam"}
 
 // mappedTable is what a table map has announced.
 type mappedTable struct {
@@ -185,12 +182,7 @@ func (s *sender) handleTableMap(e *binlog.Event) error {
 // prepare makes the readers for the rows of a table, if they are needed.
 func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	if !s.settings.needsDefinition(table.id) {
-		if known := s.tables.catalog.Table(table.id); known != nil && slices.Contains(mergeEngines, known.Engine) {
-			s.status.count(unloggedChanges, warning{
-				"rows were changed through a MERGE table that is not captured. The log does not say in which of its tables",
-				table.id.String(),
-			})
-		}
+		s.warnIfMergeTable(table.id)
 		return nil
 	}
 	m, err := values.DecodeTableMap(table.raw, s.conn.Dialect.IsMariaDB)

@@ -104,10 +104,10 @@ func (t *task) lock(ctx context.Context, v *view) (err error) {
 	if v.locker, err = t.conn.Another(ctx); err != nil {
 		return err
 	}
-	t.status.waitFor("a read lock for the snapshot")
-	defer t.status.waitFor("")
+	t.status.setWaiting("a read lock for the snapshot")
+	defer t.status.setWaiting("")
 
-	err = v.locker.Exec(t.settings.setLockTimeout(), "FLUSH TABLES WITH READ LOCK")
+	err = v.locker.Exec(t.settings.lockTimeoutSQL(), "FLUSH TABLES WITH READ LOCK")
 	if server.IsDenied(err) && t.settings.LockingMode != "minimal_percona_no_table_locks" {
 		t.log.Info("the user may not take the global read lock, so the captured tables are locked instead")
 		err = t.lockTables(v.locker)
@@ -129,7 +129,7 @@ func (t *task) lock(ctx context.Context, v *view) (err error) {
 	return err
 }
 
-func (s *settings) setLockTimeout() string {
+func (s *settings) lockTimeoutSQL() string {
 	return fmt.Sprintf("SET lock_wait_timeout=%.0f", max(s.LockTimeout.Seconds(), 1))
 }
 

@@ -23,7 +23,9 @@ func (p *preparedTransactions) add(t *binlog.Transaction) {
 	if p.byXID == nil {
 		p.byXID = map[string]*binlog.Transaction{}
 	}
-	if p.take(t.XID); len(p.byXID) >= maxPrepared {
+
+	p.take(t.XID)
+	if len(p.byXID) >= maxPrepared {
 		return
 	}
 
@@ -46,14 +48,14 @@ func (p *preparedTransactions) take(xid string) *binlog.Transaction {
 // the commit backwards.
 //
 // MariaDB logs a decision before it carries it out. After a crash in between, the transaction is still prepared, and is
-// decided a second time. If the first decision was a commit, too, findPrepared returns that.
+// decided a second time, in a later file. If the first decision was a commit, too, findPrepared returns that.
 func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (*binlog.Transaction, error) {
 	if t := s.prepared.take(commit.XID); t != nil {
 		return t, nil
 	}
 
-	s.status.waitFor("a search of the log for the rows of XA transaction " + commit.XID)
-	defer s.status.waitFor("")
+	s.status.setWaiting("a search of the log for the rows of XA transaction " + commit.XID)
+	defer s.status.setWaiting("")
 	files, err := s.conn.LogFiles()
 	if err != nil {
 		return nil, err

@@ -11,7 +11,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdc/javaregexp"
 )
 
-// matchTimeout limits the time for one pattern and one name. Patterns are matched by backtracking, as in Java.
+// matchTimeout limits the time to match one name against a list, and all names against the patterns of a signal.
+// Patterns are matched by backtracking, as in Java.
 const matchTimeout = 5 * time.Second
 
 // Patterns is a list of Java's regular expressions. They match whole names and ignore the case of ASCII letters.

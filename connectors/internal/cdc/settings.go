@@ -215,7 +215,8 @@ func InvalidValue(key, value, reason string) error {
 }
 
 // NormalizeModes decodes a configuration. Keys with suggested values must have one of those, but in any case, since
-// Debezium accepts that. In the result they are in lower case.
+// Debezium accepts that. In the result they are in lower case. It is also returned if a mode is wrong, so that the
+// caller can look for further problems.
 func NormalizeModes[C any](raw map[string]string) (C, error) {
 	var none C
 	def, err := connectapi.ConfigOf[C]()
@@ -243,8 +244,6 @@ func NormalizeModes[C any](raw map[string]string) (C, error) {
 		}
 	}
 
-	if len(problems) > 0 {
-		return none, errors.Join(problems...)
-	}
-	return connectapi.DecodeConfig[C](def, values)
+	cfg, err := connectapi.DecodeConfig[C](def, values)
+	return cfg, errors.Join(append(problems, err)...)
 }

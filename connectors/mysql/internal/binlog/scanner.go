@@ -205,7 +205,7 @@ func savepointKey(name string) string {
 		switch r = unicode.ToUpper(r); {
 		case r == 'ß':
 			return 'S'
-		case r != 'Й' && unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic):
+		case r != 'Й' && unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic): // Й is a letter of its own
 			return []rune(norm.NFD.String(string(r)))[0]
 		}
 		return r

@@ -35,11 +35,11 @@ func (p *parser) acceptPartitionClause(id TableID) bool {
 		p.target()
 		p.statement.DropsRows = true
 
-	case p.accept("DROP PARTITION", "TRUNCATE PARTITION", "DISCARD", "IMPORT"):
+	case p.accept("DROP PARTITION", "TRUNCATE PARTITION", "REORGANIZE", "DISCARD", "IMPORT"):
 		p.statement.DropsRows = true
 
 	case p.accept("PARTITION BY", "REMOVE PARTITIONING", "UPGRADE PARTITIONING", "ADD PARTITION", "ANALYZE", "CHECK",
-		"COALESCE", "OPTIMIZE", "REBUILD", "REORGANIZE", "REPAIR", "SECONDARY_LOAD", "SECONDARY_UNLOAD"):
+		"COALESCE", "OPTIMIZE", "REBUILD", "REPAIR", "SECONDARY_LOAD", "SECONDARY_UNLOAD"):
 
 	default:
 		return false

@@ -119,6 +119,9 @@ func (c *Conn) prepareSession() error {
 		return err
 	}
 
+	if err := c.Exec("COMMIT"); err != nil { // init_connect may have begun a transaction, which would keep locks
+		return err
+	}
 	if err := c.showEverythingAsItIs(); IsTransient(err) { // other errors mean that the server has no such setting
 		return err
 	}
@@ -127,10 +130,15 @@ func (c *Conn) prepareSession() error {
 	return err
 }
 
-// showEverythingAsItIs undoes the settings by which MySQL hides generated keys, and MariaDB shows old versions of rows.
+// showEverythingAsItIs undoes the settings by which MySQL hides generated keys, and MariaDB hides events or shows old
+// versions of rows.
 func (c *Conn) showEverythingAsItIs() error {
 	if !c.Dialect.IsMariaDB {
 		return c.Exec("SET show_gipk_in_create_table_and_information_schema=1")
+	}
+
+	if err := c.Exec("SET skip_replication=0"); err != nil {
+		return err
 	}
 
 	asOf, err := c.Value("@@system_versioning_asof")

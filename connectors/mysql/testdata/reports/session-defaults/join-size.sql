@@ -1,0 +1,16 @@
+-- The connector's sessions begin with max_join_size=1.
+-- Manual: max_join_size
+
+-- @config database.user=cdc
+-- @config database.password=secret
+CREATE USER cdc IDENTIFIED BY 'secret';
+GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO cdc;
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+-- @global init_connect='SET max_join_size=1'
+INSERT INTO t VALUES (1, 1);
+-- @start
+-- @expect r t id=1 v=1
+SET lock_wait_timeout = 3;
+ALTER TABLE t FORCE;
+INSERT INTO t VALUES (2, 2);
+-- @expect c t id=2 v=2

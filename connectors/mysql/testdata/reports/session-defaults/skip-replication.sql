@@ -1,0 +1,16 @@
+-- The connector's sessions begin with skip_replication.
+-- Manual: skip_replication
+
+-- @only mariadb
+-- @config database.user=cdc
+-- @config database.password=secret
+CREATE USER cdc IDENTIFIED BY 'secret';
+GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO cdc;
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+-- @global init_connect='SET skip_replication = 1'
+INSERT INTO t VALUES (1, 1);
+-- @start
+-- @expect r t id=1 v=1
+SET skip_replication = 1;
+INSERT INTO t VALUES (2, 2);
+-- @expect c t id=2 v=2
