@@ -24,7 +24,8 @@ func searchSection(mysql *testenv.MySQL, rows, rounds int) error {
 		return err
 	}
 
-	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted), median of %d rounds", rows, rounds))
+	printHead(fmt.Sprintf("%d rows from MySQL into Elasticsearch (its own CPU is not counted), median of %d rounds",
+		rows, rounds))
 	for _, c := range converters {
 		results := make([]result, rounds)
 		for i := range results {

@@ -92,13 +92,18 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 }
 
 func (s *sender) handleTruncate(statement *schema.Statement) error {
+	if !s.conn.Dialect.IsMariaDB { // MySQL logs no BEGIN for it, so Debezium names no transaction
+		s.out.AbandonTransaction()
+	}
+
 	for _, id := range statement.Tables {
 		s.warnIfMergeTable(id)
 		if !s.wantsRows || !s.settings.captures(id) {
 			continue
 		}
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
-			s.status.count(unloggedChanges, warning{"a table was truncated, and no event says so (skipped.operations)", id.String()})
+			const text = "a table was truncated, and no event says so (skipped.operations)"
+			s.status.count(unloggedChanges, warning{text, id.String()})
 		}
 
 		definition := s.tables.catalog.Table(id)

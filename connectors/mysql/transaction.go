@@ -65,7 +65,8 @@ func (s *stream) handleTransaction(ctx context.Context, t *binlog.Transaction) e
 			return err
 		}
 		if prepared == nil {
-			return s.skipOrFail(t.Start, s.lostLog("XA transaction %s is committed, but its rows are purged, or were never logged", t.XID))
+			return s.skipOrFail(t.Start,
+				s.lostLog("XA transaction %s is committed, but its rows are purged, or were never logged", t.XID))
 		}
 		if prepared.Outcome == binlog.XACommitted {
 			s.log.Warn("the server has logged an XA COMMIT twice; its rows were sent the first time", "xid", t.XID)
