@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/bench/stats"
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/serve"
@@ -98,7 +98,7 @@ func run(records, rounds int) error {
 				a := arms[(i+round)%len(arms)]
 				cpu, err := a.run(ctx, records)
 				if err != nil {
-					return fmt.Errorf("%s: %c", a.name, err)
+					return fmt.Errorf("%s: %w", a.name, err)
 				}
 				if round > 0 { // the first warms up
 					a.costs = append(a.costs, float64(cpu.Nanoseconds())/1000/float64(records))

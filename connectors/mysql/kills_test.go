@@ -1,7 +1,6 @@
 package mysql_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -52,7 +51,11 @@ func runKills(t *testing.T, flavor mysqltest.Flavor, exactlyOnce string, kills i
 			database.Exec(t, fmt.Sprintf(`INSERT INTO shop.signals VALUES (%d, 'execute-snapshot', `+
 				`'{"type": "%s", "data-collections": ["shop.c"]}')`, i, pick(random, "incremental", "blocking")))
 		}
-		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
+
+		// A kill proves little unless the task is at work.
+		before := storedOffset(t, penstock)
+		testenv.Eventually(t, time.Minute, "the offset moves", func() bool { return storedOffset(t, penstock) != before })
+		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 
 		if random.IntN(3) > 0 {
 			penstock.Kill()
@@ -70,9 +73,8 @@ func runKills(t *testing.T, flavor mysqltest.Flavor, exactlyOnce string, kills i
 	}
 
 	testenv.Eventually(t, 2*time.Minute, "all snapshots are done", func() bool {
-		offsets, err := penstock.Client().Offsets(t.Context(), "shop")
-		text, _ := json.Marshal(offsets)
-		return err == nil && bytes.Contains(text, []byte(`"pos"`)) && !bytes.Contains(text, []byte("penstock_"))
+		offset := storedOffset(t, penstock)
+		return strings.Contains(offset, `"pos"`) && !strings.Contains(offset, "penstock_")
 	})
 	for _, table := range workloadTables {
 		database.Exec(t, "INSERT INTO shop."+table+" (id) VALUES ("+lastRowID+")")
@@ -81,6 +83,16 @@ func runKills(t *testing.T, flavor mysqltest.Flavor, exactlyOnce string, kills i
 	}
 	t.Logf("%d statements, of which %d changed tables; %d snapshots were resumed",
 		load.statements.Load(), load.alters.Load(), strings.Count(penstock.Log(), "snapshot goes on"))
+}
+
+func storedOffset(t *testing.T, penstock *testenv.Penstock) string {
+	offsets, err := penstock.Client().Offsets(t.Context(), "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	text, _ := json.Marshal(offsets)
+	return string(text)
 }
 
 const lastRowID = "-1"
