@@ -540,10 +540,12 @@ func TestNoSpaceForZeros(t *testing.T) {
 		}
 		return nil
 	})
-	h.written = func() { full.Store(true) } // the next write is a zero
-	h.mu.Lock()
-	h.options.FillAfter = 1
-	h.mu.Unlock()
+	h.written = func() { // the next write is a zero; any earlier, the batch before could start the zeros
+		full.Store(true)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.options.FillAfter = 1
+	}
 	h.must("last")
 	deadline := time.Now().Add(10 * time.Second)
 	for h.Health() == nil && time.Now().Before(deadline) {
