@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// tablePlan says how a consistent snapshot reads a table.
+// tablePlan describes how a consistent snapshot reads a table.
 type tablePlan struct {
 	job       cdc.Job
 	capture   *capture

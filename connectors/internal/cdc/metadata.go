@@ -139,7 +139,7 @@ func (w *Writer) AddHeartbeat() {
 	w.Add(w.routes.heartbeats, key, connectapi.AppendInt(nil, time.Now().UnixMilli()))
 }
 
-// Notification tells users about the progress of a snapshot.
+// Notification is a message about the progress of a snapshot.
 type Notification struct {
 	ID      string // of the signal that has started the snapshot
 	Subject string // "Initial Snapshot" or "Incremental Snapshot"

@@ -10,7 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Selection says which columns of a table are read, and what for.
+// Selection lists the columns of a table that are read for its keys and values.
 type Selection struct {
 	ID       TableID
 	KeyNames []string // the columns in the keys of events
@@ -147,7 +147,7 @@ func (s *Settings) NewTable(selection Selection, columns []Column, source *conne
 	return t, s.Err()
 }
 
-// addFields gives a table the fields of its values, and returns their schema.
+// addFields fills t.fields, and returns their schema.
 func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*connectapi.Schema, error) {
 	value := connectapi.NewStruct(schemaName + ".Value").Optional()
 	names := fieldNames{s.FieldNames, map[string]string{}}

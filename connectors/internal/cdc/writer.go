@@ -56,7 +56,7 @@ type header struct {
 	value connectapi.Value
 }
 
-// Checkpoint says where a task stands after the records that it flushes.
+// Checkpoint is the state of a task after the records that it flushes.
 type Checkpoint struct {
 	Offset    connectapi.Offset // empty: the task can't resume here
 	IsPartial bool              // more records of the same transaction, or of the same chunk, follow
@@ -233,7 +233,7 @@ func (b *buffer) keep(encoded []byte) []byte {
 	return b.extend(append(b.data, encoded...))
 }
 
-// extend takes the result of appending to b.data, and returns the new part.
+// extend stores the result of an append to b.data, and returns the new part.
 func (b *buffer) extend(data []byte) []byte {
 	added := data[len(b.data):]
 	b.data = data

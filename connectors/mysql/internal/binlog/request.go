@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 )
 
-// Request says how a Reader reads the log.
+// Request describes how a Reader reads the log.
 type Request struct {
 	IsMariaDB bool
 	From      Position

@@ -13,7 +13,7 @@ import (
 // maxKeptBytes limits the events of a transaction that are kept in memory. A larger one is read a second time.
 const maxKeptBytes = 8 << 20
 
-// Outcome says what the end of a transaction in the log means.
+// Outcome is how a transaction in the log has ended.
 type Outcome int
 
 // These are the outcomes. An XA transaction is logged in two parts: its rows when it is prepared, and the decision later.

@@ -48,7 +48,7 @@ func (r record) endsScript() bool {
 	return r.text("value/source/table") == endTable && r.text("value/op") == "c"
 }
 
-// String says what kind of record it is. Two records are only compared if that is the same.
+// String returns the kind of the record. Two records are only compared if that is the same.
 func (r record) String() string {
 	return r.text("topic") + " " + r.text("value/op") + r.text("value/status") + r.text("value/ddl")
 }

@@ -291,7 +291,7 @@ func (spec *columnSpec) isSkipped(old *Table, defined []string) bool {
 	}
 }
 
-// resolveColumns gives the columns their final types and character sets, and stores them in the table.
+// resolveColumns computes the final types and character sets of the columns, and stores them in the table.
 func (a *alteration) resolveColumns(t *Table, columns draftColumns, databaseCharset string) error {
 	if len(columns) == 0 {
 		return errors.New("the table has no columns")

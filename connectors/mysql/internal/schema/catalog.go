@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// ChangeType says what has happened to a table.
+// ChangeType is the kind of a change to a table.
 type ChangeType int
 
 // These are the types of changes. A rename is an Alter.
