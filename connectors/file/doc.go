@@ -25,7 +25,8 @@
 // Rotated files are looked for in the same folder. Their names have a number or a date at the end or before the
 // extension: app.log.1, app.log-20260131, app.1.log, app-20260131.log. app-1.log does not count, since it may be
 // another program's log. The files are read in the order of their modification times. Files that were rotated before
-// the first start are not read.
+// the first start are not read. A file such as app.log-2026013110.backup counts too: logrotate gives that name to a new
+// log which the program created in the middle of a rotation.
 //
 // The source consists of:
 //

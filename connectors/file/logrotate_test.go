@@ -14,7 +14,8 @@ import (
 
 // TestEveryLineComesOnceThroughLogrotate runs logrotate while a program writes, and kills the plugin and starts it
 // again. With copytruncate the program pauses during the rotation, since logrotate loses what is written between the
-// copy and the truncation.
+// copy and the truncation. With create it does not open the log during the rotation: if both create the file, logrotate
+// sometimes fails, or overwrites an earlier file.
 func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs logrotate")
@@ -45,9 +46,10 @@ func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
 			r := openPlugin(t, path, nil, "rotate.wait.ms", "100")
 			checkLines(t, r.readLines(t, 1), "line 0")
 
-			var writing sync.Mutex // held for each write, and for a rotation that must not be disturbed
+			var program loggingProgram
+			held := map[string]*sync.Mutex{"create": &program.opening, "nocreate": {}, "copytruncate": &program.writing}[c.option]
 			written := make(chan error, 1)
-			go func() { written <- writeLog(path, lines, c.programReopens, &writing) }()
+			go func() { written <- program.writeLog(path, lines, c.programReopens) }()
 
 			nextLine := 1
 			readBatch := func() {
@@ -60,13 +62,9 @@ func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
 			}
 			for i := range rotations {
 				readBatch()
-				if !c.programReopens {
-					writing.Lock()
-				}
+				held.Lock()
 				output, err := exec.Command(logrotate, "-f", "-s", config+".state", config).CombinedOutput()
-				if !c.programReopens {
-					writing.Unlock()
-				}
+				held.Unlock()
 				if err != nil {
 					t.Fatalf("logrotate: %v\n%s", err, output)
 				}
@@ -87,19 +85,24 @@ func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
 	}
 }
 
+// loggingProgram writes a log. A rotation holds one of its locks to keep it from writing or from opening the log.
+type loggingProgram struct {
+	writing, opening sync.Mutex
+}
+
 // writeLog writes numbered lines, five in a millisecond. If reopens is set, it opens the log again every ten
 // milliseconds, as programs do after a rotation.
-func writeLog(path string, lines int, reopens bool, writing *sync.Mutex) error {
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+func (p *loggingProgram) writeLog(path string, lines int, reopens bool) error {
+	f, err := p.open(path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
 
 	for i := 1; i <= lines; i++ {
-		writing.Lock()
+		p.writing.Lock()
 		_, err := fmt.Fprintf(f, "line %d\n", i)
-		writing.Unlock()
+		p.writing.Unlock()
 		if err != nil {
 			return err
 		}
@@ -111,10 +114,16 @@ func writeLog(path string, lines int, reopens bool, writing *sync.Mutex) error {
 			if err := f.Close(); err != nil {
 				return err
 			}
-			if f, err = os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
+			if f, err = p.open(path); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+func (p *loggingProgram) open(path string) (*os.File, error) {
+	p.opening.Lock()
+	defer p.opening.Unlock()
+	return os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 }

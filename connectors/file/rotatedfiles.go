@@ -104,7 +104,8 @@ func rotatedNamePattern(name string) (*regexp.Regexp, error) {
 	extension := filepath.Ext(name)
 	stem := strings.TrimSuffix(name, extension)
 
-	atEnd := regexp.QuoteMeta(name) + `[.\-_]([0-9][0-9.\-_T:]*)`
+	// If a program creates the new log just before logrotate does, logrotate renames it to app.log-2026013110.backup.
+	atEnd := regexp.QuoteMeta(name) + `[.\-_]([0-9][0-9.\-_T:]*)(?:\.backup)?`
 
 	// A short number before the extension needs a dot, since server-2.log may be another program's log.
 	beforeExtension := regexp.QuoteMeta(stem) + `(?:\.([0-9]+)|[.\-_][0-9][0-9.\-_T:]{5,})` + regexp.QuoteMeta(extension)

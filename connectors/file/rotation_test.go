@@ -288,6 +288,24 @@ func TestLinesThatComeLateToARenamedFileAreRead(t *testing.T) {
 	f.check(append(slices.Clone(w.completeLines()), "of another process"))
 }
 
+// TestLogThatLogrotateMovedOutOfItsWayIsRead does what logrotate does with "create" if the program is quicker to create
+// the new log.
+func TestLogThatLogrotateMovedOutOfItsWayIsRead(t *testing.T) {
+	w := newLogWriter(t)
+	w.writeLine(10)
+	f := newFollower(t, w.path)
+	f.read(10)
+
+	w.rotateByRename()
+	w.reopen()
+	w.check(os.Rename(w.path, w.path+"-2026122508.backup"))
+	w.writeLine(10)
+	w.reopen()
+	w.writeLine(10)
+
+	f.check(w.completeLines())
+}
+
 func TestFilesRotatedBeforeTheFirstStartAreNotRead(t *testing.T) {
 	w := newLogWriter(t)
 	w.writeLine(10)
