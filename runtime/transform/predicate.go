@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 var predicates = map[string]func(cfg map[string]string) (Predicate, error){
@@ -16,6 +18,24 @@ var predicates = map[string]func(cfg map[string]string) (Predicate, error){
 
 // PredicateClasses lists the predicate classes, sorted.
 func PredicateClasses() []string { return slices.Sorted(maps.Keys(predicates)) }
+
+// predicateKeys has the only key of the predicates that have one.
+var predicateKeys = map[string]string{
+	"org.apache.kafka.connect.transforms.predicates.HasHeaderKey":     "name",
+	"org.apache.kafka.connect.transforms.predicates.TopicNameMatches": "pattern",
+}
+
+// PredicateDefinition returns the keys of a predicate class.
+func PredicateDefinition(name string) (*connectapi.ConfigDef, error) {
+	full, ok := resolve(predicates, name)
+	if !ok {
+		return nil, fmt.Errorf("predicate class %s is not known; known are %s", name, strings.Join(PredicateClasses(), ", "))
+	}
+	if key := predicateKeys[full]; key != "" {
+		return connectapi.NewConfigDef(connectapi.ConfigKey{Name: key, Type: connectapi.StringConfig, Required: true})
+	}
+	return connectapi.NewConfigDef()
+}
 
 func predicatesOf(cfg map[string]string, problem func(string, error)) map[string]Predicate {
 	out := map[string]Predicate{}
@@ -28,7 +48,7 @@ func predicatesOf(cfg map[string]string, problem func(string, error)) map[string
 		}
 		p, err := predicates[full](under(cfg, "predicates."+alias+"."))
 		if err != nil {
-			problem(key, fmt.Errorf("predicate %s: %w", alias, err))
+			problem("predicates."+alias+"."+predicateKeys[full], fmt.Errorf("predicate %s: %w", alias, err))
 			continue
 		}
 		out[alias] = p

@@ -6,17 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dlclark/regexp2/v2"
-
-	"github.com/penstockio/penstock/connectors/internal/cdc/javaregexp"
+	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
 // matchTimeout limits the time to match one name against a list, and all names against the patterns of a signal.
-// Patterns are matched by backtracking, as in Java.
-const matchTimeout = 5 * time.Second
+const matchTimeout = javaregexp.MatchTimeout
 
 // Patterns is a list of Java's regular expressions. They match whole names and ignore the case of ASCII letters.
-type Patterns []*regexp2.Regexp
+type Patterns []*javaregexp.Regexp
 
 // SplitPatterns splits a list as Debezium does: at every comma that no backslash escapes, even between brackets. The
 // parts keep their escapes, so each is a list of one pattern.
@@ -49,7 +46,7 @@ func CompilePatterns(list string) (Patterns, error) {
 
 	var patterns Patterns
 	for i, text := range texts {
-		pattern, err := javaregexp.Compile(strings.ReplaceAll(text, `\,`, ","))
+		pattern, err := javaregexp.CompileIgnoringCase(strings.ReplaceAll(text, `\,`, ","))
 		if errors.Is(err, javaregexp.ErrUnclosed) && i < len(texts)-1 {
 			err = fmt.Errorf(`%w; a comma within a pattern needs a backslash, as in x{1\,3}`, err)
 		}
@@ -57,7 +54,6 @@ func CompilePatterns(list string) (Patterns, error) {
 			return nil, fmt.Errorf("reading the regular expression %.200s: %w", text, err)
 		}
 
-		pattern.MatchTimeout = matchTimeout
 		patterns = append(patterns, pattern)
 	}
 	return patterns, nil
@@ -67,7 +63,7 @@ func CompilePatterns(list string) (Patterns, error) {
 func (p Patterns) Match(name string) (bool, error) {
 	started := time.Now()
 	for _, pattern := range p {
-		matches, err := pattern.MatchString(name)
+		matches, err := pattern.Matches(name)
 		if err != nil || time.Since(started) > matchTimeout {
 			return false, fmt.Errorf("a pattern took more than %s for %s; make it simpler", matchTimeout, name)
 		}

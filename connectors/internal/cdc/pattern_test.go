@@ -38,10 +38,10 @@ func TestCommaBetweenBracketsIsExplained(t *testing.T) {
 
 func TestMatchingEndsAtTheTimeLimit(t *testing.T) {
 	patterns, err := CompilePatterns(`(.*a|a.*)+(?=b).c?`)
-	if err != nil || patterns[0].MatchTimeout != matchTimeout {
+	if err != nil {
 		t.Fatalf("got no pattern with a time limit: %v", err)
 	}
-	patterns[0].MatchTimeout = 50 * time.Millisecond
+	patterns[0].SetTimeout(50 * time.Millisecond)
 
 	_, err = patterns.Match(strings.Repeat("a", 64))
 

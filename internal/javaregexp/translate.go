@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/dlclark/regexp2/v2"
 )
 
 // ErrUnclosed means that a pattern ends between brackets of any kind.
@@ -45,22 +43,8 @@ var (
 	anchorSyntax        = regexp.MustCompile(`^(?:[$^]|\\[AGZzbB])`)
 	quantifierSyntax    = regexp.MustCompile(`^([?*+]|\{(\d+)(?:,\d*)?\})([?+]?)`)
 	flagsSyntax         = regexp.MustCompile(`^\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])`)
-	groupSyntax         = regexp.MustCompile(`^\((?:\?(<?[=!]|>)|\?<[a-zA-Z][a-zA-Z0-9]*>)?`)
+	groupSyntax         = regexp.MustCompile(`^\((?:\?(<?[=!]|>)|\?<([a-zA-Z][a-zA-Z0-9]*)>)?`)
 )
-
-// Compile returns an expression that matches the same whole texts as the pattern does in Java.
-func Compile(pattern string) (*regexp2.Regexp, error) {
-	t := &translator{rest: expandQuotes(pattern), scope: scope{ignoresCase: true}}
-	translated := t.alternatives()
-	if t.rest != "" {
-		t.fail(errors.New("a ) has no ( before it"))
-	}
-	if t.err != nil {
-		return nil, t.err
-	}
-
-	return regexp2.Compile(`\A(?:` + translated + `)\z`)
-}
 
 // expandQuotes replaces the characters between \Q and \E by their numbers.
 func expandQuotes(pattern string) string {
@@ -85,6 +69,9 @@ type translator struct {
 	err  error  // the first one
 
 	mayBeEmpty bool // the part that was read last can match without taking a character
+
+	groupCount int       // of the translation so far
+	captures   []capture // of the pattern so far
 }
 
 // scope contains what is restored at the end of a group.
@@ -187,6 +174,9 @@ func (t *translator) atom() string {
 		return t.flags(match[1], match[2], match[3])
 	}
 	if match := t.scan(groupSyntax); match != nil {
+		if match[1] == "" {
+			t.addCapture(match[2])
+		}
 		return t.group(cmp.Or(match[1], ":"))
 	}
 
@@ -230,12 +220,21 @@ func (t *translator) flags(on, off, end string) string {
 	return group
 }
 
+// addCapture notes that the next group captures.
+func (t *translator) addCapture(name string) {
+	if indexOfName(t.captures, name) >= 0 {
+		t.fail(fmt.Errorf("two groups are named %s", name))
+	}
+	t.captures = append(t.captures, capture{name: name, number: t.groupCount + 1})
+}
+
 // group reads the rest of a group. Its kind is what follows "(?".
 func (t *translator) group(kind string) string {
 	if kind == ">" && t.isInLookbehind { // regexp2 matches a lookbehind backwards, and Java forwards
 		t.refuse("an atomic group in a lookbehind")
 	}
 
+	t.groupCount++
 	outer := t.enter()
 	t.isInLookbehind = t.isInLookbehind || strings.HasPrefix(kind, "<")
 	content := t.alternatives()

@@ -1,4 +1,4 @@
-// Package javaregexp reads regular expressions as Java does with Pattern.CASE_INSENSITIVE and Matcher.matches.
+// Package javaregexp reads regular expressions and their replacements as Java does.
 //
 // The engine is regexp2, which follows .NET. The same text often means something else there, so no part of a pattern
 // is passed on as it is. Characters are written as numbers, and both cases of a letter are spelled out.

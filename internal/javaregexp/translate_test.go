@@ -40,7 +40,7 @@ func TestPatternsMatchAsInJava(t *testing.T) {
 	answers := askJava(t, patterns)
 
 	for i, pattern := range patterns {
-		compiled, err := Compile(pattern)
+		compiled, err := CompileIgnoringCase(pattern)
 		if errors.Is(err, errUnsupported) && i >= len(validPatterns) {
 			continue
 		}
@@ -52,7 +52,7 @@ func TestPatternsMatchAsInJava(t *testing.T) {
 		}
 
 		for j, name := range names {
-			if got, err := compiled.MatchString(name); err != nil || got != (answers[i][j] == '1') {
+			if got, err := compiled.Matches(name); err != nil || got != (answers[i][j] == '1') {
 				t.Errorf("%s on %q: got %t (%v), unlike Java", pattern, name, got, err)
 				break
 			}
