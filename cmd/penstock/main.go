@@ -1,5 +1,6 @@
 // Command penstock runs a broker, a worker with its REST interface, or both in one process. It reads the configuration,
 // and starts and stops these parts, which are in packages of their own. It also has tools for a stopped broker's data.
+// The commands that talk to a running server are in package cli.
 package main
 
 import (
@@ -8,6 +9,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/cmd/penstock/cli"
 )
 
 // version and buildCommit are set by the build, with -ldflags "-X main.version=…". Go itself records no
@@ -18,10 +21,7 @@ var (
 )
 
 func main() {
-	if err := rootCommand().Execute(); err != nil {
-		fmt.Fprintln(os.Stderr, "penstock: "+err.Error())
-		os.Exit(1)
-	}
+	os.Exit(cli.Execute(rootCommand()))
 }
 
 func rootCommand() *cobra.Command {
@@ -50,6 +50,7 @@ func rootCommand() *cobra.Command {
 			},
 		},
 	)
+	root.AddCommand(cli.Commands()...)
 	return root
 }
 

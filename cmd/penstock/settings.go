@@ -10,6 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/penstockio/penstock/cmd/penstock/cli"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -109,7 +110,7 @@ func parseEnvironment(environment, knownKeys []string) map[string]string {
 		name, value, _ := strings.Cut(variable, "=")
 		rest, ok := strings.CutPrefix(name, envPrefix)
 		isPluginCookie := rest == "PLUGIN" // tells a plugin that a worker has started it; it is not a setting
-		if !ok || isPluginCookie {
+		if !ok || isPluginCookie || cli.IsVariable(name) {
 			continue
 		}
 		key, isKnown := keys[name]

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 )
 
@@ -72,6 +73,59 @@ func (c *Client) Do(ctx context.Context, method, name, action string) error {
 func (c *Client) Health(ctx context.Context) (health Health, err error) {
 	err = c.do(ctx, http.MethodGet, "/health", nil, &health)
 	return health, err
+}
+
+// Server returns the versions of the worker.
+func (c *Client) Server(ctx context.Context) (info ServerInfo, err error) {
+	err = c.do(ctx, http.MethodGet, "/", nil, &info)
+	return info, err
+}
+
+// Plugins returns all installed classes: connectors, converters, transforms and predicates.
+func (c *Client) Plugins(ctx context.Context) (plugins []PluginInfo, err error) {
+	err = c.do(ctx, http.MethodGet, "/connector-plugins?connectorsOnly=false", nil, &plugins)
+	return plugins, err
+}
+
+// PluginConfig returns the configuration keys of a class.
+func (c *Client) PluginConfig(ctx context.Context, class string) (keys []ConfigKey, err error) {
+	err = c.do(ctx, http.MethodGet, "/connector-plugins/"+url.PathEscape(class)+"/config", nil, &keys)
+	return keys, err
+}
+
+// Validate checks the configuration of a connector. What is wrong with its values is in the result, not in the error.
+func (c *Client) Validate(ctx context.Context, config Config) (result ConfigInfos, err error) {
+	path := "/connector-plugins/" + url.PathEscape(config["connector.class"]) + "/config/validate"
+	err = c.do(ctx, http.MethodPut, path, config, &result)
+	return result, err
+}
+
+// Connector returns the configuration of a connector.
+func (c *Client) Connector(ctx context.Context, name string) (info ConnectorInfo, err error) {
+	err = c.do(ctx, http.MethodGet, connectorPath(name), nil, &info)
+	return info, err
+}
+
+// Restart restarts a connector and its tasks.
+func (c *Client) Restart(ctx context.Context, name string) error {
+	return c.Do(ctx, http.MethodPost, name, "/restart?includeTasks=true")
+}
+
+// RestartFailed restarts those of a connector and its tasks that have failed.
+func (c *Client) RestartFailed(ctx context.Context, name string) error {
+	return c.Do(ctx, http.MethodPost, name, "/restart?includeTasks=true&onlyFailed=true")
+}
+
+// RestartTask restarts one task.
+func (c *Client) RestartTask(ctx context.Context, id TaskID) error {
+	return c.Do(ctx, http.MethodPost, id.Connector, "/tasks/"+strconv.Itoa(id.Task)+"/restart")
+}
+
+// ExpandedConnectors returns the configurations and states of all connectors, by their names. A connector that has no
+// state yet may be missing.
+func (c *Client) ExpandedConnectors(ctx context.Context) (connectors map[string]Expanded, err error) {
+	err = c.do(ctx, http.MethodGet, "/connectors?expand=info&expand=status", nil, &connectors)
+	return connectors, err
 }
 
 func connectorPath(name string) string { return "/connectors/" + url.PathEscape(name) }
