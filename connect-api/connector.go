@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"time"
 )
 
 // Info describes a connector. Only Name is required.
@@ -54,10 +55,14 @@ type Source[Config any] struct {
 	// example because there are new tables.
 	Watch func(ctx context.Context, cfg Config, changed func()) error
 
-	// AlterOffsets is meant for users who change the connector's source offsets. An error refuses the change. If the
-	// other system stores offsets, too, AlterOffsets changes them, unless dryRun is set, and returns true. The worker
-	// does not call it yet, since it has no interface to change offsets.
-	AlterOffsets func(ctx context.Context, cfg Config, to []Position, dryRun bool) (external bool, err error)
+	// AlterOffsets is called before the connector's source offsets are changed for a user. An error refuses the change.
+	// If the other system stores offsets too, AlterOffsets changes them, unless dryRun is set. It returns true if the user
+	// has nothing left to change there.
+	AlterOffsets func(ctx context.Context, cfg Config, to []Position, dryRun bool) (isComplete bool, err error)
+
+	// OffsetsAt returns the offsets from which tasks read everything that happened at or after a time. The zero time
+	// stands for the present end of the source. Without it, users can only give offsets, or delete them.
+	OffsetsAt func(ctx context.Context, cfg Config, at time.Time) ([]Position, error)
 
 	// Deleted removes what the connector has created in the other system, such as a replication slot, after a user has
 	// deleted the connector. The worker does not call it yet.
@@ -205,7 +210,8 @@ type Definition struct {
 
 	Tasks        func(ctx context.Context, cfg map[string]string, maxTasks int) ([]map[string]string, error)
 	Watch        func(ctx context.Context, cfg map[string]string, changed func()) error
-	AlterOffsets func(ctx context.Context, cfg map[string]string, to []Position, dryRun bool) (external bool, err error)
+	AlterOffsets func(ctx context.Context, cfg map[string]string, to []Position, dryRun bool) (isComplete bool, err error)
+	OffsetsAt    func(ctx context.Context, cfg map[string]string, at time.Time) ([]Position, error)
 	Deleted      func(ctx context.Context, cfg map[string]string) error
 	ExactlyOnce  func(cfg map[string]string) bool
 }

@@ -3,6 +3,7 @@ package connectapi
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Definition returns the source in its general form.
@@ -50,6 +51,15 @@ func (s Source[Config]) Definition() (*Definition, error) {
 				return false, err
 			}
 			return s.AlterOffsets(ctx, cfg, to, dryRun)
+		}
+	}
+	if s.OffsetsAt != nil {
+		d.OffsetsAt = func(ctx context.Context, values map[string]string, at time.Time) ([]Position, error) {
+			cfg, err := DecodeConfig[Config](def, values)
+			if err != nil {
+				return nil, err
+			}
+			return s.OffsetsAt(ctx, cfg, at)
 		}
 	}
 	if s.ExactlyOnce != nil {

@@ -140,13 +140,6 @@ func (s *Server) getStatus(c *gin.Context) (response, error) {
 	return success(status), err
 }
 
-func (s *Server) getOffsets(c *gin.Context) (response, error) {
-	ctx, cancel := requestContext(c)
-	defer cancel()
-	offsets, err := s.worker.Offsets(ctx, pathParam(c, "name"))
-	return success(offsets), err
-}
-
 func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
 	name := pathParam(c, "name")
 	topics, err := s.worker.ActiveTopics(name)

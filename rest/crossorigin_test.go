@@ -31,7 +31,7 @@ func TestPagesOfOtherOriginsMayCallIfTheyAreAllowed(t *testing.T) {
 			page, "OPTIONS", "PUT",
 			result{204, page, "GET,PUT"},
 		},
-		"it asks, another one is": {CrossOrigin{Origins: []string{page}}, otherPage, "OPTIONS", "PUT", result{405, "", ""}},
+		"it asks, another one is": {CrossOrigin{Origins: []string{page}}, otherPage, "OPTIONS", "PUT", result{200, "", ""}},
 	} {
 		cfg := newConfig(t)
 		cfg.CrossOrigin = test.allowed

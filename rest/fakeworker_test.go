@@ -26,6 +26,8 @@ const (
 // fakeWorker is a Worker that has one connector with a status and one without. Calls to create or change
 // connectors have no effect.
 type fakeWorker struct {
+	Worker // nil: other calls are tested with a real worker, in internal/e2e
+
 	isReady   bool
 	isStarted bool
 	healthErr error

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"strings"
 
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -23,7 +24,7 @@ func (f *forwardedCall) isDueToLostAnswer(err *api.Error) bool {
 	case http.MethodPost:
 		return err.ErrorCode == http.StatusConflict
 	case http.MethodDelete:
-		return err.ErrorCode == http.StatusNotFound
+		return err.ErrorCode == http.StatusNotFound && !strings.HasSuffix(f.c.FullPath(), "/offsets")
 	}
 	return false
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,6 +41,29 @@ func boolQuery(c *gin.Context, name string) (bool, error) {
 	return value, nil
 }
 
+// flagQuery is boolQuery for parameters of our own. One that is given without a value is true.
+func flagQuery(c *gin.Context, name string) (bool, error) {
+	if text, isGiven := c.GetQuery(name); isGiven && text == "" {
+		return true, nil
+	}
+	return boolQuery(c, name)
+}
+
+// checkQuery refuses unknown query parameters. A call with a misspelled dry_run must not change anything.
+func checkQuery(c *gin.Context, known ...string) error {
+	query, err := url.ParseQuery(c.Request.URL.RawQuery)
+	if err != nil {
+		return api.Errorf(http.StatusBadRequest, "the query is malformed: %v", err)
+	}
+	for name := range query {
+		if name != forwardParameter && !slices.Contains(known, name) {
+			return api.Errorf(http.StatusBadRequest, "query parameter %.100q is not known; known are %s",
+				name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
 // isQueryTrue is boolQuery without the error: a wrong value is false.
 func isQueryTrue(c *gin.Context, name string) bool {
 	value, _ := boolQuery(c, name)
@@ -65,6 +89,7 @@ func decodeBody(c *gin.Context, v any) error {
 	if err != nil {
 		return err
 	}
+	body = bytes.TrimPrefix(body, []byte("\uFEFF")) // editors on Windows write a byte order mark
 	if len(bytes.TrimSpace(body)) == 0 {
 		return api.Errorf(http.StatusBadRequest, "the request has no body: send a JSON object")
 	}

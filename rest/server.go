@@ -111,7 +111,7 @@ func (s *Server) newEngine() *gin.Engine {
 
 	engine.Use(s.recoverPanics)
 	engine.NoRoute(func(c *gin.Context) { abort(c, errNoSuchPath) })
-	engine.NoMethod(func(c *gin.Context) { abort(c, errNoSuchMethod) })
+	engine.NoMethod(answerOtherMethod)
 	return engine
 }
 
@@ -156,6 +156,13 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	connector.PUT("/stop", leader(change(http.StatusNoContent, s.worker.Stop)))
 	connector.POST("/restart", owner(s.restartConnector))
 
+	// Kafka Connect would ignore dry_run. So the calls that have it are also served under a path that only we have.
+	ours := root.Group("/api/v1/connectors/:name")
+	for _, group := range []*gin.RouterGroup{connector, ours} {
+		group.PATCH("/offsets", leader(s.alterOffsets))
+		group.DELETE("/offsets", leader(s.resetOffsets))
+	}
+
 	connector.GET("/tasks", respond(s.getTasks))
 	connector.GET("/tasks-config", respond(s.getTaskConfigs))
 	connector.GET("/tasks/:task/status", respond(s.getTaskStatus))
@@ -173,7 +180,7 @@ func (s *Server) addEndpoints(listeners []net.Listener, engine *gin.Engine) {
 		s.endpoints = append(s.endpoints, endpoint{
 			listener: listener,
 			Server: &http.Server{
-				Handler:           s.protect(listener, trimSlash(engine)),
+				Handler:           s.protect(listener, trimSlash(headAsGet(engine))),
 				ReadHeaderTimeout: 10 * time.Second,
 				ReadTimeout:       requestTimeout,
 				WriteTimeout:      requestTimeout + 30*time.Second, // for the work, and then for writing the answer
@@ -242,7 +249,7 @@ func Listen(addresses string) ([]net.Listener, error) {
 }
 
 func listen(address string) (net.Listener, error) {
-	hostPort := strings.TrimSuffix(strings.TrimPrefix(address, "http://"), "/")
+	hostPort := strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(address), "http://"), "/")
 	if strings.HasPrefix(hostPort, "https://") {
 		return nil, fmt.Errorf("listeners: %s: https is not served yet; put a proxy in front, or use http", address)
 	}

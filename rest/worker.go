@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -35,6 +36,7 @@ type Worker interface {
 	Status(name string) (api.StateInfo, error)
 	Tasks(name string) ([]api.TaskInfo, error)
 	Offsets(ctx context.Context, name string) (api.OffsetsInfo, error)
+	EditOffsets(ctx context.Context, name string, request offsets.Request, options api.OffsetsOptions) (api.OffsetsResult, error)
 	ActiveTopics(name string) ([]string, error)
 	ResetActiveTopics(ctx context.Context, name string) error
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -36,7 +36,7 @@ func frameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys = append(keys, RestartKeys()...)
 	if !isSink {
 		keys = append(keys, exactlyOnceKeys()...)
-		keys = append(keys, topicCreationKey)
+		keys = append(keys, topicCreationKey, offsetTopicDefinition)
 	}
 	return keys
 }
@@ -130,6 +130,18 @@ var topicCreationKey = connectapi.ConfigKey{
 	Width:      connectapi.LongWidth,
 	Display:    "Topic Creation Groups",
 	Doc:        "Groups of settings for topics this connector creates.",
+}
+
+var offsetTopicDefinition = connectapi.ConfigKey{
+	Name:       offsetTopicKey,
+	Type:       connectapi.StringConfig,
+	Importance: connectapi.Low,
+	Group:      "offsets.topic",
+	Order:      1,
+	Width:      connectapi.LongWidth,
+	Display:    "Offsets topic",
+	Doc:        "Topic for the offsets of this connector, which is created if need be; without it the worker's is used.",
+	Validators: []func(any) error{kafka.CheckTopicName},
 }
 
 func sinkTopicKeys() []connectapi.ConfigKey {
@@ -256,13 +268,8 @@ func checkName(value any) error {
 
 func checkPattern(value any) error {
 	pattern, _ := value.(string)
-	_, err := compileWhole(pattern)
+	_, err := javaregexp.Compile(pattern)
 	return err
-}
-
-// compileWhole compiles a regular expression that must match a whole name, as Java's String.matches does.
-func compileWhole(pattern string) (*regexp.Regexp, error) {
-	return regexp.Compile("^(?:" + pattern + ")$")
 }
 
 // sinkProblems returns what is wrong with a sink's topics and group, by key. The validators of single keys can't find
@@ -282,10 +289,11 @@ func sinkProblems(cfg map[string]string, workerGroup string) map[string][]string
 		addForTopics("Must configure one of topics or topics.regex")
 	}
 
-	if queue := cfg["errors.deadletterqueue.topic.name"]; queue != "" {
+	if queue := strings.TrimSpace(cfg[policy.DeadLetterTopicKey]); queue != "" {
 		isRead := slices.Contains(topics, queue)
-		if re, err := compileWhole(pattern); pattern != "" && err == nil {
-			isRead = isRead || re.MatchString(queue)
+		if re, err := javaregexp.Compile(pattern); pattern != "" && err == nil {
+			isMatch, _ := re.Matches(queue) // tasks report a pattern that takes too long
+			isRead = isRead || isMatch
 		}
 		if isRead {
 			addForTopics(fmt.Sprintf("The DLQ topic '%s' may not be among the topics the sink reads: "+

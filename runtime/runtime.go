@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -28,6 +29,12 @@ type Config struct {
 	ExactlyOnce   bool                 // exactly.once.source.support=enabled
 	Providers     *providers.Providers // resolve references in configurations
 	Overrides     OverridePolicy       // which settings of its clients a connector may override
+
+	InternalTopics []string // of the workers, which connectors must not use for other things
+	OffsetTopic    string   // offset.storage.topic
+
+	// OpenOffsetTopic opens a connector's own topic of source offsets, and creates it if need be.
+	OpenOffsetTopic func(ctx context.Context, cluster *kafka.Clients, topic string) (OffsetTopic, error)
 
 	// Schemas is the worker's schema registry, for converters that name no other one.
 	Schemas schemas.Registry

@@ -29,22 +29,19 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 		return fmt.Errorf("%w: its class %s has no key %s", ErrTakesNoSignals, class.Name, signalTopicKey)
 	}
 
-	// Other references, such as that of a password, need not be known to this worker.
-	const prefixKey = "topic.prefix"
-	needed := map[string]string{prefixKey: cfg[prefixKey], signalTopicKey: cfg[signalTopicKey]}
-	resolved, err := r.cfg.Providers.Resolve(needed)
+	resolved, err := r.resolveFrameworkKeys(cfg)
 	if err != nil {
 		return err
 	}
 
-	prefix := strings.TrimSpace(resolved.Values[prefixKey])
+	prefix := strings.TrimSpace(resolved.Values["topic.prefix"])
 	topic := cmp.Or(strings.TrimSpace(resolved.Values[signalTopicKey]), prefix+"-signal")
-	return resolved.HideInError(r.produceSignal(ctx, &kgo.Record{Topic: topic, Key: []byte(prefix), Value: value}))
+	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
+	return resolved.HideInError(produceSignal(ctx, cluster, &kgo.Record{Topic: topic, Key: []byte(prefix), Value: value}))
 }
 
-// produceSignal writes to the worker's own cluster, since tasks read topics from there.
-func (r *Runtime) produceSignal(ctx context.Context, record *kgo.Record) error {
-	client, err := r.clients.Internal("signal")
+func produceSignal(ctx context.Context, cluster *kafka.Clients, record *kgo.Record) error {
+	client, err := cluster.Internal("signal")
 	if err != nil {
 		return err
 	}
@@ -59,15 +56,7 @@ func (r *Runtime) produceSignal(ctx context.Context, record *kgo.Record) error {
 		return err
 	}
 
-	// ProduceSync would wait beyond the end of ctx for a record that was already sent.
-	result := make(chan error, 1)
-	client.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
-	select {
-	case err = <-result:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
+	if err := kafka.ProduceAll(ctx, client, record)[0]; err != nil {
 		return fmt.Errorf("writing a signal to topic %s: %w", record.Topic, err)
 	}
 	return nil

@@ -80,7 +80,7 @@ func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
 // readConfig reads what needs nothing but the configuration. It was validated, but perhaps with other settings of the
 // worker.
 func (b *taskBuilder) readConfig() (err error) {
-	if err := b.rt.cfg.Overrides.check(b.connectorConfig); err != nil {
+	if err := b.rt.checkAllowed(b.connectorConfig); err != nil {
 		return err
 	}
 	if b.transforms, err = transform.New(b.connectorConfig); err != nil {
@@ -107,7 +107,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	}
 	b.onClose(producer.Close)
 
-	transactionalID := fmt.Sprintf("%s-%s-%d", b.rt.cfg.Group, b.connector, b.task.id) // as Kafka Connect's
+	transactionalID := b.rt.taskIDPrefix(b.connector) + b.taskLabel()
 	transactional, err := b.rt.clients.TransactionalProducer(
 		b.clientRole("connector-positions"), overrides, transactionalID, limits.Option())
 	if err != nil {
@@ -119,6 +119,12 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	offsetStore, err := b.rt.openOffsetStore(ctx, b.connectorConfig)
+	if err != nil {
+		return nil, err
+	}
+	b.onClose(offsetStore.close)
 
 	b.onClose(func() { b.rt.sourceMetrics.Forget(b.connector, b.taskLabel()) })
 	task, err := source.Open(ctx, source.Config{
@@ -140,7 +146,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		HeaderConverter: b.converters.header,
 		ErrorPolicy:     b.errorPolicy,
 
-		OffsetStore:    b.rt.offsets,
+		OffsetStore:    offsetStore,
 		CommitInterval: b.rt.cfg.OffsetCommitInterval,
 		ExactlyOnce:    b.exactlyOnce(),
 		CheckLease:     b.rt.cfg.CheckLease,
@@ -175,7 +181,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 
 	return &sourceTopics{
 		groups:   groups,
-		clients:  b.rt.clients,
+		clients:  b.rt.clients.OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
 		producer: producer,
 		creator:  creator,
 	}, nil
@@ -214,7 +220,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		Clients:           b.rt.clients,
 		ConsumerOverrides: kafka.Overrides(b.connectorConfig, "consumer"),
 		Group:             b.rt.consumerGroup(b.connector, b.connectorConfig),
-		InstanceID:        fmt.Sprintf("%s-%s-%d", b.rt.cfg.Group, b.connector, b.task.id),
+		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,
 
 		Transforms:      b.transforms,
@@ -241,12 +247,6 @@ const consumerGroupKey = "consumer.override.group.id"
 
 func (r *Runtime) consumerGroup(connector string, cfg map[string]string) string {
 	return cmp.Or(cfg[consumerGroupKey], r.cfg.Defaults["consumer.group.id"], "connect-"+connector)
-}
-
-// ConsumerGroup returns the consumer group of a sink connector, whose configuration may hold references.
-func (r *Runtime) ConsumerGroup(connector string, cfg map[string]string) (string, error) {
-	resolved, err := r.cfg.Providers.Resolve(map[string]string{consumerGroupKey: cfg[consumerGroupKey]})
-	return r.consumerGroup(connector, resolved.Values), err
 }
 
 // converters are those of one connector.

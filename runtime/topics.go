@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -34,8 +34,8 @@ type topicGroups []topicGroup
 
 // topicGroup is how the topics of a topic creation group are created.
 type topicGroup struct {
-	include   []*regexp.Regexp
-	exclude   []*regexp.Regexp
+	include   []*javaregexp.Regexp
+	exclude   []*javaregexp.Regexp
 	isDefault bool // the group "default", which comes last and includes every topic
 	spec      kafka.TopicSpec
 }
@@ -126,10 +126,10 @@ func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpe
 	return group, nil
 }
 
-func compilePatterns(list string) ([]*regexp.Regexp, error) {
-	var patterns []*regexp.Regexp
+func compilePatterns(list string) ([]*javaregexp.Regexp, error) {
+	var patterns []*javaregexp.Regexp
 	for _, text := range kafka.SplitList(list) {
-		pattern, err := compileWhole(text)
+		pattern, err := javaregexp.Compile(text)
 		if err != nil {
 			return nil, err
 		}
@@ -142,9 +142,9 @@ func (g *topicGroup) includes(topic string) bool {
 	return g.isDefault || matchesAny(g.include, topic) && !matchesAny(g.exclude, topic)
 }
 
-func matchesAny(patterns []*regexp.Regexp, topic string) bool {
+func matchesAny(patterns []*javaregexp.Regexp, topic string) bool {
 	for _, pattern := range patterns {
-		if pattern.MatchString(topic) {
+		if isMatch, _ := pattern.Matches(topic); isMatch { // a pattern that takes too long does not match
 			return true
 		}
 	}

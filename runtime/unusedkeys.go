@@ -106,7 +106,11 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 		sections = append(sections, s)
 	}
 	for _, alias := range kafka.SplitList(cfg["predicates"]) {
-		sections = append(sections, configSection{prefix: "predicates." + alias + ".", takesOther: true})
+		s := configSection{prefix: "predicates." + alias + ".", keys: named("type")}
+		if definition, err := transform.PredicateDefinition(cfg[s.prefix+"type"]); err == nil {
+			s.keys = append(s.keys, definition.Keys()...)
+		}
+		sections = append(sections, s)
 	}
 	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
 		s := configSection{prefix: converter + ".", keys: named("schemas.enable")} // people set it with any converter
@@ -204,7 +208,7 @@ var compiledPatterns sync.Map
 func matchesWhole(pattern, name string) bool {
 	compiled, ok := compiledPatterns.Load(pattern)
 	if !ok {
-		re, err := compileWhole(pattern)
+		re, err := regexp.Compile("^(?:" + pattern + ")$")
 		if err != nil {
 			re = nil
 		}

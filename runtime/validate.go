@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -125,6 +126,12 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 	if v.Class.Sink {
 		v.addErrors(sinkProblems(cfg, r.cfg.Group))
 	}
+	for _, key := range ownTopicKeys {
+		if err := r.checkOwnTopic(key, cfg[key]); err != nil {
+			v.addError(key, err.Error())
+		}
+	}
+	v.addOverrides(cfg)
 	for key, err := range r.cfg.Overrides.refused(cfg) {
 		v.addError(key, err.Error())
 	}
@@ -137,6 +144,26 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// addOverrides adds the settings of Kafka clients that the configuration has, and what is wrong with them.
+func (v *Validation) addOverrides(cfg map[string]string) {
+	for _, client := range []string{"producer", "consumer", "admin"} {
+		overrides := kafka.Overrides(cfg, client)
+		for _, setting := range slices.Sorted(maps.Keys(overrides)) {
+			key := &connectapi.ConfigKey{
+				Name:       client + ".override." + setting,
+				Type:       kafka.SettingType(setting),
+				Importance: connectapi.Low,
+				Doc:        fmt.Sprintf("The setting %s of the connector's %s clients.", setting, client),
+			}
+			value := connectapi.ConfigValue{Name: key.Name, Visible: true}
+			if err := kafka.CheckSetting(client, setting, overrides[setting]); err != nil {
+				value.Errors = []string{fmt.Sprintf("Invalid value %s for configuration %s: %v", overrides[setting], key.Name, err)}
+			}
+			v.Items = append(v.Items, Item{Key: key, Value: value, Text: valueText(key, value, cfg)})
+		}
+	}
 }
 
 // frameworkKeysFor returns the framework's keys without those that the plugin defines itself.
@@ -241,12 +268,15 @@ func valueText(key *connectapi.ConfigKey, value connectapi.ConfigValue, cfg map[
 	return nil
 }
 
-// addTransforms adds the keys of each transform, and what is wrong with them.
+// addTransforms adds the keys of each transform and predicate, and what is wrong with them.
 func (v *Validation) addTransforms(cfg map[string]string) {
-	for _, alias := range kafka.SplitList(cfg["transforms"]) {
-		prefix := "transforms." + alias + "."
-		keys := transformKeysFor(cfg[prefix+"type"], "Transforms: "+alias)
-		_ = v.addKeys(keysUnder(cfg, prefix), prefix, keys) // it can't fail, since the definitions are this program's own
+	first := len(v.Items)
+	v.addAliases(cfg, "transforms", transformKeysFor)
+	v.addAliases(cfg, "predicates", predicateKeysFor)
+	for i := first; i < len(v.Items); i++ {
+		if !strings.HasSuffix(v.Items[i].Value.Name, ".negate") {
+			v.Items[i].Value.Errors = nil // transform.New reports these too, and one report is enough
+		}
 	}
 
 	_, err := transform.New(cfg)
@@ -260,14 +290,49 @@ func (v *Validation) addTransforms(cfg map[string]string) {
 	}
 }
 
+// addAliases adds the keys of each alias in the list "transforms" or "predicates".
+func (v *Validation) addAliases(cfg map[string]string, list string, keysFor func(class, alias string) []connectapi.ConfigKey) {
+	const maxAliases = 100 // transform.New refuses more
+	aliases := kafka.SplitList(cfg[list])
+	for _, alias := range aliases[:min(len(aliases), maxAliases)] {
+		prefix := list + "." + alias + "."
+		keys := keysFor(cfg[prefix+"type"], alias)
+		_ = v.addKeys(keysUnder(cfg, prefix), prefix, keys) // it can't fail, since the definitions are this program's own
+	}
+}
+
+// predicateKeysFor returns the keys of a predicate.
+func predicateKeysFor(class, alias string) []connectapi.ConfigKey {
+	keys := []connectapi.ConfigKey{{
+		Name:       "type",
+		Type:       connectapi.ClassConfig,
+		Required:   true,
+		Importance: connectapi.High,
+		Suggested:  transform.PredicateClasses(),
+		Doc:        "Class of the predicate.",
+	}}
+	if definition, err := transform.PredicateDefinition(class); err == nil {
+		keys = append(keys, definition.Keys()...)
+	}
+	return inGroup("Predicates: "+alias, keys)
+}
+
+// inGroup puts keys into a group of a form, in their order.
+func inGroup(group string, keys []connectapi.ConfigKey) []connectapi.ConfigKey {
+	for i := range keys {
+		keys[i].Group, keys[i].Order = group, i
+	}
+	return keys
+}
+
 // transformKeysFor returns the keys of a transform.
-func transformKeysFor(class, group string) []connectapi.ConfigKey {
+func transformKeysFor(class, alias string) []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{
 		{
 			Name:       "type",
 			Type:       connectapi.ClassConfig,
 			Importance: connectapi.High,
-			Group:      group,
+			Required:   true,
 			Suggested:  transform.Classes(),
 			Doc:        "Class of the transformation.",
 		},
@@ -276,29 +341,20 @@ func transformKeysFor(class, group string) []connectapi.ConfigKey {
 			Type:       connectapi.BooleanConfig,
 			Default:    new("false"),
 			Importance: connectapi.Medium,
-			Group:      group,
 			Doc:        "Whether the predicate is negated.",
 		},
 		{
 			Name:       "predicate",
 			Type:       connectapi.StringConfig,
 			Importance: connectapi.Medium,
-			Group:      group,
 			Doc:        "Alias of the predicate that decides whether it applies.",
 		},
 	}
 
-	definition, err := transform.Definition(class)
-	if err != nil {
-		return keys
+	if definition, err := transform.Definition(class); err == nil {
+		keys = append(keys, definition.Keys()...)
 	}
-	for _, key := range definition.Keys() {
-		key.Group = group
-		key.Required = false // transform.New reports missing and wrong values, and one report is enough
-		key.Validators = nil
-		keys = append(keys, key)
-	}
-	return keys
+	return inGroup("Transforms: "+alias, keys)
 }
 
 // splitErrors returns the errors that errors.Join has joined.

@@ -11,6 +11,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -111,11 +113,21 @@ func (t *internalTopics) close() {
 	}
 }
 
+// openOffsetTopic opens a connector's own topic of source offsets. It is created like that of the workers.
+func (w *Worker) openOffsetTopic(ctx context.Context, cluster *kafka.Clients, name string) (runtime.OffsetTopic, error) {
+	spec := w.cfg.OffsetTopic
+	spec.Name = name
+	topic, err := topics.OpenOffsets(ctx, cluster, spec, w.logger("worker.topics"))
+	return sourceOffsets{topic}, err
+}
+
 // sourceOffsets gives source tasks access to the offset topic, with partitions and offsets in the form that
 // connectors use.
 type sourceOffsets struct {
 	topic *topics.Offsets
 }
+
+func (o sourceOffsets) Close() { o.topic.Close() }
 
 func (o sourceOffsets) Committed(ctx context.Context, connector string) ([]connectapi.Position, error) {
 	stored, err := o.topic.Committed(ctx, connector)

@@ -155,7 +155,6 @@ func (w *Worker) Run(ctx context.Context) error {
 		Statuses:     topics.statuses,
 		Offsets:      topics.offsets,
 		Runtime:      w.newRuntime(topics, member, converters),
-		Admin:        topics.admin,
 		FencerClient: topics.fencer,
 		Signing:      w.cfg.InterWorkerCalls,
 		ExactlyOnce:  w.cfg.ExactlyOnce != Disabled,
@@ -224,6 +223,10 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, conver
 		Overrides:            w.cfg.ClientOverrides,
 		CheckLease:           member.Lease,
 		Schemas:              w.schemas,
+
+		InternalTopics:  []string{w.cfg.ConfigTopic.Name, w.cfg.OffsetTopic.Name, w.cfg.StatusTopic.Name, w.cfg.SchemaTopic.Name},
+		OffsetTopic:     w.cfg.OffsetTopic.Name,
+		OpenOffsetTopic: w.openOffsetTopic,
 	}
 	if w.cfg.TopicTracking {
 		cfg.TopicTracker = w.Herder

@@ -307,7 +307,7 @@ func (x Schema_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Schema_Type.Descriptor instead.
 func (Schema_Type) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{14, 0}
+	return file_connect_proto_rawDescGZIP(), []int{16, 0}
 }
 
 type Position_Mark int32
@@ -359,7 +359,7 @@ func (x Position_Mark) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Position_Mark.Descriptor instead.
 func (Position_Mark) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18, 0}
+	return file_connect_proto_rawDescGZIP(), []int{20, 0}
 }
 
 type Failure_Kind int32
@@ -417,7 +417,7 @@ func (x Failure_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure_Kind.Descriptor instead.
 func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22, 0}
+	return file_connect_proto_rawDescGZIP(), []int{24, 0}
 }
 
 type DescribeRequest struct {
@@ -1320,7 +1320,7 @@ func (x *AlterRequest) GetDryRun() bool {
 
 type AlterReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	External      bool                   `protobuf:"varint,1,opt,name=external,proto3" json:"external,omitempty"` // offsets that are stored outside of Kafka were changed, too
+	External      bool                   `protobuf:"varint,1,opt,name=external,proto3" json:"external,omitempty"` // offsets that are stored outside of Kafka were changed too, or there are none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1362,6 +1362,102 @@ func (x *AlterReply) GetExternal() bool {
 	return false
 }
 
+type LocateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Config        *Config                `protobuf:"bytes,1,opt,name=config,proto3" json:"config,omitempty"`
+	TimeMs        int64                  `protobuf:"varint,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // since 1970; -1: the present end of the source
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocateRequest) Reset() {
+	*x = LocateRequest{}
+	mi := &file_connect_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocateRequest) ProtoMessage() {}
+
+func (x *LocateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocateRequest.ProtoReflect.Descriptor instead.
+func (*LocateRequest) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *LocateRequest) GetConfig() *Config {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
+func (x *LocateRequest) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+type LocateReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Positions     []*Position            `protobuf:"bytes,1,rep,name=positions,proto3" json:"positions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocateReply) Reset() {
+	*x = LocateReply{}
+	mi := &file_connect_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocateReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocateReply) ProtoMessage() {}
+
+func (x *LocateReply) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocateReply.ProtoReflect.Descriptor instead.
+func (*LocateReply) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *LocateReply) GetPositions() []*Position {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
 // Schema describes a value, in Kafka Connect's terms. A schema is sent once in a stream, before the first batch that
 // refers to it. So is a Route.
 type Schema struct {
@@ -1383,7 +1479,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1491,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1504,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{14}
+	return file_connect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Schema) GetId() uint32 {
@@ -1498,7 +1594,7 @@ type Field struct {
 
 func (x *Field) Reset() {
 	*x = Field{}
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1510,7 +1606,7 @@ func (x *Field) String() string {
 func (*Field) ProtoMessage() {}
 
 func (x *Field) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1523,7 +1619,7 @@ func (x *Field) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Field.ProtoReflect.Descriptor instead.
 func (*Field) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{15}
+	return file_connect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Field) GetName() string {
@@ -1558,7 +1654,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1666,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1679,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{16}
+	return file_connect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Route) GetId() uint32 {
@@ -1665,7 +1761,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1773,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1786,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{17}
+	return file_connect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Batch) GetId() uint64 {
@@ -1764,7 +1860,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1872,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1885,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18}
+	return file_connect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Position) GetRows() uint32 {
@@ -1839,7 +1935,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +1947,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +1960,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19}
+	return file_connect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -1899,7 +1995,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1911,7 +2007,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1924,7 +2020,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20}
+	return file_connect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -1953,7 +2049,7 @@ type Shared struct {
 
 func (x *Shared) Reset() {
 	*x = Shared{}
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2061,7 @@ func (x *Shared) String() string {
 func (*Shared) ProtoMessage() {}
 
 func (x *Shared) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2074,7 @@ func (x *Shared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shared.ProtoReflect.Descriptor instead.
 func (*Shared) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21}
+	return file_connect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Shared) GetPath() string {
@@ -2015,7 +2111,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2027,7 +2123,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2040,7 +2136,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22}
+	return file_connect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Failure) GetKind() Failure_Kind {
@@ -2090,7 +2186,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +2198,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +2211,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23}
+	return file_connect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Report) GetWaitingFor() string {
@@ -2155,7 +2251,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2263,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2276,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24}
+	return file_connect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Open) GetConnector() string {
@@ -2252,7 +2348,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2360,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2373,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25}
+	return file_connect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -2320,7 +2416,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2332,7 +2428,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2345,7 +2441,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{26}
+	return file_connect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -2384,7 +2480,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2396,7 +2492,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2409,7 +2505,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27}
+	return file_connect_proto_rawDescGZIP(), []int{29}
 }
 
 type Flush struct {
@@ -2421,7 +2517,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2529,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2446,7 +2542,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28}
+	return file_connect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Flush) GetAll() bool {
@@ -2465,7 +2561,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2573,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2586,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{29}
+	return file_connect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -2518,7 +2614,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2626,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2639,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -2682,7 +2778,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +2790,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +2803,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -2876,7 +2972,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2984,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2997,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3073,7 +3169,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3181,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3194,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3301,7 +3397,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3409,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3422,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -3346,7 +3442,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3358,7 +3454,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3371,7 +3467,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -3507,7 +3603,12 @@ const file_connect_proto_rawDesc = "" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"(\n" +
 	"\n" +
 	"AlterReply\x12\x1a\n" +
-	"\bexternal\x18\x01 \x01(\bR\bexternal\"\x8d\x05\n" +
+	"\bexternal\x18\x01 \x01(\bR\bexternal\"]\n" +
+	"\rLocateRequest\x123\n" +
+	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12\x17\n" +
+	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\"J\n" +
+	"\vLocateReply\x12;\n" +
+	"\tpositions\x18\x01 \x03(\v2\x1d.penstock.connect.v1.PositionR\tpositions\"\x8d\x05\n" +
 	"\x06Schema\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x124\n" +
 	"\x04type\x18\x02 \x01(\x0e2 .penstock.connect.v1.Schema.TypeR\x04type\x12\x1a\n" +
@@ -3699,13 +3800,14 @@ const file_connect_proto_rawDesc = "" +
 	"partitions\"~\n" +
 	"\x06Failed\x12<\n" +
 	"\x06record\x18\x01 \x01(\v2$.penstock.connect.v1.PartitionOffsetR\x06record\x126\n" +
-	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xe3\x04\n" +
+	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xb3\x05\n" +
 	"\tConnector\x12S\n" +
 	"\bDescribe\x12$.penstock.connect.v1.DescribeRequest\x1a!.penstock.connect.v1.Descriptions\x12H\n" +
 	"\bValidate\x12\x1b.penstock.connect.v1.Config\x1a\x1f.penstock.connect.v1.Validation\x12K\n" +
 	"\x05Tasks\x12!.penstock.connect.v1.TasksRequest\x1a\x1f.penstock.connect.v1.TasksReply\x12D\n" +
 	"\x05Watch\x12\x1b.penstock.connect.v1.Config\x1a\x1c.penstock.connect.v1.Changed0\x01\x12K\n" +
-	"\x05Alter\x12!.penstock.connect.v1.AlterRequest\x1a\x1f.penstock.connect.v1.AlterReply\x12A\n" +
+	"\x05Alter\x12!.penstock.connect.v1.AlterRequest\x1a\x1f.penstock.connect.v1.AlterReply\x12N\n" +
+	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12A\n" +
 	"\aDeleted\x12\x1b.penstock.connect.v1.Config\x1a\x19.penstock.connect.v1.Done\x12L\n" +
 	"\x06Source\x12\x1d.penstock.connect.v1.ToSource\x1a\x1f.penstock.connect.v1.FromSource(\x010\x01\x12F\n" +
 	"\x04Sink\x12\x1b.penstock.connect.v1.ToSink\x1a\x1d.penstock.connect.v1.FromSink(\x010\x01B6Z4github.com/penstockio/penstock/connect-api/connectpbb\x06proto3"
@@ -3723,7 +3825,7 @@ func file_connect_proto_rawDescGZIP() []byte {
 }
 
 var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),   // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),        // 1: penstock.connect.v1.Metric.Kind
@@ -3746,32 +3848,34 @@ var file_connect_proto_goTypes = []any{
 	(*Changed)(nil),         // 18: penstock.connect.v1.Changed
 	(*AlterRequest)(nil),    // 19: penstock.connect.v1.AlterRequest
 	(*AlterReply)(nil),      // 20: penstock.connect.v1.AlterReply
-	(*Schema)(nil),          // 21: penstock.connect.v1.Schema
-	(*Field)(nil),           // 22: penstock.connect.v1.Field
-	(*Route)(nil),           // 23: penstock.connect.v1.Route
-	(*Batch)(nil),           // 24: penstock.connect.v1.Batch
-	(*Position)(nil),        // 25: penstock.connect.v1.Position
-	(*PartitionOffset)(nil), // 26: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),          // 27: penstock.connect.v1.Credit
-	(*Shared)(nil),          // 28: penstock.connect.v1.Shared
-	(*Failure)(nil),         // 29: penstock.connect.v1.Failure
-	(*Report)(nil),          // 30: penstock.connect.v1.Report
-	(*Open)(nil),            // 31: penstock.connect.v1.Open
-	(*ReadTopic)(nil),       // 32: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),    // 33: penstock.connect.v1.TopicRecords
-	(*Done)(nil),            // 34: penstock.connect.v1.Done
-	(*Flush)(nil),           // 35: penstock.connect.v1.Flush
-	(*Ack)(nil),             // 36: penstock.connect.v1.Ack
-	(*ToSource)(nil),        // 37: penstock.connect.v1.ToSource
-	(*FromSource)(nil),      // 38: penstock.connect.v1.FromSource
-	(*ToSink)(nil),          // 39: penstock.connect.v1.ToSink
-	(*FromSink)(nil),        // 40: penstock.connect.v1.FromSink
-	(*Offsets)(nil),         // 41: penstock.connect.v1.Offsets
-	(*Failed)(nil),          // 42: penstock.connect.v1.Failed
-	nil,                     // 43: penstock.connect.v1.Config.ValuesEntry
-	nil,                     // 44: penstock.connect.v1.Schema.ParametersEntry
-	nil,                     // 45: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                     // 46: penstock.connect.v1.Report.MetricsEntry
+	(*LocateRequest)(nil),   // 21: penstock.connect.v1.LocateRequest
+	(*LocateReply)(nil),     // 22: penstock.connect.v1.LocateReply
+	(*Schema)(nil),          // 23: penstock.connect.v1.Schema
+	(*Field)(nil),           // 24: penstock.connect.v1.Field
+	(*Route)(nil),           // 25: penstock.connect.v1.Route
+	(*Batch)(nil),           // 26: penstock.connect.v1.Batch
+	(*Position)(nil),        // 27: penstock.connect.v1.Position
+	(*PartitionOffset)(nil), // 28: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),          // 29: penstock.connect.v1.Credit
+	(*Shared)(nil),          // 30: penstock.connect.v1.Shared
+	(*Failure)(nil),         // 31: penstock.connect.v1.Failure
+	(*Report)(nil),          // 32: penstock.connect.v1.Report
+	(*Open)(nil),            // 33: penstock.connect.v1.Open
+	(*ReadTopic)(nil),       // 34: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),    // 35: penstock.connect.v1.TopicRecords
+	(*Done)(nil),            // 36: penstock.connect.v1.Done
+	(*Flush)(nil),           // 37: penstock.connect.v1.Flush
+	(*Ack)(nil),             // 38: penstock.connect.v1.Ack
+	(*ToSource)(nil),        // 39: penstock.connect.v1.ToSource
+	(*FromSource)(nil),      // 40: penstock.connect.v1.FromSource
+	(*ToSink)(nil),          // 41: penstock.connect.v1.ToSink
+	(*FromSink)(nil),        // 42: penstock.connect.v1.FromSink
+	(*Offsets)(nil),         // 43: penstock.connect.v1.Offsets
+	(*Failed)(nil),          // 44: penstock.connect.v1.Failed
+	nil,                     // 45: penstock.connect.v1.Config.ValuesEntry
+	nil,                     // 46: penstock.connect.v1.Schema.ParametersEntry
+	nil,                     // 47: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                     // 48: penstock.connect.v1.Report.MetricsEntry
 }
 var file_connect_proto_depIdxs = []int32{
 	9,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
@@ -3782,90 +3886,94 @@ var file_connect_proto_depIdxs = []int32{
 	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	43, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	45, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
 	15, // 9: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
 	13, // 10: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
 	13, // 11: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
 	13, // 12: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	25, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
-	4,  // 14: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	44, // 15: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Schema.ParametersEntry
-	22, // 16: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
-	21, // 17: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
-	21, // 18: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
-	21, // 19: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	45, // 20: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	25, // 21: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	26, // 22: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
-	5,  // 23: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
-	6,  // 24: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	46, // 25: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	13, // 26: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	25, // 27: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	28, // 28: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	24, // 29: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	29, // 30: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	31, // 31: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	27, // 32: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	36, // 33: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	34, // 34: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	33, // 35: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	21, // 36: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	23, // 37: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	34, // 38: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	21, // 39: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	23, // 40: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	24, // 41: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	29, // 42: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	30, // 43: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	34, // 44: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	32, // 45: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	27, // 46: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	31, // 47: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	41, // 48: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	41, // 49: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	41, // 50: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	21, // 51: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	23, // 52: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	24, // 53: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	35, // 54: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	34, // 55: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	34, // 56: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	27, // 57: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	41, // 58: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	42, // 59: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	41, // 60: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	34, // 61: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	29, // 62: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	30, // 63: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	34, // 64: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	41, // 65: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	41, // 66: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	34, // 67: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	26, // 68: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	26, // 69: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	29, // 70: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	7,  // 71: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	13, // 72: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	16, // 73: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	13, // 74: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	19, // 75: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	13, // 76: penstock.connect.v1.Connector.Deleted:input_type -> penstock.connect.v1.Config
-	37, // 77: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	39, // 78: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 79: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 80: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 81: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 82: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 83: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	34, // 84: penstock.connect.v1.Connector.Deleted:output_type -> penstock.connect.v1.Done
-	38, // 85: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	40, // 86: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	79, // [79:87] is the sub-list for method output_type
-	71, // [71:79] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	27, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	13, // 14: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
+	27, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	4,  // 16: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
+	46, // 17: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Schema.ParametersEntry
+	24, // 18: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	23, // 19: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
+	23, // 20: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
+	23, // 21: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
+	47, // 22: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	27, // 23: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	28, // 24: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	5,  // 25: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
+	6,  // 26: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
+	48, // 27: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	13, // 28: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	27, // 29: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	30, // 30: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	26, // 31: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	31, // 32: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	33, // 33: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	29, // 34: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	38, // 35: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	36, // 36: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	35, // 37: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	23, // 38: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	25, // 39: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	36, // 40: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	23, // 41: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	25, // 42: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	26, // 43: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	31, // 44: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	32, // 45: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	36, // 46: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	34, // 47: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	29, // 48: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	33, // 49: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	43, // 50: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	43, // 51: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	43, // 52: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	23, // 53: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	25, // 54: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	26, // 55: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	37, // 56: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	36, // 57: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	36, // 58: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	29, // 59: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	43, // 60: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	44, // 61: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	43, // 62: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	36, // 63: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	31, // 64: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	32, // 65: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	36, // 66: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	43, // 67: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	43, // 68: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	36, // 69: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	28, // 70: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	28, // 71: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	31, // 72: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	7,  // 73: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	13, // 74: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	16, // 75: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	13, // 76: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	19, // 77: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	21, // 78: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	13, // 79: penstock.connect.v1.Connector.Deleted:input_type -> penstock.connect.v1.Config
+	39, // 80: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	41, // 81: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	8,  // 82: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	14, // 83: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	17, // 84: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	18, // 85: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	20, // 86: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	22, // 87: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	36, // 88: penstock.connect.v1.Connector.Deleted:output_type -> penstock.connect.v1.Done
+	40, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	42, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	82, // [82:91] is the sub-list for method output_type
+	73, // [73:82] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -3874,10 +3982,10 @@ func file_connect_proto_init() {
 		return
 	}
 	file_connect_proto_msgTypes[5].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[14].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[16].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[18].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[30].OneofWrappers = []any{
+	file_connect_proto_msgTypes[20].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[32].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -3886,7 +3994,7 @@ func file_connect_proto_init() {
 		(*ToSource_Schema)(nil),
 		(*ToSource_Route)(nil),
 	}
-	file_connect_proto_msgTypes[31].OneofWrappers = []any{
+	file_connect_proto_msgTypes[33].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -3897,7 +4005,7 @@ func file_connect_proto_init() {
 		(*FromSource_ReadTopic)(nil),
 		(*FromSource_Credit)(nil),
 	}
-	file_connect_proto_msgTypes[32].OneofWrappers = []any{
+	file_connect_proto_msgTypes[34].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -3908,7 +4016,7 @@ func file_connect_proto_init() {
 		(*ToSink_Flush)(nil),
 		(*ToSink_Stop)(nil),
 	}
-	file_connect_proto_msgTypes[33].OneofWrappers = []any{
+	file_connect_proto_msgTypes[35].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -3928,7 +4036,7 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

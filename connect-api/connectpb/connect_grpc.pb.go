@@ -26,6 +26,7 @@ const (
 	Connector_Tasks_FullMethodName    = "/penstock.connect.v1.Connector/Tasks"
 	Connector_Watch_FullMethodName    = "/penstock.connect.v1.Connector/Watch"
 	Connector_Alter_FullMethodName    = "/penstock.connect.v1.Connector/Alter"
+	Connector_Locate_FullMethodName   = "/penstock.connect.v1.Connector/Locate"
 	Connector_Deleted_FullMethodName  = "/penstock.connect.v1.Connector/Deleted"
 	Connector_Source_FullMethodName   = "/penstock.connect.v1.Connector/Source"
 	Connector_Sink_FullMethodName     = "/penstock.connect.v1.Connector/Sink"
@@ -51,8 +52,10 @@ type ConnectorClient interface {
 	// Watch stays open while the connector runs. Each message asks the host to call Tasks again. A connector that has
 	// nothing to watch returns UNIMPLEMENTED.
 	Watch(ctx context.Context, in *Config, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Changed], error)
-	// Alter is meant for users who change source offsets. An error refuses the change. No worker calls it yet.
+	// Alter is called before source offsets are changed for a user. An error refuses the change.
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterReply, error)
+	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
+	Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateReply, error)
 	// Deleted is meant for connectors that a user has deleted, not only stopped. The plugin removes what the connector has
 	// created in other systems, such as a replication slot. No worker calls it yet.
 	Deleted(ctx context.Context, in *Config, opts ...grpc.CallOption) (*Done, error)
@@ -127,6 +130,16 @@ func (c *connectorClient) Alter(ctx context.Context, in *AlterRequest, opts ...g
 	return out, nil
 }
 
+func (c *connectorClient) Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LocateReply)
+	err := c.cc.Invoke(ctx, Connector_Locate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *connectorClient) Deleted(ctx context.Context, in *Config, opts ...grpc.CallOption) (*Done, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Done)
@@ -183,8 +196,10 @@ type ConnectorServer interface {
 	// Watch stays open while the connector runs. Each message asks the host to call Tasks again. A connector that has
 	// nothing to watch returns UNIMPLEMENTED.
 	Watch(*Config, grpc.ServerStreamingServer[Changed]) error
-	// Alter is meant for users who change source offsets. An error refuses the change. No worker calls it yet.
+	// Alter is called before source offsets are changed for a user. An error refuses the change.
 	Alter(context.Context, *AlterRequest) (*AlterReply, error)
+	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
+	Locate(context.Context, *LocateRequest) (*LocateReply, error)
 	// Deleted is meant for connectors that a user has deleted, not only stopped. The plugin removes what the connector has
 	// created in other systems, such as a replication slot. No worker calls it yet.
 	Deleted(context.Context, *Config) (*Done, error)
@@ -214,6 +229,9 @@ func (UnimplementedConnectorServer) Watch(*Config, grpc.ServerStreamingServer[Ch
 }
 func (UnimplementedConnectorServer) Alter(context.Context, *AlterRequest) (*AlterReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Alter not implemented")
+}
+func (UnimplementedConnectorServer) Locate(context.Context, *LocateRequest) (*LocateReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Locate not implemented")
 }
 func (UnimplementedConnectorServer) Deleted(context.Context, *Config) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method Deleted not implemented")
@@ -328,6 +346,24 @@ func _Connector_Alter_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Connector_Locate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LocateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConnectorServer).Locate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Connector_Locate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConnectorServer).Locate(ctx, req.(*LocateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Connector_Deleted_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(Config)
 	if err := dec(in); err != nil {
@@ -382,6 +418,10 @@ var Connector_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Alter",
 			Handler:    _Connector_Alter_Handler,
+		},
+		{
+			MethodName: "Locate",
+			Handler:    _Connector_Locate_Handler,
 		},
 		{
 			MethodName: "Deleted",

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/internal/wait"
@@ -188,11 +188,10 @@ func receiveChanges(stream connectpb.Connector_WatchClient, onChange func()) (er
 }
 
 // AlterOffsets asks a connector whether source offsets may be changed as a user wants. An error refuses the change.
-// isExternal reports whether the connector has also changed offsets that it stores itself. The worker has no interface
-// for such changes yet.
+// isComplete is the result of [connectapi.Source.AlterOffsets].
 func (p *Process) AlterOffsets(
 	ctx context.Context, connector string, config map[string]string, to []connectapi.Position, dryRun bool,
-) (isExternal bool, err error) {
+) (isComplete bool, err error) {
 	reply, err := callPlugin(ctx, p, "a change of offsets", func(ctx context.Context) (*connectpb.AlterReply, error) {
 		return p.api.Alter(ctx, &connectpb.AlterRequest{
 			Config:    &connectpb.Config{Connector: connector, Values: config},
@@ -204,6 +203,27 @@ func (p *Process) AlterOffsets(
 		return false, nil
 	}
 	return reply.GetExternal(), err
+}
+
+// OffsetsAt returns the source offsets that belong to a time, see [connectapi.Source.OffsetsAt].
+func (p *Process) OffsetsAt(
+	ctx context.Context, connector string, config map[string]string, at time.Time,
+) ([]connectapi.Position, error) {
+	request := &connectpb.LocateRequest{Config: &connectpb.Config{Connector: connector, Values: config}, TimeMs: connectapi.NoTime}
+	if !at.IsZero() {
+		request.TimeMs = at.UnixMilli()
+	}
+
+	reply, err := callPlugin(ctx, p, "the offsets of a time", func(ctx context.Context) (*connectpb.LocateReply, error) {
+		return p.api.Locate(ctx, request)
+	})
+	if status.Code(err) == codes.Unimplemented {
+		return nil, fmt.Errorf("%s can't find the offsets of a time or of its end: give the offsets themselves", connector)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return wire.DecodePositions(reply.Positions)
 }
 
 // Deleted lets a connector clean up after a user has deleted it. The worker does not call it yet.

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
@@ -220,6 +220,28 @@ func (s *server) Alter(ctx context.Context, r *connectpb.AlterRequest) (*connect
 		return nil, wire.ToStatus(err)
 	}
 	return reply, nil
+}
+
+// Locate asks the connector for the source offsets that belong to a time.
+func (s *server) Locate(ctx context.Context, r *connectpb.LocateRequest) (*connectpb.LocateReply, error) {
+	d, err := s.find(r.Config.GetConnector())
+	if err != nil {
+		return nil, err
+	}
+	if d.OffsetsAt == nil {
+		return nil, status.Error(codes.Unimplemented, "the connector can't find offsets by time")
+	}
+
+	var at time.Time
+	if r.TimeMs != connectapi.NoTime {
+		at = time.UnixMilli(r.TimeMs)
+	}
+	var positions []connectapi.Position
+	err = callConnector(func() (err error) {
+		positions, err = d.OffsetsAt(ctx, r.Config.GetValues(), at)
+		return err
+	})
+	return &connectpb.LocateReply{Positions: wire.EncodePositions(positions)}, wire.ToStatus(err)
 }
 
 // Deleted lets the connector clean up after a user has deleted it.

@@ -1,6 +1,8 @@
 package file
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -9,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // sampleSize is how many bytes at the start of a file, and how many before an offset in it, are compared to find out
@@ -128,4 +130,31 @@ func readSamples(f *os.File, offset int64) (head, tail []byte, ok bool, err erro
 func (p *filePosition) isIn(f *os.File) (bool, error) {
 	head, tail, ok, err := readSamples(f, p.offset)
 	return ok && sampleHash(head) == p.head && sampleHash(tail) == p.tail, err
+}
+
+// endOfLastLine returns the offset after the last newline of a file, or 0 if it has none.
+func endOfLastLine(ctx context.Context, path string) (int64, error) {
+	f, err := openIfExists(path)
+	if f == nil {
+		return 0, err
+	}
+	defer f.Close()
+	end, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return 0, err
+	}
+
+	buffer := make([]byte, 64<<10)
+	for end > 0 && ctx.Err() == nil {
+		start := max(end-int64(len(buffer)), 0)
+		block := buffer[:end-start]
+		if _, err := f.ReadAt(block, start); err != nil {
+			return 0, fmt.Errorf("reading file %s: %w", path, err)
+		}
+		if i := bytes.LastIndexByte(block, '\n'); i >= 0 {
+			return start + int64(i) + 1, nil
+		}
+		end = start
+	}
+	return 0, ctx.Err()
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Version is the version of both connectors.
@@ -36,6 +36,7 @@ var Source = connectapi.Source[SourceConfig]{
 	Validate:     validateSource,
 	Tasks:        connectapi.OneTask[SourceConfig],
 	AlterOffsets: checkOffsets,
+	OffsetsAt:    offsetsAt,
 	ExactlyOnce:  func(SourceConfig) bool { return true }, // a source offset says exactly which lines were sent
 	Open: func(_ context.Context, cfg SourceConfig, t connectapi.SourceContext) (connectapi.SourceTask, error) {
 		return openSource(cfg, t)
@@ -54,7 +55,7 @@ func checkNotEmpty(key, value string) error {
 	return nil
 }
 
-// checkOffsets checks source offsets that a user wants to set. It returns false because the connector stores no offsets
+// checkOffsets checks source offsets that a user wants to set. It returns true because the connector stores no offsets
 // outside Kafka, which would have to be changed, too.
 func checkOffsets(_ context.Context, _ SourceConfig, offsets []connectapi.Position, _ bool) (bool, error) {
 	for _, o := range offsets {
@@ -74,7 +75,20 @@ func checkOffsets(_ context.Context, _ SourceConfig, offsets []connectapi.Positi
 			return false, err
 		}
 	}
-	return false, nil
+	return true, nil
+}
+
+// offsetsAt returns the offset after the last whole line of the file.
+func offsetsAt(ctx context.Context, cfg SourceConfig, at time.Time) ([]connectapi.Position, error) {
+	if !at.IsZero() {
+		return nil, errors.New("the lines of a file have no times: use earliest, latest or a position in bytes")
+	}
+
+	end, err := endOfLastLine(ctx, cfg.File)
+	return []connectapi.Position{{
+		Partition: connectapi.NewPartition(filenameField, cfg.File),
+		Offset:    connectapi.NewOffset(positionField, end),
+	}}, err
 }
 
 // sourceTask reads one file.

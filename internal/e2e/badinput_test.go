@@ -37,7 +37,7 @@ func TestBadConfigurations(t *testing.T) {
 		code  int
 		parts []string
 	}{
-		{"unknown class", config{"connector.class": "com.example.NoSuchConnector"}, 500, []string{"com.example.NoSuchConnector", "mysql", "file-source"}},
+		{"unknown class", config{"connector.class": "com.example.NoSuchConnector"}, 400, []string{"com.example.NoSuchConnector", "mysql", "file-source"}},
 		{"missing keys", config{"connector.class": "mysql"}, 400, []string{"database.hostname", "database.user", "topic.prefix"}},
 		{"ill-typed", mysqlSource(db, "p", "bad", config{"database.port": "many"}), 400, []string{"database.port", "many"}},
 		{"out of range", mysqlSource(db, "p", "bad", config{"database.port": "70000"}), 400, []string{"database.port", "70000"}},
@@ -162,7 +162,7 @@ func TestBadPlugins(t *testing.T) {
 		{"org.example.KilledConnector", []string{"signal: killed"}, []string{"it hurts"}},
 	} {
 		a := post(t, s, "bad", config{"connector.class": c.class})
-		if a.code != 500 {
+		if a.code != 400 {
 			t.Fatalf("answered %d %s", a.code, a.body)
 		}
 		for _, want := range c.says {
@@ -192,7 +192,7 @@ func TestPluginAdded(t *testing.T) {
 	s := server(t)
 	in := filepath.Join(s.Dir, "in")
 	write(t, in, "x\n")
-	if a := post(t, s, "a", fileSource(in, "t")); a.code != 500 || !strings.Contains(a.body, s.PluginPath) {
+	if a := post(t, s, "a", fileSource(in, "t")); a.code != 400 || !strings.Contains(a.body, s.PluginPath) {
 		t.Fatalf("without a plugin: %d %s", a.code, a.body)
 	}
 	bin, err := testenv.Build("file")

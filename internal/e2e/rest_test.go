@@ -71,7 +71,7 @@ func TestRESTContract(t *testing.T) {
 		{"other name in create", "POST", "/connectors", `{"name":"c044x","config":` + strings.Replace(body, "{", `{"name":"other",`, 1) + `}`, nil, 400, "~(other) doesn't match connector name in the request (c044x)"},
 		{"empty name", "POST", "/connectors", `{"name":"","config":` + body + `}`, nil, 400, "~name"},
 		{"line break in a name", "POST", "/connectors", `{"name":"a\nb","config":` + body + `}`, nil, 400, "~name"},
-		{"unknown class", "POST", "/connectors", `{"name":"x","config":{"connector.class":"nosuch"}}`, nil, 500, "~file-source"},
+		{"unknown class", "POST", "/connectors", `{"name":"x","config":{"connector.class":"nosuch"}}`, nil, 400, "~file-source"},
 		{"several errors", "POST", "/connectors", `{"name":"x","config":{"connector.class":"file-source","tasks.max":"many"}}`, nil, 400, "~Connector configuration is invalid and contains the following 3 error(s)"},
 		{"bad query", "POST", "/connectors/c044/restart?includeTasks=perhaps", "", nil, 400, "~includeTasks"},
 		{"bad initial state", "POST", "/connectors", `{"name":"x","initial_state":"FLYING","config":` + body + `}`, nil, 400, "~FLYING"},

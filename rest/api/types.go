@@ -117,6 +117,33 @@ type CreateRequest struct {
 	InitialState *string `json:"initial_state"`
 }
 
+// UnmarshalJSON decodes a request. As in Kafka Connect, the name may be a number or a boolean.
+func (r *CreateRequest) UnmarshalJSON(b []byte) error {
+	var body struct {
+		Name         json.RawMessage `json:"name"`
+		Config       Config          `json:"config"`
+		InitialState *string         `json:"initial_state"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(b))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&body); err != nil {
+		return err
+	}
+
+	*r = CreateRequest{Config: body.Config, InitialState: body.InitialState}
+	if body.Name == nil {
+		return nil
+	}
+	name, err := decodeScalar(body.Name)
+	if err != nil {
+		return fmt.Errorf(`"name": %w`, err)
+	}
+	if name != nil {
+		r.Name = *name
+	}
+	return nil
+}
+
 // Stored returns the name and the configuration with which the connector is stored: the name without spaces around it,
 // and the configuration with the name added.
 func (r CreateRequest) Stored() (name string, config map[string]string) {
@@ -220,7 +247,8 @@ type ConfigKey struct {
 	Width         string   `json:"width"`
 	DisplayName   string   `json:"display_name"`
 	Dependents    []string `json:"dependents"`
-	Order         int      `json:"order"` // within the group; -1 without one
+	OrderInGroup  int      `json:"order_in_group"` // -1 without a group
+	Order         int      `json:"order"`          // the same, under the name that earlier versions of Kafka Connect use
 }
 
 // ConfigValue is the value of a configuration key, with what is wrong with it.

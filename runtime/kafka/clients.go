@@ -73,6 +73,24 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 // Bootstrap returns the configured brokers.
 func (c *Clients) Bootstrap() []string { return c.cfg.Bootstrap }
 
+// OfProducers returns clients for the cluster that producers with these overrides write to, with the same credentials.
+func (c *Clients) OfProducers(overrides map[string]string) *Clients {
+	settings := c.settingsOf("producer.", overrides)
+
+	cfg := c.cfg
+	cfg.Props = map[string]string{}
+	maps.Copy(cfg.Props, c.cfg.Props)
+	for _, key := range securityKeys {
+		if value, isSet := settings[key]; isSet {
+			cfg.Props[key] = value
+		}
+	}
+	if servers := SplitList(settings["bootstrap.servers"]); len(servers) > 0 {
+		cfg.Bootstrap, cfg.Dialer = servers, nil
+	}
+	return &Clients{cfg: cfg, log: c.log, decompressor: c.decompressor}
+}
+
 // Internal returns a client for one of the worker's own topics. It chooses partitions by key as Java's clients do, so
 // that a key stays in its partition when Java's workers take the group's topics over, or hand them back.
 func (c *Clients) Internal(role string, opts ...kgo.Opt) (*kgo.Client, error) {

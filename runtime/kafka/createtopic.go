@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,4 +87,14 @@ func createTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (isCre
 		err = fmt.Errorf("%w %s", err, resp.ErrMessage)
 	}
 	return err == nil, err
+}
+
+var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{0,249}$`)
+
+// CheckTopicName is the validator of configuration keys that are empty or name a topic.
+func CheckTopicName(value any) error {
+	if name, _ := value.(string); !topicName.MatchString(name) || name == "." || name == ".." {
+		return errors.New("the name of a topic consists of up to 249 ASCII letters, digits, dots, underscores and hyphens")
+	}
+	return nil
 }

@@ -1,8 +1,11 @@
 package kafka
 
 import (
+	"errors"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -50,4 +53,57 @@ func ClientKeys(client string) []connectapi.ConfigKey {
 		keys = append(keys, connectapi.ConfigKey{Name: name, SelectsData: true})
 	}
 	return keys
+}
+
+// CheckSetting returns an error if a kind of client can't use the value of a setting.
+func CheckSetting(client, key, value string) error {
+	parsers := commonParsers
+	switch client {
+	case "producer":
+		parsers = producerParsers
+	case "consumer":
+		parsers = consumerParsers
+	}
+
+	if parse, ok := parsers[key]; ok {
+		_, err := parse(value)
+		return err
+	}
+
+	switch SettingType(key) {
+	case connectapi.LongConfig:
+		if _, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); err != nil {
+			return errors.New("must be a whole number")
+		}
+	case connectapi.BooleanConfig:
+		if _, err := strconv.ParseBool(strings.TrimSpace(value)); err != nil {
+			return errors.New("must be true or false")
+		}
+	}
+
+	protocols := []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
+	if key == "security.protocol" && !slices.Contains(protocols, strings.ToUpper(value)) {
+		return errors.New("must be one of " + strings.Join(protocols, ", "))
+	}
+	return nil
+}
+
+// The names of Kafka's client settings tell their types.
+var (
+	secretSetting  = regexp.MustCompile(`password|secret|jaas|\.key$|certificate`)
+	numberSetting  = regexp.MustCompile(`\.(ms|bytes|size|memory|records|seconds|per\.connection)$|^retries$`)
+	booleanSetting = regexp.MustCompile(`^(enable|allow|check|exclude)\.|\.enable$`)
+)
+
+// SettingType returns the type of a setting of Kafka's clients, also of one that has no effect here.
+func SettingType(key string) connectapi.ConfigType {
+	switch {
+	case secretSetting.MatchString(key):
+		return connectapi.PasswordConfig
+	case numberSetting.MatchString(key):
+		return connectapi.LongConfig
+	case booleanSetting.MatchString(key):
+		return connectapi.BooleanConfig
+	}
+	return connectapi.StringConfig
 }

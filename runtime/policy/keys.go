@@ -1,6 +1,12 @@
 package policy
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/kafka"
+)
+
+// DeadLetterTopicKey names the topic for records that failed.
+const DeadLetterTopicKey = "errors.deadletterqueue.topic.name"
 
 // Keys returns the configuration keys of the error policy. Sink connectors have some more than sources.
 func Keys(isSink bool) []connectapi.ConfigKey {
@@ -62,11 +68,12 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 func deadLetterQueueKeys() []connectapi.ConfigKey {
 	return []connectapi.ConfigKey{
 		{
-			Name:    "errors.deadletterqueue.topic.name",
-			Type:    connectapi.StringConfig,
-			Default: new(""),
-			Display: "Dead Letter Queue Topic Name",
-			Doc:     "Topic for records that failed; empty: none.",
+			Name:       DeadLetterTopicKey,
+			Type:       connectapi.StringConfig,
+			Default:    new(""),
+			Display:    "Dead Letter Queue Topic Name",
+			Validators: []func(any) error{kafka.CheckTopicName},
+			Doc:        "Topic for records that failed; empty: none.",
 		},
 		{
 			Name:    "errors.deadletterqueue.topic.replication.factor",

@@ -136,11 +136,7 @@ func (t *Task) newConsumer() (*kgo.Client, error) {
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), // see resume.go
 	}
 	opts = append(opts, t.sessionOptions()...)
-	if pattern := t.cfg.TaskConfig["topics.regex"]; pattern != "" {
-		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics("^(?:"+pattern+")$"))
-	} else {
-		opts = append(opts, kgo.ConsumeTopics(kafka.SplitList(t.cfg.TaskConfig["topics"])...))
-	}
+	opts = append(opts, t.subscription()...)
 
 	role := fmt.Sprintf("connector-consumer-%s-%d", t.cfg.Connector, t.cfg.Task)
 	return t.cfg.Clients.Consumer(role, t.cfg.Group, t.cfg.ConsumerOverrides, opts...)
@@ -208,28 +204,6 @@ func (t *Task) Run(ctx context.Context) error {
 		return cause
 	}
 	return readErr
-}
-
-// discoverTopics looks for new topics twice a second until the first partitions are assigned, for 30 seconds at most: a
-// source that was just created will create its topics soon.
-func (t *Task) discoverTopics(ctx context.Context) {
-	const (
-		interval = 500 * time.Millisecond
-		attempts = 60
-	)
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-
-	for range attempts {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.hasPartitions:
-			return
-		case <-tick.C:
-			t.client.ForceMetadataRefresh()
-		}
-	}
 }
 
 // Report returns what the plugin last reported about the task.

@@ -80,7 +80,7 @@ func (t *Task) writeOffsets(work context.Context, positions []connectapi.Positio
 	if err := producer.ProduceSync(work, records...).FirstErr(); err != nil {
 		return explainFencing(errors.Join(err, t.abortTransaction()))
 	}
-	return explainFencing(kafka.CommitTransaction(work, producer, records[0].Topic))
+	return explainFencing(kafka.CommitTransaction(work, producer, kafka.TopicsOf(records)...))
 }
 
 // The time for aborting a transaction. It is shorter after the task was cut off, since the broker may be down then. If

@@ -192,11 +192,8 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 func validationError(err error) error {
 	var unknownClass *plugins.UnknownClassError
 	var tooManyKeys *runtime.TooManyKeysError
-	switch {
-	case errors.Is(err, runtime.ErrNoClass), errors.As(err, &tooManyKeys):
+	if errors.Is(err, runtime.ErrNoClass) || errors.As(err, &tooManyKeys) || errors.As(err, &unknownClass) {
 		return errs.Errorf(errs.Invalid, "%v", err)
-	case errors.As(err, &unknownClass):
-		return errs.Errorf(errs.Failed, "%v", err) // not NotFound, which would mean that the connector is missing
 	}
 	return err
 }

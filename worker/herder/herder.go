@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/rest/api"
@@ -27,7 +26,6 @@ type Config struct {
 	Offsets  *topics.Offsets
 
 	Runtime      *runtime.Runtime
-	Admin        *kadm.Client
 	FencerClient *kgo.Client  // sends the requests that fence producers
 	Signing      peer.Signing // of calls between workers
 

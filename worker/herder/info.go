@@ -1,15 +1,9 @@
 package herder
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"slices"
 	"strconv"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
@@ -123,51 +117,4 @@ func (h *Herder) Tasks(name string) ([]api.TaskInfo, error) {
 		tasks = append(tasks, api.TaskInfo{ID: api.TaskID{Connector: name, Task: id}, Config: config})
 	}
 	return tasks, nil
-}
-
-// Offsets returns how far a connector has come: the source offsets of a source, or the consumer offsets of a sink.
-func (h *Herder) Offsets(ctx context.Context, name string) (api.OffsetsInfo, error) {
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists {
-		return api.OffsetsInfo{}, notFoundError(name)
-	}
-	if h.typeOf(connector.Config) == "sink" {
-		return h.consumerOffsets(ctx, name, connector.Config)
-	}
-
-	info := api.OffsetsInfo{Offsets: []api.OffsetInfo{}}
-	committed, err := h.cfg.Offsets.Committed(ctx, name)
-	if err != nil {
-		return info, err
-	}
-	for _, offset := range committed {
-		info.Offsets = append(info.Offsets, api.OffsetInfo{Partition: offset.Partition, Offset: offset.Offset})
-	}
-	return info, nil
-}
-
-func (h *Herder) consumerOffsets(ctx context.Context, name string, config map[string]string) (api.OffsetsInfo, error) {
-	info := api.OffsetsInfo{Offsets: []api.OffsetInfo{}}
-	group, err := h.cfg.Runtime.ConsumerGroup(name, config)
-	if err != nil {
-		return info, err
-	}
-	committed, err := h.cfg.Admin.FetchOffsets(ctx, group)
-	if err != nil {
-		return info, fmt.Errorf("reading the consumer offsets of group %s: %w", group, err)
-	}
-
-	offsets := committed.Sorted()
-	slices.SortStableFunc(offsets, func(a, b kadm.OffsetResponse) int { return cmp.Compare(a.Topic, b.Topic) })
-	for _, offset := range offsets {
-		partition, err := json.Marshal(map[string]any{"kafka_topic": offset.Topic, "kafka_partition": offset.Partition})
-		if err != nil {
-			return info, err
-		}
-		info.Offsets = append(info.Offsets, api.OffsetInfo{
-			Partition: partition,
-			Offset:    json.RawMessage(fmt.Sprintf(`{"kafka_offset":%d}`, offset.At)),
-		})
-	}
-	return info, nil
 }

@@ -97,6 +97,7 @@ func describeKey(key *connectapi.ConfigKey) *api.ConfigKey {
 		group := key.Group
 		info.Group, info.Order = &group, key.Order
 	}
+	info.OrderInGroup = info.Order
 	if info.DisplayName == "" {
 		info.DisplayName = key.Name
 	}

@@ -21,12 +21,9 @@ type signalRecord struct {
 
 // Signal writes a signal into the signal topic of a connector. It does not wait for the connector to read it.
 func (h *Herder) Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error) {
-	if err := h.CatchUp(ctx); err != nil { // another worker may just have created or changed the connector
+	connector, err := h.currentConnector(ctx, name)
+	if err != nil {
 		return api.SignalInfo{}, err
-	}
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists {
-		return api.SignalInfo{}, notFoundError(name)
 	}
 
 	signal.ID = cmp.Or(signal.ID, uuid.NewString())

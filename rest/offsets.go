@@ -1,0 +1,100 @@
+package rest
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/offsets"
+)
+
+func (s *Server) getOffsets(c *gin.Context) (response, error) {
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	committed, err := s.worker.Offsets(ctx, pathParam(c, "name"))
+	return success(committed), err
+}
+
+func (s *Server) alterOffsets(c *gin.Context) (response, error) {
+	var body api.OffsetsRequest
+	if err := decodeBody(c, &body); err != nil {
+		return response{}, err
+	}
+	request, err := parseOffsetsRequest(body)
+	if err != nil {
+		return response{}, err
+	}
+	return s.editOffsets(c, request)
+}
+
+func (s *Server) resetOffsets(c *gin.Context) (response, error) {
+	return s.editOffsets(c, offsets.Request{To: offsets.Deleted})
+}
+
+func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ response, err error) {
+	if err := checkQuery(c, "dry_run", "stop"); err != nil {
+		return response{}, err
+	}
+	var options api.OffsetsOptions
+	if options.DryRun, err = flagQuery(c, "dry_run"); err != nil {
+		return response{}, err
+	}
+	if options.Stop, err = flagQuery(c, "stop"); err != nil {
+		return response{}, err
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	result, err := s.worker.EditOffsets(ctx, pathParam(c, "name"), request, options)
+	return success(result), err
+}
+
+func parseOffsetsRequest(body api.OffsetsRequest) (request offsets.Request, err error) {
+	hasOffsets := len(body.Offsets) > 0
+	switch {
+	case hasOffsets && body.To != "":
+		err = api.Errorf(http.StatusBadRequest, `the request has both "offsets" and "to": give only one`)
+	case hasOffsets:
+		request.Positions, err = parsePositions(body.Offsets)
+	case body.To == "":
+		err = api.Errorf(http.StatusBadRequest, "Partitions / offsets need to be provided for an alter offsets request")
+	case body.To == api.Earliest:
+		request.To = offsets.Earliest
+	case body.To == api.Latest:
+		request.To = offsets.Latest
+	default:
+		request.To = offsets.AtTime
+		if request.Time, err = time.Parse(time.RFC3339, body.To); err != nil || request.Time.Unix() < 0 {
+			err = api.Errorf(http.StatusBadRequest,
+				`"to" is %.100q: it must be earliest, latest, or a time since 1970 such as 2026-01-31T10:00:00Z`, body.To)
+		}
+	}
+	return request, err
+}
+
+// parsePositions returns positions in canonical form. If a partition is named twice, the later offset counts.
+func parsePositions(given []api.OffsetInfo) ([]connectapi.Position, error) {
+	var positions []connectapi.Position
+	indexes := map[connectapi.Partition]int{}
+	for i, info := range given {
+		partition, err := connectapi.CanonicalPartition(info.Partition)
+		if err != nil {
+			return nil, api.Errorf(http.StatusBadRequest, "offsets[%d].partition must be a flat JSON object: %v", i, err)
+		}
+		offset, err := connectapi.CanonicalOffset(info.Offset)
+		if err != nil {
+			return nil, api.Errorf(http.StatusBadRequest, "offsets[%d].offset must be a flat JSON object or null: %v", i, err)
+		}
+
+		if earlier, isRepeated := indexes[partition]; isRepeated {
+			positions[earlier].Offset = offset
+			continue
+		}
+		indexes[partition] = len(positions)
+		positions = append(positions, connectapi.Position{Partition: partition, Offset: offset})
+	}
+	return positions, nil
+}

@@ -1,0 +1,72 @@
+package runtime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+// resolve resolves the references in a connector's configuration, and checks that this worker allows the result.
+func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
+	resolved, err := r.cfg.Providers.Resolve(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return resolved, resolved.HideInError(r.checkAllowed(resolved.Values))
+}
+
+// frameworkPrefixes begin the keys that say where a connector's records and offsets are, and how records are written.
+var frameworkPrefixes = []string{
+	"producer.override.", "consumer.override.", "admin.override.", "key.converter", "value.converter", "header.converter",
+	"transforms", "predicates", "errors.", "topic", offsetTopicKey, signalTopicKey,
+}
+
+// resolveFrameworkKeys is like resolve, but leaves out the keys that only the plugin needs. A worker that only answers
+// a call need not know the password of a database.
+func (r *Runtime) resolveFrameworkKeys(cfg map[string]string) (*providers.Resolved, error) {
+	needed := maps.Clone(cfg)
+	maps.DeleteFunc(needed, func(key, _ string) bool {
+		return !slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	})
+	return r.resolve(needed)
+}
+
+// checkAllowed returns an error if this worker does not allow a configuration. It may have been validated by a worker
+// with other settings.
+func (r *Runtime) checkAllowed(cfg map[string]string) error {
+	for _, key := range ownTopicKeys {
+		if err := r.checkOwnTopic(key, cfg[key]); err != nil {
+			return err
+		}
+	}
+	return r.cfg.Overrides.check(cfg)
+}
+
+// ownTopicKeys name topics that the worker reads and writes for one connector.
+var ownTopicKeys = []string{offsetTopicKey, policy.DeadLetterTopicKey}
+
+// checkOwnTopic returns an error if a key names one of the worker's internal topics.
+func (r *Runtime) checkOwnTopic(key, topic string) error {
+	topic = strings.TrimSpace(topic)
+	isSharedOffsets := key == offsetTopicKey && topic == r.cfg.OffsetTopic
+	if slices.Contains(r.cfg.InternalTopics, topic) && !isSharedOffsets {
+		return fmt.Errorf("Invalid value %s for configuration %s: this is an internal topic of the workers", topic, key)
+	}
+	return nil
+}
+
+// isSink reports whether a connector is a sink. If its plugin is missing, its keys tell.
+func (r *Runtime) isSink(cfg map[string]string) bool {
+	if class := r.plugins.Lookup(cfg[connectorClassKey]); class != nil {
+		return class.Sink
+	}
+	return cfg["topics"] != "" || cfg["topics.regex"] != ""
+}
+
+// taskIDPrefix returns what precedes the task's number in the transactional id of a source task, as in Kafka Connect, and
+// in the group.instance.id of a sink task.
+func (r *Runtime) taskIDPrefix(connector string) string { return r.cfg.Group + "-" + connector + "-" }

@@ -1,0 +1,144 @@
+package runtime
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/runtime/sink"
+)
+
+// Offsets returns the committed offsets of a connector, whose configuration may hold references.
+func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]string) (_ []connectapi.Position, err error) {
+	resolved, err := r.resolveFrameworkKeys(cfg)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = resolved.HideInError(err) }()
+
+	if r.isSink(cfg) {
+		group, err := r.openGroup(connector, resolved.Values)
+		if err != nil {
+			return nil, err
+		}
+		defer group.Admin.Close()
+		return group.Committed(ctx)
+	}
+
+	store, err := r.openOffsetStore(ctx, resolved.Values)
+	if err != nil {
+		return nil, err
+	}
+	defer store.close()
+	return store.Committed(ctx, connector)
+}
+
+// OffsetsEdit is a change of a connector's offsets.
+type OffsetsEdit struct {
+	Connector string
+	Config    map[string]string // may hold references
+	Request   offsets.Request
+
+	// Guard calls store while no task of the connector can run. Without a Guard, the edit is a dry run.
+	Guard func(store func(context.Context) error) error
+}
+
+// EditedOffsets is the result of an [OffsetsEdit].
+type EditedOffsets struct {
+	Changes     []offsets.Change
+	IsConfirmed bool // the connector has said that it keeps no other offsets, or has changed those too
+}
+
+// EditOffsets changes the offsets of a connector. An error of the kind [connectapi.Config] means that the request is wrong.
+func (r *Runtime) EditOffsets(ctx context.Context, edit OffsetsEdit) (result EditedOffsets, err error) {
+	resolved, err := r.resolve(edit.Config)
+	if err != nil {
+		return result, err
+	}
+
+	edit.Config = resolved.Values
+	if r.isSink(edit.Config) {
+		result.Changes, err = r.editSinkOffsets(ctx, edit)
+	} else {
+		result, err = r.editSourceOffsets(ctx, edit)
+	}
+	return result, resolved.HideInError(err)
+}
+
+func (r *Runtime) editSinkOffsets(ctx context.Context, edit OffsetsEdit) ([]offsets.Change, error) {
+	group, err := r.openGroup(edit.Connector, edit.Config)
+	if err != nil {
+		return nil, err
+	}
+	defer group.Admin.Close()
+
+	changes, err := group.Plan(ctx, edit.Request)
+	switch {
+	case err != nil || edit.Guard == nil:
+		return changes, err
+	case edit.Request.To == offsets.Deleted:
+		return changes, edit.Guard(group.Delete)
+	}
+	return changes, edit.Guard(func(ctx context.Context) error { return group.Store(ctx, changes) })
+}
+
+// openGroup returns the consumer group of a sink. The caller has to close its client.
+func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.Group, error) {
+	overrides := kafka.Overrides(cfg, "consumer")
+	client, err := r.clients.ConsumerCluster("connector-offsets-"+connector, overrides)
+	if err != nil {
+		return nil, err
+	}
+
+	admin := kadm.NewClient(client)
+	return &offsets.Group{
+		Admin:          admin,
+		Name:           r.consumerGroup(connector, cfg),
+		ListTopics:     func(ctx context.Context) ([]string, error) { return sink.ListTopics(ctx, admin, cfg) },
+		InstancePrefix: r.taskIDPrefix(connector),
+		StartsAtEnd:    r.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",
+	}, nil
+}
+
+func (r *Runtime) editSourceOffsets(ctx context.Context, edit OffsetsEdit) (result EditedOffsets, err error) {
+	store, err := r.openOffsetStore(ctx, edit.Config)
+	if err != nil {
+		return result, err
+	}
+	defer store.close()
+	committed, err := store.Committed(ctx, edit.Connector)
+	if err != nil {
+		return result, err
+	}
+
+	class, err := r.plugins.Find(ctx, edit.Config[connectorClassKey])
+	if err != nil {
+		return result, err
+	}
+	process, err := r.plugins.Start(ctx, class, r.connectorLog(edit.Connector).With("plugin", class.Name))
+	if err != nil {
+		return result, err
+	}
+	defer func() { _ = process.Stop(ctx) }() // only its answers matter, not how it ends
+
+	source := offsets.Source{Process: process, Class: class.Name, Config: edit.Config, Committed: committed}
+	if result.Changes, err = source.Plan(ctx, edit.Request); err != nil {
+		return result, err
+	}
+	isDryRun := edit.Guard == nil
+	if result.IsConfirmed, err = source.Announce(ctx, result.Changes, isDryRun); err != nil || isDryRun {
+		return result, err
+	}
+
+	return result, edit.Guard(func(ctx context.Context) error {
+		firstTask := r.taskIDPrefix(edit.Connector) + "0"
+		if err := store.overwrite(ctx, edit.Connector, firstTask, offsets.Positions(result.Changes)); err != nil {
+			return fmt.Errorf("writing the offsets of connector %s: %w", edit.Connector, err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,101 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/kafka"
+)
+
+// ListTopics returns the existing topics that a sink with this configuration reads.
+func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string) ([]string, error) {
+	existing, err := admin.ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing topics: %w", err)
+	}
+	if cfg["topics.regex"] == "" {
+		return slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return !existing.Has(topic) }), nil
+	}
+
+	pattern, err := javaregexp.Compile(cfg["topics.regex"])
+	if err != nil {
+		return nil, fmt.Errorf("topics.regex: %w", err)
+	}
+	var topics []string
+	for _, topic := range existing.Names() {
+		isMatch, err := pattern.Matches(topic)
+		if err != nil {
+			return nil, fmt.Errorf("topics.regex: %w", err)
+		}
+		if isMatch {
+			topics = append(topics, topic)
+		}
+	}
+	return topics, nil
+}
+
+// differsInGo finds what both Java and Go accept in a pattern, but may read differently: nested classes, their
+// intersections, flags and numbered escapes.
+var differsInGo = regexp.MustCompile(`\[[^\]]*\[|&&|\(\?[^:]|\\[0-9]`)
+
+// subscription returns the options by which the client finds the task's topics. There are none for a pattern that Go
+// does not read as Java does, such as one with a lookahead. Then discoverTopics finds the topics.
+func (t *Task) subscription() []kgo.Opt {
+	pattern := t.cfg.TaskConfig["topics.regex"]
+	if pattern == "" {
+		return []kgo.Opt{kgo.ConsumeTopics(kafka.SplitList(t.cfg.TaskConfig["topics"])...)}
+	}
+
+	whole := "^(?:" + pattern + ")$"
+	if _, err := regexp.Compile(whole); err != nil || differsInGo.MatchString(pattern) {
+		return nil
+	}
+	return []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(whole)}
+}
+
+// A task looks for new topics often until it has partitions, but only for a while: a source that was just created will
+// create its topics soon.
+const (
+	eagerDiscoveryTime     = 30 * time.Second
+	eagerDiscoveryInterval = 500 * time.Millisecond
+	discoveryInterval      = 5 * time.Second
+)
+
+// discoverTopics looks for new topics, as far as the client does not do that by itself.
+func (t *Task) discoverTopics(ctx context.Context) {
+	isLeftToClient := len(t.subscription()) > 0
+	start := time.Now()
+	for {
+		if !isLeftToClient {
+			t.subscribeToMatches(ctx)
+		}
+
+		interval := eagerDiscoveryInterval
+		if wait.IsClosed(t.hasPartitions) || time.Since(start) > eagerDiscoveryTime {
+			if isLeftToClient {
+				return
+			}
+			interval = discoveryInterval
+		}
+		if !wait.Sleep(ctx, interval) {
+			return
+		}
+		t.client.ForceMetadataRefresh()
+	}
+}
+
+func (t *Task) subscribeToMatches(ctx context.Context) {
+	topics, err := ListTopics(ctx, kadm.NewClient(t.client), t.cfg.TaskConfig)
+	if err != nil && ctx.Err() == nil {
+		t.cfg.Log.Warn("looking for new topics failed, trying again", "error", err)
+	}
+	t.client.AddConsumeTopics(topics...)
+}

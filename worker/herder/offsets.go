@@ -1,0 +1,233 @@
+package herder
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// Offsets returns how far a connector has come: the source offsets of a source, or the consumer offsets of a sink.
+func (h *Herder) Offsets(ctx context.Context, name string) (api.OffsetsInfo, error) {
+	connector, exists := h.cfg.Configs.Get(name)
+	if !exists {
+		return api.OffsetsInfo{}, notFoundError(name)
+	}
+
+	committed, err := h.cfg.Runtime.Offsets(ctx, name, connector.Config)
+	info := api.OffsetsInfo{Offsets: make([]api.OffsetInfo, len(committed))}
+	for i, position := range committed {
+		info.Offsets[i] = api.OffsetInfo{Partition: []byte(position.Partition), Offset: offsetJSON(position.Offset)}
+	}
+	return info, err
+}
+
+// EditOffsets changes the offsets of a connector. Only the leader can do that, except in a dry run.
+func (h *Herder) EditOffsets(
+	ctx context.Context, name string, request offsets.Request, options api.OffsetsOptions,
+) (api.OffsetsResult, error) {
+	connector, err := h.currentConnector(ctx, name)
+	if err != nil {
+		return api.OffsetsResult{}, err
+	}
+
+	var edited runtime.EditedOffsets
+	edit := runtime.OffsetsEdit{Connector: name, Config: connector.Config, Request: request}
+	switch {
+	case options.DryRun:
+		edited, err = h.cfg.Runtime.EditOffsets(ctx, edit)
+	case options.Stop && !isStopped(connector):
+		edited, err = h.stopAndEdit(ctx, edit, connector.Target)
+	default:
+		edited, err = h.editStopped(ctx, edit)
+	}
+	if err != nil {
+		return api.OffsetsResult{}, blameRequest(err)
+	}
+
+	result := api.OffsetsResult{Message: editMessage(request, edited), Changes: describeChanges(edited.Changes)}
+	switch {
+	case options.DryRun:
+		result.Message = "This was a dry run: nothing was changed."
+	case options.Stop:
+		result.Message = fmt.Sprintf("The offsets were changed. The connector's target state is %s.", connector.Target)
+	case request.To == offsets.Given || request.To == offsets.Deleted:
+		result.Changes = nil // clients of Kafka Connect may refuse members that they do not know
+	}
+	return result, nil
+}
+
+// currentConnector returns a connector, even if another worker has only just created or changed it.
+func (h *Herder) currentConnector(ctx context.Context, name string) (topics.Connector, error) {
+	if err := h.CatchUp(ctx); err != nil {
+		return topics.Connector{}, err
+	}
+	connector, exists := h.cfg.Configs.Get(name)
+	if !exists {
+		return connector, notFoundError(name)
+	}
+	return connector, nil
+}
+
+// blameRequest converts the runtime's error for a wrong request. It returns other errors unchanged.
+func blameRequest(err error) error {
+	if err != nil && connectapi.KindOf(err) == connectapi.Config {
+		return errs.Errorf(errs.Invalid, "%v", err)
+	}
+	return err
+}
+
+func isStopped(connector topics.Connector) bool {
+	return connector.Target == runtime.TargetStopped && len(connector.Tasks) == 0
+}
+
+// stopAndEdit stops a connector, changes its offsets, and gives it its former target state, also after a failure.
+func (h *Herder) stopAndEdit(
+	ctx context.Context, edit runtime.OffsetsEdit, former runtime.TargetState,
+) (edited runtime.EditedOffsets, err error) {
+	// A dry run comes first, so that a wrong request does not disturb the connector.
+	if _, err := h.cfg.Runtime.EditOffsets(ctx, edit); err != nil {
+		return edited, err
+	}
+
+	if err = h.Stop(ctx, edit.Connector); err == nil {
+		edited, err = h.editStopped(ctx, edit)
+	}
+
+	restoreErr := h.writeGate.write(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		if now, _ := h.cfg.Configs.Get(edit.Connector); now.Target != runtime.TargetStopped {
+			return nil // somebody else has decided meanwhile
+		}
+		return h.putTargetState(ctx, edit.Connector, former, "connector has its former target state again")
+	})
+	if restoreErr == nil {
+		return edited, err
+	}
+
+	outcome := "The offsets were changed"
+	if err != nil {
+		outcome = "Changing the offsets failed: " + err.Error()
+	}
+	return edited, errs.Errorf(errs.Failed, "%s. The connector may still be stopped, and has to be resumed: %v", outcome, restoreErr)
+}
+
+// editStopped changes the offsets of a stopped connector.
+//
+// No task may commit an offset afterwards that it had before. So this waits until the tasks have ended on all members of
+// the group, and fences those on workers that are out of the group. New tasks can't start while the offsets are stored,
+// since their configurations have to pass the write gate too.
+func (h *Herder) editStopped(ctx context.Context, edit runtime.OffsetsEdit) (edited runtime.EditedOffsets, err error) {
+	stopped, err := h.awaitTasksEnded(ctx, edit.Connector)
+	if err != nil {
+		return edited, err
+	}
+
+	edit.Guard = func(store func(context.Context) error) error {
+		return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, _ *topics.ConfigWriter) error {
+			now, _ := h.cfg.Configs.Get(edit.Connector)
+			if !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
+				return errs.Errorf(errs.Rebalancing, "connector %s was changed meanwhile", edit.Connector)
+			}
+			if err := h.fenceFormerTasks(ctx, edit.Connector, now); err != nil {
+				return err
+			}
+			return store(ctx)
+		})
+	}
+	if edited, err = h.cfg.Runtime.EditOffsets(ctx, edit); err != nil {
+		return edited, err
+	}
+
+	for _, change := range edited.Changes {
+		h.log.Info("offset changed by a user", "connector", edit.Connector,
+			"partition", string(change.Partition), "old", string(change.Old), "new", string(change.New))
+	}
+	return edited, nil
+}
+
+// awaitTasksEnded waits until a rebalance has shown that no member of the group runs a task of a stopped connector.
+func (h *Herder) awaitTasksEnded(ctx context.Context, name string) (topics.Connector, error) {
+	const checkInterval, rebalanceInterval = 20 * time.Millisecond, time.Second
+
+	var askedAt time.Time
+	for {
+		connector, exists := h.cfg.Configs.Get(name)
+		switch {
+		case !exists:
+			return connector, notFoundError(name)
+		case !isStopped(connector):
+			return connector, errs.Errorf(errs.Invalid, "Connectors must be in the STOPPED state before their offsets can be "+
+				"modified. Call PUT /connectors/%s/stop first, or add ?stop=true to have it stopped and resumed.", name)
+		case !h.taskGate.holdsBack(connector):
+			return connector, nil
+		}
+
+		if time.Since(askedAt) >= rebalanceInterval {
+			askedAt = time.Now()
+			h.cfg.Rebalance()
+		}
+		if !wait.Sleep(ctx, checkInterval) {
+			return connector, errs.Errorf(errs.Failed, "No offset was changed: not all workers have confirmed in time "+
+				"that the tasks of connector %s have ended", name)
+		}
+	}
+}
+
+// fenceFormerTasks fences all tasks that a stopped source may have had.
+func (h *Herder) fenceFormerTasks(ctx context.Context, name string, connector topics.Connector) error {
+	if h.typeOf(connector.Config) != "source" {
+		return nil
+	}
+
+	const mostTasks = 100 // tasks.max may be far above the real number; fenceRemovedTasks knows that, and fences the rest
+	maxTasks, _ := strconv.Atoi(connector.Config["tasks.max"])
+	for task := range max(1, min(maxTasks, mostTasks), connector.FencedTasks) {
+		if err := h.fenceTask(ctx, name, task); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// editMessage returns the answer of Kafka Connect, which scripts may compare.
+func editMessage(request offsets.Request, edited runtime.EditedOffsets) string {
+	verb := "altered"
+	if request.To == offsets.Deleted {
+		verb = "reset"
+	}
+
+	if edited.IsConfirmed {
+		return "The offsets for this connector have been " + verb + " successfully"
+	}
+	return "The Connect framework-managed offsets for this connector have been " + verb + " successfully. However, if this " +
+		"connector manages offsets externally, they will need to be manually " + verb + " in the system that the connector uses."
+}
+
+func describeChanges(changes []offsets.Change) []api.OffsetChange {
+	described := make([]api.OffsetChange, len(changes))
+	for i, change := range changes {
+		described[i] = api.OffsetChange{
+			Partition: []byte(change.Partition),
+			Old:       offsetJSON(change.Old),
+			New:       offsetJSON(change.New),
+			Effect:    change.Effect,
+		}
+	}
+	return described
+}
+
+func offsetJSON(offset connectapi.Offset) json.RawMessage {
+	if offset == "" {
+		return nil
+	}
+	return []byte(offset)
+}
