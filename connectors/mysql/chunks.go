@@ -93,14 +93,9 @@ type chunkReader struct {
 func (r chunkReader) read(ctx context.Context, c *chunk, each func(*cdc.Row) error) error {
 	defer context.AfterFunc(ctx, r.conn.Abort)()
 
-	query := c.ownSelect
-	if query == "" {
-		query = c.chunker.Select(c.capture.values.SelectList(), c.keys)
-	}
-
 	err := errors.Join(r.holdDefinition(c), c.err)
 	if err == nil {
-		err = c.capture.values.Select(r.conn.Client, query, each)
+		err = r.selectRows(c, each)
 	}
 	if server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
 		err = errSchemaChanged
@@ -111,6 +106,19 @@ func (r chunkReader) read(ctx context.Context, c *chunk, each func(*cdc.Row) err
 
 	// An ALTER TABLE that waits for the snapshot would make all writers wait, so the table is released after each chunk.
 	return r.conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
+}
+
+func (r chunkReader) selectRows(c *chunk, each func(*cdc.Row) error) error {
+	table := c.capture.values
+	if c.ownSelect == "" {
+		return table.Select(r.conn.Client, c.chunker.Select(table.SelectList(), c.keys), each)
+	}
+
+	query, err := table.AdaptQuery(r.conn.Client, r.conn.Dialect, c.ownSelect, c.capture.events.KeyNames)
+	if err != nil {
+		return err
+	}
+	return table.Select(r.conn.Client, query, each)
 }
 
 // holdDefinition keeps others from altering the table, and checks that nobody has. A view shows old rows, but always

@@ -16,6 +16,7 @@
 // The packages under internal are these:
 //
 //	server   connections, and most questions to the server
+//	protocol protection from answers that no real server gives
 //	binlog   events and transactions of the log
 //	schema   definitions of tables, and the statements that change them
 //	values   values of columns, from row images and from results

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -17,6 +18,9 @@ import (
 
 // maxWindowBytes limits the chunk of an incremental snapshot. A larger one is read again with fewer rows.
 const maxWindowBytes = 32 << 20
+
+// lockedPause is how long the stream goes on before a statement is tried again that has met a lock.
+const lockedPause = 3 * time.Second
 
 // incremental reads tables chunk by chunk while the log is followed. For each chunk it does this:
 //
@@ -31,6 +35,7 @@ type incremental struct {
 	scan     *tableScan    // of the first job; nil before its first chunk
 	pending  *pendingChunk // nil between step 4 and step 2
 	progress cdc.Progress
+	lockedAt time.Time // when a lock kept the last chunk from being read; zero if none did
 }
 
 // tableScan is what stays the same for the chunks of one definition of a table.
@@ -58,7 +63,10 @@ func (n *incremental) isDue() bool {
 	if len(n.offset.incrementalJobs) == 0 || n.offset.IsPaused {
 		return false
 	}
-	return n.pending == nil || n.scanner.HasReached(n.pending.fence)
+	if n.pending == nil {
+		return time.Since(n.lockedAt) >= lockedPause
+	}
+	return n.scanner.HasReached(n.pending.fence)
 }
 
 // step reads a chunk, or sends the one that the stream has reached.
@@ -75,9 +83,16 @@ func (n *incremental) step(ctx context.Context) error {
 
 	defer n.allowInterruption()()
 	chunk := &pendingChunk{}
-	if chunk.err = n.readChunk(ctx, job, chunk); server.IsTransient(chunk.err) {
+	chunk.err = n.conn.UnlessLocked(func() error { return n.readChunk(ctx, job, chunk) })
+	if server.IsTransient(chunk.err) {
 		return chunk.err
 	}
+	if errors.Is(chunk.err, server.ErrLocked) {
+		n.status.warn(warning{"an incremental snapshot waits for a lock of another session", job.Table.String()})
+		n.lockedAt = time.Now()
+		return nil
+	}
+	n.lockedAt = time.Time{}
 
 	var err error
 	chunk.fence, err = n.conn.LogEnd()
@@ -155,8 +170,10 @@ func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan
 		return nil, errors.New("the table has no key to divide it by; name a surrogate-key, or use the type blocking")
 	}
 
-	scan.highest, err = scan.chunker.HighestKey(n.conn)
-	return scan, err
+	if scan.highest, err = scan.chunker.HighestKey(n.conn); err != nil {
+		return nil, err
+	}
+	return scan, nil
 }
 
 func (n *incremental) readChunk(ctx context.Context, job *cdc.Job, chunk *pendingChunk) error {
@@ -287,6 +304,8 @@ func (n *incremental) describe(metrics map[string]float64) string {
 	switch {
 	case n.offset.IsPaused:
 		return "; incremental snapshot: paused"
+	case !n.lockedAt.IsZero():
+		return "; incremental snapshot: waits for a lock of another session"
 	case n.progress.Started.IsZero():
 		return ""
 	}

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -183,7 +184,9 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 		return t.settings.gtidSources(fmt.Sprintf("%d-%d", g.DomainID, g.ServerID))
 	}
 	for domain, read := range domainsOf(start) {
-		if last := domainsOf(logged)[domain]; last == nil || last.SequenceNumber < read.SequenceNumber {
+		// A domain that was deleted is still listed at the start of older files.
+		last := cmp.Or(domainsOf(logged)[domain], domainsOf(purged)[domain])
+		if last == nil || last.SequenceNumber < read.SequenceNumber {
 			if isIncluded(read) {
 				return nil, t.missingTransactions("up to " + read.String())
 			}
@@ -224,6 +227,17 @@ func (t *task) addEarlierGTIDs(earlier mysql.GTIDSet) (err error) {
 	}
 
 	return o.gtids.Update(earlier.String())
+}
+
+// forgetDeletedDomains is called with the domains that MariaDB lists at the start of a file. One that it no longer lists
+// was deleted with DELETE_DOMAIN_ID, and counts from 1 if it is used again.
+func (s *stream) forgetDeletedDomains(listed []uint32) {
+	for _, domain := range s.domains {
+		if !slices.Contains(listed, domain) {
+			delete(domainsOf(s.offset.gtids), domain)
+		}
+	}
+	s.domains = listed
 }
 
 // checkUnloggedGTIDs returns an error if MySQL counts transactions as purged that were never in its log.

@@ -153,6 +153,10 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 	}
 
 	v, err := t.openView(ctx, t.settings.SnapshotThreads, t.settings.captures)
+	if err != nil && isFinal(err) && !t.offset.isInFirstSnapshot() {
+		t.abandonBlockingSnapshots(err)
+		return t.flush(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -163,6 +167,17 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 
 	t.log.Info("snapshot goes on", "tables", len(t.offset.snapshotJobs), "position", v.position.String())
 	return t.readTables(ctx, v)
+}
+
+// abandonBlockingSnapshots fails the signals of all jobs, so that the stream goes on.
+func (t *task) abandonBlockingSnapshots(reason error) {
+	haveSameSignal := func(a, b cdc.Job) bool { return a.SignalID == b.SignalID }
+	for _, job := range slices.CompactFunc(t.offset.snapshotJobs, haveSameSignal) {
+		t.status.signalFailed(job.SignalID, reason)
+	}
+
+	t.offset.snapshotJobs = nil
+	t.notifySnapshot("ABORTED", nil)
 }
 
 // readTables does all jobs from a view at the offset's position.
@@ -177,7 +192,7 @@ func (t *task) readTables(ctx context.Context, v *view) error {
 	}
 
 	// A mistake in a signal, such as in its condition, must not stop the connector for good.
-	if failed, ok := errors.AsType[*jobError](err); ok && failed.isFinal() && failed.job.SignalID != "" {
+	if failed, ok := errors.AsType[*jobError](err); ok && isFinal(failed) && failed.job.SignalID != "" {
 		t.status.signalFailed(failed.job.SignalID, err)
 		t.offset.snapshotJobs = slices.DeleteFunc(t.offset.snapshotJobs, failed.job.IsSame)
 		return nil
@@ -199,8 +214,9 @@ func (e *jobError) Unwrap() error {
 	return e.err
 }
 
-func (e *jobError) isFinal() bool {
-	return !server.IsTransient(e.err) && !errors.Is(e.err, errSchemaChanged) && !errors.Is(e.err, context.Canceled)
+// isFinal reports whether a snapshot is not tried again after an error.
+func isFinal(err error) bool {
+	return !server.IsTransient(err) && !errors.Is(err, errSchemaChanged) && !errors.Is(err, context.Canceled)
 }
 
 // planTables returns a plan for each job. It removes the jobs for tables that are gone, or no longer captured.

@@ -51,7 +51,10 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 			return err
 		}
 
-		changes := s.handleDefinition(query)
+		changes, err := s.handleDefinition(ctx, query)
+		if err != nil {
+			return err
+		}
 		s.noteSent(index+1, 0)
 		return s.verifyDoubtful(ctx, query, changes)
 	}
@@ -162,8 +165,11 @@ func (t *task) warnOfCascades(id schema.TableID, sql string) error {
 	return err
 }
 
-func (s *sender) handleDefinition(query binlog.Query) []schema.Change {
-	record := s.applyDefinition(query)
+func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]schema.Change, error) {
+	record, err := s.applyDefinition(ctx, query)
+	if err != nil {
+		return nil, err
+	}
 	clear(s.tableMaps)
 	s.incremental.observeStatement(query.Statement)
 
@@ -187,16 +193,23 @@ func (s *sender) handleDefinition(query binlog.Query) []schema.Change {
 		record.Position = after.logFields()
 		s.history.add(record)
 	}
-	return record.Changes
+	return record.Changes, nil
 }
 
-func (s *sender) applyDefinition(query binlog.Query) *schema.Record {
+func (s *sender) applyDefinition(ctx context.Context, query binlog.Query) (*schema.Record, error) {
 	isInWantedDatabase := func(id schema.TableID) bool {
 		return s.settings.capturesDatabase(id.Database) || s.settings.wantsDefinition(id)
 	}
 	isUnwanted := len(query.Tables) > 0 && !slices.ContainsFunc(query.Tables, isInWantedDatabase)
 	if isUnwanted || query.HasFailed { // nobody knows how far a failed statement came
-		return s.tables.forget(query.Statement)
+		return s.tables.forget(query.Statement), nil
+	}
+
+	if err := s.learnDatabaseCharset(ctx, query.Statement); err != nil {
+		return nil, err
+	}
+	if err := s.convertDefaultsToUTC(query); err != nil {
+		return nil, err
 	}
 
 	record, err := s.tables.apply(query.Statement)
@@ -204,5 +217,5 @@ func (s *sender) applyDefinition(query binlog.Query) *schema.Record {
 		s.log.Warn("a schema statement could not be applied; its tables are looked up when their next rows come",
 			"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String(), "error", err)
 	}
-	return record
+	return record, s.tables.checkRenames(query.Statement, record.Changes)
 }

@@ -83,22 +83,39 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 	s.host.ReportActivity(activity)
 }
 
-// count counts a problem. It logs the same warning at most once in ten minutes.
+// count counts a problem, and warns of it as warn does.
 func (s *status) count(counter string, w warning, details ...any) {
-	const interval, maxRemembered = 10 * time.Minute, 10_000
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.counters[counter]++
+	if s.admit(w) {
+		s.host.Log().Warn(w.message, append([]any{"in", w.subject, "metric", counter}, details...)...)
+	}
+}
+
+// warn logs the same warning at most once in ten minutes.
+func (s *status) warn(w warning, details ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.admit(w) {
+		s.host.Log().Warn(w.message, append([]any{"in", w.subject}, details...)...)
+	}
+}
+
+// admit reports whether a warning is to be logged now, and notes that it was. The caller holds mu.
+func (s *status) admit(w warning) bool {
+	const interval, maxRemembered = 10 * time.Minute, 10_000
 	if time.Since(s.warnedAt[w]) < interval {
-		return
+		return false
 	}
 
 	if len(s.warnedAt) >= maxRemembered {
 		clear(s.warnedAt)
 	}
 	s.warnedAt[w] = time.Now()
-	s.host.Log().Warn(w.message, append([]any{"in", w.subject, "metric", counter}, details...)...)
+	return true
 }
 
 // signalFailed logs why a signal had no effect, and shows that until forgetFailedSignal is called.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,6 +51,9 @@ type stream struct {
 	reportedAt    time.Time
 	heartbeatAt   time.Time
 	flushedOffset connectapi.Offset // at the last report
+
+	heartbeatLockedAt time.Time // when a lock last kept heartbeat.action.query from running
+	domains           []uint32  // of MariaDB's GTIDs before the current file, or before the start of the stream
 }
 
 // followLog follows the log until a signal asks for a blocking snapshot.
@@ -122,6 +127,9 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 			temporary: schema.TemporaryTables{},
 		}
 		s.incremental.stream = s
+		if request.After == nil {
+			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.gtids)))
+		}
 		return follow(s)
 	})
 	if err != nil {
@@ -183,6 +191,9 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 			return err
 		}
 	}
+	if step.Domains != nil {
+		s.forgetDeletedDomains(step.Domains)
+	}
 
 	o := &s.offset
 	if t := step.Transaction; t != nil {
@@ -238,13 +249,16 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 
 func (s *stream) sendHeartbeat() error {
 	s.out.AddHeartbeat()
-	if s.settings.HeartbeatQuery == "" {
+	if s.settings.HeartbeatQuery == "" || time.Since(s.heartbeatLockedAt) < lockedPause {
 		return nil
 	}
 
-	err := s.conn.Exec(s.settings.HeartbeatQuery)
-	if err != nil && !server.IsTransient(err) {
-		s.log.Warn("heartbeat.action.query has failed", "error", err)
+	err := s.conn.UnlessLocked(func() error { return s.conn.Exec(s.settings.HeartbeatQuery) })
+	if errors.Is(err, server.ErrLocked) {
+		s.heartbeatLockedAt = time.Now()
+	}
+	if err != nil && !errors.Is(err, mysql.ErrBadConn) {
+		s.status.warn(warning{"a statement has failed", "heartbeat.action.query"}, "error", err)
 		return nil
 	}
 	return err

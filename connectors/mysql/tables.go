@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -19,6 +18,7 @@ type tables struct {
 	source   *connectapi.Schema
 	status   *status
 	captures map[schema.TableID]*capture
+	topics   map[string]schema.TableID // the table that has last begun to use each
 }
 
 // capture turns the rows of one definition of a table into events.
@@ -49,6 +49,7 @@ func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status
 		source:   source.schema,
 		status:   status,
 		captures: map[schema.TableID]*capture{},
+		topics:   map[string]schema.TableID{},
 	}
 }
 
@@ -65,9 +66,32 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 	for _, text := range c.events.Warnings {
 		t.status.host.Log().Warn(text)
 	}
+	if t.settings.LacksKeyColumn(c.events) {
+		t.status.host.Log().Warn("a table lacks a column of message.key.columns, so different rows may get the same key",
+			"table", definition.ID.String(), "key", c.events.KeyNames)
+	}
+	t.noteTopicOf(definition.ID)
 
 	t.captures[definition.ID] = c
 	return c, nil
+}
+
+// noteTopicOf warns if another table has the same topic, as happens when characters are replaced or a name is cut.
+func (t *tables) noteTopicOf(id schema.TableID) {
+	topic := t.settings.TopicOf(toCDC(id))
+	if other, isTaken := t.topics[topic]; isTaken && other != id {
+		t.status.host.Log().Warn("two tables have the same topic, where rows with equal keys replace each other. "+
+			"Exclude one, or set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy",
+			"topic", topic, "table", id.String(), "other", other.String())
+	}
+	t.topics[topic] = id
+}
+
+func (t *tables) dropCapture(id schema.TableID) {
+	delete(t.captures, id)
+	if topic := t.settings.TopicOf(toCDC(id)); t.topics[topic] == id {
+		delete(t.topics, topic)
+	}
 }
 
 // apply applies a statement of the log, see [schema.Catalog.Apply]. It returns the record for the history.
@@ -83,10 +107,9 @@ func (t *tables) apply(statement *schema.Statement) (*schema.Record, error) {
 	record.Changes, err = t.catalog.Apply(statement)
 	for _, change := range record.Changes {
 		t.warnOfUnloggedRows(statement, before[change.ID], change)
-		t.warnOfUncoveredColumns(statement, before[cmp.Or(change.PreviousID, change.ID)], change.Table)
 
-		delete(t.captures, change.ID)
-		delete(t.captures, change.PreviousID)
+		t.dropCapture(change.ID)
+		t.dropCapture(change.PreviousID)
 	}
 
 	if isAboutDatabase := len(statement.Tables) == 0; isAboutDatabase {

@@ -56,10 +56,21 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 // fitsAny reports whether the rule names a table that has all its columns.
 func (r keyRule) fitsAny(tables map[TableID][]string) bool {
 	for id, names := range tables {
-		isMissing := func(column Matcher) bool { return !slices.ContainsFunc(names, column) }
-		if r.table(id.String()) && !slices.ContainsFunc(r.columns, isMissing) {
+		if r.table(id.String()) && r.findsColumnsIn(names) {
 			return true
 		}
 	}
 	return false
+}
+
+func (r keyRule) findsColumnsIn(names []string) bool {
+	isMissing := func(column Matcher) bool { return !slices.ContainsFunc(names, column) }
+	return !slices.ContainsFunc(r.columns, isMissing)
+}
+
+// LacksKeyColumn reports whether message.key.columns names a column for a table that is not in its key.
+func (s *Settings) LacksKeyColumn(t *Table) bool {
+	return slices.ContainsFunc(s.keyRules, func(r keyRule) bool {
+		return r.table(t.name) && !r.findsColumnsIn(t.KeyNames)
+	})
 }

@@ -57,6 +57,7 @@ const (
 
 // maskRule is one of the keys that hide or shorten values.
 type maskRule struct {
+	key     string // without the salt
 	kind    maskKind
 	columns Matcher
 	length  int // of the asterisks, or of a truncated value
@@ -89,6 +90,7 @@ func (s *Settings) readMaskRules() error {
 			continue
 		}
 
+		rule.key = keyWithoutSalt
 		rule.columns = s.NewMatcher(keyWithoutSalt, s.Raw[key])
 		s.maskRules = append(s.maskRules, rule)
 	}

@@ -128,7 +128,25 @@ func (s *Settings) RankInIncludeList(id TableID) int {
 
 // Hides reports whether a column is left out of values, masked or truncated.
 func (s *Settings) Hides(id TableID, column string) bool {
-	return !s.columns(id.String()+"."+column) || s.maskRuleFor(id, column) != nil
+	return !s.Sends(id, column) || s.maskRuleFor(id, column) != nil
+}
+
+// Sends reports whether a column passes the include and exclude lists.
+func (s *Settings) Sends(id TableID, column string) bool {
+	return s.columns(id.String() + "." + column)
+}
+
+// ProtectingKey returns the key that excludes, masks or hashes a column, or "" if there is none.
+func (s *Settings) ProtectingKey(id TableID, column string) string {
+	const excludeKey = "column.exclude.list"
+	if s.Raw[excludeKey] != "" && !s.Sends(id, column) {
+		return excludeKey
+	}
+
+	if rule := s.maskRuleFor(id, column); rule != nil && rule.kind != maskByTruncating {
+		return rule.key
+	}
+	return ""
 }
 
 // IsSignalTable reports whether new rows of a table are signals.

@@ -128,6 +128,19 @@ func decodeGTIDSet(body []byte) (_ mysql.GTIDSet, err error) {
 	return mysql.DecodeMysqlGTIDSet(body)
 }
 
+// decodeDomains reads the domains in the list of GTIDs with which MariaDB begins a file. The result is not nil.
+func decodeDomains(body []byte) ([]uint32, error) {
+	const countMask = 1<<28 - 1 // the other bits are flags
+
+	c := cursor{data: body}
+	domains := []uint32{}
+	for left := c.uint(4) & countMask; left > 0 && c.err == nil; left-- {
+		domains = append(domains, uint32(c.uint(4)))
+		c.skip(4 + 8) // the server and the number
+	}
+	return domains, c.err
+}
+
 // catchMalformed is deferred around the decoders of go-mysql, which panic if an event is too short.
 func catchMalformed(err *error) {
 	if recover() != nil {

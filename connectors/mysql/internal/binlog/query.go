@@ -14,7 +14,8 @@ import (
 type Query struct {
 	*schema.Statement
 	Thread    uint32
-	HasFailed bool // it ended with an error, after it had some effect
+	TimeZone  string // of the session, if the statement has used it
+	HasFailed bool   // it ended with an error, after it had some effect
 
 	UsesTemporaryTable bool
 }
@@ -61,6 +62,7 @@ func (p *QueryParser) Parse(e *Event) (Query, error) {
 	}
 
 	session, clientCharset := p.parseSession(variables)
+	query.TimeZone = session.TimeZone
 	session.Database = string(database)
 	if needsDecoding(text, clientCharset) {
 		if text, err = charset.AppendUTF8(nil, clientCharset, text); err != nil {
@@ -114,6 +116,8 @@ func (p *QueryParser) parseSession(variables []byte) (session schema.Session, cl
 			session.LegacyTimestamps = c.uint(1) == 0
 		case variableSQLMode:
 			session.SQLMode = c.uint(8)
+		case variableTimeZone:
+			session.TimeZone = string(c.bytes(c.uint(1)))
 		case variableCharsets:
 			clientCharset = p.Charsets[c.uint(2)]
 			c.skip(2) // the connection's
@@ -127,7 +131,7 @@ func (p *QueryParser) parseSession(variables []byte) (session schema.Session, cl
 			c.skip(4)
 		case variableUpdatedTables:
 			c.skip(8)
-		case variableTimeZone, variableCatalog:
+		case variableCatalog:
 			c.skip(c.uint(1))
 		case variableInvoker:
 			c.skip(c.uint(1))

@@ -8,6 +8,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/protocol"
 )
 
 // Request describes how a Reader reads the log.
@@ -37,7 +39,7 @@ var littleEndian = binary.LittleEndian
 
 // send asks the server for its log.
 func (q *Request) send(conn *client.Conn) error {
-	if _, err := conn.Execute(q.variables()); err != nil {
+	if _, err := protocol.Execute(conn, q.variables()); err != nil {
 		return err
 	}
 
@@ -45,7 +47,7 @@ func (q *Request) send(conn *client.Conn) error {
 		if err := writeCommand(conn, q.registerCommand()); err != nil {
 			return err
 		}
-		if _, err := conn.ReadOKPacket(); err != nil {
+		if _, err := protocol.Guard(conn.ReadOKPacket); err != nil {
 			return err
 		}
 	}

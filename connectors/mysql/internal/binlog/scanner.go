@@ -34,6 +34,9 @@ type Step struct {
 	// EarlierGTIDs are those of all files before the one that has just begun. Only MySQL sets them.
 	EarlierGTIDs mysql.GTIDSet
 
+	// Domains are those of the GTIDs in all earlier files. They are nil, except at the start of a file of MariaDB.
+	Domains []uint32
+
 	// IsHeartbeat means that the server has had nothing to send for a while.
 	IsHeartbeat bool
 }
@@ -100,6 +103,11 @@ func (s *Scanner) stepOver(e *Event) (step Step, err error) {
 	case replication.PREVIOUS_GTIDS_EVENT:
 		step.EarlierGTIDs, err = decodeGTIDSet(e.Body)
 		step.Resume, step.Fingerprint = s.reached, s.reader.fingerprint
+	case replication.MARIADB_GTID_LIST_EVENT:
+		if !e.isArtificial {
+			step.Domains, err = decodeDomains(e.Body)
+			step.Resume, step.Fingerprint = s.reached, s.reader.fingerprint
+		}
 	case replication.MARIADB_BINLOG_CHECKPOINT_EVENT:
 		step.Resume, step.Fingerprint = s.reached, s.reader.fingerprint
 	}

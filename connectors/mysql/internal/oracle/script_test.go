@@ -164,7 +164,7 @@ func (s *script) alteration(table string) string {
 
 	switch n := s.random.IntN(9); {
 	case n == 0:
-		return "RENAME COLUMN " + column + " TO " + s.newName(kind)
+		return "RENAME COLUMN " + column + " TO " + s.newNameFor(column)
 	case (n == 1 || kind == "id" || kindOf(column).canBeKey) && s.hasUniqueIndex(table):
 		// Debezium does not follow the changes of a unique index that serves as the key.
 	case n == 1 || kind == "id":
@@ -175,7 +175,7 @@ func (s *script) alteration(table string) string {
 	case n == 3:
 		return "MODIFY " + s.define(column) + place
 	case n == 4:
-		return "CHANGE " + column + " " + s.define(s.newName(kind)) + place
+		return "CHANGE " + column + " " + s.define(s.newNameFor(column)) + place
 	case n == 5 && kindOf(column).defaults != "" && kind != "now":
 		return "ALTER COLUMN " + column + " SET DEFAULT " + s.choose(kindOf(column).defaults)
 	case n == 6:
@@ -272,6 +272,13 @@ func (s *script) newColumn() string {
 func (s *script) newName(prefix string) string {
 	s.names++
 	return fmt.Sprintf("%s_%d", prefix, s.names)
+}
+
+// newNameFor returns a new name for a column that the same masks and filters match. They go by its kind and its last
+// digit. The connector would stop at a rename that uncovers a column.
+func (s *script) newNameFor(column string) string {
+	kind, _, _ := strings.Cut(column, "_")
+	return s.newName(kind) + "00" + column[strings.LastIndexAny(column, "0123456789"):]
 }
 
 func (s *script) choose(alternatives string) string {

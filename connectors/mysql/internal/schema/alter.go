@@ -139,6 +139,23 @@ func (a *alteration) isOnlyRename() bool {
 	return a.newID != TableID{} && reflect.DeepEqual(a, &alteration{dialect: a.dialect, newID: a.newID})
 }
 
+func (a *alteration) timestampDefaults(old *Table) []*Default {
+	var defaults []*Default
+	for i := range a.columns {
+		if a.columns[i].Type == "timestamp" {
+			defaults = append(defaults, &a.columns[i].Default)
+		}
+	}
+
+	for _, change := range a.attributes {
+		if i := old.Column(change.column); i >= 0 && old.Columns[i].Type == "timestamp" && change.newDefault != nil {
+			defaults = append(defaults, change.newDefault)
+		}
+	}
+
+	return defaults
+}
+
 // apply returns the table that the alteration makes of an old one.
 func (a *alteration) apply(old *Table, databaseCharset string) (*Table, error) {
 	t := old.cloneAs(cmp.Or(a.newID, old.ID))

@@ -75,6 +75,11 @@ func (c *Catalog) Databases() map[string]string {
 	return maps.Clone(c.databases)
 }
 
+// HasDatabase reports whether the default character set of a database is known.
+func (c *Catalog) HasDatabase(name string) bool {
+	return c.databaseCharset(name) != ""
+}
+
 // Put adds or replaces a table.
 func (c *Catalog) Put(t *Table) {
 	c.Remove(t.ID)

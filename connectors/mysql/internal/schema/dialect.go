@@ -15,6 +15,7 @@ type Session struct {
 	Database         string
 	SQLMode          uint64 // as in a query event
 	ServerCharset    string // if empty, that of the dialect
+	TimeZone         string // empty if the statement has not used it
 	LegacyTimestamps bool   // explicit_defaults_for_timestamp is OFF
 }
 

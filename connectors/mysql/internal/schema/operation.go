@@ -97,6 +97,19 @@ func (o dropTable) apply(c *Catalog) ([]Change, error) {
 	return c.commit(Change{Type: Drop, ID: o.id}), nil
 }
 
+// dropSequence leaves a table of that name alone. The server logs the statement all the same.
+type dropSequence struct {
+	id TableID
+}
+
+func (o dropSequence) apply(c *Catalog) ([]Change, error) {
+	if t := c.Table(o.id); t != nil && !t.IsSequence {
+		return nil, nil
+	}
+
+	return dropTable(o).apply(c)
+}
+
 // setDatabase creates or alters a database.
 type setDatabase struct {
 	name        string

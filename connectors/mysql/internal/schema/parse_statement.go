@@ -178,7 +178,11 @@ func (p *parser) drop() Kind {
 		p.list(func() { p.statement.droppedTemporary = append(p.statement.droppedTemporary, p.tableID()) })
 		return Other
 
-	case p.accept("TABLE", "TABLES", "SEQUENCE"):
+	case p.accept("SEQUENCE"):
+		p.accept("IF EXISTS")
+		p.list(func() { p.addOperation(dropSequence{p.target()}) })
+
+	case p.accept("TABLE", "TABLES"):
 		p.accept("IF EXISTS")
 		p.list(func() { p.addOperation(dropTable{p.target()}) })
 

@@ -140,6 +140,38 @@ func (s *Statement) IsConditionalCreate() bool {
 	return ok && create.ifNotExists
 }
 
+// ConditionalCharset returns the character set that a CREATE DATABASE IF NOT EXISTS gives to a database that did not
+// exist. It returns "" for other statements.
+func (s *Statement) ConditionalCharset() string {
+	for _, o := range s.operations {
+		if set, ok := o.(setDatabase); ok && set.ifNotExists {
+			return set.charset
+		}
+	}
+
+	return ""
+}
+
+// TimestampDefaults returns the defaults that the statement gives to TIMESTAMP columns. The caller may change them
+// before the statement is applied to the catalog.
+func (s *Statement) TimestampDefaults(c *Catalog) []*Default {
+	var defaults []*Default
+	for _, o := range s.operations {
+		switch o := o.(type) {
+		case createTable:
+			if o.definition != nil {
+				defaults = append(defaults, o.definition.timestampDefaults(&Table{})...)
+			}
+		case alterTable:
+			if old := c.Table(o.id); old != nil {
+				defaults = append(defaults, o.alteration.timestampDefaults(old)...)
+			}
+		}
+	}
+
+	return defaults
+}
+
 // KeepsRowFormat reports whether the rows of all existing tables are read in the same way after the statement.
 func (s *Statement) KeepsRowFormat() bool {
 	if s.err != nil || len(s.operations) != 1 {
@@ -156,12 +188,19 @@ func (s *Statement) KeepsRowFormat() bool {
 // Scope stands for a table, for all tables of a database, or for the tables of one name in all databases.
 type Scope struct {
 	database, name string // folded; empty for all
+	isCharset      bool   // it stands for the database's default character set instead
+}
+
+// CharsetScopes returns the scopes that contain the default character set of a database.
+func (d Dialect) CharsetScopes(database string) []Scope {
+	database = d.foldName(database)
+	return []Scope{{database: database, isCharset: true}, {database: database}}
 }
 
 // ScopesOf returns the scopes that contain a table.
 func (d Dialect) ScopesOf(id TableID) []Scope {
 	id = d.fold(id)
-	return []Scope{{id.Database, id.Name}, {database: id.Database}, {name: id.Name}}
+	return []Scope{{database: id.Database, name: id.Name}, {database: id.Database}, {name: id.Name}}
 }
 
 // Scopes returns scopes that contain all tables which the statement may change.
@@ -171,9 +210,14 @@ func (s *Statement) Scopes() []Scope {
 	}
 
 	var scopes []Scope
+	for _, o := range s.operations {
+		if set, ok := o.(setDatabase); ok && !set.ifNotExists {
+			scopes = append(scopes, Scope{database: s.dialect.foldName(set.name), isCharset: true})
+		}
+	}
 	for _, id := range s.Tables {
 		id = s.dialect.fold(id)
-		scopes = append(scopes, Scope{id.Database, id.Name})
+		scopes = append(scopes, Scope{database: id.Database, name: id.Name})
 	}
 	for name := range s.mentions {
 		scopes = append(scopes, Scope{name: name})

@@ -14,6 +14,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/protocol"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -68,8 +69,10 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config) error {
 		conn.SetTLSConfig(tlsConfig)
 		return nil
 	}
-	c.Client, err = client.ConnectWithDialer(ctx, "tcp", c.cfg.Address(), c.cfg.User, string(c.cfg.Password), "",
-		socket.asDialer, useTLS)
+	c.Client, err = protocol.Guard(func() (*client.Conn, error) {
+		return client.ConnectWithDialer(ctx, "tcp", c.cfg.Address(), c.cfg.User, string(c.cfg.Password), "",
+			socket.asDialer, useTLS)
+	})
 	if err != nil {
 		c.Abort()
 		return socket.explain(err)
@@ -208,7 +211,7 @@ func (c *Conn) Rows(columns int, query string) ([][]string, error) {
 
 	const maxResultBytes = 32 << 20
 	c.socket.limitTo(maxResultBytes)
-	result, err := c.Client.Execute(query)
+	result, err := protocol.Execute(c.Client, query)
 	if c.socket.isOverLimit() {
 		c.Abort()
 		return nil, fmt.Errorf("the result of a statement has more than %d MiB", maxResultBytes>>20)

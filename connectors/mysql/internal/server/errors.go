@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -11,11 +12,12 @@ import (
 
 // These are error codes for which go-mysql has no names.
 const (
-	codeConnectionKilled = 1927 // MariaDB
-	codeOfflineMode      = 3032 // MySQL
-	codeTLSRequired      = 3159
-	codeSessionKilled    = 3169 // MySQL
-	codeIdleTooLong      = 4031 // MySQL
+	codeConnectionKilled  = 1927 // MariaDB
+	codeOfflineMode       = 3032 // MySQL
+	codeTLSRequired       = 3159
+	codeServerUnavailable = 3168 // MySQL
+	codeSessionKilled     = 3169 // MySQL
+	codeIdleTooLong       = 4031 // MySQL
 )
 
 // Code returns the server's number for an error, or 0 if the error is not from the server.
@@ -48,11 +50,30 @@ func IsMissing(err error) bool {
 // IsTransient reports whether the same work may succeed over a new connection.
 func IsTransient(err error) bool {
 	switch Code(err) {
-	case mysql.ER_SERVER_SHUTDOWN, mysql.ER_QUERY_INTERRUPTED, mysql.ER_ABORTING_CONNECTION,
-		mysql.ER_CON_COUNT_ERROR, mysql.ER_TOO_MANY_USER_CONNECTIONS,
-		mysql.ER_NET_READ_INTERRUPTED, mysql.ER_NET_WRITE_INTERRUPTED, mysql.ER_NET_ERROR_ON_WRITE,
-		mysql.ER_LOCK_WAIT_TIMEOUT, mysql.ER_LOCK_DEADLOCK,
-		codeConnectionKilled, codeOfflineMode, codeSessionKilled, codeIdleTooLong:
+	// The server is going down or is not ready. A node of Galera that is not in sync knows no commands.
+	case mysql.ER_SERVER_SHUTDOWN, mysql.ER_UNKNOWN_COM_ERROR, codeOfflineMode, codeServerUnavailable:
+		return true
+
+	// The statement or the session was ended.
+	case mysql.ER_QUERY_INTERRUPTED, mysql.ER_ABORTING_CONNECTION, mysql.ER_FORCING_CLOSE,
+		codeConnectionKilled, codeSessionKilled, codeIdleTooLong:
+		return true
+
+	// The server or the account has run out of something.
+	case mysql.ER_CON_COUNT_ERROR, mysql.ER_TOO_MANY_USER_CONNECTIONS, mysql.ER_USER_LIMIT_REACHED,
+		mysql.ER_CANT_CREATE_THREAD, mysql.ER_OUTOFMEMORY, mysql.ER_OUT_OF_RESOURCES, mysql.ER_DISK_FULL,
+		mysql.ER_TOO_MANY_CONCURRENT_TRXS:
+		return true
+	case mysql.ER_MAX_PREPARED_STMT_COUNT_REACHED:
+		return !strings.Contains(err.Error(), ": 0)") // with a limit of 0, waiting does not help
+
+	// The network or a name server has failed.
+	case mysql.ER_NET_READ_ERROR, mysql.ER_NET_READ_INTERRUPTED, mysql.ER_NET_ERROR_ON_WRITE,
+		mysql.ER_NET_WRITE_INTERRUPTED, mysql.ER_NET_PACKETS_OUT_OF_ORDER, mysql.ER_BAD_HOST_ERROR:
+		return true
+
+	// Another session was in the way.
+	case mysql.ER_LOCK_WAIT_TIMEOUT, mysql.ER_LOCK_DEADLOCK, mysql.ER_LOCK_ABORTED, mysql.ER_NEED_REPREPARE:
 		return true
 	}
 	return errors.Is(err, mysql.ErrBadConn) || errors.Is(err, errUnreachable)

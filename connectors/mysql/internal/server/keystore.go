@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"os"
 	"strings"
 	"syscall"
@@ -23,7 +24,10 @@ const maxStoreBytes = 4 << 20
 
 const jksMagic = "\xfe\xed\xfe\xed"
 
-var errStorePassword = errors.New("the password is wrong")
+var (
+	errStorePassword = errors.New("the password is wrong")
+	errDamagedStore  = errors.New("the file is damaged; export it again")
+)
 
 // store is a file of certificates, perhaps with a private key, in the format JKS, PKCS12 or PEM.
 type store struct {
@@ -76,7 +80,13 @@ func (s store) explain(err error) error {
 	return keyError(s.key, "reading %s=%s: %w", s.key, s.path, err)
 }
 
-func (s store) readAsPEM() ([]byte, error) {
+func (s store) readAsPEM() (_ []byte, err error) {
+	defer func() {
+		if recover() != nil { // keystore-go panics on a key that is too short
+			err = errDamagedStore
+		}
+	}()
+
 	content, err := readSmallFile(strings.TrimPrefix(s.path, "file:"))
 	switch {
 	case err != nil:
@@ -109,6 +119,10 @@ func readSmallFile(path string) ([]byte, error) {
 
 // convertJKS returns as PEM the first key of a key store with its chain, or the certificates of a trust store.
 func (s store) convertJKS(content []byte) ([]byte, error) {
+	if !isCompleteJKS(content) {
+		return nil, fmt.Errorf("decoding JKS: %w", errDamagedStore)
+	}
+
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
 	if err := jks.Load(bytes.NewReader(content), []byte(s.password)); err != nil {
 		if !strings.Contains(err.Error(), "invalid digest") {
@@ -129,6 +143,39 @@ func (s store) convertJKS(content []byte) ([]byte, error) {
 		}
 	}
 	return out, nil
+}
+
+// isCompleteJKS reports whether a file contains as much as its lengths and counts say. keystore-go allocates memory for
+// them before it reads.
+func isCompleteJKS(content []byte) bool {
+	const privateKeyTag, timeBytes = 1, 8
+
+	rest, isComplete := content[len(jksMagic):], true
+	take := func(size uint64) (taken []byte) {
+		if isComplete = isComplete && size <= uint64(len(rest)); isComplete {
+			taken, rest = rest[:size], rest[size:]
+		}
+		return taken
+	}
+	number := func(size uint64) uint64 { return new(big.Int).SetBytes(take(size)).Uint64() }
+
+	version := number(4)
+	for entries := number(4); entries > 0 && isComplete; entries-- {
+		tag, certificates := number(4), uint64(1)
+		take(number(2) + timeBytes) // the alias comes first
+		if tag == privateKeyTag {
+			take(number(4))
+			certificates = number(4)
+		}
+
+		for ; certificates > 0 && isComplete; certificates-- {
+			if version > 1 {
+				take(number(2)) // the type
+			}
+			take(number(4))
+		}
+	}
+	return isComplete
 }
 
 func (s store) convertJKSKey(jks keystore.KeyStore, alias string) ([]byte, error) {

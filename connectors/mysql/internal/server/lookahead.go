@@ -42,7 +42,15 @@ func NewLookahead(conn *Conn) *Lookahead {
 
 // EffectAfter returns what the log does to a table from a position to its end.
 func (l *Lookahead) EffectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (Effect, error) {
-	scopes := l.conn.Dialect.ScopesOf(id)
+	return l.effectOn(ctx, l.conn.Dialect.ScopesOf(id), at)
+}
+
+// EffectOnCharsetAfter is like EffectAfter for the default character set of a database.
+func (l *Lookahead) EffectOnCharsetAfter(ctx context.Context, database string, at binlog.Position) (Effect, error) {
+	return l.effectOn(ctx, l.conn.Dialect.CharsetScopes(database), at)
+}
+
+func (l *Lookahead) effectOn(ctx context.Context, scopes []schema.Scope, at binlog.Position) (Effect, error) {
 	if l.has(scopes, Changed, at) {
 		return Changed, nil
 	}

@@ -61,7 +61,8 @@ func (c *Conn) TablesAndSequences(isWanted func(schema.TableID) bool) ([]schema.
 
 func (c *Conn) list(types string, isWanted func(schema.TableID) bool) ([]schema.TableID, error) {
 	rows, err := c.Rows(2, "SELECT table_schema, table_name FROM information_schema.tables "+
-		"WHERE table_type IN ("+types+") AND table_schema NOT IN ('information_schema', 'performance_schema', 'sys')")
+		"WHERE table_type IN ("+types+") "+
+		"AND CAST(table_schema AS BINARY) NOT IN ('information_schema', 'performance_schema', 'sys')")
 	if err != nil {
 		return nil, fmt.Errorf("listing tables: %w", err)
 	}
@@ -115,23 +116,31 @@ func (c *Conn) DefinitionOf(id schema.TableID) (Definition, error) {
 	return Definition{table, c.Dialect.Parse(row[1], schema.Session{Database: id.Database}).Text}, nil
 }
 
-var errLocked = errors.New("another session has locked the table")
+// ErrLocked is returned by UnlessLocked. It is not transient.
+var ErrLocked = errors.New("another session has locked the table")
 
-// DefinitionUnlessLocked is like DefinitionOf, but gives up after it has waited a second for a lock. That error is not
-// transient.
-func (c *Conn) DefinitionUnlessLocked(id schema.TableID) (Definition, error) {
-	if err := c.Exec("SET lock_wait_timeout=1"); err != nil {
-		return Definition{}, err
+// UnlessLocked calls work, whose statements wait only a second for a lock on a table or a row. It returns ErrLocked if
+// that was not enough.
+func (c *Conn) UnlessLocked(work func() error) error {
+	if err := c.Exec("SET lock_wait_timeout=1, innodb_lock_wait_timeout=1"); err != nil {
+		return err
 	}
 
-	definition, err := c.DefinitionOf(id)
+	err := work()
 	if Code(err) == mysql.ER_LOCK_WAIT_TIMEOUT {
-		err = errLocked
+		err = ErrLocked
 	}
 
-	if err := c.Exec(fmt.Sprintf("SET lock_wait_timeout=%d", lockWaitSeconds)); err != nil {
-		return Definition{}, err
-	}
+	restore := fmt.Sprintf("SET lock_wait_timeout=%d, innodb_lock_wait_timeout=DEFAULT", lockWaitSeconds)
+	return errors.Join(err, c.Exec(restore))
+}
+
+// DefinitionUnlessLocked is DefinitionOf within UnlessLocked.
+func (c *Conn) DefinitionUnlessLocked(id schema.TableID) (definition Definition, err error) {
+	err = c.UnlessLocked(func() error {
+		definition, err = c.DefinitionOf(id)
+		return err
+	})
 	return definition, err
 }
 

@@ -21,16 +21,20 @@ func (t *Table) SelectList() string {
 
 	list := make([]string, len(t.columns))
 	for i, c := range t.columns {
-		list[i] = "`" + strings.ReplaceAll(c.Name, "`", "``") + "`"
+		list[i] = c.quotedName()
 	}
 	return strings.Join(list, ", ")
+}
+
+func (c *column) quotedName() string {
+	return "`" + strings.ReplaceAll(c.Name, "`", "``") + "`"
 }
 
 // Select runs a query and calls each for every row, which is valid until each returns. Columns are matched by name.
 // Those that the result lacks are null, their default or zero. The session must have the time zone +00:00, an empty
 // sql_mode and the character set utf8mb4.
 //
-// After an error that is not a *mysql.MyError, rows may be left unread, and the connection must be closed.
+// After an error of each or of the connection, rows may be left unread, and the connection must be closed.
 func (t *Table) Select(conn *client.Conn, query string, each func(*cdc.Row) error) error {
 	statement, fields, err := startQuery(conn, query)
 	if err == nil {
@@ -107,6 +111,7 @@ func findField(fields []*mysql.Field, name string) int {
 
 func (r *resultReader) readRows(conn *client.Conn, each func(*cdc.Row) error) error {
 	var buffer bytes.Buffer
+	var badRow error // the rows after it are skipped, so that the connection can still be used
 	for {
 		buffer.Reset()
 		if err := conn.ReadPacketTo(&buffer); err != nil {
@@ -118,11 +123,14 @@ func (r *resultReader) readRows(conn *client.Conn, each func(*cdc.Row) error) er
 
 		packet := buffer.Bytes()
 		if len(packet) == 0 || packet[0] != mysql.OK_HEADER {
-			return readEndOfRows(conn, packet)
+			return errors.Join(badRow, readEndOfRows(conn, packet))
 		}
 
-		if err := r.decodeRow(packet); err != nil {
-			return err
+		if badRow == nil {
+			badRow = r.decodeRow(packet)
+		}
+		if badRow != nil {
+			continue
 		}
 		if err := each(&r.row); err != nil {
 			return err

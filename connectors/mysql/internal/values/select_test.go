@@ -20,8 +20,8 @@ func TestSelectMatchesColumnsByNameAndConvertsThem(t *testing.T) {
 		f := newFixture(t, flavor, "(a TINYINT, b DECIMAL(5,2), c DATE, d TEXT, e INT NOT NULL DEFAULT 7, f INT)")
 		table := f.table(Options{Decimal: "string"})
 
+		err := table.Select(f.conn, "SELECT 100000 a UNION SELECT 1", ignoreRow)
 		rows := f.snapshot(table, "SELECT NOW() extra, 12 d, '1970-01-03' c, 1.5 B, 1 + 2 a")
-		err := table.Select(f.conn, "SELECT 100000 a", ignoreRow)
 
 		expect(t, rows, "3 1.50 2 12 7 null")
 		if !errors.Is(err, types.ErrOutOfRange) {

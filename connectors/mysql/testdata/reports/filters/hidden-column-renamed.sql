@@ -6,4 +6,8 @@ CREATE TABLE t (id INT PRIMARY KEY, secret INT);
 -- @start
 
 ALTER TABLE t RENAME COLUMN secret TO other;
--- @warning clear shop.t
+INSERT INTO t VALUES (1, 7);
+-- @refused clear shop.t.other column.exclude.list
+-- @config column.exclude.list=shop.t.secret,shop.t.other
+-- @start
+-- @expect c t id=1

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/go-mysql-org/go-mysql/packet"
+)
+
+func TestMalformedAnswersAreErrors(t *testing.T) {
+	const ok = "\x00\x00\x00\x02\x00\x00\x00"
+	greeting := "\x0a8.0.0\x00\x01\x00\x00\x0012345678\x00\x00\x82\x21\x02\x00\x08\x00\x15" + strings.Repeat("\x00", 10) +
+		"123456789012\x00mysql_native_password\x00"
+
+	for name, answers := range map[string][]string{
+		"short greeting":    {"\x0a8\x00"},
+		"short login":       {greeting, "\xff"},
+		"short error":       {greeting, ok, "\xff"},
+		"huge column count": {greeting, ok, "\xfe\x00\x00\x00\x00\x00\x01\x00\x00"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := fakeServer(t, func(conn net.Conn) {
+				packets := packet.NewConn(conn)
+				for _, answer := range answers {
+					_ = packets.WritePacket(append(make([]byte, 4), answer...))
+					if answer == ok {
+						packets.ResetSequence()
+					}
+					_, _ = packets.ReadPacket()
+				}
+			})
+			cfg.SSLMode = "disabled"
+
+			_, err := Connect(t.Context(), cfg)
+
+			if err == nil || !strings.Contains(err.Error(), "a packet is malformed") {
+				t.Errorf("got %v, want a malformed packet", err)
+			}
+		})
+	}
+}
+
+func TestForgedJKSIsAnError(t *testing.T) {
+	const zero, one, huge = "\x00\x00\x00\x00", "\x00\x00\x00\x01", "\xff\xff\xff\xff"
+	const upToKey = jksMagic + one + one + one + "\x00\x01a" + zero + zero
+	const emptyKey = "\x00\x00\x00\x12\x30\x10\x30\x0c\x06\x0a\x2b\x06\x01\x04\x01\x2a\x02\x11\x01\x01\x04\x00"
+
+	for name, rest := range map[string]string{
+		"huge key":         huge,
+		"huge chain":       zero + huge,
+		"huge certificate": zero + one + huge,
+		"empty key":        emptyKey + zero + strings.Repeat(zero, 5),
+	} {
+		path := filepath.Join(t.TempDir(), "forged.jks")
+		if err := os.WriteFile(path, []byte(upToKey+rest), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := store{key: keystoreKey, path: path}.readAsPEM()
+
+		if !errors.Is(err, errDamagedStore) {
+			t.Errorf("%s: got %v, want errDamagedStore", name, err)
+		}
+	}
+}

@@ -1,0 +1,16 @@
+-- An old GTID domain is deleted after all of it was read. Nothing is missing at the next start.
+-- Derived from: https://github.com/MariaDB/server/pull/460
+
+-- @only mariadb
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+SET gtid_domain_id = 5;
+INSERT INTO t VALUES (1, 1);
+-- @purge-log
+-- @start
+-- @expect r t id=1 v=1
+FLUSH BINARY LOGS DELETE_DOMAIN_ID = (5);
+INSERT INTO t VALUES (2, 2);
+-- @expect c t id=2 v=2
+-- @restart
+INSERT INTO t VALUES (3, 3);
+-- @expect c t id=3 v=3
