@@ -230,9 +230,14 @@ func (d *ConfigDef) Redact(values map[string]string) map[string]string {
 	return redacted
 }
 
+var secretWords = []string{
+	"password", "passwd", "passphrase", "secret", "token", "credential", "jaas", "private", "keystore.key",
+	"user.info", "api.key", "apikey", "account.key", "authorization",
+}
+
 func isSecretName(name string) bool {
 	name = strings.ToLower(name)
-	for _, word := range []string{"password", "secret", "token", "credential", "jaas", "private", "keystore.key"} {
+	for _, word := range secretWords {
 		if strings.Contains(name, word) {
 			return true
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 // taskConfigsTimeout is how long a plugin may take to make the task configurations.
@@ -89,7 +90,7 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 	c.waitForThisRun, c.waitForNextRun = c.waitForNextRun, nil
 	r.ensureWatch(desired.Config)
 
-	process, class, config := r.process.running, r.process.class.Name, desired.Config
+	process, class, config := r.process.running, r.process.class, desired.Config
 	go func() {
 		ctx, cancel := context.WithTimeout(r.ctx, taskConfigsTimeout)
 		defer cancel()
@@ -97,7 +98,8 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 		resolved, err := r.rt.cfg.Providers.Resolve(config)
 		var tasks []map[string]string
 		if err == nil {
-			tasks, err = makeTaskConfigs(ctx, process, class, resolved.Values)
+			r.logFilter.Add(resolved, class.Config)
+			tasks, err = makeTaskConfigs(ctx, process, class.Name, resolved.Values)
 		}
 		r.schedule(func() { r.handleTaskConfigs(config, resolved.Restore(tasks), resolved.HideInError(err)) })
 	}()
@@ -164,12 +166,14 @@ func (r *Runner) ensureWatch(config map[string]string) {
 	c.endWatch()
 	ctx, cancel := context.WithCancel(r.ctx)
 	c.watchedConfig, c.stopWatching = config, cancel
-	go r.watch(ctx, r.process.running, r.process.class.Name, config)
+	go r.watch(ctx, r.process.running, r.process.class, config)
 }
 
 // watch returns when ctx ends, or when the connector has nothing to watch any more. If watching fails, it is tried
 // again.
-func (r *Runner) watch(ctx context.Context, process *host.Process, class string, config map[string]string) {
+func (r *Runner) watch(
+	ctx context.Context, process *host.Process, class *plugins.ConnectorClass, config map[string]string,
+) {
 	handleChange := func() {
 		r.schedule(func() {
 			if ctx.Err() == nil {
@@ -182,7 +186,8 @@ func (r *Runner) watch(ctx context.Context, process *host.Process, class string,
 	for {
 		resolved, err := r.rt.cfg.Providers.Resolve(config)
 		if err == nil {
-			err = resolved.HideInError(process.Watch(ctx, class, resolved.Values, handleChange))
+			r.logFilter.Add(resolved, class.Config)
+			err = resolved.HideInError(process.Watch(ctx, class.Name, resolved.Values, handleChange))
 		}
 		if err == nil || ctx.Err() != nil {
 			return

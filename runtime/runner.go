@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // Callbacks are how a runner reports to its caller. They must not block.
@@ -24,6 +25,7 @@ type Runner struct {
 	name      string // of the connector
 	callbacks Callbacks
 	log       *slog.Logger
+	logFilter *providers.LogFilter // of log; it must get every configuration before the plugin does
 
 	ctx    context.Context // ends when Close is called
 	cancel context.CancelFunc
@@ -53,13 +55,15 @@ func (r *Runtime) NewRunner(connector string, callbacks Callbacks) *Runner {
 
 func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 	ctx, cancel := context.WithCancel(context.Background())
-	log := r.connectorLog(connector)
+	logFilter := &providers.LogFilter{}
+	log := logFilter.Logger(r.connectorLog(connector))
 
 	return &Runner{
 		rt:             r,
 		name:           connector,
 		callbacks:      callbacks,
 		log:            log,
+		logFilter:      logFilter,
 		ctx:            ctx,
 		cancel:         cancel,
 		done:           make(chan struct{}),

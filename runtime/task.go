@@ -149,6 +149,8 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		return fmt.Errorf("starting the task: %w", err)
 	}
 	defer func() { err = connectorConfig.HideInError(taskConfig.HideInError(err)) }()
+	r.logFilter.Add(connectorConfig, t.class.Config)
+	r.logFilter.Add(taskConfig, t.class.Config)
 
 	log := r.log.With("task", t.id)
 	builder := taskBuilder{

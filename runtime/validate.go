@@ -94,7 +94,7 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, resolved.HideInError(err)
 	}
 	if resolveErr == nil { // the plugin needs every value
-		if err := r.validateWithPlugin(ctx, v, resolved.Values); err != nil {
+		if err := r.validateWithPlugin(ctx, v, resolved); err != nil {
 			return nil, resolved.HideInError(err)
 		}
 	}
@@ -175,8 +175,12 @@ func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
 }
 
 // validateWithPlugin starts the plugin and lets it check the configuration.
-func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, cfg map[string]string) error {
-	process, err := r.plugins.Start(ctx, v.Class, r.connectorLog(cfg["name"]).With("plugin", v.Class.Name))
+func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
+	cfg := resolved.Values
+	var filter providers.LogFilter
+	filter.Add(resolved, v.Class.Config)
+
+	process, err := r.plugins.Start(ctx, v.Class, filter.Logger(r.connectorLog(cfg["name"])).With("plugin", v.Class.Name))
 	if err != nil {
 		return err
 	}
