@@ -32,6 +32,8 @@ type Config struct {
 	Log       *slog.Logger
 	Metrics   prometheus.Gatherer
 	Levels    *logging.Levels // the levels of the process's loggers, which users can read and change
+	Logs      *logging.Ring   // the recent lines about connectors
+	WorkerID  string          // of this worker, as in states
 
 	// SeparateAdmin serves /admin on AdminListeners instead of Listeners. Without any, /admin is not served.
 	SeparateAdmin  bool
@@ -169,6 +171,8 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	connector.POST("/tasks/:task/restart", owner(s.restartTask))
 	connector.POST("/tasks", respond(fromWorker(s.worker.PutTasks)))
 	connector.PUT("/fence", respond(fromWorker(s.worker.FenceTasks)))
+
+	root.GET("/api/v1/logs", respond(s.getLogs))
 
 	root.GET("/connector-plugins", respond(s.listPlugins))
 	root.GET("/connector-plugins/:class/config", respond(s.getPluginConfig))

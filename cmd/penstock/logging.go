@@ -24,9 +24,9 @@ var loggerNames = []string{
 	"worker.topics",
 }
 
-// newLogger returns a logger that writes to stderr. With the levels, which it also returns, the level of this logger and
-// of each of its descendants can be changed while the process runs.
-func newLogger(level, format string) (*slog.Logger, *logging.Levels, error) {
+// newLogger returns a logger that writes to stderr and to a ring. With the levels, which it also returns, the level of
+// this logger and of each of its descendants can be changed while the process runs.
+func newLogger(level, format string, ring *logging.Ring) (*slog.Logger, *logging.Levels, error) {
 	rootLevel, ok := logging.ParseLevel(level)
 	if !ok {
 		return nil, nil, fmt.Errorf("log.level %q must be trace, debug, info, warn, error or off", level)
@@ -34,13 +34,16 @@ func newLogger(level, format string) (*slog.Logger, *logging.Levels, error) {
 	levels := logging.New(rootLevel, loggerNames...)
 
 	options := &slog.HandlerOptions{Level: logging.Trace, ReplaceAttr: nameLevel}
+	var stderr slog.Handler
 	switch strings.ToLower(format) {
 	case "text":
-		return slog.New(levels.Handler(slog.NewTextHandler(os.Stderr, options))), levels, nil
+		stderr = slog.NewTextHandler(os.Stderr, options)
 	case "json":
-		return slog.New(levels.Handler(slog.NewJSONHandler(os.Stderr, options))), levels, nil
+		stderr = slog.NewJSONHandler(os.Stderr, options)
+	default:
+		return nil, nil, fmt.Errorf("log.format %q must be text or json", format)
 	}
-	return nil, nil, fmt.Errorf("log.format %q must be text or json", format)
+	return slog.New(levels.Handler(slog.NewMultiHandler(stderr, ring.Handler()))), levels, nil
 }
 
 // nameLevel replaces the level of a line by its name in Java's loggers, since slog has no name for TRACE.

@@ -27,6 +27,7 @@ type node struct {
 
 	log     *slog.Logger
 	levels  *logging.Levels
+	logRing *logging.Ring
 	metrics *prometheus.Registry
 
 	broker *broker.Broker // nil: the node runs none
@@ -45,7 +46,8 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	}
 	defer func() { err = resolved.HideInError(err) }() // removes secrets from the error's text
 
-	log, levels, err := newLogger(s.get("log.level", "info"), s.get("log.format", "text"))
+	logRing := &logging.Ring{}
+	log, levels, err := newLogger(s.get("log.level", "info"), s.get("log.format", "text"), logRing)
 	if err != nil {
 		return err
 	}
@@ -60,7 +62,13 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		return err
 	}
 
-	n := &node{settings: s, log: log, levels: levels, metrics: prometheus.NewRegistry()}
+	n := &node{
+		settings: s,
+		log:      log,
+		levels:   levels,
+		logRing:  logRing,
+		metrics:  prometheus.NewRegistry(),
+	}
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", defaultShutdownTimeout)); err != nil {
 		return fmt.Errorf("shutdown.timeout: %w", err)
@@ -150,6 +158,7 @@ func (n *node) runMonitor(ctx context.Context) error {
 
 // runWorker runs a worker with its REST interface until ctx ends.
 func (n *node) runWorker(ctx context.Context) error {
+	n.restConfig.WorkerID = advertisedAddress(n.settings.values, n.restConfig.Listeners[0].Addr())
 	w, err := n.newWorker()
 	if err != nil {
 		return err
@@ -193,7 +202,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		properties["plugin.path"] = defaultPluginPath()
 	}
 	options := worker.Options{
-		WorkerID:          advertisedAddress(properties, n.restConfig.Listeners[0].Addr()),
+		WorkerID:          n.restConfig.WorkerID,
 		Version:           version,
 		Commit:            commit(),
 		Log:               n.log,

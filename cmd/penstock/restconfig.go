@@ -9,13 +9,14 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// readRESTConfig sets n.restConfig, except for the listeners and the schema registry.
+// readRESTConfig sets n.restConfig, except for the listeners, the worker's id and the schema registry.
 func (n *node) readRESTConfig() (err error) {
 	values := n.settings.values
 	n.restConfig = rest.Config{
 		Log:     n.log.With("logger", "rest"),
 		Metrics: n.metrics,
 		Levels:  n.levels,
+		Logs:    n.logRing,
 		CrossOrigin: rest.CrossOrigin{
 			Origins: kafka.SplitList(values["access.control.allow.origin"]),
 			Methods: kafka.SplitList(strings.ToUpper(values["access.control.allow.methods"])),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/worker"
 )
 
@@ -112,10 +113,10 @@ func TestUnknownKeysAreReportedWithTheNearestKnownOne(t *testing.T) {
 }
 
 func TestWrongLogSettingsAreNamed(t *testing.T) {
-	if _, _, err := newLogger("loud", "text"); err == nil || !strings.Contains(err.Error(), "log.level") {
+	if _, _, err := newLogger("loud", "text", &logging.Ring{}); err == nil || !strings.Contains(err.Error(), "log.level") {
 		t.Error(err)
 	}
-	if _, _, err := newLogger("info", "xml"); err == nil || !strings.Contains(err.Error(), "log.format") {
+	if _, _, err := newLogger("info", "xml", &logging.Ring{}); err == nil || !strings.Contains(err.Error(), "log.format") {
 		t.Error(err)
 	}
 }
@@ -149,7 +150,7 @@ func TestYAMLValuesStayAsTheyWereWritten(t *testing.T) {
 }
 
 func TestTheLoggerOfTheSchemaRegistryExists(t *testing.T) {
-	if _, levels, err := newLogger("info", "text"); err != nil || !levels.Exists("schemas") {
+	if _, levels, err := newLogger("info", "text", &logging.Ring{}); err != nil || !levels.Exists("schemas") {
 		t.Errorf("there is no logger schemas; error: %v", err)
 	}
 }

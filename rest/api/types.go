@@ -114,7 +114,7 @@ type PluginInfo struct {
 type CreateRequest struct {
 	Name         string  `json:"name"`
 	Config       Config  `json:"config"`
-	InitialState *string `json:"initial_state"`
+	InitialState *string `json:"initial_state,omitempty"`
 }
 
 // UnmarshalJSON decodes a request. As in Kafka Connect, the name may be a number or a boolean.

@@ -6,5 +6,8 @@
 // connector's logger is "connector." followed by its name. A logger without a level of its own has the level
 // of its nearest ancestor that has one.
 //
-// The levels are forgotten when the process ends.
+// A Ring keeps the recent lines that have the attribute "connector", for GET /api/v1/logs. Package runtime has removed
+// the secrets from them before.
+//
+// Levels and lines are forgotten when the process ends.
 package logging
