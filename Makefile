@@ -60,6 +60,7 @@ clients: ## only the suites of other clients and tools on the broker, with more 
 
 oracle: deps ## compare the rules of the schema registry with those of Apicurio's, which is downloaded at first; run the slow MySQL cases, and 300 scripts beside Debezium
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestTheDocumentedBackup' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint

@@ -39,7 +39,6 @@ func rootCommand() *cobra.Command {
 		nodeCommand("server", "Run broker, worker and REST interface in one process", serverParts),
 		nodeCommand("broker", "Run the broker alone", brokerParts),
 		nodeCommand("worker", "Run a worker that uses a Kafka cluster or a penstock broker", workerParts),
-		topicCommand(),
 		logCommand(),
 		&cobra.Command{
 			Use:   "version",

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 )
 
 func TestOneCallReloadsAMySQLTable(t *testing.T) {
@@ -31,9 +30,8 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 		t.Errorf("the missing topic or the activity is in the log:\n%s", log)
 	}
 
-	signal := api.Signal{Type: "execute-snapshot", Data: api.SignalData{Tables: []string{"again.t"}}}
-	if info, err := s.Client().Signal(t.Context(), "shop", signal); err != nil || info.ID == "" {
-		t.Fatalf("got the id %q and %v", info.ID, err)
+	if id := newShell(t, s.REST, s.Broker).expect(0, "connector snapshot shop again.t -o name"); id == "-\n" {
+		t.Fatal("the signal has no id")
 	}
 
 	for _, record := range newTap(t, s, "shop.again.t").count(t, 10*time.Second, 4)[2:] {

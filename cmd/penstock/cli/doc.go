@@ -8,6 +8,6 @@
 //
 //	I1  Results go to stdout. Progress, warnings and questions go to stderr.
 //	I2  Text from a server cannot control the terminal.
-//	I3  No secret of a configuration is printed, unless the user asks for it.
+//	I3  Configurations, differences and results of validation are printed without secrets, unless the user asks.
 //	I4  The credentials of a context go only to its own addresses, unless the user names both the context and an address.
 package cli

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -100,6 +101,12 @@ func exitCodeOf(err error) exitCode {
 		return exitUnreachable
 	}
 	return exitFailed
+}
+
+// isWorkerAway reports whether a call got no answer, or the answer that the worker is starting.
+func isWorkerAway(err error) bool {
+	_, hasNoAnswer := errors.AsType[*url.Error](err)
+	return hasNoAnswer || exitCodeOf(err) == exitUnreachable
 }
 
 func exitCodeOfStatus(status int) exitCode {

@@ -1,20 +1,31 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"net"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"time"
+
+	"github.com/penstockio/penstock/internal/wait"
 )
 
-const dialTimeout = 10 * time.Second
+const (
+	dialTimeout  = 10 * time.Second
+	maxErrorSize = 1 << 20
+)
 
-// newHTTPClient returns the client for calls to the worker of a target.
-func newHTTPClient(t target, timeout time.Duration) (*http.Client, error) {
+// rebalanceMessage matches the errors with which Kafka Connect turns down a call that it has not begun.
+var rebalanceMessage = regexp.MustCompile(
+	`"message":"(Cannot complete request (momentarily|because of a conflicting)|Request cannot be completed because a rebalance)`)
+
+func newWorkerTransport(t target) (*workerTransport, error) {
 	transport := &workerTransport{
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialWorker},
 		user:      t.User,
@@ -31,12 +42,7 @@ func newHTTPClient(t target, timeout time.Duration) (*http.Client, error) {
 			return nil, err
 		}
 	}
-
-	return &http.Client{
-		Transport:     transport,
-		Timeout:       timeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // I4
-	}, nil
+	return transport, nil
 }
 
 func dialWorker(ctx context.Context, network, address string) (net.Conn, error) {
@@ -77,16 +83,40 @@ func readAuthorities(file string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: authorities}, nil
 }
 
-// workerTransport adds credentials to requests.
+// workerTransport adds credentials to requests, and repeats those that a worker turns down during a rebalance.
 type workerTransport struct {
 	*http.Transport
 	user, password string
 }
 
 func (t *workerTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	for {
+		response, err := t.attempt(request)
+		if err != nil || response.StatusCode < http.StatusBadRequest {
+			return response, err
+		}
+
+		body, err := io.ReadAll(io.LimitReader(response.Body, maxErrorSize))
+		_ = response.Body.Close()
+		if err != nil {
+			return nil, err
+		}
+		if !rebalanceMessage.Match(body) || !wait.Sleep(request.Context(), awaitInterval) {
+			response.Body = io.NopCloser(bytes.NewReader(body))
+			return response, nil
+		}
+	}
+}
+
+func (t *workerTransport) attempt(request *http.Request) (_ *http.Response, err error) {
+	request = request.Clone(request.Context())
 	if t.user != "" {
-		request = request.Clone(request.Context())
 		request.SetBasicAuth(t.user, t.password)
+	}
+	if request.GetBody != nil {
+		if request.Body, err = request.GetBody(); err != nil {
+			return nil, err
+		}
 	}
 	return t.Transport.RoundTrip(request)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -64,7 +65,7 @@ func (t *table) String() string {
 	return text.String() + t.footer
 }
 
-// names returns the first column. A name that several rows in a row have is there once.
+// names returns the first column. A name that neighbouring rows share is there once.
 func (t *table) names() string {
 	var names []string
 	for _, row := range t.rows {
@@ -86,6 +87,27 @@ func (s *session) print(value any, t *table) error {
 		return s.printText(t.names())
 	}
 	return s.printText(t.String())
+}
+
+// printItem prints one of many results that follow each other: as a line of JSON or text, or as a YAML document.
+func (s *session) printItem(value any, text string) error {
+	switch s.format {
+	case jsonFormat:
+		return newJSONEncoder(s.stdout).Encode(value)
+	case yamlFormat:
+		s.beginDocument()
+		return writeYAML(s.stdout, value)
+	case nameFormat:
+		return usageErrorf("there are no names to print: leave out --output name")
+	}
+	return s.printText(oneLine(text) + "\n")
+}
+
+// beginDocument separates a result from the one before, if the format needs that.
+func (s *session) beginDocument() {
+	if s.format == yamlFormat {
+		fmt.Fprintln(s.stdout, "---")
+	}
 }
 
 func (s *session) printText(text string) error {
@@ -129,9 +151,15 @@ func writeYAML(out io.Writer, value any) error {
 	return cmp.Or(encoder.Encode(&document), encoder.Close())
 }
 
+// needsQuotes matches text of several lines, whose white space the encoder may change, and what YAML 1.1 takes for a
+// boolean or a time.
+var needsQuotes = regexp.MustCompile(`\n|^(?i:y|n|yes|no|on|off|[\d:]+)$`)
+
 // clearStyle removes the braces and quotes that a node has from JSON. The encoder adds those that are needed.
 func clearStyle(node *yaml.Node) {
-	node.Style = 0
+	if !needsQuotes.MatchString(node.Value) {
+		node.Style = 0
+	}
 	for _, child := range node.Content {
 		clearStyle(child)
 	}
@@ -155,7 +183,9 @@ func (w terminalWriter) Write(text []byte) (int, error) {
 
 // printable escapes what could control a terminal (I2). It does so as JSON does, so JSON keeps its meaning.
 func printable(text string) string {
-	isUnsafe := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' || r == unicode.ReplacementChar }
+	isUnsafe := func(r rune) bool {
+		return unicode.IsControl(r) && r != '\n' && r != '\t' || r == unicode.ReplacementChar
+	}
 	if !strings.ContainsFunc(text, isUnsafe) {
 		return text
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -22,9 +24,13 @@ const defaultTimeout = 100 * time.Second
 
 // Commands returns the commands of this package, to be added to the root command.
 func Commands() []*cobra.Command {
-	s := &session{format: tableFormat}
+	s := &session{format: tableFormat, passwordKeys: map[string][]string{}}
 	return []*cobra.Command{
+		s.connectorCommand(),
 		s.pluginCommand(),
+		s.topicCommand(),
+		s.groupCommand(),
+		s.doctorCommand(),
 		s.contextCommand(),
 	}
 }
@@ -43,6 +49,10 @@ type session struct {
 	stdout, stderr io.Writer
 	target         target
 	worker         *api.Client
+	transport      *workerTransport // of worker
+	brokers        brokers          // only in commands made by withBrokers
+
+	passwordKeys map[string][]string // by connector class, as far as the worker was asked
 }
 
 // action does the work of a command. ctx ends when the user interrupts it.
@@ -69,6 +79,9 @@ func (s *session) local(command *cobra.Command, run action) *cobra.Command {
 	_ = command.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 
 	command.RunE = func(command *cobra.Command, args []string) error {
+		if slices.Contains(args, "") { // as from a script with an unset variable
+			return usageErrorf("an argument is empty")
+		}
 		ctx, stop := signal.NotifyContext(command.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 
@@ -107,9 +120,15 @@ func (s *session) chooseServers() (err error) {
 		return err
 	}
 
-	client, err := newHTTPClient(s.target, s.timeout)
-	s.worker = &api.Client{Base: s.target.URL, HTTP: client}
-	return err
+	if s.transport, err = newWorkerTransport(s.target); err != nil {
+		return err
+	}
+	s.worker = &api.Client{Base: s.target.URL, HTTP: &http.Client{
+		Transport:     s.transport,
+		Timeout:       s.timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // I4
+	}}
+	return nil
 }
 
 // requirePenstock returns an error if the worker is one of Kafka Connect. feature is what the user has asked for.

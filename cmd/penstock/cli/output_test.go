@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"bufio"
@@ -19,5 +19,14 @@ func TestPrintedRecordsCannotControlTheTerminal(t *testing.T) {
 	}
 	if want := `"key":"Größe \u007f\u009b31m","value":"a\ufffdb"}`; !strings.Contains(out.String(), want) {
 		t.Errorf("got %s, want %s", out.String(), want)
+	}
+}
+
+func TestACellStaysOnItsLineAndCannotControlTheTerminal(t *testing.T) {
+	table := newTable("NAME", "STATE")
+	table.add("a\x1b[2J\nb", "")
+
+	if got, want := table.String(), `a\u001b[2J\nb   -`+"\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want it to end with %q", got, want)
 	}
 }

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+// brokers is a connection to the brokers of a target.
+type brokers struct {
+	*kadm.Client
+	clients *kafka.Clients
+}
+
+func (s *session) addBrokerFlags(command *cobra.Command) {
+	command.Flags().StringVar(&s.given.Brokers, "bootstrap-servers", "",
+		"some brokers, host:port, comma separated (default: the context's, or "+defaultBrokers+")")
+}
+
+// withBrokers makes run the action of a command that uses s.brokers.
+func (s *session) withBrokers(command *cobra.Command, run action) *cobra.Command {
+	s.addBrokerFlags(command)
+	return s.remote(command, func(ctx context.Context, args []string) error {
+		if err := s.connectToBrokers(ctx); err != nil {
+			return err
+		}
+		defer s.brokers.Close()
+		return run(ctx, args)
+	})
+}
+
+// completeFromBrokers is like complete, for a function that uses s.brokers.
+func (s *session) completeFromBrokers(list lister) cobra.CompletionFunc {
+	return s.completeRemote(func(ctx context.Context) ([]string, error) {
+		if err := s.connectToBrokers(ctx); err != nil {
+			return nil, err
+		}
+		defer s.brokers.Close()
+		return list(ctx)
+	})
+}
+
+// connectToBrokers sets s.brokers, which the caller has to close.
+func (s *session) connectToBrokers(ctx context.Context) error {
+	if s.target.Brokers == "" {
+		return usageErrorf("the brokers of %s are not known: give --bootstrap-servers, here or in the context", s.target.URL)
+	}
+	settings, err := readKafkaConfig(s.target.KafkaConfig)
+	if err != nil {
+		return usageErrorf("reading the context's --kafka-config: %w", err)
+	}
+
+	cfg := kafka.Config{Bootstrap: kafka.SplitList(s.target.Brokers), ClientID: "penstock", Props: settings}
+	clients, err := kafka.New(cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return usageErrorf("%w", err)
+	}
+	client, err := clients.Raw("cli", kgo.RetryTimeout(s.timeout))
+	if err != nil {
+		return err
+	}
+
+	// Other requests would be repeated until the timeout if no broker is there.
+	ctx, cancel := context.WithTimeout(ctx, min(s.timeout, dialTimeout))
+	defer cancel()
+	if err := client.Ping(ctx); err != nil {
+		client.Close()
+		if exitCodeOf(err) == exitRefused {
+			return fmt.Errorf("logging in at %s: %w", s.target.Brokers, err)
+		}
+		return exitErrorf(exitUnreachable, "no broker answers at %s: %w: start it, or name another one with "+
+			"--bootstrap-servers or --context", s.target.Brokers, err)
+	}
+
+	s.brokers = brokers{kadm.NewClient(client), clients}
+	return nil
+}
+
+func readKafkaConfig(path string) (map[string]string, error) {
+	if path == "" {
+		return nil, nil
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return providers.ParseProperties(string(content))
+}
+
+// topic returns the partitions of a topic, or an error if it does not exist.
+func (b brokers) topic(ctx context.Context, name string) (kadm.TopicDetail, error) {
+	topics, err := b.ListTopicsWithInternal(ctx, name)
+	if err = cmp.Or(err, topics.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return kadm.TopicDetail{}, exitErrorf(exitNotFound, "there is no topic %s: see penstock topic list", name)
+	}
+	if err != nil {
+		return kadm.TopicDetail{}, fmt.Errorf("asking for topic %s: %w", name, err)
+	}
+	return topics[name], nil
+}
+
+// topicConfig returns all settings of a topic, including the defaults.
+func (b brokers) topicConfig(ctx context.Context, name string) (map[string]string, error) {
+	resources, err := b.DescribeTopicConfigs(ctx, name)
+	config := map[string]string{}
+	for _, resource := range resources {
+		err = cmp.Or(err, resource.Err)
+		for _, setting := range resource.Configs {
+			config[setting.Key] = setting.MaybeValue()
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the settings of topic %s: %w", name, err)
+	}
+	return config, nil
+}
+
+// offsetRanges returns where the partitions of topics start and end.
+func (b brokers) offsetRanges(ctx context.Context, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
+	if starts, err = b.ListStartOffsets(ctx, topics...); err == nil {
+		ends, err = b.ListEndOffsets(ctx, topics...)
+	}
+	if err := cmp.Or(err, starts.Error(), ends.Error()); err != nil {
+		return nil, nil, fmt.Errorf("listing the offsets of %s: %w", strings.Join(topics, ", "), err)
+	}
+	return starts, ends, nil
+}
+
+// explained replaces the general text of a Kafka error by the broker's own message, if there is one.
+func explained(err error, message string) error {
+	if err == nil || message == "" {
+		return err
+	}
+	return &exitError{code: exitCodeOf(err), cause: errors.New(message)}
+}

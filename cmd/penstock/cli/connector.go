@@ -1,0 +1,237 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (s *session) connectorCommand() *cobra.Command {
+	return parentCommand("connector", "Create, change and watch connectors",
+		s.remote(&cobra.Command{Use: "list", Short: "List the connectors", Args: cobra.NoArgs}, s.listConnectors),
+		s.getCommand(),
+		s.createCommand(),
+		s.applyCommand(),
+		s.diffCommand(),
+		s.validateCommand(),
+		s.deleteConnectorCommand(),
+		s.targetStateCommand("pause", "Pause connectors; their tasks stay open", api.Paused),
+		s.targetStateCommand("resume", "Resume paused or stopped connectors", api.Running),
+		s.targetStateCommand("stop", "Stop connectors; their tasks end", api.Stopped),
+		s.restartCommand(),
+		s.statusCommand(),
+		s.logsCommand(),
+		s.offsetsCommand(),
+		s.snapshotCommand(),
+	)
+}
+
+// commandForConnectors returns a command whose arguments begin with the names of connectors.
+func (s *session) commandForConnectors(use, short string, args cobra.PositionalArgs) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: args, ValidArgsFunction: s.completeConnectors()}
+}
+
+// namesOrAll returns the names, or those of all connectors if there are none.
+func (s *session) namesOrAll(ctx context.Context, names []string) ([]string, error) {
+	if len(names) > 0 {
+		return names, nil
+	}
+	names, err := s.worker.Connectors(ctx)
+	slices.Sort(names)
+	return names, err
+}
+
+// listedConnector is a connector in the result of `connector list`.
+type listedConnector struct {
+	Name         string    `json:"name"`
+	Type         string    `json:"type"`
+	Class        string    `json:"class"`
+	State        api.State `json:"state"`
+	Tasks        int       `json:"tasks"`
+	RunningTasks int       `json:"running_tasks"`
+	Problem      string    `json:"problem,omitempty"`
+}
+
+func (s *session) listConnectors(ctx context.Context, _ []string) error {
+	names, err := s.namesOrAll(ctx, nil)
+	if err != nil {
+		return err
+	}
+	expanded, err := s.worker.ExpandedConnectors(ctx)
+	if err != nil {
+		return err
+	}
+
+	connectors := []listedConnector{}
+	t := newTable("NAME", "TYPE", "CLASS", "STATE", "TASKS", "PROBLEM")
+	for _, name := range names {
+		info := cmp.Or(expanded[name].Info, &api.ConnectorInfo{})
+		status := *cmp.Or(expanded[name].Status, new(unassignedStatus(name)))
+		c := listedConnector{
+			Name:         name,
+			Type:         info.Type,
+			Class:        info.Config[classKey],
+			State:        status.Connector.State,
+			Tasks:        len(status.Tasks),
+			RunningTasks: countTasks(status, api.Running),
+			Problem:      problemOf(status),
+		}
+		connectors = append(connectors, c)
+
+		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]
+		t.add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), summary(c.Problem))
+	}
+	return s.print(connectors, t)
+}
+
+func (s *session) getCommand() *cobra.Command {
+	command := s.commandForConnectors("get [CONNECTOR...]", "Print configurations; without a name, all", cobra.ArbitraryArgs)
+	command.Example = "  penstock connector get orders\n  penstock connector get --show-secrets -o yaml > connectors.yaml"
+	showsSecrets := command.Flags().Bool("show-secrets", false, "print passwords as they are stored")
+
+	return s.remote(command, func(ctx context.Context, args []string) error {
+		names, err := s.namesOrAll(ctx, args)
+		if err != nil {
+			return err
+		}
+
+		definitions := []definition{}
+		t := newTable("NAME", "KEY", "VALUE")
+		for _, name := range names {
+			info, err := s.worker.Connector(ctx, name)
+			if err != nil {
+				return err
+			}
+			d := definition{Name: name, Config: info.Config}
+			if !*showsSecrets {
+				d.Config = s.findSecrets(ctx, d).hideInConfig(d.Config)
+			}
+
+			definitions = append(definitions, definition{Name: name, Config: escapeEnvironment(d.Config)})
+			for _, key := range slices.Sorted(maps.Keys(d.Config)) {
+				t.add(name, key, d.Config[key])
+			}
+		}
+		return s.print(oneOrList(args, definitions), t)
+	})
+}
+
+// oneOrList returns the result alone if the user has named exactly one thing, and otherwise the list.
+func oneOrList[T any](args []string, results []T) any {
+	if len(args) == 1 {
+		return results[0]
+	}
+	return results
+}
+
+// changeEach calls change for each name, also after a failure, and prints the result for those that succeeded.
+func (s *session) changeEach(names []string, result string, change func(name string) error) error {
+	var outcomes []outcome
+	var errs []error
+	for _, name := range names {
+		if err := change(name); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
+		} else {
+			outcomes = append(outcomes, outcome{name, result})
+		}
+	}
+
+	if len(outcomes) > 0 {
+		errs = append(errs, s.printOutcomes(outcomes...))
+	}
+	return errors.Join(errs...)
+}
+
+func (s *session) deleteConnectorCommand() *cobra.Command {
+	command := s.commandForConnectors("delete CONNECTOR...", "Delete connectors; their offsets stay", cobra.MinimumNArgs(1))
+	s.addYesFlag(command)
+
+	return s.remote(command, func(ctx context.Context, names []string) error {
+		if err := s.confirm(ctx, "delete "+strings.Join(names, ", ")+" at "+s.worker.Base); err != nil {
+			return err
+		}
+		return s.changeEach(names, "deleted", func(name string) error { return s.worker.Delete(ctx, name) })
+	})
+}
+
+func (s *session) targetStateCommand(verb, short string, state api.State) *cobra.Command {
+	command := s.commandForConnectors(verb+" CONNECTOR...", short, cobra.MinimumNArgs(1))
+	limit := addWaitFlag(command)
+
+	return s.remote(command, func(ctx context.Context, names []string) error {
+		err := s.changeEach(names, verb+" requested", func(name string) error {
+			return s.worker.Do(ctx, http.MethodPut, name, "/"+verb)
+		})
+		if err != nil {
+			return err
+		}
+		return s.await(ctx, names, goal{state: state}, *limit)
+	})
+}
+
+func (s *session) restartCommand() *cobra.Command {
+	command := s.commandForConnectors("restart CONNECTOR...", "Restart connectors and their tasks", cobra.MinimumNArgs(1))
+	onlyFailed := command.Flags().Bool("only-failed", false, "restart only what has failed")
+	task := command.Flags().Uint16("task", 0, "restart only the task with this `number`")
+	command.MarkFlagsMutuallyExclusive("only-failed", "task")
+	limit := addWaitFlag(command)
+
+	return s.remote(command, func(ctx context.Context, names []string) error {
+		err := s.changeEach(names, "restart requested", func(name string) error {
+			switch {
+			case command.Flags().Changed("task"):
+				return s.worker.RestartTask(ctx, api.TaskID{Connector: name, Task: int(*task)})
+			case *onlyFailed:
+				return s.worker.RestartFailed(ctx, name)
+			}
+			return s.worker.Restart(ctx, name)
+		})
+		if err != nil {
+			return err
+		}
+		return s.await(ctx, names, healthyAgain, *limit)
+	})
+}
+
+func (s *session) snapshotCommand() *cobra.Command {
+	command := s.commandForConnectors("snapshot CONNECTOR TABLE...", "Have a source load tables again", cobra.MinimumNArgs(2))
+	command.Example = "  penstock connector snapshot shop shop.orders --where 'id > 1000'"
+	condition := command.Flags().String("where", "", "load only the rows that meet this SQL condition")
+	isBlocking := command.Flags().Bool("blocking", false, "read no changes while the tables are loaded")
+	cancels := command.Flags().Bool("cancel", false, "stop loading the tables")
+	command.MarkFlagsMutuallyExclusive("cancel", "where")
+	command.MarkFlagsMutuallyExclusive("cancel", "blocking")
+
+	return s.remote(command, func(ctx context.Context, args []string) error {
+		if err := s.requirePenstock(ctx, "connector snapshot"); err != nil {
+			return err
+		}
+
+		name := args[0]
+		signal := api.Signal{Type: "execute-snapshot", Data: api.SignalData{Tables: args[1:], Condition: *condition}}
+		if *isBlocking {
+			signal.Data.Type = "blocking"
+		}
+		if *cancels {
+			signal.Type = "stop-snapshot"
+		}
+		info, err := s.worker.Signal(ctx, name, signal)
+		if err != nil {
+			return err
+		}
+
+		s.notef("The signal is stored. To see its progress, or why it fails: penstock connector status %s --watch", name)
+		t := newTable("SIGNAL", "TYPE")
+		t.add(info.ID, signal.Type)
+		return s.print(info, t)
+	})
+}

@@ -1,0 +1,237 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+const (
+	nameKey  = "name"
+	classKey = "connector.class"
+)
+
+// definition is a connector as a file describes it.
+type definition struct {
+	Name   string     `json:"name"`
+	Config api.Config `json:"config"`
+
+	initialState    string
+	fromEnvironment map[string][]string // by key, the values that have replaced ${ENV:…}
+}
+
+// parseDefinitions returns the connectors in a file, of which there must be at least one. Its errors contain no values.
+func parseDefinitions(path string, content []byte) (definitions []definition, err error) {
+	content = bytes.TrimPrefix(content, []byte("\ufeff"))
+	switch extension := strings.ToLower(filepath.Ext(path)); {
+	case extension == ".properties":
+		definitions = make([]definition, 1)
+		definitions[0].Config, err = providers.ParseProperties(string(content))
+	case extension == ".json" || json.Valid(content):
+		definitions, err = parseJSON(content)
+	default:
+		definitions, err = parseYAML(content)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(definitions) == 0 {
+		return nil, errors.New("it describes no connector")
+	}
+
+	for i := range definitions {
+		if err := definitions[i].complete(); err != nil {
+			return nil, err
+		}
+	}
+	return definitions, nil
+}
+
+// parseJSON parses JSON as YAML. It encodes it again first, since the YAML parser does not know all of JSON's escapes.
+func parseJSON(content []byte) ([]definition, error) {
+	var value any
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(content, &value)); ok {
+		return nil, fmt.Errorf("line %d: %w", 1+bytes.Count(content[:syntax.Offset], []byte("\n")), syntax)
+	}
+
+	decoder := json.NewDecoder(bytes.NewReader(content))
+	decoder.UseNumber()
+	if err := decoder.Decode(&value); err != nil {
+		return nil, err
+	}
+	var encoded bytes.Buffer
+	if err := newJSONEncoder(&encoded).Encode(value); err != nil {
+		return nil, err
+	}
+	return parseYAML(encoded.Bytes())
+}
+
+// parseYAML parses documents that each hold a connector, or a list of them.
+func parseYAML(content []byte) (definitions []definition, err error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	for {
+		var document yaml.Node
+		switch err := decoder.Decode(&document); {
+		case err == io.EOF:
+			return definitions, nil
+		case err != nil && strings.Contains(err.Error(), "unknown anchor"): // the error would repeat the value
+			return nil, errors.New("a value begins with * and names no anchor: put it in quotes")
+		case err != nil:
+			return nil, err
+		}
+
+		nodes := document.Content
+		if root := nodes[0]; root.Kind == yaml.SequenceNode || root.Tag == "!!null" {
+			nodes = root.Content
+		}
+		for _, node := range nodes {
+			d, err := decodeDefinition(node)
+			if err != nil {
+				return nil, err
+			}
+			definitions = append(definitions, d)
+		}
+	}
+}
+
+// decodeDefinition decodes the body of POST /connectors, the answer to GET /connectors/{name}, or a bare configuration.
+func decodeDefinition(node *yaml.Node) (d definition, err error) {
+	members, err := decodeMembers(node)
+	if err != nil {
+		return d, err
+	}
+	if _, hasConfig := members["config"]; !hasConfig {
+		d.Config, err = decodeConfig(node)
+		return d, err
+	}
+
+	for name, member := range members {
+		switch name {
+		case "config":
+			d.Config, err = decodeConfig(&member)
+		case nameKey:
+			d.Name, err = decodeText(name, &member)
+		case "initial_state":
+			d.initialState, err = decodeText(name, &member)
+		case "tasks", "type":
+		default:
+			err = fmt.Errorf(`%q is not allowed beside "config": move it in there`, name)
+		}
+		if err != nil {
+			return d, err
+		}
+	}
+	return d, nil
+}
+
+func decodeMembers(node *yaml.Node) (members map[string]yaml.Node, err error) {
+	if cmp.Or(node.Alias, node).Kind != yaml.MappingNode {
+		return nil, errors.New(`a connector must look like {"name": "…", "config": {"connector.class": "…"}}`)
+	}
+	err = node.Decode(&members)
+	return members, err
+}
+
+func decodeConfig(node *yaml.Node) (api.Config, error) {
+	members, err := decodeMembers(node)
+	if err != nil {
+		return nil, err
+	}
+
+	config := api.Config{}
+	for key, member := range members {
+		if member.ShortTag() == "!!null" {
+			continue
+		}
+		if config[key], err = decodeText(key, &member); err != nil {
+			return nil, err
+		}
+	}
+	return config, nil
+}
+
+// decodeText returns a value as it is written, so that 1.10 and 007 stay what they are.
+func decodeText(key string, node *yaml.Node) (string, error) {
+	node = cmp.Or(node.Alias, node)
+	if node.Kind != yaml.ScalarNode || !strings.HasPrefix(node.ShortTag(), "!!") {
+		return "", fmt.Errorf("the value of %s must be a string, number or boolean: put it in quotes", key)
+	}
+	if node.ShortTag() == "!!null" {
+		return "", nil
+	}
+	return node.Value, nil
+}
+
+// complete checks a definition, and gives it the configuration that a worker would store.
+func (d *definition) complete() (err error) {
+	if inner := d.Config[nameKey]; inner != "" && d.Name != "" && inner != d.Name {
+		return fmt.Errorf("connector %s has the name %s in its configuration: remove one of them", d.Name, inner)
+	}
+	d.Config[nameKey] = cmp.Or(d.Name, d.Config[nameKey])
+
+	d.fromEnvironment = map[string][]string{}
+	for key, value := range d.Config {
+		if value == connectapi.Hidden {
+			return fmt.Errorf("%s is %s: write its value, or export the connector with --show-secrets", key, value)
+		}
+		if d.Config[key], d.fromEnvironment[key], err = expandEnvironment(value); err != nil {
+			return fmt.Errorf("%s: %w", key, err)
+		}
+	}
+	delete(d.fromEnvironment, nameKey) // names are printed
+
+	d.Name = strings.TrimSpace(d.Config[nameKey])
+	d.Config[nameKey] = d.Name
+	switch {
+	case d.Name == "":
+		return errors.New(`a connector has no "name"`)
+	case d.Config[classKey] == "":
+		return fmt.Errorf("connector %s has no %s", d.Name, classKey)
+	case !slices.Contains([]string{"", "RUNNING", "PAUSED", "STOPPED"}, strings.ToUpper(d.initialState)):
+		return fmt.Errorf("the initial_state of %s must be RUNNING, PAUSED or STOPPED, not %s", d.Name, d.initialState)
+	}
+	return nil
+}
+
+var environmentReference = regexp.MustCompile(`\$?\$\{ENV:(\w+)\}`)
+
+// expandEnvironment replaces ${ENV:X} by the variable X, and $${ENV:X} by ${ENV:X}. It also returns the values it used.
+func expandEnvironment(text string) (expanded string, values []string, err error) {
+	expanded = environmentReference.ReplaceAllStringFunc(text, func(reference string) string {
+		if strings.HasPrefix(reference, "$$") {
+			return reference[1:]
+		}
+
+		name := environmentReference.FindStringSubmatch(reference)[1]
+		value, isSet := os.LookupEnv(name)
+		if !isSet {
+			err = fmt.Errorf("set the environment variable %s, or write $%s to leave it to the worker", name, reference)
+		}
+		values = append(values, value)
+		return value
+	})
+	return expanded, values, err
+}
+
+// escapeEnvironment returns a configuration as it has to be written in a file, so that expandEnvironment restores it.
+func escapeEnvironment(config api.Config) api.Config {
+	escaped := api.Config{}
+	for key, value := range config {
+		escaped[key] = environmentReference.ReplaceAllString(value, "$$${0}")
+	}
+	return escaped
+}

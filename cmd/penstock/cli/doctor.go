@@ -1,0 +1,249 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// Limits beyond which the doctor warns.
+const (
+	maxClockSkew       = 5 * time.Second
+	minCertificateLife = 14 * 24 * time.Hour
+	minOpenFilesLimit  = 4096
+	maxUsedShare       = 0.9 // of open files, memory, disk space and inodes
+)
+
+// doctor checks an installation, and changes nothing.
+type doctor struct {
+	*session
+	configTopic, offsetTopic, statusTopic string
+
+	server     api.ServerInfo
+	connectors map[string]api.Expanded
+	findings   []finding
+}
+
+func (s *session) doctorCommand() *cobra.Command {
+	command := &cobra.Command{Use: "doctor", Short: "Look for problems; exit with 1 if there is one", Args: cobra.NoArgs}
+	command.Long = `Checks a running worker, its connectors and its brokers, and says what to do about each problem. With
+--data-dir it checks the disk of that folder instead, and needs no server. It changes nothing.`
+
+	d := &doctor{session: s}
+	flags := command.Flags()
+	dataDir := flags.String("data-dir", "", "check the disk of this folder, instead of a running server")
+	flags.StringVar(&d.configTopic, "config-topic", "connect-configs", "config.storage.topic of the workers")
+	flags.StringVar(&d.offsetTopic, "offset-topic", "connect-offsets", "offset.storage.topic of the workers")
+	flags.StringVar(&d.statusTopic, "status-topic", "connect-status", "status.storage.topic of the workers")
+	s.addBrokerFlags(command)
+
+	s.remote(command, func(ctx context.Context, _ []string) error {
+		if *dataDir != "" {
+			d.checkDisk(ctx, *dataDir)
+		} else {
+			d.checkWorker(ctx)
+			d.checkBrokers(ctx)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return s.printFindings(d.findings)
+	})
+	for _, name := range []string{"url", "context", "bootstrap-servers", "config-topic", "offset-topic", "status-topic"} {
+		command.MarkFlagsMutuallyExclusive("data-dir", name)
+	}
+	return command
+}
+
+func (d *doctor) report(subject string, severity severity, format string, args ...any) {
+	d.findings = append(d.findings, finding{subject, severity, fmt.Sprintf(format, args...)})
+}
+
+// reportMeasure reports something that was measured. If it is bad, it becomes a warning with the advice.
+func (d *doctor) reportMeasure(subject, measure string, isBad bool, advice string) {
+	if isBad {
+		d.report(subject, severityWarn, "%s: %s", measure, advice)
+	} else {
+		d.report(subject, severityOK, "%s", measure)
+	}
+}
+
+func (d *doctor) checkWorker(ctx context.Context) {
+	health, err := d.worker.Health(ctx)
+	if err == nil {
+		d.report("health", severityOK, "%s", health.Message)
+	} else if exitCodeOf(err) != exitNotFound { // Kafka Connect has the call since 3.9
+		d.report("health", severityFail, "%v", err)
+	}
+	if isWorkerAway(err) {
+		return
+	}
+
+	if d.server, err = d.worker.Server(ctx); err != nil {
+		d.report("version", severityFail, "asking %s: %v", d.worker.Base, err)
+		return
+	}
+	if d.server.Penstock == "" {
+		d.report("version", severityOK, "Kafka Connect %s at %s", d.server.Version, d.worker.Base)
+	} else {
+		d.report("version", severityOK, "Penstock %s at %s", d.server.Penstock, d.worker.Base)
+		d.checkResources(ctx)
+	}
+
+	d.checkClockAndCertificate(ctx)
+	d.checkPlugins(ctx)
+	d.checkConnectors(ctx)
+	d.checkWorkerAddresses(ctx)
+}
+
+func (d *doctor) get(ctx context.Context, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, d.worker.Base+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	return d.worker.HTTP.Do(request)
+}
+
+func (d *doctor) checkClockAndCertificate(ctx context.Context) {
+	response, err := d.get(ctx, "/")
+	if err != nil {
+		d.report("clock", severityWarn, "not checked: %v", err)
+		return
+	}
+	defer response.Body.Close()
+
+	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+		skew := time.Since(date).Abs().Truncate(time.Second)
+		d.reportMeasure("clock", fmt.Sprintf("differs by %v from that of this machine", skew), skew > maxClockSkew,
+			"synchronize the clocks, since retention and offsets by time depend on them")
+	}
+	if response.TLS != nil {
+		end := response.TLS.PeerCertificates[0].NotAfter
+		d.reportMeasure("certificate", "valid until "+end.Format(time.DateOnly), time.Until(end) < minCertificateLife, "renew it")
+	}
+}
+
+func (d *doctor) checkResources(ctx context.Context) {
+	metrics, err := d.readMetrics(ctx)
+	if err != nil {
+		d.report("resources", severityWarn, "not checked: reading /metrics: %v", err)
+		return
+	}
+
+	open, limit := metrics["process_open_fds"], metrics["process_max_fds"]
+	d.reportMeasure("open files", fmt.Sprintf("%.0f of %.0f", open, limit),
+		limit < minOpenFilesLimit || open > maxUsedShare*limit, "raise the limit, with ulimit -n or LimitNOFILE")
+
+	heap, limit := metrics["go_memstats_heap_inuse_bytes"], metrics["go_gc_gomemlimit_bytes"]
+	d.reportMeasure("memory", fmt.Sprintf("the heap has %.0f of %.0f MB", heap/(1<<20), limit/(1<<20)),
+		heap > maxUsedShare*limit, "raise GOMEMLIMIT, or the garbage collector takes much of the CPU")
+}
+
+// readMetrics returns those metrics of the worker that have no labels.
+func (d *doctor) readMetrics(ctx context.Context) (map[string]float64, error) {
+	response, err := d.get(ctx, "/metrics")
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the answer is %s", response.Status)
+	}
+
+	metrics := map[string]float64{}
+	lines := bufio.NewScanner(io.LimitReader(response.Body, maxFileSize))
+	for lines.Scan() {
+		name, text, _ := strings.Cut(lines.Text(), " ")
+		if value, err := strconv.ParseFloat(text, 64); err == nil && !strings.Contains(name, "{") {
+			metrics[name] = value
+		}
+	}
+	return metrics, lines.Err()
+}
+
+func (d *doctor) checkPlugins(ctx context.Context) {
+	plugins, err := d.worker.Plugins(ctx)
+	if err != nil {
+		d.report("plugins", severityFail, "listing them: %v", err)
+		return
+	}
+
+	classes := 0
+	for _, p := range plugins {
+		if isConnectorClass(p) {
+			classes++
+		}
+	}
+	d.reportMeasure("plugins", fmt.Sprintf("%d connector classes", classes), classes == 0, "put plugins into plugin.path")
+}
+
+// checkConnectors checks the states of all connectors, and whether their configurations are still valid.
+func (d *doctor) checkConnectors(ctx context.Context) {
+	var err error
+	if d.connectors, err = d.worker.ExpandedConnectors(ctx); err != nil {
+		d.report("connectors", severityFail, "listing them: %v", err)
+	}
+	maps.DeleteFunc(d.connectors, func(_ string, c api.Expanded) bool { return c.Info == nil || c.Status == nil })
+
+	for _, name := range slices.Sorted(maps.Keys(d.connectors)) {
+		subject, status := "connector "+name, *d.connectors[name].Status
+		stored := definition{Name: name, Config: d.connectors[name].Info.Config}
+
+		switch problem := d.findSecrets(ctx, stored).hideInText(problemOf(status)); {
+		case hasFailed(status):
+			d.report(subject, severityFail, "%s; see penstock connector status %s", problem, name)
+		case problem != "":
+			d.report(subject, severityWarn, "%s", problem)
+		default:
+			d.report(subject, severityOK, "%s", status.Connector.State)
+		}
+
+		findings, err := d.validate(ctx, stored)
+		if err != nil {
+			d.report(subject, severityFail, "%v", err)
+		}
+		for _, f := range findings {
+			d.report(subject, f.Severity, "%s", f.Message)
+		}
+	}
+}
+
+// checkWorkerAddresses connects to the advertised addresses of the workers that run something.
+func (d *doctor) checkWorkerAddresses(ctx context.Context) {
+	workers := map[string]bool{}
+	for _, c := range d.connectors {
+		workers[c.Status.Connector.WorkerID] = true
+		for _, task := range c.Status.Tasks {
+			workers[task.WorkerID] = true
+		}
+	}
+
+	for _, address := range slices.Sorted(maps.Keys(workers)) {
+		if err := tryAddress(ctx, address); err != nil {
+			d.report("worker "+address, severityWarn,
+				"%v: if it runs and other workers cannot reach it either, set rest.advertised.host.name", err)
+		} else {
+			d.report("worker "+address, severityOK, "is reached at its advertised address")
+		}
+	}
+}
+
+func tryAddress(ctx context.Context, address string) error {
+	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}

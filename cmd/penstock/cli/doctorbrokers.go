@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (d *doctor) checkBrokers(ctx context.Context) {
+	if d.target.Brokers == "" {
+		d.report("brokers", severityWarn, "not checked: give --bootstrap-servers, here or in the context")
+		return
+	}
+	if err := d.connectToBrokers(ctx); err != nil {
+		d.report("brokers", severityFail, "%v", err)
+		return
+	}
+	defer d.brokers.Close()
+
+	cluster, err := d.brokers.BrokerMetadata(ctx)
+	if err != nil {
+		d.report("brokers", severityFail, "asking for their addresses: %v", err)
+		return
+	}
+	if id := d.server.KafkaClusterID; id != "" && id != cluster.Cluster {
+		d.report("brokers", severityFail, "%s belongs to cluster %s, but the worker uses %s: give its --bootstrap-servers",
+			d.target.Brokers, cluster.Cluster, id)
+		return
+	}
+	if !d.checkBrokerAddresses(ctx, cluster.Brokers) {
+		return // further requests would wait for the timeout
+	}
+
+	for _, topic := range []string{d.configTopic, d.offsetTopic, d.statusTopic} {
+		d.checkInternalTopic(ctx, topic, len(cluster.Brokers))
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.connectors)) {
+		if info := d.connectors[name].Info; info.Type == "sink" {
+			d.checkSinkOffsets(ctx, info)
+		}
+	}
+}
+
+// checkBrokerAddresses reports whether all brokers can be reached at their advertised addresses.
+func (d *doctor) checkBrokerAddresses(ctx context.Context, brokers kadm.BrokerDetails) bool {
+	reachesAll := true
+	for _, broker := range brokers {
+		address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+		if err := tryAddress(ctx, address); err != nil {
+			d.report("broker "+address, severityFail, "%v: set its advertised.listeners to an address that clients reach", err)
+			reachesAll = false
+		} else {
+			d.report("broker "+address, severityOK, "is reached at its advertised address")
+		}
+	}
+	return reachesAll
+}
+
+func (d *doctor) checkInternalTopic(ctx context.Context, name string, brokerCount int) {
+	subject := "topic " + name
+	topic, err := d.brokers.topic(ctx, name)
+	var config map[string]string
+	if err == nil {
+		config, err = d.brokers.topicConfig(ctx, name)
+	}
+
+	switch policy := config["cleanup.policy"]; {
+	case exitCodeOf(err) == exitNotFound:
+		d.report(subject, severityWarn,
+			"does not exist: if the workers use other names, give --config-topic, --offset-topic and --status-topic")
+	case err != nil:
+		d.report(subject, severityFail, "%v", err)
+	case policy != "compact":
+		d.report(subject, severityFail, "has cleanup.policy=%s and loses records that are needed: set it to compact", policy)
+	case name == d.configTopic && len(topic.Partitions) != 1:
+		d.report(subject, severityFail, "has %d partitions, so workers will not start: export the connectors, and apply them "+
+			"to workers with a new config.storage.topic", len(topic.Partitions))
+	case brokerCount > 1 && topic.Partitions.NumReplicas() == 1:
+		d.report(subject, severityWarn, "has one replica, although there are %d brokers: add replicas", brokerCount)
+	default:
+		d.report(subject, severityOK, "is compacted")
+	}
+}
+
+// checkSinkOffsets checks that the coordinator of a sink's group answers, and that retention has not overtaken the sink.
+func (d *doctor) checkSinkOffsets(ctx context.Context, sink *api.ConnectorInfo) {
+	name := cmp.Or(sink.Config["consumer.override.group.id"], "connect-"+sink.Name)
+	subject := "group " + name
+	group, err := d.brokers.group(ctx, name)
+	if exitCodeOf(err) == exitNotFound {
+		return // the sink has not run yet, or reads another cluster
+	}
+	if err != nil {
+		d.report(subject, severityFail, "%v", err)
+		return
+	}
+
+	for _, lag := range group.Lag.Sorted() {
+		if missed := lag.Start.Offset - lag.Commit.At; lag.Commit.At >= 0 && missed > 0 {
+			d.report(subject, severityFail, "%d records of %s, partition %d, were removed before %s stored them: "+
+				"raise the topic's retention, and load the data again", missed, lag.Topic, lag.Partition, sink.Name)
+			return
+		}
+	}
+	if len(group.Lag) > 0 {
+		d.report(subject, severityOK, "has a lag of %d", group.Lag.Total())
+	}
+}

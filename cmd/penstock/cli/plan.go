@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// operation is what apply does to a connector.
+type operation string
+
+const (
+	createConnector operation = "create"
+	updateConnector operation = "update"
+	deleteConnector operation = "delete"
+	keepConnector   operation = "keep"
+)
+
+// plan is what it takes to make the connectors of a cluster equal to those in files.
+type plan []step
+
+// step is the part of a plan that concerns one connector.
+type step struct {
+	Name      string      `json:"name"`
+	Operation operation   `json:"operation"`
+	Changes   []keyChange `json:"changes,omitempty"`
+
+	wanted  definition
+	secrets secrets
+}
+
+// keyChange is a difference between two configurations, with secrets hidden. Old or New is nil if the key is missing.
+type keyChange struct {
+	Key string  `json:"key"`
+	Old *string `json:"old"`
+	New *string `json:"new"`
+}
+
+// pruning says which connectors are deleted if no file describes them.
+type pruning struct {
+	isEnabled bool
+	pattern   string
+}
+
+const everyName = ".*"
+
+var noPruning = pruning{pattern: everyName}
+
+func addPruneFlags(command *cobra.Command) *pruning {
+	p := &pruning{}
+	command.Flags().BoolVar(&p.isEnabled, "prune", false, "connectors that the files don't describe are to be deleted")
+	command.Flags().StringVar(&p.pattern, "prune-only", everyName, "limit --prune to names that match this `regexp` as a whole")
+	return p
+}
+
+// candidates returns those of the names that may be deleted.
+func (p pruning) candidates(names []string) ([]string, error) {
+	if !p.isEnabled {
+		if p != noPruning {
+			return nil, usageErrorf("--prune-only needs --prune")
+		}
+		return nil, nil
+	}
+
+	pattern, err := regexp.Compile("^(?:" + p.pattern + ")$")
+	if err != nil {
+		return nil, usageErrorf("--prune-only: %w", err)
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !pattern.MatchString(name) }), nil
+}
+
+func (s *session) makePlan(ctx context.Context, definitions []definition, prune pruning) (p plan, err error) {
+	existing, err := s.namesOrAll(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	candidates, err := prune.candidates(existing)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, wanted := range definitions {
+		var current api.ConnectorInfo
+		if slices.Contains(existing, wanted.Name) {
+			if current, err = s.worker.Connector(ctx, wanted.Name); err != nil {
+				return nil, err
+			}
+		}
+		p = append(p, newStep(current.Config, wanted, s.findSecrets(ctx, wanted, definition{Config: current.Config})))
+	}
+
+	described := p.names()
+	for _, name := range candidates {
+		if !slices.Contains(described, name) {
+			p = append(p, step{Name: name, Operation: deleteConnector})
+		}
+	}
+	return p, nil
+}
+
+// newStep compares a connector with its definition. current is nil if the connector does not exist.
+func newStep(current api.Config, wanted definition, secrets secrets) step {
+	st := step{
+		Name:      wanted.Name,
+		Operation: keepConnector,
+		wanted:    wanted,
+		secrets:   secrets,
+	}
+
+	both := maps.Clone(wanted.Config)
+	maps.Copy(both, current)
+	shownOld, shownNew := secrets.hideInConfig(current), secrets.hideInConfig(wanted.Config)
+	for _, key := range slices.Sorted(maps.Keys(both)) {
+		before, after := valueOf(current, key), valueOf(wanted.Config, key)
+		isSame := before != nil && after != nil && *before == *after
+		if !isSame && key != nameKey {
+			st.Changes = append(st.Changes, keyChange{key, valueOf(shownOld, key), valueOf(shownNew, key)})
+		}
+	}
+
+	if current == nil {
+		st.Operation = createConnector
+	} else if len(st.Changes) > 0 {
+		st.Operation = updateConnector
+	}
+	return st
+}
+
+func valueOf(config api.Config, key string) *string {
+	if value, exists := config[key]; exists {
+		return &value
+	}
+	return nil
+}
+
+// only returns the steps with one of the operations.
+func (p plan) only(operations ...operation) plan {
+	return slices.DeleteFunc(slices.Clone(p), func(st step) bool { return !slices.Contains(operations, st.Operation) })
+}
+
+func (p plan) differences() plan { return p.only(createConnector, updateConnector, deleteConnector) }
+
+func (p plan) names() (names []string) {
+	for _, st := range p {
+		names = append(names, st.Name)
+	}
+	return names
+}
+
+// String returns the plan as people see it.
+func (p plan) String() string {
+	var text strings.Builder
+	for _, st := range p {
+		fmt.Fprintf(&text, "%s %s\n", st.Operation, oneLine(st.Name))
+		for _, change := range st.Changes {
+			if change.Old != nil {
+				fmt.Fprintf(&text, "  - %s\n", oneLine(change.Key+" = "+*change.Old))
+			}
+			if change.New != nil {
+				fmt.Fprintf(&text, "  + %s\n", oneLine(change.Key+" = "+*change.New))
+			}
+		}
+	}
+	return text.String()
+}
+
+func (s *session) printPlan(p plan) error {
+	if s.format == tableFormat {
+		return s.printText(p.String())
+	}
+
+	t := newTable("NAME")
+	for _, st := range p {
+		t.add(st.Name)
+	}
+	return s.print(p, t)
+}

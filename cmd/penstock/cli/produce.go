@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/runtime/kafka"
+)
+
+// defaultMaxRecordSize is for a topic whose max.message.bytes the user may not read. It is below Kafka's default.
+const defaultMaxRecordSize = 1_000_000
+
+// production says how `topic produce` turns lines into records.
+type production struct {
+	topic        string
+	partition    int32
+	keySeparator string
+	headers      []kgo.RecordHeader
+	emptyIsNull  bool
+}
+
+func (s *session) produceCommand() *cobra.Command {
+	command := s.commandForTopics("produce TOPIC", "Write each line of stdin to a topic, as it is", cobra.ExactArgs(1))
+	command.Example = `  echo '7={"id": 7}' | penstock topic produce orders --key-separator =`
+
+	var p production
+	flags := command.Flags()
+	flags.Int32Var(&p.partition, "partition", kafka.ByKey, "partition of the records; -1: chosen by the key")
+	flags.StringVar(&p.keySeparator, "key-separator", "", "what ends the key in each line (default: records have no key)")
+	flags.BoolVar(&p.emptyIsNull, "tombstones", false, "write an empty value as null")
+	headers := flags.StringArray("header", nil, "a header of every record as `key=value`; may be repeated")
+
+	return s.withBrokers(command, func(ctx context.Context, args []string) error {
+		p.topic = args[0]
+		for _, header := range *headers {
+			key, value, ok := strings.Cut(header, "=")
+			if !ok {
+				return usageErrorf("--header must be key=value, not %q", header)
+			}
+			p.headers = append(p.headers, kgo.RecordHeader{Key: key, Value: []byte(value)})
+		}
+
+		detail, err := s.brokers.topic(ctx, p.topic)
+		if err != nil {
+			return err
+		}
+		if _, exists := detail.Partitions[p.partition]; !exists && p.partition != kafka.ByKey {
+			return usageErrorf("--partition must be from 0 to %d, not %d", len(detail.Partitions)-1, p.partition)
+		}
+
+		written, err := s.produce(ctx, p)
+		if err != nil {
+			return fmt.Errorf("%w (records written: %d)", err, written)
+		}
+		t := newTable("TOPIC", "RECORDS")
+		t.add(p.topic, written)
+		return s.print(map[string]any{"topic": p.topic, "records": written}, t)
+	})
+}
+
+// produce writes the lines of stdin up to the first failure, and returns how many the broker has acknowledged.
+func (s *session) produce(ctx context.Context, p production) (int64, error) {
+	maxSize := s.maxRecordSize(ctx, p.topic)
+	producer, err := s.brokers.clients.Producer("produce", nil,
+		kgo.ProducerBatchMaxBytes(int32(maxSize)), kgo.RecordDeliveryTimeout(max(s.timeout, time.Second)))
+	if err != nil {
+		return 0, err
+	}
+	defer producer.Close()
+
+	// A failure ends the reading. The lines that were read before it are still written.
+	reading, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var written atomic.Int64
+
+	lines := bufio.NewScanner(interruptible(reading, s.stdin))
+	lines.Buffer(nil, maxSize)
+	for number := 1; lines.Scan() && reading.Err() == nil; number++ {
+		record, ok := p.record(lines.Bytes())
+		if !ok {
+			fail(usageErrorf("line %d does not contain the --key-separator %q", number, p.keySeparator))
+			break
+		}
+		producer.Produce(ctx, record, func(_ *kgo.Record, err error) {
+			if err != nil {
+				fail(fmt.Errorf("writing line %d: %w", number, err))
+			} else {
+				written.Add(1)
+			}
+		})
+	}
+	if lines.Err() == bufio.ErrTooLong {
+		fail(exitErrorf(exitRefused, "a line is longer than %d bytes: see max.message.bytes of the topic", maxSize))
+	}
+
+	flushing, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	err = producer.Flush(flushing)
+	return written.Load(), cmp.Or(context.Cause(reading), lines.Err(), err)
+}
+
+// maxRecordSize returns the max.message.bytes of a topic, within the limits of the producer.
+func (s *session) maxRecordSize(ctx context.Context, topic string) int {
+	config, _ := s.brokers.topicConfig(ctx, topic)
+	size, err := strconv.Atoi(config["max.message.bytes"])
+	if err != nil {
+		return defaultMaxRecordSize
+	}
+	return min(max(size, 512), kafka.MaxDecompressed)
+}
+
+// record returns the record for a line. ok is false if the line lacks its key.
+func (p production) record(line []byte) (r *kgo.Record, ok bool) {
+	r = &kgo.Record{Topic: p.topic, Partition: p.partition, Headers: p.headers}
+	r.Value, ok = bytes.Clone(line), true
+	if p.keySeparator != "" {
+		r.Key, r.Value, ok = bytes.Cut(r.Value, []byte(p.keySeparator))
+	}
+	if p.emptyIsNull && len(r.Value) == 0 {
+		r.Value = nil
+	}
+	return r, ok
+}

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func TestADifferenceShowsThatSecretsChangeButNotHow(t *testing.T) {
+	s := &session{passwordKeys: map[string][]string{"old": {"pin"}, "new": nil}}
+	config := func(class, secret string) api.Config {
+		return api.Config{
+			"connector.class":                      class,
+			"pin":                                  secret,
+			"from.environment":                     secret,
+			"value.converter.basic.auth.user.info": "me:" + secret,
+			"uri":                                  "mongodb://me:" + secret + "@host/db",
+			"jdbc":                                 "jdbc:mysql://host/db?user=me&password=" + secret,
+			"headers":                              "Authorization: Bearer " + secret,
+			"database.password":                    "${file:/etc/" + class + ":db}",
+		}
+	}
+	current := definition{Config: config("old", "hunter1")}
+	wanted := definition{Config: config("new", "hunter2"), fromEnvironment: map[string][]string{"from.environment": {"hunter2"}}}
+
+	st := newStep(current.Config, wanted, s.findSecrets(t.Context(), wanted, current))
+
+	text := plan{st}.String() + st.secrets.hideInText("access denied for hunter2")
+	if len(st.Changes) != len(wanted.Config) || strings.Contains(text, "hunter") || !strings.Contains(text, "/etc/new") {
+		t.Errorf("got\n%s", text)
+	}
+}

@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"encoding/pem"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// useEmptyHome keeps a test away from the contexts of its user.
+func useEmptyHome(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	for _, name := range []string{"XDG_CONFIG_HOME", urlVariable, contextVariable} {
+		t.Setenv(name, "")
+	}
+}
+
+func expectExit(t *testing.T, want exitCode, line string) {
+	t.Helper()
+	var output strings.Builder
+	root := &cobra.Command{Use: "penstock", SilenceUsage: true, SilenceErrors: true}
+	root.AddCommand(Commands()...)
+	root.SetArgs(strings.Fields(line))
+	root.SetOut(&output)
+	root.SetErr(&output)
+
+	if got := Execute(root); got != int(want) {
+		t.Fatalf("%s: exit code %d, want %d:\n%s", line, got, want, &output)
+	}
+}
+
+func TestAddressesAreNotMixedWithTheCurrentContext(t *testing.T) {
+	useEmptyHome(t)
+	expectExit(t, exitOK, "context set prod --url prod:1 --user me")
+	expectExit(t, exitOK, "context set prod --bootstrap-servers prod:2")
+	expectExit(t, exitOK, "context set test --url test:1")
+
+	for _, c := range []struct {
+		context     string
+		given, want target
+	}{
+		{"", target{}, target{URL: "http://prod:1", User: "me", Brokers: "prod:2"}},
+		{"test", target{}, target{URL: "http://test:1"}},
+		{"", target{URL: "other:1"}, target{URL: "http://other:1"}},
+		{"prod", target{URL: "other:1"}, target{URL: "http://other:1", User: "me", Brokers: "prod:2"}},
+	} {
+		if got, err := chooseTarget(c.context, c.given); err != nil || got != c.want {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
+	}
+
+	path, _ := contextsPath()
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("others can read the contexts: %v, %v", info, err)
+	}
+}
+
+func TestExitCodesWithoutAServer(t *testing.T) {
+	useEmptyHome(t)
+	for line, want := range map[string]exitCode{
+		"connector lsit":                             exitUsage,
+		"connector apply":                            exitUsage,
+		"connector list -o xml":                      exitUsage,
+		"connector list --context none":              exitUsage,
+		"connector list --url me:secret@host":        exitUsage,
+		"topic list --url elsewhere:1":               exitUsage,
+		"context use none":                           exitNotFound,
+		"connectors list --url 127.0.0.1:1":          exitUnreachable,
+		"topic list --bootstrap-servers 127.0.0.1:1": exitUnreachable,
+		"doctor --url 127.0.0.1:1":                   exitFinding,
+		"doctor --data-dir /no/such/folder":          exitFinding,
+	} {
+		expectExit(t, want, line)
+	}
+}
+
+func TestACallLogsInAndIsRepeatedDuringARebalance(t *testing.T) {
+	var calls atomic.Int32
+	proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); user != "me" || password != "hunter2" {
+			w.WriteHeader(http.StatusUnauthorized)
+		} else if calls.Add(1) == 1 {
+			http.Error(w, `{"message":"Cannot complete request momentarily due to stale configuration"}`, http.StatusConflict)
+		} else {
+			io.Copy(w, r.Body)
+		}
+	}))
+	defer proxy.Close()
+	authority := filepath.Join(t.TempDir(), "ca.pem")
+	os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}), 0o600)
+
+	useEmptyHome(t)
+	t.Setenv(passwordVariable, "hunter2")
+	expectExit(t, exitOK, "context set prod --user me --url "+proxy.URL+" --ca-file "+authority)
+	s := &session{timeout: defaultTimeout}
+	if err := s.chooseServers(); err != nil {
+		t.Fatal(err)
+	}
+
+	if info, err := s.worker.Create(t.Context(), api.CreateRequest{Name: "a"}); err != nil || info.Name != "a" {
+		t.Errorf("got %v, %v", info, err)
+	}
+}

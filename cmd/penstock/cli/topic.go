@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (s *session) topicCommand() *cobra.Command {
+	describe := s.commandForTopics("describe TOPIC", "Show the partitions and settings of a topic", cobra.ExactArgs(1))
+	return parentCommand("topic", "Create, read and write topics",
+		s.withBrokers(&cobra.Command{Use: "list", Short: "List the topics", Args: cobra.NoArgs}, s.listTopics),
+		s.withBrokers(describe, s.describeTopic),
+		s.createTopicCommand(),
+		s.deleteTopicCommand(),
+		s.produceCommand(),
+		s.consumeCommand(),
+	)
+}
+
+// commandForTopics returns a command whose arguments are the names of topics.
+func (s *session) commandForTopics(use, short string, args cobra.PositionalArgs) *cobra.Command {
+	command := &cobra.Command{Use: use, Short: short, Args: args}
+	command.ValidArgsFunction = s.completeFromBrokers(func(ctx context.Context) ([]string, error) {
+		topics, err := s.brokers.ListTopics(ctx)
+		return topics.Names(), err
+	})
+	return command
+}
+
+type listedTopic struct {
+	Name       string `json:"name"`
+	Partitions int    `json:"partitions"`
+	Replicas   int    `json:"replicas"`
+}
+
+func (s *session) listTopics(ctx context.Context, _ []string) error {
+	details, err := s.brokers.ListTopics(ctx)
+	if err != nil {
+		return fmt.Errorf("listing the topics: %w", err)
+	}
+
+	topics := []listedTopic{}
+	t := newTable("NAME", "PARTITIONS", "REPLICAS")
+	for _, detail := range details.Sorted() {
+		topic := listedTopic{detail.Topic, len(detail.Partitions), detail.Partitions.NumReplicas()}
+		topics = append(topics, topic)
+		t.add(topic.Name, topic.Partitions, topic.Replicas)
+	}
+	return s.print(topics, t)
+}
+
+type describedTopic struct {
+	Name       string               `json:"name"`
+	Partitions []describedPartition `json:"partitions"`
+	Config     map[string]string    `json:"config"`
+}
+
+type describedPartition struct {
+	Partition int32   `json:"partition"`
+	Start     int64   `json:"start_offset"`
+	End       int64   `json:"end_offset"`
+	Leader    int32   `json:"leader"`
+	Replicas  []int32 `json:"replicas"`
+	InSync    []int32 `json:"in_sync"`
+}
+
+func (s *session) describeTopic(ctx context.Context, args []string) error {
+	topic := describedTopic{Name: args[0]}
+	detail, err := s.brokers.topic(ctx, topic.Name)
+	if err != nil {
+		return err
+	}
+	starts, ends, err := s.brokers.offsetRanges(ctx, topic.Name)
+	if err != nil {
+		return err
+	}
+	if topic.Config, err = s.brokers.topicConfig(ctx, topic.Name); err != nil {
+		return err
+	}
+
+	t := newTable("PARTITION", "START", "END", "LEADER", "REPLICAS", "IN SYNC")
+	for _, partition := range detail.Partitions.Sorted() {
+		p := describedPartition{
+			Partition: partition.Partition,
+			Start:     starts[topic.Name][partition.Partition].Offset,
+			End:       ends[topic.Name][partition.Partition].Offset,
+			Leader:    partition.Leader,
+			Replicas:  partition.Replicas,
+			InSync:    partition.ISR,
+		}
+		topic.Partitions = append(topic.Partitions, p)
+		t.add(p.Partition, p.Start, p.End, p.Leader, p.Replicas, p.InSync)
+	}
+
+	settings := newTable("SETTING", "VALUE")
+	for _, key := range slices.Sorted(maps.Keys(topic.Config)) {
+		settings.add(key, topic.Config[key])
+	}
+	t.footer = "\n" + settings.String()
+	return s.print(topic, t)
+}
+
+func (s *session) createTopicCommand() *cobra.Command {
+	command := &cobra.Command{Use: "create TOPIC...", Short: "Create topics", Args: cobra.MinimumNArgs(1)}
+	command.Example = "  penstock topic create orders --partitions 6 --config cleanup.policy=compact"
+	partitions := command.Flags().Int32("partitions", -1, "number of partitions; -1: the broker's default")
+	replicas := command.Flags().Int16("replicas", -1, "replication factor; -1: the broker's default")
+	settings := command.Flags().StringArray("config", nil, "a setting of the topic as `key=value`; may be repeated")
+
+	return s.withBrokers(command, func(ctx context.Context, names []string) error {
+		config := map[string]*string{}
+		for _, setting := range *settings {
+			key, value, ok := strings.Cut(setting, "=")
+			if !ok {
+				return usageErrorf("--config must be key=value, not %q", setting)
+			}
+			config[key] = &value
+		}
+
+		return s.changeEach(names, "created", func(name string) error {
+			answer, err := s.brokers.CreateTopic(ctx, *partitions, *replicas, config, name)
+			return explained(err, answer.ErrMessage)
+		})
+	})
+}
+
+func (s *session) deleteTopicCommand() *cobra.Command {
+	command := s.commandForTopics("delete TOPIC...", "Delete topics with all their records", cobra.MinimumNArgs(1))
+	s.addYesFlag(command)
+
+	return s.withBrokers(command, func(ctx context.Context, names []string) error {
+		if err := s.confirm(ctx, "delete "+strings.Join(names, ", ")+" with all records at "+s.target.Brokers); err != nil {
+			return err
+		}
+		return s.changeEach(names, "deleted", func(name string) error {
+			answer, err := s.brokers.DeleteTopic(ctx, name)
+			return explained(err, answer.ErrMessage)
+		})
+	})
+}
