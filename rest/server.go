@@ -165,6 +165,10 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 		group.DELETE("/offsets", leader(s.resetOffsets))
 	}
 
+	ours.GET("/dlq", respond(s.listDeadLetters))
+	ours.GET("/dlq/records/:id", respond(s.getDeadLetter))
+	ours.POST("/dlq/replay", leader(s.replayDeadLetters))
+
 	connector.GET("/tasks", respond(s.getTasks))
 	connector.GET("/tasks-config", respond(s.getTaskConfigs))
 	connector.GET("/tasks/:task/status", respond(s.getTaskStatus))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/worker/peer"
 )
@@ -48,6 +49,10 @@ type Worker interface {
 	Resume(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
 	Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error)
+
+	DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error)
+	DeadLetter(ctx context.Context, name string, id deadletter.ID) (api.DeadLetterRecord, error)
+	Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (api.ReplayResult, error)
 
 	// RestartConnector restarts a connector without its tasks, and RestartTask a task. Both run on this worker.
 	RestartConnector(ctx context.Context, name string) error

@@ -31,7 +31,7 @@ func frameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys = append(keys, converterKeys()...)
 	keys = append(keys, reloadKey)
 	keys = append(keys, transformKeys()...)
-	keys = append(keys, policy.Keys(isSink)...)
+	keys = append(keys, policy.Keys()...)
 	keys = append(keys, weightKey)
 	keys = append(keys, RestartKeys()...)
 	if !isSink {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -35,6 +36,8 @@ type Config struct {
 
 	// OpenOffsetTopic opens a connector's own topic of source offsets, and creates it if need be.
 	OpenOffsetTopic func(ctx context.Context, cluster *kafka.Clients, topic string) (OffsetTopic, error)
+
+	ReplayNotes deadletter.Notes
 
 	// Schemas is the worker's schema registry, for converters that name no other one.
 	Schemas schemas.Registry

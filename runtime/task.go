@@ -160,6 +160,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		connectorConfig: connectorConfig.Values,
 		taskConfig:      taskConfig.Values,
 		log:             log,
+		hideSecrets:     connectorConfig.Hide,
 	}
 	defer builder.close()
 	running, err := builder.open(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -37,6 +38,7 @@ type taskBuilder struct {
 	connectorConfig map[string]string // with references resolved
 	taskConfig      map[string]string // with references resolved
 	log             *slog.Logger
+	hideSecrets     func(string) string
 
 	transforms  *transform.Chain
 	converters  converters
@@ -69,6 +71,7 @@ func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
 	}
 
 	b.errorPolicy = policy.New(b.connectorConfig, b.log, b.rt.policyMetrics, b.connector, b.taskLabel())
+	b.errorPolicy.HideSecrets = b.hideSecrets
 	b.onClose(func() { b.rt.policyMetrics.Forget(b.connector, b.taskLabel()) })
 
 	if b.task.class.Sink {
@@ -120,6 +123,9 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		return nil, err
 	}
 
+	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, b.rt.clients); err != nil {
+		return nil, err
+	}
 	offsetStore, err := b.rt.openOffsetStore(ctx, b.connectorConfig)
 	if err != nil {
 		return nil, err
@@ -140,11 +146,9 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		BatchLimits:           limits,
 		Topics:                topics,
 
-		Transforms:      b.transforms,
-		KeyConverter:    b.converters.key,
-		ValueConverter:  b.converters.value,
-		HeaderConverter: b.converters.header,
+		Pipeline:        b.converters.after(b.transforms),
 		ErrorPolicy:     b.errorPolicy,
+		DeadLetterTopic: deadletter.TopicOf(b.connectorConfig),
 
 		OffsetStore:    offsetStore,
 		CommitInterval: b.rt.cfg.OffsetCommitInterval,
@@ -254,6 +258,16 @@ type converters struct {
 	key    convert.Converter
 	value  convert.Converter
 	header convert.HeaderConverter
+}
+
+// after returns the pipeline of a source, in which the converters follow transforms.
+func (c converters) after(transforms *transform.Chain) source.Pipeline {
+	return source.Pipeline{
+		Transforms:      transforms,
+		KeyConverter:    c.key,
+		ValueConverter:  c.value,
+		HeaderConverter: c.header,
+	}
 }
 
 // newConverters returns the converters that a connector's configuration names, and the worker's where it names none.

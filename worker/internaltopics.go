@@ -161,3 +161,8 @@ func (o sourceOffsets) Records(connector string, positions []connectapi.Position
 	}
 	return o.topic.Records(connector, offsets)
 }
+
+// Write stores an offset that belongs to no task.
+func (o sourceOffsets) Write(ctx context.Context, connector string, position connectapi.Position) error {
+	return o.topic.Write(ctx, connector, topics.SourceOffset{Partition: []byte(position.Partition), Offset: []byte(position.Offset)})
+}

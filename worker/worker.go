@@ -227,6 +227,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, conver
 		InternalTopics:  []string{w.cfg.ConfigTopic.Name, w.cfg.OffsetTopic.Name, w.cfg.StatusTopic.Name, w.cfg.SchemaTopic.Name},
 		OffsetTopic:     w.cfg.OffsetTopic.Name,
 		OpenOffsetTopic: w.openOffsetTopic,
+		ReplayNotes:     sourceOffsets{topics.offsets},
 	}
 	if w.cfg.TopicTracking {
 		cfg.TopicTracker = w.Herder

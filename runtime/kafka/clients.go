@@ -184,6 +184,12 @@ func (c *Clients) ConsumerCluster(role string, overrides map[string]string, opts
 	return c.newClient(role, c.settingsOf("consumer.", overrides), opts...)
 }
 
+// ProducerForConsumers returns a producer for the cluster that consumers with these overrides read, with the same
+// credentials.
+func (c *Clients) ProducerForConsumers(role string, overrides map[string]string) (*kgo.Client, error) {
+	return c.newProducer(role, c.settingsOf("consumer.", overrides))
+}
+
 // Admin returns an admin client. Its settings are the worker's below admin., and then the overrides, which are keys of
 // Kafka's admin clients.
 func (c *Clients) Admin(role string, overrides map[string]string) (*kadm.Client, error) {

@@ -62,6 +62,31 @@ func (c *Clients) ReadTopic(
 	}, each)
 }
 
+// TopicPart is a range of offsets in a partition. End is exclusive.
+type TopicPart struct {
+	Topic      string
+	Partition  int32
+	Start, End int64
+}
+
+// ReadPart calls each with the committed records that a part of a topic has now.
+func (c *Clients) ReadPart(ctx context.Context, admin *kadm.Client, part TopicPart, each func(*kgo.Record) error) error {
+	ranges, err := listRanges(ctx, admin, part.Topic, ReadOptions{SkipsOpenTransactions: true})
+	if err != nil {
+		return fmt.Errorf("reading topic %s: %w", part.Topic, err)
+	}
+
+	whole := ranges[part.Partition]
+	wanted := offsetRange{max(whole.start, part.Start), min(whole.end, part.End)}
+	read := topicRead{topic: part.Topic, ranges: map[int32]offsetRange{part.Partition: wanted}}
+	return c.readRanges(ctx, read, func(record *kgo.Record) error {
+		if record == nil || record.Offset >= wanted.end {
+			return nil
+		}
+		return each(record)
+	})
+}
+
 // awaitTopic waits while the cluster says that a topic does not exist. A consumer would take that for a passing error,
 // and ask several times a second.
 func (c *Clients) awaitTopic(ctx context.Context, topic string) error {

@@ -8,8 +8,8 @@ import (
 // DeadLetterTopicKey names the topic for records that failed.
 const DeadLetterTopicKey = "errors.deadletterqueue.topic.name"
 
-// Keys returns the configuration keys of the error policy. Sink connectors have some more than sources.
-func Keys(isSink bool) []connectapi.ConfigKey {
+// Keys returns the configuration keys of the error policy.
+func Keys() []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{
 		{
 			Name:    "errors.retry.timeout",
@@ -43,7 +43,7 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Errors",
-			Doc:     "Whether each tolerated failure is logged.",
+			Doc:     "Whether each tolerated failure is logged. Without a dead letter queue it always is.",
 		},
 		{
 			Name:    "errors.log.include.messages",
@@ -51,12 +51,10 @@ func Keys(isSink bool) []connectapi.ConfigKey {
 			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Error Details",
-			Doc:     "Whether the log line of a tolerated failure has the record's topic, partition and offset.",
+			Doc:     "Whether the log line of a source's tolerated failure has the beginning of the key and the value.",
 		},
 	}
-	if isSink {
-		keys = append(keys, deadLetterQueueKeys()...)
-	}
+	keys = append(keys, deadLetterQueueKeys()...)
 
 	for i := range keys {
 		keys[i].Importance = connectapi.Medium
@@ -87,7 +85,7 @@ func deadLetterQueueKeys() []connectapi.ConfigKey {
 			Type:    connectapi.BooleanConfig,
 			Default: new("false"),
 			Display: "Enable Error Context Headers",
-			Doc:     "Whether headers that say what failed are added to those records.",
+			Doc:     "Whether headers that say what failed are added to those records. A source always adds them.",
 		},
 	}
 }

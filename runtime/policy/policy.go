@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -25,9 +26,12 @@ const (
 
 // Policy is the error policy of one task.
 type Policy struct {
+	// HideSecrets replaces the secrets of the configuration in a text. It may be nil.
+	HideSecrets func(string) string
+
 	skipsFailures bool // errors.tolerance=all
-	logsFailures  bool // errors.log.enable
-	logsOrigin    bool // errors.log.include.messages
+	logsFailures  bool // errors.log.enable, or there is no dead letter queue in which they can be seen
+	logsContent   bool // errors.log.include.messages
 	log           *slog.Logger
 
 	failures prometheus.Counter
@@ -37,21 +41,32 @@ type Policy struct {
 // New returns the policy that a connector's validated configuration describes.
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
 	return &Policy{
-		skipsFailures: cfg["errors.tolerance"] == "all",
-		logsFailures:  cfg["errors.log.enable"] == "true",
-		logsOrigin:    cfg["errors.log.include.messages"] == "true",
+		skipsFailures: Is(cfg["errors.tolerance"], "all"),
+		logsFailures:  Is(cfg["errors.log.enable"], "true") || Is(cfg[DeadLetterTopicKey], ""),
+		logsContent:   Is(cfg["errors.log.include.messages"], "true"),
 		log:           log,
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
 	}
 }
 
+// Is reports whether the value of a key is a word. Like validation, it ignores case and surrounding blanks.
+func Is(value, word string) bool { return strings.EqualFold(strings.TrimSpace(value), word) }
+
+// Describe returns the text of a record's error as others may read it.
+func (p *Policy) Describe(err error) string {
+	if p.HideSecrets == nil {
+		return err.Error()
+	}
+	return p.HideSecrets(err.Error())
+}
+
 // Handle decides what happens to a record that failed because of its own content: nil skips it, and an error must fail
-// the task.
+// the task. content are attributes for the log that show the record; they are used only if the user has asked for that.
 //
 // It is not for failures that have another cause, such as a broker that is down or a topic that was deleted. They would
 // make a task skip good records. Those for which IsRecordAtFault returns false are returned unchanged.
-func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error) error {
+func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, content ...any) error {
 	if !IsRecordAtFault(err) {
 		return err
 	}
@@ -64,12 +79,12 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error) error 
 
 	p.skipped.Inc()
 	if p.logsFailures {
-		args := []any{"stage", string(stage), "error", err}
-		if p.logsOrigin {
-			args = append(args, "topic", origin.Topic)
-			if hasOffset(origin) {
-				args = append(args, "partition", origin.Partition, "offset", origin.Offset)
-			}
+		args := []any{"stage", string(stage), "error", p.Describe(err), "topic", origin.Topic}
+		if hasOffset(origin) {
+			args = append(args, "partition", origin.Partition, "offset", origin.Offset)
+		}
+		if p.logsContent {
+			args = append(args, content...)
 		}
 		p.log.Log(context.Background(), slog.LevelWarn, "a record failed and was skipped", args...)
 	}

@@ -108,7 +108,7 @@ func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) erro
 		return cause
 	}
 	if t.cfg.DeadLetterQueue != nil {
-		if err := t.cfg.DeadLetterQueue.Write(t.work, r, stage, cause); err != nil {
+		if err := t.cfg.DeadLetterQueue.Write(t.work, r, stage, t.cfg.ErrorPolicy.Describe(cause)); err != nil {
 			return err
 		}
 	}

@@ -2,14 +2,17 @@ package sink
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
-	"strconv"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 )
@@ -21,33 +24,41 @@ type DeadLetterQueue struct {
 	task      int
 	clients   *kafka.Clients
 	producer  *kgo.Client
+	cluster   *kafka.Clients // that has the queue
 
 	consumerOverrides map[string]string // of the consumer whose records are read again
 
 	addsContext bool // to the headers: what failed, where and why
+
+	mu      sync.Mutex
+	earlier map[letterKey]bool // the latest dead letters that the queue had when it was read; nil: it has to be read
 }
+
+// letterKey identifies a record that failed. Its origin is not enough, since a topic can be created again.
+type letterKey struct {
+	origin     connectapi.Origin
+	key, value [sha256.Size]byte
+	timestamp  int64
+}
+
+func newLetterKey(origin connectapi.Origin, r *kgo.Record) letterKey {
+	return letterKey{origin, sha256.Sum256(r.Key), sha256.Sum256(r.Value), r.Timestamp.UnixMilli()}
+}
+
+// maxEarlierLetters is how many of the latest dead letters of each partition are recognized.
+const maxEarlierLetters = 10_000
 
 // OpenDeadLetterQueue returns the dead letter queue of a task, and creates its topic if need be. It returns nil if the
 // connector's configuration has none. The connector's overrides for producers and admin clients apply.
 func OpenDeadLetterQueue(
 	ctx context.Context, cfg map[string]string, clients *kafka.Clients, connector string, task int,
 ) (*DeadLetterQueue, error) {
-	topic := cfg["errors.deadletterqueue.topic.name"]
+	topic := deadletter.TopicOf(cfg)
 	if topic == "" {
 		return nil, nil
 	}
-
-	spec := kafka.TopicSpec{Name: topic, Partitions: 1, Replication: 3, AllowFewerReplicas: true}
-	if n, err := strconv.ParseInt(cfg["errors.deadletterqueue.topic.replication.factor"], 10, 16); err == nil {
-		spec.Replication, spec.AllowFewerReplicas = int16(n), false
-	}
-	admin, err := clients.Admin("dead-letter-admin", kafka.Overrides(cfg, "admin"))
-	if err != nil {
+	if err := deadletter.EnsureTopic(ctx, cfg, clients); err != nil {
 		return nil, err
-	}
-	defer admin.Close()
-	if _, err := kafka.EnsureTopic(ctx, admin, spec); err != nil {
-		return nil, fmt.Errorf("errors.deadletterqueue.topic.name: %w", err)
 	}
 
 	producer, err := clients.Producer("dead-letter-"+topic, kafka.Overrides(cfg, "producer"))
@@ -61,7 +72,8 @@ func OpenDeadLetterQueue(
 		clients:           clients,
 		producer:          producer,
 		consumerOverrides: kafka.Overrides(cfg, "consumer"),
-		addsContext:       cfg["errors.deadletterqueue.context.headers.enable"] == "true",
+		addsContext:       policy.Is(cfg["errors.deadletterqueue.context.headers.enable"], "true"),
+		cluster:           clients.OfProducers(kafka.Overrides(cfg, "producer")),
 	}, nil
 }
 
@@ -73,7 +85,15 @@ func (q *DeadLetterQueue) Close() {
 }
 
 // Write writes a record that failed, and waits until it is durable.
-func (q *DeadLetterQueue) Write(ctx context.Context, r *kgo.Record, stage policy.Stage, cause error) error {
+//
+// After a restart, the records since the last commit come again and fail again. With context headers they are recognized,
+// and not written twice.
+func (q *DeadLetterQueue) Write(ctx context.Context, r *kgo.Record, stage policy.Stage, message string) error {
+	origin := connectapi.Origin{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
+	if q.addsContext && q.has(ctx, newLetterKey(origin, r)) {
+		return nil
+	}
+
 	failed := &kgo.Record{
 		Topic:     q.topic,
 		Partition: kafka.ByKey,
@@ -83,7 +103,14 @@ func (q *DeadLetterQueue) Write(ctx context.Context, r *kgo.Record, stage policy
 	}
 	failed.Headers = append(failed.Headers, r.Headers...)
 	if q.addsContext {
-		failed.Headers = append(failed.Headers, q.contextHeaders(r, stage, cause)...)
+		failure := deadletter.Failure{
+			Origin:    origin,
+			Connector: q.connector,
+			Task:      q.task,
+			Stage:     stage,
+			Message:   message,
+		}
+		failed.Headers = append(failed.Headers, failure.Headers()...)
 	}
 
 	if err := q.producer.ProduceSync(ctx, failed).FirstErr(); err != nil {
@@ -92,24 +119,39 @@ func (q *DeadLetterQueue) Write(ctx context.Context, r *kgo.Record, stage policy
 	return nil
 }
 
-// contextHeaders returns the headers by which Kafka Connect says what failed.
-func (q *DeadLetterQueue) contextHeaders(r *kgo.Record, stage policy.Stage, cause error) []kgo.RecordHeader {
-	var headers []kgo.RecordHeader
-	for _, h := range []struct{ name, value string }{
-		{"topic", r.Topic},
-		{"partition", strconv.Itoa(int(r.Partition))},
-		{"offset", strconv.FormatInt(r.Offset, 10)},
-		{"connector.name", q.connector},
-		{"task.id", strconv.Itoa(q.task)},
-		{"stage", string(stage)},
-		{"class.name", "penstock"},
-		{"exception.class.name", "org.apache.kafka.connect.errors.DataException"},
-		{"exception.message", cause.Error()},
-		{"exception.stacktrace", cause.Error()},
-	} {
-		headers = append(headers, kgo.RecordHeader{Key: "__connect.errors." + h.name, Value: []byte(h.value)})
+// has reports whether an earlier task has written a record to the queue.
+func (q *DeadLetterQueue) has(ctx context.Context, key letterKey) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.earlier != nil {
+		return q.earlier[key]
 	}
-	return headers
+
+	ctx, cancel := context.WithTimeout(ctx, readAgainTimeout)
+	defer cancel()
+	q.earlier = map[letterKey]bool{}
+	options := kafka.ReadOptions{Last: maxEarlierLetters, SkipsOpenTransactions: true}
+
+	// A task may have no right to read the queue. It then writes records twice, as Kafka Connect does.
+	_ = q.cluster.ReadTopic(ctx, kadm.NewClient(q.producer), q.topic, options, func(letter *kgo.Record) error {
+		if letter == nil {
+			return nil
+		}
+		if failure := deadletter.FailureOf(letter); failure.Connector == q.connector {
+			q.earlier[newLetterKey(failure.Origin, letter)] = true
+		}
+		return nil
+	})
+	return q.earlier[key]
+}
+
+// notePartitionsAssigned makes the next Write read the queue anew. It may be called on nil.
+func (q *DeadLetterQueue) notePartitionsAssigned() {
+	if q != nil {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.earlier = nil
+	}
 }
 
 const (

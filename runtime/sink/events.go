@@ -68,7 +68,7 @@ func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
 		if err != nil {
 			return err
 		}
-		if err := queue.Write(ctx, record, policy.TaskPut, e.Err); err != nil {
+		if err := queue.Write(ctx, record, policy.TaskPut, t.cfg.ErrorPolicy.Describe(e.Err)); err != nil {
 			return err
 		}
 	}

@@ -29,6 +29,7 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		return offsets, nil
 	}
 	t.hasPartitionsOnce.Do(func() { close(t.hasPartitions) })
+	t.cfg.DeadLetterQueue.notePartitionsAssigned()
 	t.noteFetchSuccess() // the task could join its group
 
 	select {

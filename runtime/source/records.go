@@ -14,10 +14,11 @@ import (
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/transform"
 )
 
 // prepareRecord converts a row to a record in the memory of its batch, and checks that its topic takes it. It returns nil
-// if a transform dropped the row, or if the error policy skips it. While a schema registry can't be reached, it waits.
+// if a transform dropped the row; for one that fails see handleFailed. While a schema registry can't be reached, it waits.
 //
 // clock returns the time against which the record's timestamp is checked.
 func (t *Task) prepareRecord(
@@ -28,12 +29,15 @@ func (t *Task) prepareRecord(
 	if convert.IsRegistryUnavailable(err) {
 		ok, err = t.convertWhenAvailable(work, row, record, memory, err)
 	}
-	if err != nil || !ok {
-		return nil, err
+	if ok {
+		err = t.ensureTopicAndCheck(work, record, clock())
 	}
 
-	if ok, err := t.ensureTopicAndCheck(work, record, clock()); err != nil || !ok {
-		return nil, err
+	if err != nil {
+		return t.handleFailed(work, row, err)
+	}
+	if !ok {
+		return nil, nil
 	}
 	return record, nil
 }
@@ -51,7 +55,7 @@ func (t *Task) convertWhenAvailable(
 	return ok, err
 }
 
-// convert fills a record from a row, and keeps its bytes in memory. It returns false if the row is dropped or skipped.
+// convert fills a record from a row, and keeps its bytes in memory. It returns false if the row is dropped or fails.
 func (t *Task) convert(
 	work context.Context, row *connectapi.RawRow, record *kgo.Record, memory *recordMemory,
 ) (ok bool, err error) {
@@ -66,11 +70,24 @@ func (t *Task) convert(
 			in.Headers = append(in.Headers, h)
 		}
 	}
-	origin := connectapi.Origin{Topic: row.Route.Topic, Offset: -1}
+	return t.cfg.Pipeline.apply(work, in, record, memory)
+}
 
-	keep, err := t.cfg.Transforms.Apply(in)
+// Pipeline turns the rows of a connector into records. It is used by one goroutine.
+type Pipeline struct {
+	Transforms      *transform.Chain
+	KeyConverter    convert.Converter
+	ValueConverter  convert.Converter
+	HeaderConverter convert.HeaderConverter
+}
+
+// apply transforms a row and fills a record from it. Its errors are of the type *rowError.
+func (p *Pipeline) apply(
+	work context.Context, in *transform.Record, record *kgo.Record, memory *recordMemory,
+) (isKept bool, err error) {
+	keep, err := p.Transforms.Apply(in)
 	if err != nil {
-		return false, t.cfg.ErrorPolicy.Handle(policy.Transformation, origin, err)
+		return false, &rowError{policy.Transformation, err}
 	}
 	if !keep {
 		return false, nil
@@ -82,23 +99,23 @@ func (t *Task) convert(
 		record.Timestamp = time.UnixMilli(in.Millis)
 	}
 
-	key, err := t.cfg.KeyConverter.Encode(work, record, in.Key)
+	key, err := p.KeyConverter.Encode(work, record, in.Key)
 	if err != nil {
-		return false, t.cfg.ErrorPolicy.Handle(policy.KeyConverter, origin, err)
+		return false, &rowError{policy.KeyConverter, err}
 	}
 	record.Key = memory.keep(key)
 
-	value, err := t.cfg.ValueConverter.Encode(work, record, in.Value)
+	value, err := p.ValueConverter.Encode(work, record, in.Value)
 	if err != nil {
-		return false, t.cfg.ErrorPolicy.Handle(policy.ValueConverter, origin, err)
+		return false, &rowError{policy.ValueConverter, err}
 	}
 	record.Value = memory.keep(value)
 
 	for _, h := range in.Headers {
-		encoded, err := t.cfg.HeaderConverter.Encode(work, record, h.Value)
+		encoded, err := p.HeaderConverter.Encode(work, record, h.Value)
 		if err != nil {
 			err = fmt.Errorf("header %s: %w", h.Name, err)
-			return false, t.cfg.ErrorPolicy.Handle(policy.HeaderConverter, origin, err)
+			return false, &rowError{policy.HeaderConverter, err}
 		}
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Name, Value: memory.keep(encoded)})
 	}
@@ -112,27 +129,27 @@ type usedTopic struct {
 	maxBatchBytes int
 }
 
-// ensureTopicAndCheck creates the record's topic if need be, and reports whether the topic takes the record. If not, the
-// error policy decides: an error fails the task. It may flush the producer first, see keepBatchBelow.
+// ensureTopicAndCheck creates the record's topic if need be, and returns a *rowError if the topic does not take the
+// record. It may flush the producer first, see keepBatchBelow.
 //
 // now is the time, or that of a short while ago: the clock is not read for every record.
-func (t *Task) ensureTopicAndCheck(work context.Context, record *kgo.Record, now time.Time) (bool, error) {
+func (t *Task) ensureTopicAndCheck(work context.Context, record *kgo.Record, now time.Time) error {
 	if record.Topic != t.lastTopic.name || t.lastTopic.rules == nil {
 		rules, err := t.ensureTopic(work, record.Topic)
 		if err != nil {
-			return false, err
+			return err
 		}
 		t.lastTopic = usedTopic{record.Topic, rules, t.cfg.BatchLimits.Of(record.Topic)}
 	}
 
 	if err := t.lastTopic.rules.Check(record, t.lastTopic.maxBatchBytes, now); err != nil {
 		err = fmt.Errorf("producing the record with key %s: %w", shortened(record.Key), err)
-		return false, t.cfg.ErrorPolicy.Handle(policy.KafkaProduce, connectapi.Origin{Topic: record.Topic, Offset: -1}, err)
+		return &rowError{policy.KafkaProduce, err}
 	}
 	if limit := t.lastTopic.rules.MaxBatchBytes; limit > 0 && limit < t.lastTopic.maxBatchBytes {
-		return true, t.keepBatchBelow(work, limit, record)
+		return t.keepBatchBelow(work, limit, record)
 	}
-	return true, nil
+	return nil
 }
 
 // keepBatchBelow is for producers whose batches may be larger than their topic allows, so that a large record gets
@@ -155,6 +172,10 @@ func (t *Task) keepBatchBelow(work context.Context, limit int, record *kgo.Recor
 func (t *Task) ensureTopic(work context.Context, topic string) (*kafka.TopicRules, error) {
 	if rules := t.topicRules[topic]; rules != nil {
 		return rules, nil
+	}
+
+	if err := kafka.CheckTopicName(topic); err != nil { // a transform may have made it from the record
+		return nil, &rowError{policy.KafkaProduce, fmt.Errorf("producing to topic %.300q: %w", topic, err)}
 	}
 
 	endWait := t.beginTopicWait(topic)
@@ -221,9 +242,11 @@ func (t *Task) produceRaw(work context.Context, row *connectapi.RawRow) error {
 
 // countAcknowledged counts a record that the broker has acknowledged.
 func (t *Task) countAcknowledged(record *kgo.Record) {
-	t.cfg.Metrics.written.Inc()
 	t.acknowledgedRecords.Add(1)
-	t.cfg.OnTopicUsed(record.Topic)
+	if record.Topic != t.cfg.DeadLetterTopic {
+		t.cfg.Metrics.written.Inc()
+		t.cfg.OnTopicUsed(record.Topic)
+	}
 }
 
 // produceError describes why a record could not be produced. errors.tolerance does not apply: the broker refuses whole

@@ -53,11 +53,9 @@ type Config struct {
 	BatchLimits           *kafka.BatchLimits // of both producers
 	Topics                Topics
 
-	Transforms      *transform.Chain
-	KeyConverter    convert.Converter
-	ValueConverter  convert.Converter
-	HeaderConverter convert.HeaderConverter
+	Pipeline        Pipeline
 	ErrorPolicy     *policy.Policy
+	DeadLetterTopic string // empty: none
 
 	OffsetStore    OffsetStore
 	CommitInterval time.Duration
@@ -91,18 +89,25 @@ type Task struct {
 	acknowledgedRecords atomic.Uint64
 
 	// Only the goroutine that produces records uses these:
-	topicRules     map[string]*kafka.TopicRules // of the topics that were written to
-	lastTopic      usedTopic                    // that a record was checked for
-	unflushedBytes int                          // see keepBatchBelow
-	record         transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
+	topicRules      map[string]*kafka.TopicRules // of the topics that were written to
+	lastTopic       usedTopic                    // that a record was checked for
+	unflushedBytes  int                          // see keepBatchBelow
+	record          transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
+	letterConverter convert.Converter            // of dead letters
 }
 
 // Open fences earlier instances of the task, reads the committed source offsets, and opens the task in its plugin.
 func Open(ctx context.Context, cfg Config) (*Task, error) {
+	letterConverter, err := newLetterConverter()
+	if err != nil {
+		return nil, err
+	}
+
 	t := &Task{
-		cfg:        cfg,
-		submitted:  newSubmittedBatches(),
-		topicRules: map[string]*kafka.TopicRules{},
+		letterConverter: letterConverter,
+		cfg:             cfg,
+		submitted:       newSubmittedBatches(),
+		topicRules:      map[string]*kafka.TopicRules{},
 	}
 	t.failed, t.fail = context.WithCancelCause(context.Background())
 

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/semaphore"
 
+	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/peer"
@@ -52,6 +54,9 @@ type Herder struct {
 	statusWriter *statusWriter
 	peers        *peer.Client
 
+	queueReaders *semaphore.Weighted // calls that read dead letters
+	replaying    wait.Mutex
+
 	// The fields below belong to the goroutine of loop.
 	units      unitSet // the connectors and tasks that are assigned to this worker
 	runners    runnerSet
@@ -76,6 +81,9 @@ func New(log *slog.Logger) *Herder {
 		generated:  generatedTaskSet{},
 		fencing:    newFencingState(),
 		weights:    map[string]string{},
+
+		queueReaders: semaphore.NewWeighted(maxQueueReaders),
+		replaying:    wait.NewMutex(),
 	}
 }
 

@@ -1,0 +1,103 @@
+package e2e
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// dlq runs `penstock dlq` and checks a part of what it prints.
+func dlq(t *testing.T, s *testenv.Penstock, args, want string) {
+	t.Helper()
+	bin, err := testenv.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	output, err := exec.Command(filepath.Join(bin, "penstock"), strings.Fields("dlq "+args+" --url "+s.REST)...).CombinedOutput()
+	if got := strings.Join(strings.Fields(string(output)), " "); !strings.Contains(got, want) {
+		t.Fatalf("dlq %s: %v\n%s\nwant %s", args, err, output, want)
+	}
+}
+
+func TestDeadLettersOfASinkAreWrittenOnceAndReplayedOnce(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s, value("t", "1"), value("t", "two"), value("t", "three"), value("t", "4"))
+	out := filepath.Join(s.Dir, "out")
+	cfg := fileSink(out, "t")
+	cfg["value.converter"], cfg["value.converter.schemas.enable"], cfg["errors.tolerance"] = jsonConverter, "false", "all"
+	cfg["errors.deadletterqueue.topic.name"], cfg["errors.deadletterqueue.context.headers.enable"] = "failed", "true"
+	s.Create(t, "out", cfg)
+	awaitContent(t, out, "1 4")
+
+	expect(t, s, "DELETE /connectors/out/offsets?stop=true", 200)
+	awaitContent(t, out, "1 4 1 4")
+	if letters := newTap(t, s, "failed").toEnd(t, "failed"); len(letters) != 2 {
+		t.Errorf("the queue has %d records, want each of the two once", len(letters))
+	}
+	dlq(t, s, "list out", "t:0:2 VALUE_CONVERTER false")
+	dlq(t, s, "list out --limit 1", "--from 0:1")
+	dlq(t, s, "show out 0:1", `value: "three"`)
+	dlq(t, s, "show out 0:2", "no such dead letter")
+
+	expect(t, s, `PATCH /connectors/out/config {"value.converter":"StringConverter"}`, 200)
+	expect(t, s, `PATCH /connectors/out/offsets?stop=true {"to":"latest"}`, 200) // the earlier task has ended after this
+	dlq(t, s, "replay out --all --dry-run", "0:1 would be replayed t")
+	dlq(t, s, "replay out 0:0 --topic _schemas", "internal topic")
+	dlq(t, s, "replay out 0:1 0:7", "1 of 2 dead letters failed")
+	dlq(t, s, "replay out 0:1", "replayed before")
+	dlq(t, s, "replay out --all", "0:0 replayed t")
+	awaitContent(t, out, "1 4 1 4 three two")
+	dlq(t, s, "list out", "t:0:1 VALUE_CONVERTER true")
+}
+
+func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
+	t.Parallel()
+	for _, exactlyOnce := range []string{"disabled", "enabled"} {
+		t.Run(exactlyOnce, func(t *testing.T) {
+			s := newServer(t, "file")
+			add(t, filepath.Join(s.Dir, "penstock.properties"), "exactly.once.source.support="+exactlyOnce+"\n")
+			s.Start(t)
+			in, long := filepath.Join(s.Dir, "in"), strings.Repeat("x", 5000)
+			write(t, in, "a\n"+long+"\nb\n")
+			cfg := fileSource(in, "small")
+			cfg["errors.tolerance"], cfg["errors.deadletterqueue.topic.name"] = "all", "failed"
+			cfg["topic.creation.default.partitions"], cfg["topic.creation.default.replication.factor"] = "1", "1"
+			cfg["topic.creation.default.max.message.bytes"] = "2000"
+
+			s.Create(t, "in", cfg)
+			awaitAnswer(t, s, "/api/v1/connectors/in/dlq", "KAFKA_PRODUCE")
+			awaitAnswer(t, s, "/connectors/in/offsets", `"position":5005`)
+			expect(t, s, `PATCH /connectors/in/config {"transforms":"r","transforms.r.type":"RegexRouter","transforms.r.regex":".*",`+
+				`"transforms.r.replacement":"large","topic.creation.default.max.message.bytes":null}`, 200)
+			dlq(t, s, "replay in --all", "0:0 replayed large")
+
+			replayed := newTap(t, s, "large").count(t, time.Minute, 1)[0]
+			if string(replayed.Value) != long || len(replayed.Headers) != 1 || string(replayed.Headers[0].Value) != "failed:0:0" {
+				t.Errorf("the replayed record has %d bytes and the headers %q", len(replayed.Value), replayed.Headers)
+			}
+		})
+	}
+}
+
+func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s, &kgo.Record{Topic: "t", Value: []byte("no JSON")})
+	cfg := fileSink(filepath.Join(s.Dir, "out"), "t")
+	cfg["value.converter"], cfg["errors.tolerance"] = jsonConverter, "all"
+
+	s.Create(t, "out", cfg)
+
+	testenv.Eventually(t, time.Minute, "the log names the record", func() bool {
+		return strings.Contains(s.Log(), "topic=t partition=0 offset=0")
+	})
+	dlq(t, s, "list out", "has no dead letter queue")
+}

@@ -1,0 +1,157 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// expect makes a call, given as "METHOD path body", and checks the status and some parts of the answer.
+func expect(t testing.TB, s *testenv.Penstock, request string, code int, parts ...string) {
+	t.Helper()
+	words := append(strings.SplitN(request, " ", 3), "")
+	got := call(t, s, words[0], words[1], words[2])
+	for _, part := range append(parts, "") {
+		if got.code != code || !strings.Contains(got.body, part) {
+			t.Fatalf("%s: got %d %s\nwant %d with %s", request, got.code, got.body, code, part)
+		}
+	}
+}
+
+// awaitAnswer waits until the answer to a GET contains a text.
+func awaitAnswer(t testing.TB, s *testenv.Penstock, path, part string) {
+	t.Helper()
+	testenv.Eventually(t, time.Minute, path+" has "+part, func() bool { return strings.Contains(call(t, s, "GET", path, "").body, part) })
+}
+
+// awaitContent waits until a file consists of some lines, which are given with blanks between them.
+func awaitContent(t testing.TB, file, lines string) {
+	t.Helper()
+	want := strings.ReplaceAll(lines, " ", "\n") + "\n"
+	testenv.Eventually(t, time.Minute, "the file has "+lines, func() bool { return len(readFile(t, file)) >= len(want) })
+	if got := readFile(t, file); got != want {
+		t.Fatalf("the file has %q, want %q", got, want)
+	}
+}
+
+func TestOffsetsOfASinkAreMoved(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	start := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
+	for i, text := range []string{"a", "b", "c"} {
+		produce(t, s, &kgo.Record{Topic: "t", Value: []byte(text), Timestamp: start.Add(time.Duration(i) * time.Minute)})
+	}
+	out := filepath.Join(s.Dir, "out")
+	s.Create(t, "out", fileSink(out, "t"))
+	awaitAnswer(t, s, "/connectors/out/offsets", `"kafka_offset":3`)
+	const patch = "PATCH /connectors/out/offsets"
+	const given = ` {"offsets":[{"partition":{"kafka_topic":%q,"kafka_partition":0},"offset":{"kafka_offset":%d}}]}`
+
+	// None of these changes anything.
+	expect(t, s, patch+`?dry_run {"to":"earliest"}`, 200, `"old":{"kafka_offset":3},"new":{"kafka_offset":0}`, "3 record(s) are read again")
+	expect(t, s, patch+` {"to":"earliest"}`, 400, "STOPPED")
+	expect(t, s, patch+`?stop=true&dryrun=true {"to":"earliest"}`, 400, "dry_run")
+	expect(t, s, patch+"?stop=true"+fmt.Sprintf(given, "t", 4), 400, "beyond the end")
+	expect(t, s, patch+"?stop=true"+fmt.Sprintf(given, "other", 0), 400, "no topic")
+
+	expect(t, s, patch+"?stop=true"+fmt.Sprintf(given, "t", 2), 200)
+	awaitContent(t, out, "a b c c")
+	expect(t, s, patch+`?stop=true {"to":"`+start.Add(time.Second).Format(time.RFC3339)+`"}`, 200)
+	awaitContent(t, out, "a b c c b c")
+	expect(t, s, "DELETE /api/v1/connectors/out/offsets?stop=true", 200)
+	awaitContent(t, out, "a b c c b c a b c")
+
+	expect(t, s, "PUT /connectors/out/pause", 202)
+	awaitTask(t, s, "out", time.Minute, "PAUSED")
+	expect(t, s, patch+`?stop=true {"to":"earliest"}`, 200, "PAUSED")
+	expect(t, s, patch+`?stop=true {"to":"latest"}`, 200, "3 record(s) are skipped")
+	produce(t, s, value("t", "d"))
+	expect(t, s, "PUT /connectors/out/resume", 202)
+	awaitContent(t, out, "a b c c b c a b c d")
+}
+
+func TestOffsetsOfASourceAreMoved(t *testing.T) {
+	t.Parallel()
+	for _, place := range []string{"shared topic", "own topic", "other cluster"} {
+		t.Run(place, func(t *testing.T) {
+			s := server(t, "file")
+			target := s
+			in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
+			cfg := fileSource(in, "t")
+			switch place {
+			case "own topic":
+				cfg["offsets.storage.topic"] = "own-offsets"
+			case "other cluster":
+				target = server(t, "file")
+				cfg["producer.override.bootstrap.servers"] = target.Broker
+			}
+			write(t, in, "a\nb\n")
+			s.Create(t, "in", cfg)
+			target.Create(t, "out", fileSink(out, "t"))
+			awaitAnswer(t, s, "/connectors/in/offsets", `"position":4`)
+			const patch = "PATCH /connectors/in/offsets?stop=true"
+			const given = ` {"offsets":[{"partition":{"filename":%q},"offset":{"position":%d}}]}`
+
+			expect(t, s, "DELETE /connectors/in/offsets?dry_run=true", 200, `"new":null`)
+			expect(t, s, patch+fmt.Sprintf(given, in, -1), 400, "refuses")
+			expect(t, s, patch+fmt.Sprintf(given, in, 2), 200)
+			awaitContent(t, out, "a b b")
+			expect(t, s, patch+` {"to":"earliest"}`, 200)
+			awaitContent(t, out, "a b b a b")
+
+			expect(t, s, "PUT /connectors/in/stop", 204)
+			expect(t, s, "DELETE /connectors/in/offsets", 200)
+			expect(t, s, "GET /connectors/in/offsets", 200, `{"offsets":[]}`)
+			add(t, in, "skipped\nha")
+			expect(t, s, patch+` {"to":"latest"}`, 200)
+			add(t, in, "lf\n")
+			expect(t, s, "PUT /connectors/in/resume", 202)
+			awaitContent(t, out, "a b b a b half")
+		})
+	}
+}
+
+func TestSourceKeepsItsPlaceWhenItsOffsetTopicChanges(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
+	write(t, in, "")
+	s.Create(t, "in", fileSource(in, "t"))
+	s.Create(t, "out", fileSink(out, "t"))
+
+	for i, topic := range []string{"null", `"own"`, "null"} {
+		expect(t, s, `PATCH /connectors/in/config {"offsets.storage.topic":`+topic+"}", 200)
+		// This changes no offset, but the earlier task has ended afterwards.
+		expect(t, s, `PATCH /connectors/in/offsets?stop=true {"offsets":[{"partition":{"filename":"other"},"offset":null}]}`, 200)
+		add(t, in, fmt.Sprintln(i))
+		awaitAnswer(t, s, "/connectors/in/offsets", fmt.Sprintf(`"position":%d`, 2*i+2))
+	}
+
+	awaitContent(t, out, "0 1 2")
+	newTap(t, s, "own").until(t, time.Minute, "the task's offset", func(records []*kgo.Record) bool {
+		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return strings.Contains(string(r.Value), `"position":4`) })
+	})
+	expect(t, s, `PATCH /connectors/in/config {"offsets.storage.topic":"_schemas"}`, 400, "internal topic")
+}
+
+func TestTopicsRegexIsReadAsInJava(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	out := filepath.Join(s.Dir, "out")
+	cfg := fileSink(out, "")
+	cfg["topics.regex"] = `shop\.(?!secret).*`
+	s.Create(t, "out", cfg)
+
+	produce(t, s, value("shop.secrets", "hidden"), value("shop.orders", "order"))
+
+	awaitContent(t, out, "order")
+	produce(t, s, value("shop.items", "item"))
+	awaitContent(t, out, "order item")
+}

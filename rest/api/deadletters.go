@@ -1,0 +1,90 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+)
+
+// MaxDeadLetters is how many dead letters one call lists or replays at most.
+const MaxDeadLetters = 1000
+
+// DeadLetters is the answer to GET /api/v1/connectors/{name}/dlq.
+type DeadLetters struct {
+	Topic string       `json:"topic"`
+	Items []DeadLetter `json:"items"`
+	Next  string       `json:"next,omitempty"` // the cursor of the next page
+}
+
+// DeadLetter describes a record that failed. What its headers do not say is left out.
+type DeadLetter struct {
+	ID        string `json:"id"` // partition:offset in the queue
+	Timestamp string `json:"timestamp"`
+	Replayed  bool   `json:"replayed"`
+
+	Topic     string `json:"topic,omitempty"`
+	Partition *int32 `json:"partition,omitempty"`
+	Offset    *int64 `json:"offset,omitempty"`
+	Stage     string `json:"stage,omitempty"`
+	Error     string `json:"error,omitempty"`
+}
+
+// DeadLetterRecord is the answer to GET /api/v1/connectors/{name}/dlq/records/{id}.
+type DeadLetterRecord struct {
+	DeadLetter
+	Key     json.RawMessage `json:"key"`
+	Value   json.RawMessage `json:"value"`
+	Headers []RecordHeader  `json:"headers"`
+}
+
+// RecordHeader is a header of a record.
+type RecordHeader struct {
+	Name  string          `json:"name"`
+	Value json.RawMessage `json:"value"`
+}
+
+// ReplayRequest is the body of POST /api/v1/connectors/{name}/dlq/replay.
+type ReplayRequest struct {
+	IDs   []string `json:"ids"`
+	Topic string   `json:"topic,omitempty"` // instead of the original one
+	Again bool     `json:"again,omitempty"` // also dead letters that were replayed before
+}
+
+// ReplayResult is the answer to a ReplayRequest.
+type ReplayResult struct {
+	Items []ReplayOutcome `json:"items"`
+}
+
+// ReplayOutcome is what became of one dead letter.
+type ReplayOutcome struct {
+	ID     string `json:"id"`
+	Result string `json:"result"`
+	Topic  string `json:"topic,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// DeadLetters returns a page of a connector's dead letters. The cursor of the first one is empty.
+func (c *Client) DeadLetters(ctx context.Context, name, cursor string, limit int) (page DeadLetters, err error) {
+	query := url.Values{"limit": {strconv.Itoa(limit)}}
+	if cursor != "" {
+		query.Set("cursor", cursor)
+	}
+	err = c.do(ctx, http.MethodGet, queuePath(name)+"?"+query.Encode(), nil, &page)
+	return page, err
+}
+
+// DeadLetter returns a dead letter with its content.
+func (c *Client) DeadLetter(ctx context.Context, name, id string) (record DeadLetterRecord, err error) {
+	err = c.do(ctx, http.MethodGet, queuePath(name)+"/records/"+url.PathEscape(id), nil, &record)
+	return record, err
+}
+
+// Replay produces dead letters again.
+func (c *Client) Replay(ctx context.Context, name string, request ReplayRequest, isDryRun bool) (result ReplayResult, err error) {
+	err = c.do(ctx, http.MethodPost, queuePath(name)+"/replay?dry_run="+strconv.FormatBool(isDryRun), request, &result)
+	return result, err
+}
+
+func queuePath(connector string) string { return "/api/v1" + connectorPath(connector) + "/dlq" }

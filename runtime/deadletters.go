@@ -1,0 +1,140 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/runtime/source"
+	"github.com/penstockio/penstock/runtime/transform"
+)
+
+// DeadLetters is the open dead letter queue of a connector.
+type DeadLetters struct {
+	*deadletter.Queue
+
+	rt     *Runtime
+	config *providers.Resolved
+	isSink bool
+}
+
+// WithDeadLetters calls use with the dead letter queue of a connector, whose configuration may hold references. If there is
+// none, the error is of the kind [connectapi.Config].
+func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map[string]string, use func(*DeadLetters) error) error {
+	resolved, err := r.resolveFrameworkKeys(cfg)
+	if err != nil {
+		return err
+	}
+	topic := deadletter.TopicOf(resolved.Values)
+	if topic == "" {
+		return connectapi.ConfigError(policy.DeadLetterTopicKey,
+			fmt.Errorf("connector %s has no dead letter queue: set %s and errors.tolerance=all", connector, policy.DeadLetterTopicKey))
+	}
+
+	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer"))
+	queue, err := deadletter.Open(ctx, cluster, connector, topic, r.cfg.ReplayNotes)
+	if err != nil {
+		return resolved.HideInError(err)
+	}
+	defer queue.Close()
+	return resolved.HideInError(use(&DeadLetters{Queue: queue, rt: r, config: resolved, isSink: r.isSink(cfg)}))
+}
+
+// Readable returns a key, a value or a header of a dead letter as JSON.
+func (d *DeadLetters) Readable(ctx context.Context, letter *kgo.Record, kind convert.Kind, data []byte) json.RawMessage {
+	return slices.Clone(convert.NewReader(d.rt.cfg.Schemas, d.rt.log).JSON(ctx, letter, kind, data))
+}
+
+// Replay produces dead letters again, see [deadletter.Queue.Replay].
+func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayRequest) ([]deadletter.Outcome, error) {
+	target := deadletter.Target{Restore: d.restoreConsumed, CheckTopic: d.checkTarget}
+	cfg := d.config.Values
+	if !d.isSink {
+		pipeline, err := d.rt.newPipeline(cfg)
+		if err != nil {
+			return nil, err
+		}
+		target.Restore = pipeline.Restore
+	}
+
+	producer, err := d.newProducer()
+	if err != nil {
+		return nil, err
+	}
+	defer producer.Close()
+	groups, err := d.rt.topicGroups(cfg)
+	if err != nil {
+		return nil, err
+	}
+
+	topics := sourceTopics{groups: groups, producer: producer, creator: kadm.NewClient(producer)}
+	exists := map[string]bool{}
+	target.Produce = func(ctx context.Context, record *kgo.Record) error {
+		if !exists[record.Topic] {
+			if _, err := topics.Ensure(ctx, record.Topic); err != nil {
+				return err
+			}
+			exists[record.Topic] = true
+		}
+		return kafka.ProduceAll(ctx, producer, record)[0]
+	}
+
+	outcomes, err := d.Queue.Replay(ctx, request, target)
+	for i := range outcomes {
+		outcomes[i].Topic, outcomes[i].Err = d.config.Hide(outcomes[i].Topic), d.config.HideInError(outcomes[i].Err)
+	}
+	return outcomes, err
+}
+
+// newPipeline returns the transforms and converters of a source.
+func (r *Runtime) newPipeline(cfg map[string]string) (source.Pipeline, error) {
+	transforms, transformsErr := transform.New(cfg)
+	converters, err := newConverters(cfg, r.cfg.Defaults, r.cfg.Schemas)
+	return converters.after(transforms), errors.Join(transformsErr, err)
+}
+
+// newProducer returns a producer for the cluster of the original topics.
+func (d *DeadLetters) newProducer() (*kgo.Client, error) {
+	const role = "dead-letter-replay"
+	if d.isSink {
+		return d.rt.clients.ProducerForConsumers(role, kafka.Overrides(d.config.Values, "consumer"))
+	}
+	return d.rt.clients.Producer(role, kafka.Overrides(d.config.Values, "producer"))
+}
+
+// restoreConsumed returns the record that a sink had consumed.
+func (d *DeadLetters) restoreConsumed(_ context.Context, letter *kgo.Record) (*kgo.Record, error) {
+	origin := deadletter.FailureOf(letter).Origin
+	if topics := kafka.SplitList(d.config.Values["topics"]); len(topics) == 1 {
+		origin.Topic = cmp.Or(origin.Topic, topics[0])
+	}
+
+	return &kgo.Record{
+		Topic:     origin.Topic,
+		Partition: max(origin.Partition, kafka.ByKey),
+		Timestamp: letter.Timestamp,
+		Key:       letter.Key,
+		Value:     letter.Value,
+		Headers:   deadletter.OwnHeaders(letter),
+	}, nil
+}
+
+// checkTarget refuses topics that no replay may write to. Whoever can write to the queue can forge its headers.
+func (d *DeadLetters) checkTarget(topic string) error {
+	if topic == d.Topic || slices.Contains(d.rt.cfg.InternalTopics, topic) {
+		return errors.New("dead letters can't be replayed to their own queue, or to an internal topic of the workers")
+	}
+	return kafka.CheckTopicName(topic)
+}

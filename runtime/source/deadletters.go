@@ -1,0 +1,147 @@
+package source
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/transform"
+)
+
+// Headers of a source's dead letters, after [deadletter.HeaderPrefix].
+const (
+	timestampHeader = "timestamp" // of the row; the letter itself has the time of the failure
+	formatHeader    = "format"    // jsonFormat or rawFormat
+)
+
+const (
+	jsonFormat = "json" // key, value and headers are JSON with schemas
+	rawFormat  = "raw"  // some of them can't be written as JSON, and have the bytes that the plugin sent
+)
+
+// rowError is the failure of one row in some stage.
+type rowError struct {
+	stage policy.Stage
+	err   error
+}
+
+func (e *rowError) Error() string { return e.err.Error() }
+func (e *rowError) Unwrap() error { return e.err }
+
+// handleFailed lets the error policy decide about a row that failed. If the row is skipped and the connector has a dead
+// letter queue, it returns the dead letter. That is produced like any other record, so no source offset passes it before
+// it is durable, and it is part of the transaction of an exactly-once task.
+func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, cause error) (*kgo.Record, error) {
+	failed, ok := errors.AsType[*rowError](cause)
+	if !ok {
+		return nil, cause
+	}
+
+	origin := connectapi.Origin{Topic: row.Route.Topic, Partition: row.Route.Partition, Offset: -1}
+	err := t.cfg.ErrorPolicy.Handle(failed.stage, origin, failed.err, "key", loggedValue(row.Key), "value", loggedValue(row.Value))
+	if err != nil || t.cfg.DeadLetterTopic == "" {
+		return nil, err
+	}
+
+	letter := t.newDeadLetter(work, row, deadletter.Failure{
+		Origin:    origin,
+		Connector: t.cfg.Connector,
+		Task:      t.cfg.Task,
+		Stage:     failed.stage,
+		Message:   t.cfg.ErrorPolicy.Describe(failed.err),
+	})
+	if err := t.ensureTopicAndCheck(work, letter, time.Now()); err != nil {
+		return nil, fmt.Errorf("a record of topic %s failed (%w), and the dead letter queue does not take it: %w",
+			origin.Topic, failed.err, err)
+	}
+	return letter, nil
+}
+
+// loggedValue is a key or a value that is only turned into text if it is logged.
+type loggedValue connectapi.Value
+
+func (v loggedValue) LogValue() slog.Value {
+	const maxLength = 1000
+	text, _ := connectapi.Value(v).AppendText(nil) // what could be read is better than nothing
+	return slog.StringValue(string(text[:min(len(text), maxLength)]))
+}
+
+func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failure deadletter.Failure) *kgo.Record {
+	letter := &kgo.Record{Topic: t.cfg.DeadLetterTopic, Partition: kafka.ByKey}
+	format := jsonFormat
+	encode := func(value connectapi.Value) []byte {
+		encoded, err := t.letterConverter.Encode(ctx, letter, value)
+		if err != nil {
+			format, encoded = rawFormat, value.Encoded()
+		}
+		return bytes.Clone(encoded)
+	}
+
+	letter.Key, letter.Value = encode(row.Key), encode(row.Value)
+	for header := range row.Headers.All() {
+		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: header.Name, Value: encode(header.Value)})
+	}
+
+	letter.Headers = append(letter.Headers, failure.Headers()...)
+	letter.Headers = append(letter.Headers,
+		kgo.RecordHeader{Key: deadletter.HeaderPrefix + timestampHeader, Value: strconv.AppendInt(nil, row.Millis, 10)},
+		kgo.RecordHeader{Key: deadletter.HeaderPrefix + formatHeader, Value: []byte(format)})
+	return letter
+}
+
+// newLetterConverter returns a converter that loses nothing of a value or its schema.
+func newLetterConverter() (convert.Converter, error) {
+	return convert.New("JsonConverter", convert.Options{Kind: convert.Value}, map[string]string{"replace.null.with.default": "false"})
+}
+
+// Restore returns the record for the row in a dead letter, or nil if a transform drops it.
+func (p *Pipeline) Restore(ctx context.Context, letter *kgo.Record) (_ *kgo.Record, err error) {
+	defer policy.RecoverPanic(&err)
+
+	row, err := decodeLetter(ctx, letter)
+	if err != nil {
+		return nil, fmt.Errorf("reading the dead letter: %w", err)
+	}
+
+	record := &kgo.Record{}
+	if isKept, err := p.apply(ctx, row, record, &recordMemory{}); !isKept {
+		return nil, err
+	}
+	return record, nil
+}
+
+func decodeLetter(ctx context.Context, letter *kgo.Record) (*transform.Record, error) {
+	if deadletter.Header(letter, formatHeader) != jsonFormat {
+		return nil, errors.New("it does not hold a source's row as JSON")
+	}
+	converter, err := newLetterConverter()
+	if err != nil {
+		return nil, err
+	}
+	decode := func(data []byte) connectapi.Value {
+		value, decodeErr := converter.Decode(ctx, letter, data)
+		err = cmp.Or(err, decodeErr)
+		return connectapi.NewValue(value.Schema(), bytes.Clone(value.Encoded()))
+	}
+
+	origin := deadletter.FailureOf(letter).Origin
+	row := &transform.Record{Topic: origin.Topic, Partition: origin.Partition}
+	row.Millis, err = strconv.ParseInt(deadletter.Header(letter, timestampHeader), 10, 64)
+	row.Key, row.Value = decode(letter.Key), decode(letter.Value)
+	for _, header := range deadletter.OwnHeaders(letter) {
+		row.Headers = append(row.Headers, connectapi.Header{Name: header.Key, Value: decode(header.Value)})
+	}
+	return row, err
+}

@@ -1,0 +1,127 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/worker/errs"
+)
+
+// maxQueueReaders is how many calls may read dead letter queues at once. Each holds a fetch in memory.
+const maxQueueReaders = 4
+
+func (h *Herder) withDeadLetters(ctx context.Context, name string, use func(*runtime.DeadLetters) error) error {
+	connector, err := h.currentConnector(ctx, name)
+	if err != nil {
+		return err
+	}
+
+	if err := h.queueReaders.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("waiting for other calls that read dead letters: %w", err)
+	}
+	defer h.queueReaders.Release(1)
+	return blameRequest(h.cfg.Runtime.WithDeadLetters(ctx, name, connector.Config, use))
+}
+
+// DeadLetters returns a page of a connector's dead letters.
+func (h *Herder) DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error) {
+	page := api.DeadLetters{Items: []api.DeadLetter{}}
+	err := h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
+		letters, next, err := queue.List(ctx, from, limit)
+		for _, letter := range letters {
+			page.Items = append(page.Items, describeLetter(letter))
+		}
+		if next != nil {
+			page.Next = next.String()
+		}
+		return err
+	})
+
+	connector, _ := h.cfg.Configs.Get(name)
+	page.Topic = deadletter.TopicOf(connector.Config) // without resolving a reference
+	return page, err
+}
+
+// DeadLetter returns a dead letter with its content.
+func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) (shown api.DeadLetterRecord, err error) {
+	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
+		letter, record, err := queue.Get(ctx, id)
+		if err != nil {
+			return err
+		}
+
+		shown = api.DeadLetterRecord{
+			DeadLetter: describeLetter(letter),
+			Key:        queue.Readable(ctx, record, convert.Key, record.Key),
+			Value:      queue.Readable(ctx, record, convert.Value, record.Value),
+			Headers:    []api.RecordHeader{},
+		}
+		withoutSchemas := &kgo.Record{Topic: record.Topic} // the record's headers may name the schema of its value
+		for _, header := range deadletter.OwnHeaders(record) {
+			value := queue.Readable(ctx, withoutSchemas, convert.Value, header.Value)
+			shown.Headers = append(shown.Headers, api.RecordHeader{Name: header.Key, Value: value})
+		}
+		return nil
+	})
+	if errors.Is(err, deadletter.ErrNotFound) {
+		err = errs.Errorf(errs.NotFound, "%s: %v", id, err)
+	}
+	return shown, err
+}
+
+// Replay produces dead letters again. It is called on the leader, which does one replay at a time, so that each knows
+// what those before it have replayed.
+func (h *Herder) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (result api.ReplayResult, err error) {
+	if err := h.replaying.Lock(ctx); err != nil {
+		return result, fmt.Errorf("waiting for another replay: %w", err)
+	}
+	defer h.replaying.Unlock()
+
+	var outcomes []deadletter.Outcome
+	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) (err error) {
+		outcomes, err = queue.Replay(ctx, request)
+		return err
+	})
+
+	replayed := 0
+	for _, outcome := range outcomes {
+		item := api.ReplayOutcome{ID: outcome.ID.String(), Result: string(outcome.Result), Topic: outcome.Topic}
+		if outcome.Err != nil {
+			item.Error = outcome.Err.Error()
+		}
+		if outcome.Result == deadletter.Replayed {
+			replayed++
+		}
+		result.Items = append(result.Items, item)
+	}
+	if replayed > 0 {
+		h.log.Info("dead letters replayed", "connector", name, "count", replayed)
+	}
+	return result, err
+}
+
+func describeLetter(letter deadletter.Letter) api.DeadLetter {
+	origin := letter.Failure.Origin
+	described := api.DeadLetter{
+		ID:        letter.ID.String(),
+		Timestamp: formatTime(letter.Timestamp.UnixMilli()),
+		Replayed:  letter.IsReplayed,
+		Topic:     origin.Topic,
+		Stage:     string(letter.Failure.Stage),
+		Error:     letter.Failure.Message,
+	}
+	if origin.Partition >= 0 {
+		described.Partition = &origin.Partition
+	}
+	if origin.Offset >= 0 {
+		described.Offset = &origin.Offset
+	}
+	return described
+}
