@@ -131,7 +131,8 @@ func (d *doctor) checkClockAndCertificate(ctx context.Context) {
 	}
 	if response.TLS != nil {
 		end := response.TLS.PeerCertificates[0].NotAfter
-		d.reportMeasure("certificate", "valid until "+end.Format(time.DateOnly), time.Until(end) < minCertificateLife, "renew it")
+		d.reportMeasure("certificate", "valid until "+end.Format(time.DateOnly),
+			time.Until(end) < minCertificateLife, "renew it")
 	}
 }
 

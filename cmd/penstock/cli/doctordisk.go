@@ -18,7 +18,8 @@ const (
 func (d *doctor) checkDisk(ctx context.Context, folder string) {
 	var disk unix.Statfs_t
 	if err := unix.Statfs(folder, &disk); err != nil {
-		d.report("disk", severityFail, "%s: %v: give the folder of the broker's data, or the one that will hold it", folder, err)
+		d.report("disk", severityFail,
+			"%s: %v: give the folder of the broker's data, or the one that will hold it", folder, err)
 		return
 	}
 

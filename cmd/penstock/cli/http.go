@@ -22,8 +22,8 @@ const (
 )
 
 // rebalanceMessage matches the errors with which Kafka Connect turns down a call that it has not begun.
-var rebalanceMessage = regexp.MustCompile(
-	`"message":"(Cannot complete request (momentarily|because of a conflicting)|Request cannot be completed because a rebalance)`)
+var rebalanceMessage = regexp.MustCompile(`"message":"(Cannot complete request (momentarily|because of a conflicting)` +
+	`|Request cannot be completed because a rebalance)`)
 
 func newWorkerTransport(t target) (*workerTransport, error) {
 	transport := &workerTransport{

@@ -22,7 +22,8 @@ func TestADifferenceShowsThatSecretsChangeButNotHow(t *testing.T) {
 		}
 	}
 	current := definition{Config: config("old", "hunter1")}
-	wanted := definition{Config: config("new", "hunter2"), fromEnvironment: map[string][]string{"from.environment": {"hunter2"}}}
+	wanted := definition{Config: config("new", "hunter2")}
+	wanted.fromEnvironment = map[string][]string{"from.environment": {"hunter2"}}
 
 	st := newStep(current.Config, wanted, s.findSecrets(t.Context(), wanted, current))
 

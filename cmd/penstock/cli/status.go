@@ -82,7 +82,7 @@ func (s *session) watch(ctx context.Context, poll func() error) error {
 				return err
 			}
 			if !wasAway {
-				s.notef("waiting for the worker: %v", err)
+				s.notef("the worker at %s does not answer; waiting for it", s.worker.Base)
 			}
 		}
 		wasAway = err != nil
@@ -231,7 +231,7 @@ func (g goal) check(statuses []api.StateInfo) error {
 }
 
 func addWaitFlag(command *cobra.Command) *time.Duration {
-	return command.Flags().Duration("wait", 0, "wait at most so long, such as 2m, until connectors and tasks have followed")
+	return command.Flags().Duration("wait", 0, "wait up to this long, such as 2m, for the change to take effect")
 }
 
 // await waits until connectors have reached a goal. With a limit of 0 it does nothing. A failure does not end the wait:
