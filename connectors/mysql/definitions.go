@@ -207,6 +207,29 @@ func (s *sender) definitionFor(
 	return table, nil
 }
 
+// completeLabels takes the labels that older versions of MySQL cannot show from a table map, or warns if it has none.
+func (s *sender) completeLabels(table *schema.Table, m *replication.TableMapEvent) *schema.Table {
+	const showsLabelsSince = 90700 // the oldest version with which that is tested
+	if s.conn.Dialect.IsMariaDB || s.conn.Dialect.Version >= showsLabelsSince {
+		return table
+	}
+
+	const text = "if the ? in a label of ENUM or SET stands for a character such as an emoji, events lack that " +
+		"character; set binlog_row_metadata=FULL on MySQL 8"
+	hasFullMetadata := len(m.ColumnName) > 0
+	for _, column := range table.Columns {
+		if !hasFullMetadata && column.MayHaveLostLabels() {
+			s.status.warn(warning{text, table.ID.String() + "." + column.Name})
+		}
+	}
+
+	corrected := table.WithLoggedLabels(m, func(collation uint64) string { return s.parser.Charsets[collation] })
+	if corrected != table {
+		s.replaceDefinition(corrected)
+	}
+	return corrected
+}
+
 // isAmbiguous reports whether a definition from a table map of MariaDB has a column that may be something else: a UUID
 // or an address looks like BINARY there, and the end of a row's version like any other timestamp in the key.
 func isAmbiguous(logged, known *schema.Table) bool {

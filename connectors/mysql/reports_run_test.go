@@ -339,7 +339,8 @@ func (r *reportRun) cleanServer() {
 	}
 
 	session.Exec("SET foreign_key_checks = 0, sql_select_limit = DEFAULT", "DELETE FROM "+mysqltest.MarkerTable)
-	session.Exec("DROP USER IF EXISTS cdc", "DROP ROLE IF EXISTS readers")
+	session.Exec("DROP USER IF EXISTS cdc")
+	_ = session.Try("DROP ROLE IF EXISTS readers") // MySQL 5.7 has no roles
 	kept := []string{"information_schema", "mysql", "performance_schema", "sys", mysqltest.MarkerDatabase}
 	for _, database := range session.Query("SHOW DATABASES") {
 		if !slices.Contains(kept, database[0]) {

@@ -194,6 +194,7 @@ func (s *sender) prepare(ctx context.Context, table *mappedTable) error {
 	if err != nil || definition.IsSequence {
 		return err
 	}
+	definition = s.completeLabels(definition, m)
 
 	if s.settings.IsSignalTable(toCDC(table.id)) {
 		if table.signals, err = newSignalReader(definition, m, s.tables.options); err != nil {

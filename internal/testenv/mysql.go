@@ -72,7 +72,12 @@ func StartMySQL(args ...string) (*MySQL, error) {
 	return s, s.Start()
 }
 
+// mysqld returns a command that runs the server. PENSTOCK_MYSQLD may name the program of another version.
 func mysqld(args ...string) *exec.Cmd {
+	if program := os.Getenv("PENSTOCK_MYSQLD"); program != "" {
+		return exec.Command(program, append([]string{"--no-defaults", "--user=" + strconv.Itoa(os.Getuid())}, args...)...)
+	}
+
 	script := filepath.Join(Root(), "internal/testenv/parts/mysql/mysqld.sh")
 	return exec.Command("bash", append([]string{script, filepath.Join(Cache(), "mysql")}, args...)...)
 }

@@ -152,10 +152,11 @@ func (s *Server) KillConnections(t testing.TB) {
 // ResetLog deletes the binary log and the GTID state, so that both begin again.
 func (s *Server) ResetLog(t testing.TB) {
 	t.Helper()
-	if s.Flavor == MySQL {
-		s.Exec(t, "RESET BINARY LOGS AND GTIDS")
-	} else {
-		s.Exec(t, "RESET MASTER")
+	session := s.Session(t)
+	defer session.Close()
+
+	if err := session.Try("RESET MASTER"); err != nil { // MySQL 8.4 has renamed it
+		session.Exec("RESET BINARY LOGS AND GTIDS")
 	}
 }
 

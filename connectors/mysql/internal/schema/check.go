@@ -149,7 +149,7 @@ func (c *Column) readsLike(shown *Column) bool {
 		slices.EqualFunc(c.Labels, shown.Labels, c.isLabelShownAs)
 }
 
-// isLabelShownAs compares labels. MySQL 5.7 can only show question marks for characters that need four bytes.
+// isLabelShownAs compares labels. MySQL 5.7 and 8.0 only show question marks for characters that need four bytes.
 func (c *Column) isLabelShownAs(label, shown string) bool {
 	const lastOfThreeBytes = 0xffff
 
@@ -159,4 +159,29 @@ func (c *Column) isLabelShownAs(label, shown string) bool {
 		}
 		return r
 	}, label)
+}
+
+// MayHaveLostLabels reports whether a label has a question mark that may stand for a character of four bytes.
+func (c *Column) MayHaveLostLabels() bool {
+	hasMark := func(label string) bool { return strings.Contains(label, "?") }
+	return charsetWidth(c.Charset) == 4 && slices.ContainsFunc(c.Labels, hasMark)
+}
+
+// WithLoggedLabels returns a definition in which labels that have lost characters are those of a table map, which must
+// have passed Check. It returns t if there is nothing to correct.
+func (t *Table) WithLoggedLabels(m *replication.TableMapEvent, charsetOf func(collation uint64) string) *Table {
+	corrected := t
+	for i, c := range t.Columns {
+		if !c.MayHaveLostLabels() {
+			continue
+		}
+
+		logged := readTableMap(m, charsetOf)[i].Labels
+		if !slices.Equal(logged, c.Labels) && slices.EqualFunc(logged, c.Labels, c.isLabelShownAs) {
+			corrected = corrected.cloneAs(t.ID)
+			corrected.Columns[i].Labels = logged
+		}
+	}
+
+	return corrected
 }

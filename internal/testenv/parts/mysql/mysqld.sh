@@ -6,9 +6,6 @@
 set -euo pipefail
 cache=$(mkdir -p "$1" && cd "$1" && pwd); shift
 
-# PENSTOCK_MYSQLD names the program of another version to run instead.
-if [ -n "${PENSTOCK_MYSQLD:-}" ]; then exec "$PENSTOCK_MYSQLD" --no-defaults "--user=$(id -un)" "$@"; fi
-
 exec 9> "$cache/.lock"; flock 9 # only one process downloads
 
 if [ ! -e "$cache/.ok" ]; then
