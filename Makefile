@@ -58,10 +58,10 @@ clients: ## only the suites of other clients and tools on the broker, with more 
 	$(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
 	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestJavaConnect|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
 
-oracle: deps ## compare the rules of the schema registry with those of Apicurio's, which is downloaded at first; run the slow MySQL cases, and 300 scripts beside Debezium
+oracle: deps ## compare the rules of the schema registry with those of Apicurio's, which is downloaded at first; run the slow MySQL cases, and 300 scripts beside Debezium; check the golden files of transforms
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestTheDocumentedBackup' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./runtime/transform/...
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

@@ -10,6 +10,8 @@ CGO_ENABLED=0 go build -trimpath -o bin/bench-path ./bench/path
 bin/bench-path
 echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"
 CGO_ENABLED=0 go run ./bench/pluginwire
+echo; echo "== transforms, beside the classes of Kafka and Debezium"
+CGO_ENABLED=0 go run -trimpath ./bench/transforms
 echo; echo "== broker, beside Apache Kafka with the same clients (KLITE=/path adds klite; figures in brackets: ours divided by theirs)"
 CGO_ENABLED=0 go build -o bin/bench-broker ./bench/broker
 bin/bench-broker

@@ -3,15 +3,17 @@ package connectapi
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // AppendText appends the value as text, like Java's toString in Kafka Connect: "Struct{id=1,name=x}" without
 // the fields that are null, "{key=value}" for a map, "[a, b]" for an array, and "null".
 //
-// Some values look different. Bytes are appended as they are, dates and times as numbers, very large and very small
-// floats in Go's form, and a value without a schema as JSON. A JSON string is appended without its quotes.
+// Some values look different. Bytes are appended as they are, dates and times as numbers, and a value without a
+// schema as JSON. A JSON string is appended without its quotes.
 func (v Value) AppendText(dst []byte) ([]byte, error) {
 	if v.data == nil {
 		return append(dst, "null"...), nil
@@ -126,12 +128,24 @@ func appendText(dst []byte, s *Schema, value any) []byte {
 	return fmt.Append(dst, value)
 }
 
-// appendFloat appends a float like Java does, if Java uses no exponent. Otherwise it appends Go's shortest form.
+// appendFloat appends a float as Java does.
 func appendFloat(dst []byte, f float64, bits int) []byte {
 	magnitude := max(f, -f)
 	isPlainInJava := magnitude == 0 || magnitude >= 1e-3 && magnitude < 1e7
-	if !isPlainInJava {
-		return strconv.AppendFloat(dst, f, 'G', -1, bits)
+	switch {
+	case math.IsNaN(f):
+		return append(dst, "NaN"...)
+	case math.IsInf(f, 1):
+		return append(dst, "Infinity"...)
+	case math.IsInf(f, -1):
+		return append(dst, "-Infinity"...)
+	case !isPlainInJava:
+		digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'E', -1, bits), "E")
+		if !strings.Contains(digits, ".") {
+			digits += ".0"
+		}
+		power, _ := strconv.Atoi(exponent)
+		return fmt.Appendf(dst, "%sE%d", digits, power)
 	}
 
 	start := len(dst)

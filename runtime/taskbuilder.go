@@ -89,6 +89,8 @@ func (b *taskBuilder) readConfig() (err error) {
 	if b.transforms, err = transform.New(b.connectorConfig); err != nil {
 		return err
 	}
+	b.transforms.SetLogger(b.log)
+
 	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.cfg.Schemas)
 	return err
 }

@@ -99,14 +99,14 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 
 	var sections configSections
 	for _, alias := range kafka.SplitList(cfg["transforms"]) {
-		s := configSection{prefix: "transforms." + alias + ".", keys: named("type", "predicate", "negate")}
+		s := configSection{prefix: "transforms." + alias + ".", keys: named("type", "plugin.version", "predicate", "negate")}
 		if definition, err := transform.Definition(cfg[s.prefix+"type"]); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}
 		sections = append(sections, s)
 	}
 	for _, alias := range kafka.SplitList(cfg["predicates"]) {
-		s := configSection{prefix: "predicates." + alias + ".", keys: named("type")}
+		s := configSection{prefix: "predicates." + alias + ".", keys: named("type", "plugin.version")}
 		if definition, err := transform.PredicateDefinition(cfg[s.prefix+"type"]); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}
@@ -114,7 +114,7 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 	}
 	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
 		s := configSection{prefix: converter + ".", keys: named("schemas.enable")} // people set it with any converter
-		if definition, err := convert.Definition(cfg[converter]); err == nil {
+		if definition, err := convert.DefinitionIn(cfg, converter); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}
 		sections = append(sections, s)

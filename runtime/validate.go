@@ -215,7 +215,7 @@ func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolve
 
 func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]string) error {
 	for _, key := range []string{"header.converter", "key.converter", "value.converter"} {
-		definition, err := convert.Definition(cfg[key])
+		definition, err := convert.DefinitionIn(cfg, key)
 		if err != nil {
 			continue // the key's own validator has found that
 		}

@@ -64,6 +64,8 @@ var factories = map[string]factory{
 	"io.confluent.connect.avro.AvroConverter":                {avroDefinition, newAvro},
 	"io.confluent.connect.json.JsonSchemaConverter":          {jsonSchemaDefinition, newJSONSchema},
 	"io.confluent.connect.protobuf.ProtobufConverter":        {protobufDefinition, newProtobuf},
+
+	binaryDataClass: {definition: binaryDataDefinition}, // New makes it, since it needs keys that are not defined
 }
 
 var emptyDefinition = mustDefine()
@@ -86,6 +88,9 @@ func Resolve(class string) (fullName string, ok bool) {
 	if _, ok := factories[class]; ok {
 		return class, true
 	}
+	if slices.Contains(binaryDataAliases, class) {
+		return binaryDataClass, true
+	}
 	for fullName := range factories {
 		simpleName := fullName[strings.LastIndexByte(fullName, '.')+1:]
 		if class == simpleName || class == strings.TrimSuffix(simpleName, "Converter") {
@@ -95,8 +100,12 @@ func Resolve(class string) (fullName string, ok bool) {
 	return "", false
 }
 
-// Definition returns the configuration keys of a class.
+// Definition returns the configuration keys of a class, which may be [SimpleHeader].
 func Definition(class string) (*connectapi.ConfigDef, error) {
+	if isSimpleHeader(class) {
+		return emptyDefinition, nil
+	}
+
 	fullName, ok := Resolve(class)
 	if !ok {
 		return nil, unknownClassError(class)
@@ -110,6 +119,10 @@ func New(class string, options Options, cfg map[string]string) (Converter, error
 	if !ok {
 		return nil, unknownClassError(class)
 	}
+	if fullName == binaryDataClass {
+		return newBinaryData(options, cfg)
+	}
+
 	f := factories[fullName]
 	parsed, err := f.definition.Parse(cfg)
 	if err != nil {

@@ -2,12 +2,12 @@ package convert
 
 import (
 	"context"
-	"encoding/base64"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/javatext"
 	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 )
 
@@ -22,10 +22,13 @@ type HeaderConverter interface {
 // SimpleHeader is the class name of the default header converter.
 const SimpleHeader = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
 
+func isSimpleHeader(class string) bool {
+	return class == SimpleHeader || class == "SimpleHeaderConverter" || class == "Simple"
+}
+
 // NewHeader returns a header converter. An empty class stands for SimpleHeader.
 func NewHeader(class string, options Options, cfg map[string]string) (HeaderConverter, error) {
-	switch class {
-	case "", SimpleHeader, "SimpleHeaderConverter", "Simple":
+	if class == "" || isSimpleHeader(class) {
 		return simpleHeaderConverter{}, nil
 	}
 	if _, ok := Resolve(class); !ok {
@@ -49,14 +52,14 @@ func (simpleHeaderConverter) Encode(_ context.Context, _ *kgo.Record, v connecta
 	switch {
 	case v.IsNull():
 		return nil, nil
-	case s == nil, s.Type() == connectapi.TypeString:
+	case s == nil:
+		return v.AppendText([]byte{})
+	case s.Type() == connectapi.TypeString:
 		return v.Encoded(), nil
-	case s.Type() == connectapi.TypeBytes && s.Name() == "":
-		return base64.StdEncoding.AppendEncode([]byte{}, v.Encoded()), nil
-	case s.Type() == connectapi.TypeStruct, s.Type() == connectapi.TypeArray, s.Type() == connectapi.TypeMap:
-		return jsonvalue.Format{}.Append([]byte{}, v)
+	case s.Type().Primitive():
+		return javatext.Append([]byte{}, v)
 	}
-	return v.AppendText([]byte{})
+	return jsonvalue.Format{NumericDecimals: true, NullsToDefaults: true}.Append([]byte{}, v)
 }
 
 func (simpleHeaderConverter) Decode(_ context.Context, _ *kgo.Record, data []byte) connectapi.Value {

@@ -44,6 +44,15 @@ var jsonDefinition = mustDefine(
 		Display:    "Schema Cache Size",
 		Doc:        "The maximum number of schemas that can be cached in this converter instance.",
 	},
+	connectapi.ConfigKey{
+		Name:       "schema.content",
+		Type:       connectapi.StringConfig,
+		Importance: connectapi.High,
+		Group:      "Schemas",
+		Display:    "Schema Content",
+		Validators: []func(any) error{checkSchemaContent},
+		Doc:        "The schema of all values that a sink reads, which are then plain JSON. It needs schemas.enable=true.",
+	},
 	decimalFormatKey,
 	connectapi.ConfigKey{
 		Name:       "replace.null.with.default",
@@ -67,6 +76,7 @@ const maxKeptBuffer = 8 << 20
 type jsonConverter struct {
 	kind       Kind
 	hasSchemas bool
+	content    *connectapi.Schema // of schema.content, or nil
 	format     jsonvalue.Format
 
 	encoded  []byte
@@ -89,15 +99,40 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 		NumericDecimals: strings.EqualFold(cfg["decimal.format"].(string), "NUMERIC"),
 		NullsToDefaults: cfg["replace.null.with.default"].(bool),
 	}
+	content, err := schemaContent(cfg)
+	if err != nil {
+		return nil, err
+	}
+
 	cacheSize := int(cfg["schemas.cache.size"].(int32))
 	return &jsonConverter{
 		kind:       options.Kind,
 		hasSchemas: cfg["schemas.enable"].(bool),
+		content:    content,
 		format:     format.Remembering(),
 		prefixes:   newLastUsed[*connectapi.Schema, []byte](cacheSize),
 		parser:     jsonvalue.Parser{Format: format.Remembering()},
 		schemas:    newLastUsed[string, *connectapi.Schema](cacheSize),
 	}, nil
+}
+
+func checkSchemaContent(value any) (err error) {
+	if text, _ := value.(string); text != "" {
+		_, err = parseSchema([]byte(text))
+	}
+	return err
+}
+
+// schemaContent returns the schema of the key schema.content, or nil.
+func schemaContent(cfg map[string]any) (*connectapi.Schema, error) {
+	text, _ := cfg["schema.content"].(string)
+	if text == "" {
+		return nil, nil
+	}
+	if !cfg["schemas.enable"].(bool) {
+		return nil, &connectapi.ConfigProblem{Key: "schema.content", Value: text, Reason: "it needs schemas.enable=true"}
+	}
+	return parseSchema([]byte(text))
 }
 
 func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Value) ([]byte, error) {
@@ -146,6 +181,13 @@ func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byt
 	}
 	if !c.hasSchemas {
 		return c.decodePlain(record.Topic, data)
+	}
+	if c.content != nil {
+		v, err := c.decodePayload(c.content, data)
+		if err != nil {
+			return v, connectapi.DataError(fmt.Errorf("reading a value of topic %s with schema.content: %w", record.Topic, err))
+		}
+		return v, nil
 	}
 
 	if envelope, payload := c.envelopes.find(data); envelope != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 )
 
 var stringDefinition = mustDefine(connectapi.ConfigKey{
@@ -94,6 +95,11 @@ func (c *numberConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.
 	if v.IsNull() {
 		return nil, nil
 	}
+	if v.Schema() == nil { // as after ExtractField on plain JSON
+		if data, err := new(jsonvalue.Parser).Parse(nil, c.schema, v.Encoded()); err == nil {
+			v = connectapi.NewValue(c.schema, data)
+		}
+	}
 	if s := v.Schema(); s == nil || s.Type() != c.schema.Type() {
 		return nil, connectapi.DataError(fmt.Errorf("a converter for %s can't convert %s", c.schema.Type(), describeSchema(s)))
 	}
@@ -150,6 +156,9 @@ func (c *numberConverter) Decode(_ context.Context, record *kgo.Record, data []b
 	case connectapi.TypeFloat64:
 		decoded = connectapi.AppendFloat64(decoded, math.Float64frombits(binary.BigEndian.Uint64(data)))
 	default:
+		if data[0] > 1 {
+			return connectapi.Value{}, connectapi.DataError(fmt.Errorf("a boolean of topic %s must be the byte 0 or 1", record.Topic))
+		}
 		decoded = connectapi.AppendBool(decoded, data[0] != 0)
 	}
 	c.decoded = decoded

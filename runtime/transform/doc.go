@@ -1,12 +1,16 @@
-// Package transform holds the single message transforms and predicates of Kafka Connect that run between connectors and
-// converters, under their Java class names, and the chain that applies them.
+// Package transform runs the single message transforms and predicates of Kafka Connect between connectors and
+// converters. [New] makes the [Chain] of a connector's configuration.
 //
-// Transforms work on encoded values: a field is found, taken out or added by skipping and splicing bytes, never by
-// decoding a whole record. Values without a schema (JSON text) are handled too.
+// The classes are in the packages apache, debezium and confluent below internal, and the package smt there has what
+// they are written with. They work on encoded values: for each schema a transform makes a plan once, which copies the
+// bytes of the fields that do not change. Values without a schema are JSON.
 //
-// Invariants
+// The results are those of the Java classes, which testdata records. docs/transforms.md lists the differences.
 //
-//	I1  A transform changes the Record it is given, never the bytes its values point to.
-//	I2  A record a transform cannot handle is a data error that names the transform; it is never dropped silently.
-//	I3  Where a record came from (Origin) outlives every transform.
+// # Invariants
+//
+//	I1  A transform changes the Record that it is given, and never the bytes to which its values refer.
+//	I2  A record that a transform can't handle is a data error that names the transform.
+//	I3  No transform changes the Origin of a record.
+//	I4  The values that a chain returns are valid until its next record.
 package transform

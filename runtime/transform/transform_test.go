@@ -1,173 +1,209 @@
 package transform
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-var rowSchema = connectapi.NewStruct("p.d.t.Value").Field("id", connectapi.Int32Schema).Field("name", connectapi.OptionalStringSchema).Optional().MustBuild()
-
-var eventSchema = connectapi.NewStruct("p.d.t.Envelope").
-	Field("before", rowSchema).Field("after", rowSchema).
-	Field("source", connectapi.NewStruct("src").Field("table", connectapi.OptionalStringSchema).Field("ts_ms", connectapi.Int64Schema).MustBuild()).
-	Field("op", connectapi.StringSchema).Field("ts_ms", connectapi.OptionalInt64Schema).MustBuild()
-
-func encode(t *testing.T, s *connectapi.Schema, v any) connectapi.Value {
+func newChain(t testing.TB, setup string) *Chain {
 	t.Helper()
-	out, err := connectapi.Encode(s, v)
+	chain, err := New(configOf(setup))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return out
+	return chain
 }
 
-func event(t *testing.T, op string, before, after any) connectapi.Value {
-	return encode(t, eventSchema, map[string]any{
-		"before": before, "after": after, "op": op, "ts_ms": int64(9),
-		"source": map[string]any{"table": "orders", "ts_ms": int64(7)},
-	})
-}
-
-func row(id int32, name any) map[string]any { return map[string]any{"id": id, "name": name} }
-
-func chain(t *testing.T, kv ...string) *Chain {
+// expect checks that the result of a case, or its error, contains a text.
+func expect(t *testing.T, setup, input, want string) {
 	t.Helper()
-	cfg := map[string]string{}
-	for i := 0; i < len(kv); i += 2 {
-		cfg[kv[i]] = kv[i+1]
+	c := testCase{setup: setup, input: input}
+	if result, err := c.run(t); !strings.Contains(fmt.Sprint(result, ": ", err), want) {
+		t.Errorf("%s: got %s (%v), want %s", c, result, err, want)
 	}
-	c, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
 }
 
-func text(t *testing.T, v connectapi.Value) string {
-	t.Helper()
-	b, err := v.AppendText(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
+func TestConditionsInCEL(t *testing.T) {
+	for _, c := range [][3]string{
+		{`value.op in ['c', 'u'] && value.after.price > 50`, "update", "unchanged"},
+		{`value.op in ['c', 'u'] && value.after.price > 50`, "update-json", "unchanged"},
+		{`value.after.price > 50`, "create", dropped},
+		{`has(value.after) && value.after.id == 1`, "delete", dropped},
+		{`has(value.other) || value.state != null`, "order-nulls", dropped},
+		{`value.before != value.after && key.id == 1`, "update", "unchanged"},
+		{`value.to.at.tags.exists(t, t == 'x') && value.to['a.b'] == 2`, "nested", "unchanged"},
+		{`value.to.at.day < timestamp('2023-01-01T00:00:00Z')`, "nested", "unchanged"},
+		{`value.f['a'] == 1 && size(value.f) == 1`, `f:counts={"a":1}`, "unchanged"},
+		{`'a' in header && header.a.value.upperAscii() == 'THREE'`, "sink:order", "unchanged"},
+		{`valueSchema.name == 'Order' && topic.matches('^shop')`, "order", "unchanged"},
+		{`valueSchema == null`, "order-json", "unchanged"},
 
-func TestUnwrap(t *testing.T) {
-	jsonEvent := func(op, before, after string) connectapi.Value {
-		return connectapi.NewValue(nil, []byte(`{"before":`+before+`,"after":`+after+`,"source":{"table":"orders","ts_ms":7},"op":"`+op+`"}`))
-	}
-	for _, tc := range []struct {
-		name string
-		cfg  []string
-		in   connectapi.Value
-		want string // "-": dropped
-	}{
-		{"create", nil, event(t, "c", nil, row(1, "x")), "Struct{id=1,name=x}"},
-		{"update", nil, event(t, "u", row(1, "x"), row(1, nil)), "Struct{id=1}"},
-		{"snapshot", nil, event(t, "r", nil, row(2, "y")), "Struct{id=2,name=y}"},
-		{"delete is dropped, its tombstone stays", nil, event(t, "d", row(1, "x"), nil), "-"},
-		{"tombstone", nil, connectapi.Value{}, "null"},
-		{"truncate", nil, event(t, "t", nil, nil), "-"},
-		{"drop", []string{"transforms.u.delete.tombstone.handling.mode", "drop"}, connectapi.Value{}, "-"},
-		{"delete to tombstone", []string{"transforms.u.delete.tombstone.handling.mode", "delete-to-tombstone"}, event(t, "d", row(1, "x"), nil), "null"},
-		{"rewrite", []string{"transforms.u.delete.tombstone.handling.mode", "rewrite"}, event(t, "d", row(1, "x"), nil), "Struct{id=1,name=x,__deleted=true}"},
-		{"rewrite of a create", []string{"transforms.u.delete.handling.mode", "rewrite"}, event(t, "c", nil, row(1, "x")), "Struct{id=1,name=x,__deleted=false}"},
-		{"added fields", []string{"transforms.u.add.fields", "op,table,source.ts_ms"}, event(t, "c", nil, row(1, "x")), "Struct{id=1,name=x,__op=c,__table=orders,__source_ts_ms=7}"},
-		{"without a schema", nil, jsonEvent("c", "null", `{"id":1}`), `{"id":1}`},
-		{"added fields without a schema", []string{"transforms.u.add.fields", "op,table"}, jsonEvent("u", "null", `{"id":1}`), `{"id":1,"__op":"u","__table":"orders"}`},
-		{"not an event", nil, connectapi.NewValue(nil, []byte(`{"a":1}`)), `{"a":1}`},
-		{"legacy keep tombstones", []string{"transforms.u.drop.tombstones", "false", "transforms.u.delete.handling.mode", "none"}, event(t, "d", row(1, "x"), nil), "null"},
+		{`value.after.id == 1`, "delete", "may be null"},
+		{`value.total > 1`, "order", "there is no field total"},
+		{`value.name`, "order", "failed: transform t0: the result of the expression has the type string"},
+		{`topic`, "order", refused},
+		{`op == 'u'`, "order", "the variables are"},
+		{`topic.matches('(')`, "order", refused},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			c := chain(t, append([]string{"transforms", "u", "transforms.u.type", "io.debezium.transforms.ExtractNewRecordState"}, tc.cfg...)...)
-			for range 2 { // the second time from the cached schema
-				r := &Record{Topic: "x", Value: tc.in}
-				keep, err := c.Apply(r)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if got := text(t, r.Value); keep && got != tc.want || !keep && tc.want != "-" {
-					t.Fatalf("kept %v: %s, want %s", keep, got, tc.want)
-				}
-				if err := r.Value.Check(); err != nil {
-					t.Fatalf("malformed bytes: %v", err)
-				}
-			}
-		})
+		expect(t, "io.debezium.transforms.Filter; condition="+c[0], c[1], c[2])
 	}
 }
 
-func TestUnwrapAddsHeadersAndRoutes(t *testing.T) {
-	c := chain(t, "transforms", "u", "transforms.u.type", "ExtractNewRecordState", "transforms.u.add.headers", "op,source.table:tab", "transforms.u.route.by.field", "name")
-	r := &Record{Topic: "x", Value: event(t, "c", nil, row(1, "elsewhere"))}
-	if keep, err := c.Apply(r); !keep || err != nil {
-		t.Fatal(keep, err)
-	}
-	h, ok := r.Header("__tab")
-	if r.Topic != "elsewhere" || !ok || text(t, h) != "orders" {
-		t.Fatalf("topic %s, headers %v", r.Topic, r.Headers)
-	}
+func TestTopicsInCEL(t *testing.T) {
+	const setup = "ContentBasedRouter; topic.expression=value.op == 'u' ? topic + '.' + string(key.id) : null"
+
+	expect(t, setup, "update", "topic shop.orders.1")
+	expect(t, setup, "create", "unchanged")
 }
 
-func TestExtractField(t *testing.T) {
-	key := encode(t, connectapi.NewStruct("k").Field("id", connectapi.Int64Schema).MustBuild(), map[string]any{"id": int64(5)})
-	r := &Record{Key: key, Value: connectapi.NewValue(nil, []byte(`{"a":{"b":"x"}}`))}
-	c := chain(t, "transforms", "k,v", "transforms.k.type", "org.apache.kafka.connect.transforms.ExtractField$Key", "transforms.k.field", "id",
-		"transforms.v.type", "ExtractField$Value", "transforms.v.field", "a.b", "transforms.v.field.syntax.version", "V2")
-	if keep, err := c.Apply(r); !keep || err != nil {
-		t.Fatal(err)
-	}
-	if text(t, r.Key) != "5" || r.Key.Schema().Type() != connectapi.TypeInt64 || text(t, r.Value) != "x" {
-		t.Fatalf("key %s value %s", text(t, r.Key), text(t, r.Value))
-	}
-	r = &Record{Key: key}
-	if keep, err := chain(t, "transforms", "v", "transforms.v.type", "ExtractField$Value", "transforms.v.field", "a").Apply(r); !keep || err != nil || !r.Value.IsNull() {
-		t.Fatalf("a tombstone: %v %v", keep, err)
-	}
-	_, err := chain(t, "transforms", "key", "transforms.key.type", "ExtractField$Key", "transforms.key.field", "nope").Apply(r)
-	if err == nil || !strings.Contains(err.Error(), "nope") || !strings.Contains(err.Error(), "transform key") || connectapi.KindOf(err) != connectapi.Data {
-		t.Fatalf("an unknown field gave %v", err)
-	}
-}
-
-func TestRegexRouter(t *testing.T) {
-	for _, tc := range [][4]string{
-		{`shop\.(.*)\.(.*)`, `$2_$1`, "shop.a.b", "b_a"},
-		{`shop`, `x`, "myshop", "myshop"}, // the whole name must match
-		{`(.*)`, `\$1-$1`, "t", "$1-t"},
-		{`(a)(.*)`, `$1${2}x`, "ab", "abx"},
+func TestExpensiveExpressionsStop(t *testing.T) {
+	const loop = "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9].all(i, "
+	for _, condition := range []string{
+		strings.Repeat(loop, 12) + "i < 10" + strings.Repeat(")", 12),
+		"[topic]" + strings.Repeat(".map(s, s + s)", 24) + "[0] == ''",
+		"[value.name]" + strings.Repeat(".map(s, s + s)", 24) + "[0] == ''",
+		"topic.replace('', topic) == ''",
+		"value.name" + strings.Repeat(".replace('', '0123456789')", 7) + " == ''",
 	} {
-		r := &Record{Topic: tc[2]}
-		if keep, err := chain(t, "transforms", "r", "transforms.r.type", "RegexRouter", "transforms.r.regex", tc[0], "transforms.r.replacement", tc[1]).Apply(r); !keep || err != nil || r.Topic != tc[3] {
-			t.Errorf("%v gave %s %v", tc, r.Topic, err)
+		expect(t, "io.debezium.transforms.Filter; condition="+condition, "order", "limit")
+	}
+}
+
+func TestUncertainScriptsAreRefused(t *testing.T) {
+	for _, script := range []string{
+		`value.id / 2 == 1`, `value.id == 010`, `value.name == "$topic"`, `value?.id == 1`, `!value.name`, `!!value.name`,
+		`value.name.matches('A')`, `value.id + 1 == 2`, `value.id === 1`, `has(value.id)`, `true == value.id < 2`,
+		`value.source.schema == 'a'`, `value.name in topic`, `value.id -1 == 0`,
+	} {
+		expect(t, "io.debezium.transforms.Filter; language=jsr223.groovy; condition="+script, "order", "translated")
+	}
+}
+
+func TestConfluentTransforms(t *testing.T) {
+	expect(t, "Drop$Key", "order", "key null; key schema json")
+	expect(t, "Drop$Value; schema.behavior=retain", "order", "value null:")
+	expect(t, "Drop$Value; schema.behavior=force_optional", "int8=1", "value null; schema int8?")
+	expect(t, "Drop$Key; schema.behavior=validate", "order", "is not optional")
+
+	expect(t, "ExtractTopic$Key", `key:string="other"`, "topic other")
+	expect(t, "ExtractTopic$Value; field=name", "order-json", "topic Ann")
+	expect(t, "ExtractTopic$Value; field=name", "order-nulls", "name is missing or null")
+	expect(t, "ExtractTopic$Value; field=other; skip.missing.or.null=true", "order", "unchanged")
+	expect(t, "ExtractTopic$Header; field=a", "sink:order", "topic three")
+
+	expect(t, "TombstoneHandler", "order", "unchanged")
+	expect(t, "TombstoneHandler", "tombstone", dropped)
+	expect(t, "TombstoneHandler; behavior=fail", "tombstone", failed)
+}
+
+func TestProblemsComeUnderTheirKeys(t *testing.T) {
+	for _, c := range [][3]string{
+		{"no.Such", "transforms.t0.type", "these are built in: ByLogicalTableRouter, Cast, "},
+		{"Cast", "transforms.t0.type", "add $Key or $Value"},
+		{"RegexRouter; regex=a", "transforms.t0.replacement", "Missing required"},
+		{"RegexRouter; regex=a; replacement=$1", "transforms.t0.replacement", "no group 1"},
+		{"Filter; condition=true", "transforms.t0.condition", "io.debezium.transforms.Filter"},
+		{"Filter; plugin.version=4.3.1", "transforms.t0.plugin.version", "remove this key"},
+		{"Filter; negate=true", "transforms.t0.negate", "no transforms.t0.predicate"},
+		{"Filter; negate=yes if RecordIsTombstone", "transforms.t0.negate", "true or false"},
+		{"Filter; predicate=other", "transforms.t0.predicate", "no predicate of this name"},
+		{"Filter if Other", "predicates.t0.type", "not a known predicate"},
+		{"Filter if TopicNameMatches; pattern=(", "predicates.t0.pattern", "not closed"},
+	} {
+		_, err := New(configOf(c[0]))
+
+		problem, ok := errors.AsType[*Problem](err)
+		if !ok || problem.Key != c[1] || !strings.Contains(err.Error(), c[2]) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s: got %v, want only %q under %s", c[0], err, c[2], c[1])
 		}
 	}
 }
 
-func TestPredicates(t *testing.T) {
-	c := chain(t, "transforms", "u", "transforms.u.type", "ExtractField$Key", "transforms.u.field", "nope", "transforms.u.predicate", "p", "transforms.u.negate", "true",
-		"predicates", "p", "predicates.p.type", "org.apache.kafka.connect.transforms.predicates.TopicNameMatches", "predicates.p.pattern", "skip.*")
-	r := &Record{Topic: "skipped", Key: encode(t, rowSchema, row(1, nil))}
-	if keep, err := c.Apply(r); !keep || err != nil {
-		t.Fatalf("the predicate did not hold the transform back: %v", err)
-	}
-	r.Topic = "other"
-	if _, err := c.Apply(r); err == nil {
-		t.Fatal("the transform did not run")
+func TestAnAliasMustBeUnique(t *testing.T) {
+	_, err := New(map[string]string{"transforms": "a, a", "transforms.a.type": "Filter"})
+
+	if err == nil || !strings.Contains(err.Error(), "a is named twice") {
+		t.Errorf("got %v", err)
 	}
 }
 
-func TestConfigurationProblemsNameTheirKeys(t *testing.T) {
-	_, err := New(map[string]string{
-		"transforms": "a,a,b,c,d", "transforms.a.type": "no.Such", "transforms.b.type": "RegexRouter", "transforms.b.regex": "(",
-		"transforms.c.type": "ExtractField$Key", "transforms.c.field": "x", "transforms.c.negate": "true",
-		"transforms.d.type": "ExtractField$Key", "transforms.d.field": "x", "transforms.d.predicate": "none",
-	})
-	for _, want := range []string{"named twice", "no.Such", `"replacement"`, "no transforms.c.predicate", "no predicate of this name"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v does not say %q", err, want)
+func TestAFailureIsADataErrorThatNamesTheTransform(t *testing.T) {
+	chain := newChain(t, "Flatten$Value >> ExtractField$Key; field=other")
+
+	_, err := chain.Apply(inputRecord("order"))
+
+	if connectapi.KindOf(err) != connectapi.Data || !strings.Contains(err.Error(), "transform t1: there is no field other") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAWarningIsNotRepeatedForEachRecord(t *testing.T) {
+	var log bytes.Buffer
+	chain := newChain(t, "EventRouter")
+	chain.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
+
+	for range 3 {
+		chain.Apply(inputRecord("update"))
+	}
+
+	if strings.Count(log.String(), "transform=t0") != 1 {
+		t.Errorf("the log is %q", &log)
+	}
+}
+
+func TestResultsDoNotDependOnEarlierRecords(t *testing.T) {
+	chains := map[string]*Chain{}
+	for _, c := range slices.Concat(readCases(t, "kafka"), readCases(t, "debezium")) {
+		want, _ := c.run(t)
+		if want == refused {
+			continue
 		}
+		if chains[c.setup] == nil {
+			chains[c.setup] = newChain(t, c.setup)
+		}
+		r := inputRecord(c.input)
+
+		keep, _ := chains[c.setup].Apply(r)
+
+		if keep != (want != failed && want != dropped) || (keep && describeChange(inputRecord(c.input), r) != want) {
+			t.Errorf("%s has another result after other records", c)
+		}
+	}
+}
+
+func TestEqualPayloadsShareTheirSchema(t *testing.T) {
+	chain := newChain(t, "EventRouter; table.expand.json.payload=true")
+	first, second := inputRecord(`outbox={"a":1}`), inputRecord(`outbox={"a":2}`)
+
+	chain.Apply(first)
+	chain.Apply(second)
+
+	if first.Value.Schema() != second.Value.Schema() {
+		t.Error("the schemas are not the same pointer")
+	}
+}
+
+func TestCommonChainsDoNotAllocate(t *testing.T) {
+	chain := newChain(t, "ExtractNewRecordState; add.fields=op,table >> ValueToKey; fields=id >> ExtractField$Key; field=id"+
+		" >> InsertField$Value; topic.field=t >> MaskField$Value; fields=name >> ReplaceField$Value; exclude=state"+
+		" >> Cast$Value; spec=id:int64 >> Flatten$Value >> RegexRouter; regex=shop.(.*); replacement=$1 >> TimestampRouter")
+	input, r := inputRecord("sink:update"), &Record{}
+
+	allocations := testing.AllocsPerRun(100, func() {
+		*r = *input
+		if keep, err := chain.Apply(r); !keep {
+			t.Fatal(err)
+		}
+	})
+
+	if allocations > 0 {
+		t.Errorf("got %v allocations for each record", allocations)
 	}
 }

@@ -4,47 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/penstockio/penstock/internal/avroname"
 )
-
-// The values of field.name.adjustment.mode and schema.name.adjustment.mode, other than none. Avro allows only ASCII
-// letters, digits and _ in names, and no digit at the beginning.
-const (
-	adjustAvro        = "avro"         // other characters become _
-	adjustAvroUnicode = "avro_unicode" // other characters, and _ itself, become escapes such as _u002d
-)
-
-// adjustName returns the name of a field as a mode wants it.
-func adjustName(mode, name string) string {
-	if mode != adjustAvro && mode != adjustAvroUnicode {
-		return name
-	}
-
-	var adjusted strings.Builder
-	for i, c := range utf16.Encode([]rune(name)) { // as Java counts characters
-		isLetter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		isDigit := c >= '0' && c <= '9'
-		switch {
-		case isLetter, isDigit && i > 0:
-			adjusted.WriteByte(byte(c))
-		case mode == adjustAvroUnicode:
-			fmt.Fprintf(&adjusted, "_u%04x", c)
-		case isDigit:
-			adjusted.Write([]byte{'_', byte(c)})
-		default:
-			adjusted.WriteByte('_')
-		}
-	}
-	return adjusted.String()
-}
-
-// adjustSchemaName adjusts each part of a name with dots.
-func adjustSchemaName(mode, name string) string {
-	parts := strings.Split(name, ".")
-	for i, part := range parts {
-		parts[i] = adjustName(mode, part)
-	}
-	return strings.Join(parts, ".")
-}
 
 // fieldNames chooses the field names for the columns of one struct.
 type fieldNames struct {
@@ -53,7 +15,7 @@ type fieldNames struct {
 }
 
 func (n fieldNames) add(column string) (string, error) {
-	field := adjustName(n.mode, column)
+	field := avroname.Adjust(n.mode, column)
 	if other, isTaken := n.columns[field]; isTaken && other != column {
 		return "", fmt.Errorf("the columns %q and %q would both be the field %s: "+
 			"set field.name.adjustment.mode=avro_unicode, or exclude one of them", other, column, field)

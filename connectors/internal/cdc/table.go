@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/avroname"
 )
 
 // Selection lists the columns of a table that are read for its keys and values.
@@ -117,7 +118,7 @@ type field struct {
 func (s *Settings) NewTable(selection Selection, columns []Column, source *connectapi.Schema) (*Table, error) {
 	t := &Table{Selection: selection, name: selection.ID.String(), isWholeRow: len(selection.value) == len(columns)}
 	topic := s.TopicOf(t.ID)
-	name := adjustSchemaName(s.SchemaNames, topic)
+	name := avroname.AdjustFull(s.SchemaNames, topic)
 
 	value, err := s.addFields(t, name, columns)
 	if err != nil {
@@ -196,7 +197,7 @@ func (s *Settings) keySchema(t *Table, schemaName string, columns []Column) (*co
 
 	key := connectapi.NewStruct(schemaName + ".Key")
 	for _, i := range t.key {
-		key.Field(adjustName(s.FieldNames, columns[i].Name), columns[i].Schema)
+		key.Field(avroname.Adjust(s.FieldNames, columns[i].Name), columns[i].Schema)
 	}
 	return key.Build()
 }

@@ -1,0 +1,5 @@
+// Command transforms measures common chains of transforms, beside the classes of Kafka and Debezium.
+//
+// Both get the same records, in the form that their transforms work on: encoded rows here, and objects in Java. So the
+// times contain no converter.
+package main

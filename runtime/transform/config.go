@@ -1,0 +1,138 @@
+package transform
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+// maxAliases is how many names a list of transforms or predicates may hold.
+const maxAliases = 100
+
+// Problem is a wrong key in the configuration of a chain.
+type Problem struct {
+	Key string
+	Err error
+}
+
+func (p *Problem) Error() string { return p.Err.Error() }
+
+// Unwrap returns the cause.
+func (p *Problem) Unwrap() error { return p.Err }
+
+// New returns the chain of a connector's configuration. It reads the keys transforms, transforms.<alias>.*, predicates
+// and predicates.<alias>.*. The error joins a [*Problem] for everything that is wrong.
+func New(cfg map[string]string) (*Chain, error) {
+	r := &configReader{cfg: cfg, predicates: map[string]smt.Predicate{}}
+	for _, alias := range r.aliases("predicates") {
+		r.predicates[alias] = configure(r, predicates(), alias)
+	}
+
+	chain := &Chain{}
+	for _, alias := range r.aliases("transforms") {
+		s := step{alias: alias, transform: configure(r, transforms(), alias)}
+		s.predicate, s.isNegated = r.predicateOf(alias)
+		chain.steps = append(chain.steps, s)
+	}
+
+	if len(r.problems) > 0 {
+		return nil, errors.Join(r.problems...)
+	}
+	return chain, nil
+}
+
+// configReader reads a configuration and collects its problems.
+type configReader struct {
+	cfg        map[string]string
+	predicates map[string]smt.Predicate // by alias; nil for one that has a problem
+	problems   []error
+}
+
+func (r *configReader) value(key string) string { return strings.TrimSpace(r.cfg[key]) }
+
+func (r *configReader) addProblem(key string, err error) {
+	r.problems = append(r.problems, &Problem{Key: key, Err: err})
+}
+
+func (r *configReader) refuse(key, reason string) {
+	r.addProblem(key, &connectapi.ConfigProblem{Key: key, Value: cmp.Or(r.value(key), "null"), Reason: reason})
+}
+
+// aliases reads a list of unique names.
+func (r *configReader) aliases(key string) []string {
+	if n := strings.Count(r.cfg[key], ",") + 1; n > maxAliases {
+		r.addProblem(key, fmt.Errorf("configuration %s names %d, and at most %d are allowed", key, n, maxAliases))
+		return nil
+	}
+
+	var aliases []string
+	for alias := range strings.SplitSeq(r.cfg[key], ",") {
+		alias = strings.TrimSpace(alias)
+		if slices.Contains(aliases, alias) {
+			r.refuse(key, alias+" is named twice")
+		} else if alias != "" {
+			aliases = append(aliases, alias)
+		}
+	}
+	return aliases
+}
+
+// configure returns the transform or the predicate with an alias, or notes what is wrong with it.
+func configure[T any](r *configReader, c catalog[T], alias string) (instance T) {
+	prefix := c.listKey + "." + alias + "."
+	if r.value(prefix+"plugin.version") != "" {
+		r.refuse(prefix+"plugin.version", c.listKey+" are built in and have no versions to choose from; remove this key")
+	}
+
+	name := r.value(prefix + "type")
+	class, ok := c.find(name)
+	if !ok {
+		r.refuse(prefix+"type", c.explainUnknown(name))
+		return instance
+	}
+
+	instance, err := class.New(r.keysUnder(prefix))
+	findings, otherErr := connectapi.FindingsOf(err)
+	for _, finding := range findings {
+		for _, text := range finding.Errors {
+			r.addProblem(prefix+finding.Key, fmt.Errorf("%s %s: %s", c.kind, alias, text))
+		}
+	}
+	if otherErr != nil {
+		r.addProblem(prefix+"type", fmt.Errorf("%s %s: %w", c.kind, alias, otherErr))
+	}
+	return instance
+}
+
+// predicateOf returns the predicate of a transform, or nil.
+func (r *configReader) predicateOf(alias string) (predicate smt.Predicate, isNegated bool) {
+	predicateKey, negateKey := "transforms."+alias+".predicate", "transforms."+alias+".negate"
+	name, negate := r.value(predicateKey), strings.ToLower(r.value(negateKey))
+	predicate, isKnown := r.predicates[name]
+
+	switch {
+	case negate != "" && negate != "true" && negate != "false":
+		r.refuse(negateKey, "Expected value to be either true or false")
+	case name == "" && negate == "true":
+		r.refuse(negateKey, "there is no "+predicateKey+" to negate")
+	case name != "" && !isKnown:
+		r.refuse(predicateKey, "no predicate of this name in the key predicates")
+	}
+	return predicate, negate == "true"
+}
+
+// keysUnder returns the keys that have a prefix, without it.
+func (r *configReader) keysUnder(prefix string) map[string]string {
+	keys := map[string]string{}
+	for key, value := range r.cfg {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			keys[rest] = value
+		}
+	}
+	return keys
+}

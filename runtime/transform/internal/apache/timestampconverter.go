@@ -1,0 +1,154 @@
+package apache
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/javatext"
+	"github.com/penstockio/penstock/runtime/transform/internal/dateformat"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+const millisPerDay = 24 * 60 * 60 * 1000
+
+type timestampConverterConfig struct {
+	Field     string `connect:"field,default=" doc:"Name of the field. Without it, the whole key or value is converted."`
+	Target    string `connect:"target.type,required,suggest=string|unix|Date|Time|Timestamp" doc:"What the time becomes."`
+	Format    string `connect:"format,default=" doc:"Pattern of Java's SimpleDateFormat, for times that are read or written as text."`
+	Precision string `connect:"unix.precision,default=milliseconds,suggest=seconds|milliseconds|microseconds|nanoseconds,importance=low" doc:"Unit of times that are read or written as numbers."`
+	smt.NullConfig
+}
+
+var unixUnits = map[string]time.Duration{
+	"seconds":      time.Second,
+	"milliseconds": time.Millisecond,
+	"microseconds": time.Microsecond,
+	"nanoseconds":  time.Nanosecond,
+}
+
+var timestampTargets = map[string]*connectapi.Schema{
+	"string":    connectapi.StringSchema,
+	"unix":      connectapi.Int64Schema,
+	"Date":      connectapi.NewDate().MustBuild(),
+	"Time":      connectapi.NewTime().MustBuild(),
+	"Timestamp": connectapi.NewTimestamp().MustBuild(),
+}
+
+type timestampConverter struct {
+	part   smt.Part
+	cfg    timestampConverterConfig
+	format *dateformat.Format
+	unit   time.Duration
+	editor *smt.Editor
+
+	target, optionalTarget *connectapi.Schema
+}
+
+func newTimestampConverter(part smt.Part, cfg timestampConverterConfig) (smt.Transform, error) {
+	if cfg.Target == "string" && cfg.Format == "" {
+		return nil, smt.Invalid("format", "", "target.type=string needs a pattern such as yyyy-MM-dd")
+	}
+	format, err := dateformat.Compile(cfg.Format)
+	if err != nil {
+		return nil, smt.Invalid("format", cfg.Format, err.Error())
+	}
+
+	t := &timestampConverter{
+		part:           part,
+		cfg:            cfg,
+		format:         format,
+		unit:           unixUnits[cfg.Precision],
+		target:         timestampTargets[cfg.Target],
+		optionalTarget: timestampTargets[cfg.Target].AsOptional(),
+	}
+	t.editor = smt.NewEditor(part, cfg.NullConfig, t)
+	return t, nil
+}
+
+func (t *timestampConverter) Apply(r *smt.Record) (keep bool, err error) {
+	v := t.part.Of(r)
+	if t.cfg.Field == "" {
+		*v, err = smt.Convert(*v, t.targetFor(v.Schema()), t.convert)
+	} else {
+		*v, err = t.editor.Change(*v)
+	}
+	return true, err
+}
+
+func (t *timestampConverter) targetFor(s *connectapi.Schema) *connectapi.Schema {
+	if s != nil && s.Optional() {
+		return t.optionalTarget
+	}
+	return t.target
+}
+
+func (t *timestampConverter) PlanStruct(p *smt.Planner) error {
+	p.KeepOptional()
+	for _, f := range p.Fields() {
+		if f.Name == t.cfg.Field {
+			p.Convert(f, t.targetFor(f.Schema), t.convert)
+		} else {
+			p.Copy(f)
+		}
+	}
+	return nil
+}
+
+func (t *timestampConverter) EditObject(o *smt.Object) error {
+	return o.Convert(t.cfg.Field, t.target, t.convert)
+}
+
+func (t *timestampConverter) convert(dst []byte, v connectapi.Value) ([]byte, error) {
+	millis, err := t.millisOf(v)
+	if err != nil {
+		return nil, err
+	}
+
+	timeOfDay := (millis%millisPerDay + millisPerDay) % millisPerDay // positive, also before 1970
+	switch t.cfg.Target {
+	case "string":
+		return t.format.Append(dst, millis), nil
+	case "unix":
+		return connectapi.AppendInt(dst, changeUnit(millis, time.Millisecond, t.unit)), nil
+	case "Date":
+		return castInteger(dst, (millis-timeOfDay)/millisPerDay, connectapi.TypeInt32), nil
+	case "Time":
+		return connectapi.AppendInt(dst, timeOfDay), nil
+	}
+	return connectapi.AppendInt(dst, millis), nil
+}
+
+func (t *timestampConverter) millisOf(v connectapi.Value) (int64, error) {
+	switch s := v.Schema(); {
+	case javatext.IsTime(s):
+		return javatext.Millis(v)
+	case s.Type() == connectapi.TypeInt64:
+		n, err := v.Int64()
+		return changeUnit(n, t.unit, time.Millisecond), err
+	case s.Type() != connectapi.TypeString:
+		return 0, fmt.Errorf("a time must be a string, an int64, or Kafka's Date, Time or Timestamp, and this is %s; "+
+			"Debezium's connectors write Kafka's types with time.precision.mode=connect", s)
+	case t.cfg.Format == "":
+		return 0, errors.New("the time is a text; set format to its pattern")
+	}
+	return t.format.Parse(string(v.Encoded()))
+}
+
+// changeUnit converts a time as Java's TimeUnit does: it rounds towards zero, and stops at the limits of int64.
+func changeUnit(n int64, from, to time.Duration) int64 {
+	if from <= to {
+		return n / int64(to/from)
+	}
+
+	factor := int64(from / to)
+	switch {
+	case n > math.MaxInt64/factor:
+		return math.MaxInt64
+	case n < math.MinInt64/factor:
+		return math.MinInt64
+	}
+	return n * factor
+}

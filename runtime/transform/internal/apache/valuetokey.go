@@ -1,0 +1,88 @@
+package apache
+
+import (
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+type valueToKeyConfig struct {
+	Fields []string `connect:"fields,required" doc:"Names of the fields, in the order that they get in the key."`
+	smt.NullConfig
+}
+
+type valueToKey struct {
+	cfg     valueToKeyConfig
+	schemas *smt.Cache[*connectapi.Schema, *connectapi.Schema]
+	buffer  smt.Buffer
+}
+
+func newValueToKey(cfg valueToKeyConfig) (smt.Transform, error) {
+	t := &valueToKey{cfg: valueToKeyConfig{NullConfig: cfg.NullConfig}}
+	for _, name := range cfg.Fields {
+		if !slices.Contains(t.cfg.Fields, name) {
+			t.cfg.Fields = append(t.cfg.Fields, name)
+		}
+	}
+	t.schemas = smt.NewCache(t.keySchema)
+	return t, nil
+}
+
+func (t *valueToKey) keySchema(value *connectapi.Schema) (*connectapi.Schema, error) {
+	key := connectapi.NewStruct("")
+	for _, name := range t.cfg.Fields {
+		f, err := smt.FindField(value, name)
+		if err != nil {
+			return nil, err
+		}
+		key.Field(name, f.Schema)
+	}
+	return key.Build()
+}
+
+func (t *valueToKey) Apply(r *smt.Record) (keep bool, err error) {
+	switch {
+	case r.Value.IsNull():
+		err = smt.ErrNull
+	case r.Value.Schema() == nil:
+		r.Key, err = t.keyOfObject(r.Value)
+	default:
+		r.Key, err = t.keyOfStruct(r.Value)
+	}
+	return true, err
+}
+
+func (t *valueToKey) keyOfStruct(v connectapi.Value) (connectapi.Value, error) {
+	s, err := t.schemas.Get(v.Schema())
+	if err != nil {
+		return v, err
+	}
+
+	key := t.buffer.Take()
+	for _, name := range t.cfg.Fields {
+		field, err := t.cfg.Field(v, name)
+		if err != nil {
+			return v, err
+		}
+		if key, err = connectapi.AppendNested(key, field); err != nil {
+			return v, err
+		}
+	}
+	return connectapi.NewValue(s, t.buffer.Keep(key)), nil
+}
+
+func (t *valueToKey) keyOfObject(v connectapi.Value) (connectapi.Value, error) {
+	object, err := smt.ParseObject(v)
+	if err != nil {
+		return v, err
+	}
+
+	var key smt.Object
+	for _, name := range t.cfg.Fields {
+		if err := key.Set(name, object.Get(name)); err != nil {
+			return v, err
+		}
+	}
+	return key.Value(), nil
+}

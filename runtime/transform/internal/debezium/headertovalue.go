@@ -1,0 +1,100 @@
+package debezium
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+type headerToValueConfig struct {
+	Headers   []string `connect:"headers,required" doc:"Names of the headers."`
+	Fields    []string `connect:"fields,required" doc:"A field for each header. It may be a path such as source.trace."`
+	Operation string   `connect:"operation,required,suggest=move|copy" doc:"Whether the headers are removed or stay."`
+}
+
+type headerToValue struct {
+	cfg   headerToValueConfig
+	plans *smt.Cache[assignment, *smt.Plan]
+}
+
+// assignment sets one field of a struct, which may be new.
+type assignment struct {
+	parent *connectapi.Schema
+	name   string
+	field  *connectapi.Schema
+}
+
+// emptyStruct stands for a struct in a path that is not there yet.
+var emptyStruct = connectapi.NewValue(connectapi.NewStruct("").Optional().MustBuild(), []byte{})
+
+func newHeaderToValue(cfg headerToValueConfig) (smt.Transform, error) {
+	if len(cfg.Fields) != len(cfg.Headers) {
+		return nil, smt.Invalid("fields", cfg.Fields, "it must have as many names as the key headers")
+	}
+	return &headerToValue{cfg: cfg, plans: smt.NewCache(assignment.plan)}, nil
+}
+
+func (a assignment) plan() (*smt.Plan, error) {
+	p := smt.NewPlanner(a.parent, smt.NullConfig{ReplacesNulls: true})
+	p.KeepOptional()
+	for _, f := range p.Fields() {
+		if f.Name == a.name {
+			p.Add(a.name, a.field)
+		} else {
+			p.Copy(f)
+		}
+	}
+
+	if a.parent.FieldIndex(a.name) < 0 {
+		p.Add(a.name, a.field)
+	}
+	return p.Build()
+}
+
+func (t *headerToValue) Apply(r *smt.Record) (keep bool, err error) {
+	if r.Value.IsNull() {
+		return true, nil
+	}
+	if r.Value.Schema() == nil {
+		return false, errors.New("the value has no schema; use a converter that reads one")
+	}
+
+	for _, header := range r.Headers {
+		if i := slices.Index(t.cfg.Headers, header.Name); i >= 0 {
+			if r.Value, err = t.set(r.Value, t.cfg.Fields[i], header.Value); err != nil {
+				return false, fmt.Errorf("header %s: %w", header.Name, err)
+			}
+		}
+	}
+
+	if t.cfg.Operation == "move" {
+		r.DropHeaders(t.cfg.Headers)
+	}
+	return true, nil
+}
+
+// set returns a struct with a value at a path.
+func (t *headerToValue) set(parent connectapi.Value, path string, v connectapi.Value) (_ connectapi.Value, err error) {
+	name, rest, isNested := strings.Cut(path, ".")
+	if isNested {
+		child := emptyStruct
+		if parent.Schema().FieldIndex(name) >= 0 {
+			if child, err = smt.Field(parent, name); err != nil {
+				return parent, err
+			}
+		}
+		if v, err = t.set(child, rest, v); err != nil {
+			return parent, err
+		}
+	}
+
+	plan, err := t.plans.Get(assignment{parent: parent.Schema(), name: name, field: v.Schema()})
+	if err != nil {
+		return parent, err
+	}
+	return plan.Apply(parent, v.Encoded())
+}

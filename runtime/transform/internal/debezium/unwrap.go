@@ -1,0 +1,197 @@
+package debezium
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+type unwrapConfig struct {
+	Mode          string   `connect:"delete.tombstone.handling.mode,default=tombstone,suggest=drop|tombstone|rewrite|rewrite-with-tombstone|delete-to-tombstone" doc:"What a delete becomes: nothing; null with the schema of the row; the old row with __deleted; that and the tombstone; or null without a schema."`
+	RouteBy       string   `connect:"route.by.field,default=,importance=low" doc:"Field of the row whose value becomes the topic."`
+	Fields        []string `connect:"add.fields,default=" doc:"Fields of the event to add to the row, such as op, table or source.ts_ms:time."`
+	FieldsPrefix  string   `connect:"add.fields.prefix,default=__,importance=low" doc:"Prefix of the added fields."`
+	Headers       []string `connect:"add.headers,default=" doc:"Fields of the event to add as headers."`
+	HeadersPrefix string   `connect:"add.headers.prefix,default=__,importance=low" doc:"Prefix of the added headers."`
+	ReplacesNulls bool     `connect:"replace.null.with.default,default=true" doc:"Whether a field that is null gets the default of its schema in the rewrite modes."`
+	dropFieldsConfig
+
+	OldMode         string `connect:"delete.handling.mode,suggest=drop|rewrite|none,importance=low" doc:"What a delete becomes, as in Debezium 2. delete.tombstone.handling.mode overrides it."`
+	DropsTombstones bool   `connect:"drop.tombstones,importance=low" doc:"Whether tombstones are dropped, as in Debezium 2. delete.tombstone.handling.mode overrides it."`
+	connectapi.RawConfig
+}
+
+// deleteHandling is what becomes of the event of a delete.
+type deleteHandling int
+
+const (
+	dropDelete deleteHandling = iota
+	deleteToNullRow
+	deleteToTombstone
+	rewriteDelete
+)
+
+// deleteHandlings has the values of both the new and the old key.
+var deleteHandlings = map[string]deleteHandling{
+	"drop":                   dropDelete,
+	"tombstone":              deleteToNullRow,
+	"none":                   deleteToNullRow,
+	"delete-to-tombstone":    deleteToTombstone,
+	"rewrite":                rewriteDelete,
+	"rewrite-with-tombstone": rewriteDelete,
+}
+
+func (c unwrapConfig) deletes() (handling deleteHandling, keepsTombstones bool) {
+	_, hasMode := c.Raw["delete.tombstone.handling.mode"]
+	_, hasDropsTombstones := c.Raw["drop.tombstones"]
+	if hasOldKeys := c.OldMode != "" || hasDropsTombstones; hasOldKeys && !hasMode {
+		return deleteHandlings[cmp.Or(c.OldMode, "drop")], hasDropsTombstones && !c.DropsTombstones
+	}
+	return deleteHandlings[c.Mode], c.Mode == "rewrite-with-tombstone"
+}
+
+// deletedField marks rows in the rewrite modes.
+const deletedField = "__deleted"
+
+// The values of deletedField, which are strings.
+var (
+	deletedMark    = connectapi.NewValue(connectapi.OptionalStringSchema, []byte("true"))
+	notDeletedMark = connectapi.NewValue(connectapi.OptionalStringSchema, []byte("false"))
+)
+
+// unwrap is the transform ExtractNewRecordState.
+type unwrap struct {
+	smt.Logger
+	cfg             unwrapConfig
+	onDelete        deleteHandling
+	keepsTombstones bool
+	fields, headers []reference
+	dropper         *fieldDropper // may be nil
+
+	layouts *smt.Cache[*connectapi.Schema, *eventLayout]
+	current currentEvent
+}
+
+// eventReader reads the current change event, with or without a schema.
+type eventReader interface {
+	addHeaders(r *smt.Record) error
+
+	// widen returns a row of the event with the fields that are added to it.
+	widen(row, deleted connectapi.Value) (connectapi.Value, error)
+}
+
+func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
+	t := &unwrap{cfg: cfg, dropper: newFieldDropper(cfg.dropFieldsConfig)}
+	t.onDelete, t.keepsTombstones = cfg.deletes()
+	t.layouts = smt.NewCache(t.newLayout)
+
+	if t.fields, err = parseReferences("add.fields", cfg.Fields, cfg.FieldsPrefix); err != nil {
+		return nil, err
+	}
+	if t.headers, err = parseReferences("add.headers", cfg.Headers, cfg.HeadersPrefix); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *unwrap) Apply(r *smt.Record) (bool, error) {
+	if r.Value.IsNull() {
+		t.addTombstoneHeaders(r)
+		return t.keepsTombstones, nil
+	}
+	if r.Value.Schema() == nil {
+		return t.applyToJSON(r)
+	}
+
+	layout, err := t.layouts.Get(r.Value.Schema())
+	if layout == nil {
+		return true, err
+	}
+	if err := layout.read(r.Value); err != nil {
+		return false, err
+	}
+	return t.applyToEvent(r, layout, layout.values[layout.before], layout.values[layout.after])
+}
+
+func (t *unwrap) addTombstoneHeaders(r *smt.Record) {
+	for _, header := range t.headers {
+		if header.field == "op" {
+			r.AddHeader(header.name, connectapi.NewValue(connectapi.StringSchema, []byte(opDelete)))
+		}
+	}
+}
+
+func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after connectapi.Value) (keep bool, err error) {
+	row := before
+	switch {
+	case !after.IsNull():
+		row = after
+		r.Value, err = event.widen(after, notDeletedMark)
+	case before.IsNull(), t.onDelete == dropDelete: // a truncate has no row at all
+		return false, nil
+	case t.onDelete == rewriteDelete:
+		r.Value, err = event.widen(before, deletedMark)
+	case t.onDelete == deleteToNullRow:
+		r.Value = after
+	default:
+		r.Value = connectapi.Value{}
+	}
+	if err != nil {
+		return false, err
+	}
+
+	if err := event.addHeaders(r); err != nil {
+		return false, err
+	}
+	if t.cfg.RouteBy != "" {
+		topic, err := textField(row, t.cfg.RouteBy)
+		if err != nil {
+			return false, fmt.Errorf("route.by.field: %w", err)
+		}
+		if strings.TrimSpace(topic) != "" {
+			r.Topic = topic
+		}
+	}
+	if t.dropper != nil {
+		return true, t.dropper.drop(r)
+	}
+	return true, nil
+}
+
+// reference is an element of add.fields or add.headers.
+type reference struct {
+	parent string // the struct of the event in which the field is looked for first; may be empty
+	field  string
+	name   string // of the new field or header
+}
+
+func parseReferences(key string, list []string, prefix string) ([]reference, error) {
+	var references []reference
+	for _, text := range list {
+		if strings.Count(text, ":") > 1 {
+			return nil, smt.Invalid(key, text, "it must be a field such as op, source.ts_ms or source.ts_ms:time")
+		}
+
+		path, name, _ := strings.Cut(text, ":")
+		parent, field, hasParent := strings.Cut(path, ".")
+		if !hasParent {
+			parent, field = usualParent(path), path
+		}
+		name = prefix + cmp.Or(name, strings.ReplaceAll(path, ".", "_"))
+		references = append(references, reference{parent: parent, field: field, name: name})
+	}
+	return references, nil
+}
+
+func usualParent(field string) string {
+	switch field {
+	case "op", "ts_ms", "ts_us", "ts_ns":
+		return ""
+	case "id", "total_order", "data_collection_order":
+		return "transaction"
+	}
+	return "source"
+}

@@ -1,0 +1,51 @@
+package expression
+
+import (
+	"fmt"
+
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+	"cel.dev/cel-go/common/types/traits"
+)
+
+const (
+	maxLength      = 20_000  // of an expression, in characters
+	maxCost        = 200_000 // of one evaluation: about one for each operation, or for ten characters that it handles
+	maxReplacement = 32      // bytes
+)
+
+// costEstimator charges for + by the size of its result. CEL only does that if it knows the types beforehand, which it
+// does not for fields.
+type costEstimator struct{}
+
+// CallCost returns nil for the calls that CEL estimates itself.
+func (costEstimator) CallCost(function, _ string, _ []ref.Val, result ref.Val) *uint64 {
+	sized, ok := result.(interface{ Size() ref.Val })
+	if !ok || function != operators.Add {
+		return nil
+	}
+	if _, isAccumulator := result.(traits.MutableLister); isAccumulator { // map and filter add one element at a time
+		return nil
+	}
+
+	size, _ := sized.Size().(types.Int)
+	return new(1 + uint64(size)/10)
+}
+
+// checkCalls refuses the functions that could fill the memory in one call, since costs are only counted afterwards.
+func checkCalls(parsed *cel.Ast) (err error) {
+	ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
+		switch name, args := e.AsCall().FunctionName(), e.AsCall().Args(); {
+		case name == "join", name == "format":
+			err = fmt.Errorf("%s is not available, since its result has no limit; use +", name)
+		case name == "replace" && len(args) > 1:
+			if text, ok := args[1].AsLiteral().(types.String); !ok || len(text) > maxReplacement {
+				err = fmt.Errorf("the new text of replace is limited to a literal of %d bytes", maxReplacement)
+			}
+		}
+	}))
+	return err
+}

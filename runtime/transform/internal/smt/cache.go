@@ -1,0 +1,74 @@
+package smt
+
+import "strings"
+
+// maxCached limits the entries of a cache. There is mostly one for each table or topic of a task.
+const maxCached = 4096
+
+// Cache remembers the results of a function. It answers fastest for the key that was used last. When it is full, it is
+// emptied.
+type Cache[K comparable, V any] struct {
+	compute func(K) (V, error)
+	entries map[K]*entry[K, V]
+	last    *entry[K, V]
+}
+
+type entry[K comparable, V any] struct {
+	key   K
+	value V
+	err   error
+}
+
+// NewCache returns a cache for a function. Errors are remembered too, so that a match that runs into its time limit is
+// not tried again for each record.
+func NewCache[K comparable, V any](compute func(K) (V, error)) *Cache[K, V] {
+	return &Cache[K, V]{compute: compute, entries: map[K]*entry[K, V]{}}
+}
+
+// Get returns the result of the function for a key.
+func (c *Cache[K, V]) Get(key K) (V, error) {
+	if c.last == nil || c.last.key != key {
+		c.last = c.find(key)
+	}
+	return c.last.value, c.last.err
+}
+
+func (c *Cache[K, V]) find(key K) *entry[K, V] {
+	if e, ok := c.entries[key]; ok {
+		return e
+	}
+
+	e := &entry[K, V]{key: key}
+	if text, ok := any(&e.key).(*string); ok {
+		*text = strings.Clone(*text) // the name of a topic may point into a fetch, whose memory must not be kept
+	}
+	e.value, e.err = c.compute(e.key)
+
+	if len(c.entries) >= maxCached {
+		clear(c.entries)
+	}
+	c.entries[e.key] = e
+	return e
+}
+
+// maxKeptBuffer is the size up to which a buffer is used again. It is small, because each plan in a cache has buffers.
+const maxKeptBuffer = 8 << 10
+
+// Buffer is memory for a value that is only needed until the next record.
+type Buffer struct{ kept []byte }
+
+// Take returns the buffer, empty. It is not nil, which would stand for null.
+func (b *Buffer) Take() []byte {
+	if b.kept == nil {
+		return []byte{}
+	}
+	return b.kept[:0]
+}
+
+// Keep returns data, and keeps its memory for the next Take.
+func (b *Buffer) Keep(data []byte) []byte {
+	if cap(data) > cap(b.kept) && cap(data) <= maxKeptBuffer {
+		b.kept = data
+	}
+	return data
+}

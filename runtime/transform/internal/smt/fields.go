@@ -1,0 +1,101 @@
+package smt
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// ErrNull is the error of transforms that need fields, and get null.
+var ErrNull = errors.New("null has no fields; " +
+	"to let tombstones pass, give the transform the predicate RecordIsTombstone with negate=true")
+
+// FieldError returns an error with the name of the field that has caused it.
+func FieldError(name string, err error) error {
+	return fmt.Errorf("field %s: %w", name, err)
+}
+
+// RequireStruct returns an error if a schema is not that of a struct.
+func RequireStruct(s *connectapi.Schema) error {
+	if s.Type() != connectapi.TypeStruct {
+		return fmt.Errorf("a value of type %s has no fields; "+
+			"check the converter and the order of the transforms, or put it into a struct with HoistField", s.Type())
+	}
+	return nil
+}
+
+// FindField returns a field of a struct, or an error that lists its fields.
+func FindField(s *connectapi.Schema, name string) (connectapi.Field, error) {
+	if f, ok := s.Field(name); ok {
+		return f, nil
+	}
+	if err := RequireStruct(s); err != nil {
+		return connectapi.Field{}, FieldError(name, err)
+	}
+
+	var names []string
+	for _, f := range s.Fields() {
+		names = append(names, f.Name)
+	}
+	return connectapi.Field{}, fmt.Errorf("there is no field %s in %s, which has %.500s", name, s, strings.Join(names, ", "))
+}
+
+// Field returns a field of a struct or a member of a JSON object. A missing member is null, but a missing field is an
+// error. The fields of null are null.
+func (c NullConfig) Field(v connectapi.Value, name string) (connectapi.Value, error) {
+	if v.Schema() == nil {
+		return member(v, name)
+	}
+
+	index := v.Schema().FieldIndex(name)
+	if index < 0 {
+		_, err := FindField(v.Schema(), name)
+		return v, err
+	}
+
+	field, err := v.FieldAt(index)
+	if field.IsNull() && c.ReplacesNulls && !v.IsNull() {
+		field = OrDefault(field)
+	}
+	return field, err
+}
+
+// Field is [NullConfig.Field] with defaults in place of nulls, like Struct.get in Java.
+func Field(v connectapi.Value, name string) (connectapi.Value, error) {
+	return NullConfig{ReplacesNulls: true}.Field(v, name)
+}
+
+func member(v connectapi.Value, name string) (connectapi.Value, error) {
+	if v.IsNull() {
+		return v, nil
+	}
+	object, err := ParseObject(v)
+	return object.Get(name), err
+}
+
+// OrDefault returns a value, or the default of its schema if it is null.
+func OrDefault(v connectapi.Value) connectapi.Value {
+	if s := v.Schema(); v.IsNull() && s != nil {
+		return connectapi.NewValue(s, s.EncodedDefault())
+	}
+	return v
+}
+
+// Basics gives a new schema the name, version, documentation and parameters of another one. As in Kafka Connect, it
+// does not become optional and gets no default.
+func Basics(from *connectapi.Schema, to *connectapi.Builder) *connectapi.Builder {
+	for _, p := range from.Parameters() {
+		to.Parameter(p.Key, p.Value)
+	}
+	return to.Name(from.Name()).Version(from.Version()).Doc(from.Doc())
+}
+
+// OptionalLike makes a new schema optional if another one is.
+func OptionalLike(from *connectapi.Schema, to *connectapi.Builder) *connectapi.Builder {
+	if from.Optional() {
+		to.Optional()
+	}
+	return to
+}

@@ -1,0 +1,159 @@
+package smt
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+)
+
+// Object is a JSON object whose members are still text. If a name occurs twice, the last member counts.
+type Object []jsonvalue.Member
+
+// IsObject reports whether a value is a JSON object.
+func IsObject(v connectapi.Value) bool {
+	return v.Schema() == nil && bytes.HasPrefix(bytes.TrimSpace(v.Encoded()), []byte("{"))
+}
+
+// ParseObject returns the members of a value without a schema.
+func ParseObject(v connectapi.Value) (Object, error) {
+	if !IsObject(v) {
+		return nil, errors.New("the value has no fields, since it is no JSON object; HoistField puts it into one")
+	}
+	return new(jsonvalue.Parser).Members(v.Encoded())
+}
+
+// JSON returns the value without a schema for a JSON text.
+func JSON(text []byte) connectapi.Value {
+	if string(text) == "null" {
+		return connectapi.Value{}
+	}
+	return connectapi.NewValue(nil, text)
+}
+
+// Lookup returns a member, and whether there is one.
+func (o Object) Lookup(name string) (connectapi.Value, bool) {
+	for _, member := range slices.Backward(o) {
+		if member.Name == name {
+			return JSON(member.Value), true
+		}
+	}
+	return connectapi.Value{}, false
+}
+
+// Get returns a member, or null if there is none.
+func (o Object) Get(name string) connectapi.Value {
+	v, _ := o.Lookup(name)
+	return v
+}
+
+// Set replaces or adds a member. The value may have a schema.
+func (o *Object) Set(name string, v connectapi.Value) error {
+	text, err := jsonvalue.Format{}.Append(nil, v)
+	if err != nil {
+		return FieldError(name, err)
+	}
+
+	isFound := false
+	for i, member := range *o {
+		if member.Name == name {
+			(*o)[i].Value, isFound = text, true
+		}
+	}
+	if !isFound {
+		*o = append(*o, jsonvalue.Member{Name: name, Value: text})
+	}
+	return nil
+}
+
+// Convert replaces a member by its conversion to a schema. A missing member is added as null, as in Kafka Connect.
+func (o *Object) Convert(name string, to *connectapi.Schema, convert Conversion) error {
+	v, err := Convert(o.Get(name), to, convert)
+	if err != nil {
+		return FieldError(name, err)
+	}
+	return o.Set(name, v)
+}
+
+// Unique returns the object with only the last value for each name.
+func (o Object) Unique() Object {
+	unique := make(Object, 0, len(o))
+	indexes := make(map[string]int, len(o))
+	for _, member := range o {
+		if i, ok := indexes[member.Name]; ok {
+			unique[i] = member
+			continue
+		}
+		indexes[member.Name] = len(unique)
+		unique = append(unique, member)
+	}
+	return unique
+}
+
+// Value returns the object as a value without a schema.
+func (o Object) Value() connectapi.Value {
+	size := len("{}")
+	for _, member := range o {
+		size += len(member.Name) + len(member.Value) + len(`"":,`)
+	}
+
+	text := append(make([]byte, 0, size), '{')
+	for i, member := range o {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = append(jsonvalue.AppendString(text, member.Name), ':')
+		text = append(text, member.Value...)
+	}
+	return connectapi.NewValue(nil, append(text, '}'))
+}
+
+// Typed returns a JSON string, number or boolean with the schema of its type. Numbers are int64 or float64.
+func Typed(v connectapi.Value) (connectapi.Value, error) {
+	decoded, err := v.Decode()
+	if err != nil {
+		return v, err
+	}
+
+	switch decoded.(type) {
+	case string:
+		return connectapi.Encode(connectapi.StringSchema, decoded)
+	case bool:
+		return connectapi.Encode(connectapi.BooleanSchema, decoded)
+	case int64:
+		return connectapi.Encode(connectapi.Int64Schema, decoded)
+	case float64:
+		return connectapi.Encode(connectapi.Float64Schema, decoded)
+	}
+	return v, errors.New("it must be a string, a number or a boolean")
+}
+
+// Convert converts a value to a schema. Null stays null, and a value without a schema stays without one.
+func Convert(v connectapi.Value, to *connectapi.Schema, convert Conversion) (connectapi.Value, error) {
+	switch {
+	case v.Schema() == nil:
+		return convertJSON(v, to, convert)
+	case v.IsNull():
+		return connectapi.NewValue(to, nil), nil
+	}
+
+	data, err := convert([]byte{}, v)
+	return connectapi.NewValue(to, data), err
+}
+
+func convertJSON(v connectapi.Value, to *connectapi.Schema, convert Conversion) (_ connectapi.Value, err error) {
+	if v.IsNull() {
+		return v, nil
+	}
+	if v, err = Typed(v); err != nil {
+		return v, err
+	}
+	if v, err = Convert(v, to, convert); err != nil {
+		return v, err
+	}
+
+	text, err := jsonvalue.Format{}.Append(nil, v)
+	return JSON(text), err
+}
