@@ -45,4 +45,3 @@ func AdjustFull(mode, name string) string {
 	}
 	return strings.Join(parts, ".")
 }
-
