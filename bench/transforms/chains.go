@@ -42,7 +42,7 @@ var chains = []chain{
 		{"type": kafka + "TimestampConverter$Value", "field": "created", "target.type": "string", "format": "yyyy-MM-dd HH:mm"},
 	}},
 	{"ReplaceField, MaskField, InsertField", "rows", fieldEdits},
-	{"the same without a schema", "plain", fieldEdits},
+	{"the same on JSON text (Java: parsed maps)", "plain", fieldEdits},
 }
 
 var fieldEdits = []step{

@@ -109,7 +109,7 @@ var namedValues = map[string]connectapi.Value{
 	"order":       valueOf(orderSchema, `{"id":1,"name":"Ann","state":"paid","count":300}`),
 	"order-nulls": valueOf(orderSchema, `{"id":2,"name":null,"state":null,"count":null}`),
 	"no-order":    valueOf(orderSchema, `null`),
-	"order-json":  valueOf(nil, `{"id":1, "name":"Ann", "state":null, "count":300}`),
+	"order-json":  valueOf(nil, ` { "id" : 1 , "name":"\u0041nn", "state":null , "count":300 } `),
 	"nested":      valueOf(nestedSchema, nestedJSON),
 	"nested-null": valueOf(nestedSchema, `{"id":1,"to":null,"last":false}`),
 	"nested-json": valueOf(nil, nestedJSON),

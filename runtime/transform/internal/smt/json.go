@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/tidwall/gjson"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 )
@@ -17,12 +19,20 @@ func IsObject(v connectapi.Value) bool {
 	return v.Schema() == nil && bytes.HasPrefix(bytes.TrimSpace(v.Encoded()), []byte("{"))
 }
 
-// ParseObject returns the members of a value without a schema.
+// usualMembers is the room that a parsed object has at first.
+const usualMembers = 16
+
+// ParseObject returns the members of a value without a schema. It leaves checking the syntax to the converters.
 func ParseObject(v connectapi.Value) (Object, error) {
 	if !IsObject(v) {
 		return nil, errors.New("the value has no fields, since it is no JSON object; HoistField puts it into one")
 	}
-	return new(jsonvalue.Parser).Members(v.Encoded())
+
+	text, object := v.Encoded(), make(Object, 0, usualMembers)
+	for name, value := range gjson.ParseBytes(text).ForEach {
+		object = append(object, jsonvalue.Member{Name: name.Str, Value: text[value.Index:][:len(value.Raw)]})
+	}
+	return object, nil
 }
 
 // JSON returns the value without a schema for a JSON text.
@@ -112,14 +122,16 @@ func (o Object) Value() connectapi.Value {
 
 // Typed returns a JSON string, number or boolean with the schema of its type. Numbers are int64 or float64.
 func Typed(v connectapi.Value) (connectapi.Value, error) {
+	if parsed := gjson.ParseBytes(v.Encoded()); parsed.Type == gjson.String {
+		return connectapi.NewValue(connectapi.StringSchema, []byte(parsed.Str)), nil
+	}
+
 	decoded, err := v.Decode()
 	if err != nil {
 		return v, err
 	}
 
 	switch decoded.(type) {
-	case string:
-		return connectapi.Encode(connectapi.StringSchema, decoded)
 	case bool:
 		return connectapi.Encode(connectapi.BooleanSchema, decoded)
 	case int64:
