@@ -58,7 +58,9 @@ clients: ## only the suites of other clients and tools on the broker, with more 
 	$(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
 	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestJavaConnect|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
 
-oracle: deps ## compare the rules of the schema registry with those of Apicurio's, which is downloaded at first; run the slow MySQL cases, and 300 scripts beside Debezium; check the golden files of transforms
+oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Kafka Connect and Debezium, which are downloaded at first
+	@tools/deps.sh schemathesis
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSchemathesis ./internal/e2e
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestTheDocumentedBackup' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./runtime/transform/...

@@ -16,6 +16,9 @@ import (
 const replayTimeout = forwardTimeout - 20*time.Second
 
 func (s *Server) listDeadLetters(c *gin.Context) (response, error) {
+	if err := checkQuery(c, "cursor", "limit"); err != nil {
+		return response{}, err
+	}
 	limit, err := strconv.Atoi(c.DefaultQuery("limit", "50"))
 	if err != nil || limit < 1 || limit > api.MaxDeadLetters {
 		return response{}, api.Errorf(http.StatusBadRequest, "query parameter limit must be from 1 to %d", api.MaxDeadLetters)
@@ -60,7 +63,7 @@ func parseReplayRequest(c *gin.Context) (request deadletter.ReplayRequest, err e
 	if err := checkQuery(c, "dry_run"); err != nil {
 		return request, err
 	}
-	if request.DryRun, err = flagQuery(c, "dry_run"); err != nil {
+	if request.DryRun, err = boolQuery(c, "dry_run"); err != nil {
 		return request, err
 	}
 

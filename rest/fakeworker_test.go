@@ -170,7 +170,7 @@ func (w *fakeWorker) Plugins(bool) []api.PluginInfo {
 	return []api.PluginInfo{{Class: "x", Type: "sink"}}
 }
 
-func (w *fakeWorker) PluginConfig(context.Context, string) ([]api.ConfigKey, error) {
+func (w *fakeWorker) PluginConfig(context.Context, string, string) ([]api.ConfigKey, error) {
 	return []api.ConfigKey{}, nil
 }
 

@@ -90,6 +90,9 @@ func (s *Server) getLogs(c *gin.Context) (response, error) {
 }
 
 func parseLogQuery(c *gin.Context) (query api.LogQuery, err error) {
+	if err := checkQuery(c, "connector", "task", "level", "since", "limit", "cursor", "local"); err != nil {
+		return query, err
+	}
 	invalid := func(name, expected string) (api.LogQuery, error) {
 		return query, api.Errorf(http.StatusBadRequest, "%s must be %s, not %.50q", name, expected, c.Query(name))
 	}
@@ -118,7 +121,7 @@ func parseLogQuery(c *gin.Context) (query api.LogQuery, err error) {
 			return invalid("limit", fmt.Sprintf("from 1 to %d", api.MaxLogLimit))
 		}
 	}
-	if query.IsLocal, err = strconv.ParseBool(c.DefaultQuery("local", "false")); err != nil {
+	if query.IsLocal, err = boolQuery(c, "local"); err != nil {
 		return invalid("local", "true or false")
 	}
 	return query, nil

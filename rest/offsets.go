@@ -39,10 +39,10 @@ func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ respons
 		return response{}, err
 	}
 	var options api.OffsetsOptions
-	if options.DryRun, err = flagQuery(c, "dry_run"); err != nil {
+	if options.DryRun, err = boolQuery(c, "dry_run"); err != nil {
 		return response{}, err
 	}
-	if options.Stop, err = flagQuery(c, "stop"); err != nil {
+	if options.Stop, err = boolQuery(c, "stop"); err != nil {
 		return response{}, err
 	}
 

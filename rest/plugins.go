@@ -20,7 +20,7 @@ func (s *Server) listPlugins(c *gin.Context) (response, error) {
 func (s *Server) getPluginConfig(c *gin.Context) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
-	keys, err := s.worker.PluginConfig(ctx, pathParam(c, "class"))
+	keys, err := s.worker.PluginConfig(ctx, pathParam(c, "class"), c.Query("version"))
 	return success(keys), err
 }
 

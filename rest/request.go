@@ -2,7 +2,6 @@ package rest
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -33,29 +31,24 @@ func pathParam(c *gin.Context, name string) string {
 
 // boolQuery returns the value of a query parameter that is true or false. Without it, the value is false.
 func boolQuery(c *gin.Context, name string) (bool, error) {
-	text := cmp.Or(c.Query(name), "false")
-	value, err := strconv.ParseBool(text)
-	if err != nil {
+	values, isGiven := c.GetQueryArray(name)
+	text := strings.ToLower(strings.Join(values, ","))
+	if isGiven && text != "true" && text != "false" {
 		return false, api.Errorf(http.StatusBadRequest, "query parameter %s=%s must be true or false", name, text)
 	}
-	return value, nil
+	return text == "true", nil
 }
 
-// flagQuery is boolQuery for parameters of our own. One that is given without a value is true.
-func flagQuery(c *gin.Context, name string) (bool, error) {
-	if text, isGiven := c.GetQuery(name); isGiven && text == "" {
-		return true, nil
-	}
-	return boolQuery(c, name)
-}
-
-// checkQuery refuses unknown query parameters. A call with a misspelled dry_run must not change anything.
+// checkQuery refuses unknown, empty and repeated parameters. A call with a misspelled dry_run must not change anything.
 func checkQuery(c *gin.Context, known ...string) error {
 	query, err := url.ParseQuery(c.Request.URL.RawQuery)
 	if err != nil {
 		return api.Errorf(http.StatusBadRequest, "the query is malformed: %v", err)
 	}
-	for name := range query {
+	for name, values := range query {
+		if len(values) > 1 || values[0] == "" {
+			return api.Errorf(http.StatusBadRequest, "query parameter %.100q must have exactly one value", name)
+		}
 		if name != forwardParameter && !slices.Contains(known, name) {
 			return api.Errorf(http.StatusBadRequest, "query parameter %.100q is not known; known are %s",
 				name, strings.Join(known, ", "))

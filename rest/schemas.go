@@ -237,7 +237,7 @@ func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, err
 	if err != nil {
 		return nil, err
 	}
-	isLatestOnly, err := boolQuery(c, "latestOnly")
+	isLatestOnly, err := optionQuery(c, "latestOnly")
 	if err != nil {
 		return nil, err
 	}
@@ -282,10 +282,10 @@ func subjectFilter(c *gin.Context) (filter registry.Filter, err error) {
 	}
 	filter.Prefix = inContext(c, prefix)
 
-	if filter.Deleted, err = boolQuery(c, "deleted"); err != nil {
+	if filter.Deleted, err = optionQuery(c, "deleted"); err != nil {
 		return filter, err
 	}
-	filter.DeletedOnly, err = boolQuery(c, "deletedOnly")
+	filter.DeletedOnly, err = optionQuery(c, "deletedOnly")
 	return filter, err
 }
 
@@ -367,7 +367,7 @@ func (h schemaServer) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.
 	if err != nil {
 		return nil, err
 	}
-	withDeleted, err := boolQuery(c, "deleted")
+	withDeleted, err := optionQuery(c, "deleted")
 	if err != nil {
 		return nil, err
 	}
@@ -444,10 +444,10 @@ func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, er
 		return nil, err
 	}
 	var options registry.LookupOptions
-	if options.Normalize, err = boolQuery(c, "normalize"); err != nil {
+	if options.Normalize, err = optionQuery(c, "normalize"); err != nil {
 		return nil, err
 	}
-	if options.Deleted, err = boolQuery(c, "deleted"); err != nil {
+	if options.Deleted, err = optionQuery(c, "deleted"); err != nil {
 		return nil, err
 	}
 	v, err := h.registry.FindSchema(ctx, h.registry.Locate(ctx, subjectParam(c), anyID), schema, options)
@@ -455,7 +455,7 @@ func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, er
 }
 
 func (h schemaServer) deleteSubject(ctx context.Context, c *gin.Context) (any, error) {
-	isPermanent, err := boolQuery(c, "permanent")
+	isPermanent, err := optionQuery(c, "permanent")
 	if err != nil {
 		return nil, err
 	}
@@ -479,7 +479,7 @@ func (h schemaServer) registerSchema(ctx context.Context, c *gin.Context) (any, 
 	if err != nil {
 		return nil, err
 	}
-	normalize, err := boolQuery(c, "normalize")
+	normalize, err := optionQuery(c, "normalize")
 	if err != nil {
 		return nil, err
 	}
@@ -528,7 +528,7 @@ func (h schemaServer) findVersion(ctx context.Context, c *gin.Context) (schemas.
 	if err != nil {
 		return schemas.Version{}, err
 	}
-	withDeleted, err := boolQuery(c, "deleted")
+	withDeleted, err := optionQuery(c, "deleted")
 	if err != nil {
 		return schemas.Version{}, err
 	}
@@ -570,7 +570,7 @@ func (h schemaServer) deleteVersion(ctx context.Context, c *gin.Context) (any, e
 	if err != nil {
 		return nil, err
 	}
-	isPermanent, err := boolQuery(c, "permanent")
+	isPermanent, err := optionQuery(c, "permanent")
 	if err != nil {
 		return nil, err
 	}
@@ -589,11 +589,11 @@ func (h schemaServer) checkCompatibility(ctx context.Context, c *gin.Context) (a
 	if err != nil {
 		return nil, err
 	}
-	normalize, err := boolQuery(c, "normalize")
+	normalize, err := optionQuery(c, "normalize")
 	if err != nil {
 		return nil, err
 	}
-	isVerbose, err := boolQuery(c, "verbose")
+	isVerbose, err := optionQuery(c, "verbose")
 	if err != nil {
 		return nil, err
 	}
@@ -633,7 +633,7 @@ type levelSettings struct {
 }
 
 func (h schemaServer) getLevel(ctx context.Context, c *gin.Context) (any, error) {
-	orInherited, err := boolQuery(c, "defaultToGlobal")
+	orInherited, err := optionQuery(c, "defaultToGlobal")
 	if err != nil {
 		return nil, err
 	}
@@ -660,7 +660,7 @@ type modeAnswer struct {
 }
 
 func (h schemaServer) getMode(ctx context.Context, c *gin.Context) (any, error) {
-	orInherited, err := boolQuery(c, "defaultToGlobal")
+	orInherited, err := optionQuery(c, "defaultToGlobal")
 	if err != nil {
 		return nil, err
 	}
@@ -669,7 +669,7 @@ func (h schemaServer) getMode(ctx context.Context, c *gin.Context) (any, error) 
 }
 
 func (h schemaServer) putMode(ctx context.Context, c *gin.Context) (any, error) {
-	isForced, err := boolQuery(c, "force")
+	isForced, err := optionQuery(c, "force")
 	if err != nil {
 		return nil, err
 	}
@@ -684,4 +684,12 @@ func (h schemaServer) putMode(ctx context.Context, c *gin.Context) (any, error) 
 func (h schemaServer) deleteMode(ctx context.Context, c *gin.Context) (any, error) {
 	mode, err := h.registry.DeleteMode(ctx, subjectParam(c))
 	return modeAnswer{string(mode)}, err
+}
+
+// optionQuery is boolQuery for the schema registry, where a parameter without a value is false.
+func optionQuery(c *gin.Context, name string) (bool, error) {
+	if c.Query(name) == "" {
+		return false, nil
+	}
+	return boolQuery(c, name)
 }

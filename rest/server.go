@@ -76,6 +76,7 @@ func New(cfg Config, worker Worker) *Server {
 	main := s.newEngine()
 	s.routeMonitoring(main)
 	s.routeConnectors(main)
+	main.GET("/openapi.json", respond(getOpenAPI))
 	if cfg.Schemas != nil {
 		s.routeSchemas(main)
 	}

@@ -67,7 +67,7 @@ type Worker interface {
 	FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error
 
 	Plugins(connectorsOnly bool) []api.PluginInfo
-	PluginConfig(ctx context.Context, class string) ([]api.ConfigKey, error)
+	PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error)
 	Validate(ctx context.Context, class string, config api.Config) (api.ConfigInfos, error)
 
 	// RequestLogLevel asks all workers of the group to change the level of a logger.

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
@@ -22,7 +23,9 @@ type PluginClass struct {
 func (r *Runtime) Classes(connectorsOnly bool) []PluginClass {
 	var all []PluginClass
 	for _, c := range r.plugins.All() {
-		all = append(all, PluginClass{Class: c.Name, Type: c.Type(), Version: c.Version})
+		for _, name := range c.Names() {
+			all = append(all, PluginClass{Class: name, Type: c.Type(), Version: c.Version})
+		}
 	}
 	if connectorsOnly {
 		return all
@@ -41,9 +44,12 @@ func (r *Runtime) Classes(connectorsOnly bool) []PluginClass {
 	return all
 }
 
-// Definitions returns the configuration keys of a transform, a converter or a connector. A connector's include those of
-// the framework.
-func (r *Runtime) Definitions(ctx context.Context, class string) ([]connectapi.ConfigKey, error) {
+// Definitions returns the configuration keys of a class of any type. A connector's include those of the framework.
+func (r *Runtime) Definitions(ctx context.Context, wanted plugins.Selector) ([]connectapi.ConfigKey, error) {
+	class := wanted.Class
+	if definition, err := transform.PredicateDefinition(class); err == nil {
+		return definition.Keys(), nil
+	}
 	if definition, err := transform.Definition(class); err == nil {
 		return definition.Keys(), nil
 	}
@@ -51,7 +57,7 @@ func (r *Runtime) Definitions(ctx context.Context, class string) ([]connectapi.C
 		return definition.Keys(), nil
 	}
 
-	connectorClass, err := r.plugins.Find(ctx, class)
+	connectorClass, err := r.plugins.Find(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}

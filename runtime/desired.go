@@ -1,6 +1,10 @@
 package runtime
 
-import "maps"
+import (
+	"maps"
+
+	"github.com/penstockio/penstock/runtime/plugins"
+)
 
 // ConnectorUnit is the task number that stands for the connector itself.
 const ConnectorUnit = -1
@@ -49,9 +53,9 @@ func (d DesiredState) wantsTask(id int) bool {
 	return ok && d.Target != TargetStopped
 }
 
-func (d DesiredState) connectorClass() string { return d.Config[connectorClassKey] }
+func (d DesiredState) connectorClass() plugins.Selector { return plugins.SelectorOf(d.Config) }
 
-func (s TaskSpec) connectorClass() string { return s.Connector[connectorClassKey] }
+func (s TaskSpec) connectorClass() plugins.Selector { return plugins.SelectorOf(s.Connector) }
 
 // hasSameConfig reports whether a task with one of the specs need not be started again for the other one.
 func (s TaskSpec) hasSameConfig(other TaskSpec) bool {

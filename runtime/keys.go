@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
@@ -21,14 +22,15 @@ const connectorClassKey = "connector.class"
 // key.
 const TaskWeightKey = "tasks.weight"
 
-// frameworkKeys returns the keys that every source or sink connector has, in Kafka Connect's order (its classes
+// FrameworkKeys returns the keys that every source or sink connector has, in Kafka Connect's order (its classes
 // ConnectorConfig, SourceConnectorConfig and SinkConnectorConfig).
-func frameworkKeys(isSink bool) []connectapi.ConfigKey {
+func FrameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys := basicKeys()
 	if isSink {
 		keys = append(keys, sinkTopicKeys()...)
 	}
 	keys = append(keys, converterKeys()...)
+	keys = append(keys, versionKeys()...)
 	keys = append(keys, reloadKey)
 	keys = append(keys, transformKeys()...)
 	keys = append(keys, policy.Keys()...)
@@ -207,6 +209,38 @@ func converterKeys() []connectapi.ConfigKey {
 		keys[i].Width = connectapi.ShortWidth
 	}
 	return keys
+}
+
+func versionKeys() []connectapi.ConfigKey {
+	keys := []connectapi.ConfigKey{{
+		Name:    plugins.VersionKey,
+		Order:   2,
+		Display: "Connector version",
+		Doc:     "Version of the plugin, or a range such as [1.2,2.0). The newest one that fits is used.",
+	}}
+	for _, converter := range converterKeys() {
+		keys = append(keys, connectapi.ConfigKey{
+			Name:       converter.Name + ".plugin.version",
+			Order:      converter.Order,
+			Doc:        "Must not be set, since converters are built in.",
+			Validators: []func(any) error{refuseConverterVersion},
+		})
+	}
+
+	for i := range keys {
+		keys[i].Type = connectapi.StringConfig
+		keys[i].Importance = connectapi.Low
+		keys[i].Group = commonGroup
+		keys[i].Width = connectapi.ShortWidth
+	}
+	return keys
+}
+
+func refuseConverterVersion(value any) error {
+	if version, _ := value.(string); version != "" {
+		return errors.New("converters are built in and have no versions to choose from; remove this key")
+	}
+	return nil
 }
 
 func transformKeys() []connectapi.ConfigKey {

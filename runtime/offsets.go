@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/sink"
 )
 
@@ -115,7 +116,7 @@ func (r *Runtime) editSourceOffsets(ctx context.Context, edit OffsetsEdit) (resu
 		return result, err
 	}
 
-	class, err := r.plugins.Find(ctx, edit.Config[connectorClassKey])
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(edit.Config))
 	if err != nil {
 		return result, err
 	}

@@ -17,7 +17,7 @@ const stopProcessTimeout = 10 * time.Second
 type pluginProcess struct {
 	running    *host.Process // nil: none
 	class      *plugins.ConnectorClass
-	className  string // connector.class for which it was started, which may be an alias
+	selector   plugins.Selector // for which it was started
 	startedAt  time.Time
 	isStarting bool
 
@@ -40,7 +40,7 @@ func (p *pluginProcess) died() <-chan struct{} {
 // the one with the other class. The loop reconciles again when that is done.
 func (r *Runner) ensureProcess(desired DesiredState) bool {
 	p := &r.process
-	if p.running != nil && desired.connectorClass() != p.className {
+	if p.running != nil && desired.connectorClass() != p.selector {
 		for _, t := range r.tasks {
 			if t.phase.isAlive() {
 				t.stop(desired.MembershipLost)
@@ -63,8 +63,8 @@ func (r *Runner) ensureProcess(desired DesiredState) bool {
 }
 
 // startProcess runs beside the loop, since a plugin may take long to start.
-func (r *Runner) startProcess(className string) {
-	class, err := r.rt.plugins.Find(r.ctx, className)
+func (r *Runner) startProcess(selector plugins.Selector) {
+	class, err := r.rt.plugins.Find(r.ctx, selector)
 	var process *host.Process
 	if err == nil {
 		process, err = r.rt.plugins.Start(r.ctx, class, r.log.With("plugin", class.Name))
@@ -75,17 +75,18 @@ func (r *Runner) startProcess(className string) {
 		isClosing := r.ctx.Err() != nil
 		switch {
 		case err == nil:
-			r.handleProcessStart(className, class, process)
+			r.handleProcessStart(selector, class, process)
 		case !isClosing:
 			r.handleProcessFailure(fmt.Errorf("starting the connector's plugin: %w", err))
 		}
 	})
 }
 
-func (r *Runner) handleProcessStart(className string, class *plugins.ConnectorClass, process *host.Process) {
+func (r *Runner) handleProcessStart(selector plugins.Selector, class *plugins.ConnectorClass, process *host.Process) {
 	p := &r.process
-	p.running, p.class, p.className, p.startedAt = process, class, className, time.Now()
+	p.running, p.class, p.selector, p.startedAt = process, class, selector, time.Now()
 	p.retry.clearPlan() // its failures count until it has run for some time
+	r.statuses.version = class.Version
 
 	r.connector.forgetTaskConfigs()
 	r.log.Debug("plugin process started", "pid", process.PID())

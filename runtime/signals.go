@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 const signalTopicKey = "signal.kafka.topic"
@@ -21,7 +22,7 @@ var ErrTakesNoSignals = errors.New("the connector takes no signals")
 // WriteSignal writes a record into the signal topic of a connector, whose configuration may hold references. It
 // creates the topic if needed.
 func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value []byte) error {
-	class, err := r.plugins.Find(ctx, cfg["connector.class"])
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ type Status struct {
 	Connector string
 	Task      int // ConnectorUnit for the connector itself
 	State     State
+	Version   string // of the plugin; empty until that has started
 	Activity  string // what a running task is doing
 
 	// Of a failed unit:
@@ -39,6 +40,7 @@ type Status struct {
 // the metrics.
 type statusReporter struct {
 	connector string
+	version   string         // of the plugin that was started last
 	reported  map[int]Status // the last one of each unit
 	callback  func(Status)
 	metrics   *metrics
@@ -69,7 +71,7 @@ func (s *statusReporter) setFailed(unit int, trace string, retry retrySchedule) 
 }
 
 func (s *statusReporter) report(status Status) {
-	status.Connector = s.connector
+	status.Connector, status.Version = s.connector, s.version
 	last := s.reported[status.Task]
 	if status == last {
 		return

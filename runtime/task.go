@@ -95,7 +95,7 @@ func (r *Runner) forgetUnassigned(desired DesiredState) {
 // startTasks starts the tasks that should run and don't.
 func (r *Runner) startTasks(desired DesiredState) {
 	for id, spec := range desired.Tasks {
-		isOfOtherClass := spec.connectorClass() != r.process.className // its configuration will be made anew
+		isOfOtherClass := spec.connectorClass() != r.process.selector // its configuration will be made anew
 		if spec.MustWait || isOfOtherClass {
 			continue
 		}

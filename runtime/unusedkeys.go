@@ -29,7 +29,7 @@ type UnusedKey struct {
 // UnusedKeys returns the keys of a connector's configuration that have no effect, ordered by name. It returns none if
 // the connector's plugin is not there.
 func (r *Runtime) UnusedKeys(cfg map[string]string) []UnusedKey {
-	class := r.plugins.Lookup(cfg[connectorClassKey])
+	class := r.plugins.Select(plugins.SelectorOf(cfg))
 	if class == nil {
 		return nil
 	}
@@ -124,7 +124,7 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 	}
 	sections = append(sections, configSection{prefix: topicCreationPrefix, takesOther: true})
 
-	connectorKeys := slices.Concat(frameworkKeys(class.Sink), class.Config.Keys())
+	connectorKeys := slices.Concat(FrameworkKeys(class.Sink), class.Config.Keys())
 	return append(sections, configSection{keys: connectorKeys})
 }
 

@@ -81,7 +81,11 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	if len(cfg) > maxKeys {
 		return nil, &TooManyKeysError{len(cfg)}
 	}
-	class, err := r.plugins.Find(ctx, className)
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	versionErr, hasUnknownVersion := errors.AsType[*plugins.UnknownVersionError](err)
+	if hasUnknownVersion { // the newest version checks the other keys
+		class, err = r.plugins.Find(ctx, plugins.Selector{Class: className})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +106,10 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, resolved.HideInError(err)
 	}
 
+	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(className)
+	if hasUnknownVersion {
+		v.addError(plugins.VersionKey, versionErr.Error())
+	}
 	v.addUnresolved(resolveErr)
 	for _, key := range secretLists {
 		v.addError(key, fmt.Sprintf("configuration %s must hold the names themselves and no reference: "+
@@ -168,7 +176,7 @@ func (v *Validation) addOverrides(cfg map[string]string) {
 
 // frameworkKeysFor returns the framework's keys without those that the plugin defines itself.
 func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
-	return slices.DeleteFunc(frameworkKeys(class.Sink), func(key connectapi.ConfigKey) bool {
+	return slices.DeleteFunc(FrameworkKeys(class.Sink), func(key connectapi.ConfigKey) bool {
 		own, isDefined := class.Config.Key(key.Name)
 		return isDefined && !own.Internal
 	})
@@ -305,6 +313,13 @@ func (v *Validation) addAliases(cfg map[string]string, list string, keysFor func
 	}
 }
 
+var builtInVersionKey = connectapi.ConfigKey{
+	Name:       "plugin.version",
+	Type:       connectapi.StringConfig,
+	Importance: connectapi.Low,
+	Doc:        "Must not be set, since transforms and predicates are built in.",
+}
+
 // predicateKeysFor returns the keys of a predicate.
 func predicateKeysFor(class, alias string) []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{{
@@ -314,7 +329,7 @@ func predicateKeysFor(class, alias string) []connectapi.ConfigKey {
 		Importance: connectapi.High,
 		Suggested:  transform.PredicateClasses(),
 		Doc:        "Class of the predicate.",
-	}}
+	}, builtInVersionKey}
 	if definition, err := transform.PredicateDefinition(class); err == nil {
 		keys = append(keys, definition.Keys()...)
 	}
@@ -340,6 +355,7 @@ func transformKeysFor(class, alias string) []connectapi.ConfigKey {
 			Suggested:  transform.Classes(),
 			Doc:        "Class of the transformation.",
 		},
+		builtInVersionKey,
 		{
 			Name:       "negate",
 			Type:       connectapi.BooleanConfig,

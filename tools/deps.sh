@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|tests   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|tests|schemathesis   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -8,6 +8,12 @@ here=$(cd "$(dirname "$0")/.." && pwd)
 own=${XDG_CACHE_HOME:-$HOME/.cache}/penstock
 [ "$(id -u)" != 0 ] || own=/var/cache/penstock
 cache=${PENSTOCK_CACHE:-$own}
+
+if [ "$what" = schemathesis ]; then
+  [ ! -x "$cache/schemathesis/bin/schemathesis" ] || exit 0
+  python3 -m venv "$cache/schemathesis"
+  exec "$cache/schemathesis/bin/pip" install -q --disable-pip-version-check schemathesis==4.32.5
+fi
 
 packages=()
 need() { # need COMMAND PACKAGE

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -36,6 +37,9 @@ var ignoredKeys = map[string]string{
 	"client.dns.lookup":                "all addresses of a name are tried",
 	"offset.storage.file.filename":     "there is no standalone mode; source offsets are in a topic",
 }
+
+// ReasonsForIgnoring returns all keys of Kafka Connect that have no effect here, each with the reason.
+func ReasonsForIgnoring() map[string]string { return maps.Clone(ignoredKeys) }
 
 // IgnoredKeys returns a sentence for each given key that Kafka Connect knows but that has no effect here, sorted.
 func IgnoredKeys(properties map[string]string) []string {

@@ -59,7 +59,7 @@ var nodeFlags = []nodeFlag{
 	{
 		name:  "plugin-path",
 		key:   "plugin.path",
-		doc:   "folders of plugin binaries, comma separated (default: the folder plugins next to this program)",
+		doc:   "the only folders of plugins, comma separated (default: plugin.path, and the folder plugins next to this program)",
 		isFor: func(p parts) bool { return p.worker },
 	},
 	{

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker"
 )
 
@@ -198,8 +199,8 @@ func (n *node) runWorker(ctx context.Context) error {
 
 func (n *node) newWorker() (*worker.Worker, error) {
 	properties := n.settings.values
-	if properties["plugin.path"] == "" {
-		properties["plugin.path"] = defaultPluginPath()
+	if n.settings.origins["plugin.path"] != flagOrigin { // a plugin.path from Kafka Connect has none of our plugins
+		properties["plugin.path"] = strings.Join(append(kafka.SplitList(properties["plugin.path"]), defaultPluginPath()), ",")
 	}
 	options := worker.Options{
 		WorkerID:          n.restConfig.WorkerID,

@@ -31,6 +31,9 @@ const (
 	defaultDataDir         = "penstock-data"
 )
 
+// flagOrigin is the origin of a setting from the command line.
+const flagOrigin = "a flag"
+
 // envPrefix begins the names of environment variables that set keys: PENSTOCK_PLUGIN_PATH sets plugin.path.
 const envPrefix = "PENSTOCK_"
 
@@ -53,7 +56,7 @@ func loadSettings(file string, environment []string, flags map[string]string, kn
 		s.merge(fromFile, file)
 	}
 	s.merge(fromEnvironment, "the environment")
-	s.merge(flags, "a flag")
+	s.merge(flags, flagOrigin)
 	return s, nil
 }
 

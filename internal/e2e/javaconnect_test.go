@@ -10,14 +10,21 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// TestJavaConnect runs Apache Kafka's own Connect worker on the broker, a FileStream source and sink, while the broker is
-// killed twice and the worker once: every line arrives, and the topic has them in order.
+// TestJavaConnect runs Apache Kafka's own Connect worker on the broker. Its subtests share it, since it starts slowly.
 func TestJavaConnect(t *testing.T) {
 	t.Parallel()
 	b := testenv.NewBroker(t)
 	b.Start(t)
 	c := testenv.NewJavaConnect(t, b.Addr)
 	c.Start(t)
+
+	t.Run("calls", func(t *testing.T) { compareCalls(t, c.REST) })
+	t.Run("kills", func(t *testing.T) { killUnderJavaConnect(t, b, c) })
+}
+
+// killUnderJavaConnect runs a FileStream source and sink while the broker is killed twice and the worker once: every line
+// arrives, and the topic has them in order.
+func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnect) {
 	in, out := filepath.Join(b.Dir, "in"), filepath.Join(b.Dir, "out")
 	n := 0
 	more := func(lines int) {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -16,8 +15,6 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
-
-var update = flag.Bool("update", false, "rewrite golden files")
 
 // sections splits a case's SQL at its markers.
 func sections(t *testing.T, name string) map[string]string {
@@ -163,7 +160,7 @@ func TestMySQLTypes(t *testing.T) {
 			golden := filepath.Join("testdata/mysql", c.name+c.variant+".want")
 			want := readFile(t, golden)
 			n := strings.Count(want, "\n")
-			if *update {
+			if golden.IsUpdating() {
 				taps[i].until(t, 20*time.Second, "something streamed", func(r []*kgo.Record) bool { return len(r) > c.snapshot })
 				time.Sleep(time.Second) // a person looks at what comes out
 			} else {
@@ -181,7 +178,7 @@ func TestMySQLTypes(t *testing.T) {
 			if st := status(t, s, prefix(i)); len(st.Tasks) != 1 || st.Tasks[0].State != "RUNNING" {
 				t.Errorf("status is %+v", st)
 			}
-			if *update {
+			if golden.IsUpdating() {
 				if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
 					t.Fatal(err)
 				}

@@ -55,7 +55,7 @@ func TestOffsetsOfASinkAreMoved(t *testing.T) {
 	const given = ` {"offsets":[{"partition":{"kafka_topic":%q,"kafka_partition":0},"offset":{"kafka_offset":%d}}]}`
 
 	// None of these changes anything.
-	expect(t, s, patch+`?dry_run {"to":"earliest"}`, 200, `"old":{"kafka_offset":3},"new":{"kafka_offset":0}`, "3 record(s) are read again")
+	expect(t, s, patch+`?dry_run=true {"to":"earliest"}`, 200, `"old":{"kafka_offset":3},"new":{"kafka_offset":0}`, "3 record(s) are read again")
 	expect(t, s, patch+` {"to":"earliest"}`, 400, "STOPPED")
 	expect(t, s, patch+`?stop=true&dryrun=true {"to":"earliest"}`, 400, "dry_run")
 	expect(t, s, patch+"?stop=true"+fmt.Sprintf(given, "t", 4), 400, "beyond the end")

@@ -156,8 +156,8 @@ func TestRESTShapes(t *testing.T) {
 		{"/connectors", `["a","b"]`},
 		{"/connectors/a", `{"name":"a","config":` + cfg + `,"tasks":[{"connector":"a","task":0}],"type":"source"}`},
 		{"/connectors/a/config", cfg},
-		{"/connectors/a/status", `{"name":"a","connector":{"state":"RUNNING","worker_id":"` + worker + `"},"tasks":[{"id":0,"state":"RUNNING","worker_id":"` + worker + `"}],"type":"source"}`},
-		{"/connectors/a/tasks/0/status", `{"id":0,"state":"RUNNING","worker_id":"` + worker + `"}`},
+		{"/connectors/a/status", `{"name":"a","connector":{"state":"RUNNING","worker_id":"` + worker + `","version":"1.0.0"},"tasks":[{"id":0,"state":"RUNNING","worker_id":"` + worker + `","version":"1.0.0"}],"type":"source"}`},
+		{"/connectors/a/tasks/0/status", `{"id":0,"state":"RUNNING","worker_id":"` + worker + `","version":"1.0.0"}`},
 		{"/connectors?expand=info", `{"a":{"info":{"name":"a","config":` + cfg + `,"tasks":[{"connector":"a","task":0}],"type":"source"}},"b":{"info":` +
 			fmt.Sprintf(`{"name":"b","config":{"connector.class":"org.apache.kafka.connect.file.FileStreamSinkConnector","file":%q,"name":"b","topics":"t"}`, out) + `,"tasks":[{"connector":"b","task":0}],"type":"sink"}}}`},
 		{"/connectors?expand=nothing", `{"a":{},"b":{}}`},
@@ -200,7 +200,7 @@ func TestRESTShapes(t *testing.T) {
 	})
 	var plugins []struct{ Class, Type, Version string }
 	call(t, s, "GET", "/connector-plugins", "").into(t, &plugins)
-	if len(plugins) != 2 || plugins[0].Type != "sink" || plugins[1].Type != "source" || plugins[1].Version == "" {
+	if len(plugins) != 4 || plugins[0].Type != "sink" || plugins[2].Type != "source" || plugins[1].Version == "" {
 		t.Errorf("plugins: %+v", plugins)
 	}
 }

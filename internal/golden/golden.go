@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -27,7 +30,14 @@ func Compare(t testing.TB, file string, got []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(got, want) {
+	switch {
+	case bytes.Equal(got, want):
+	case utf8.Valid(got) && utf8.Valid(want):
+		t.Errorf("%s (-) differs from the result (+); -update rewrites it:\n%s", file, cmp.Diff(string(want), string(got)))
+	default:
 		t.Errorf("%s: got % x, want % x", file, got, want)
 	}
 }
+
+// IsUpdating reports whether the test runs with -update.
+func IsUpdating() bool { return *update }

@@ -59,7 +59,8 @@ type TaskInfo struct {
 type ConnectorState struct {
 	State    State  `json:"state"`
 	WorkerID string `json:"worker_id"`
-	Trace    string `json:"trace,omitempty"` // why it failed
+	Version  string `json:"version,omitempty"` // of the plugin
+	Trace    string `json:"trace,omitempty"`   // why it failed
 
 	// Not in Kafka Connect: how many automatic restarts of a failed connector there have been in a row, including
 	// the one that is planned, and when that is due (RFC 3339).
@@ -72,6 +73,7 @@ type TaskState struct {
 	ID       int    `json:"id"`
 	State    State  `json:"state"`
 	WorkerID string `json:"worker_id"`
+	Version  string `json:"version,omitempty"` // of the plugin
 	Trace    string `json:"trace,omitempty"`
 
 	// Not in Kafka Connect: see ConnectorState.
@@ -108,6 +110,9 @@ type PluginInfo struct {
 	Class   string `json:"class"`
 	Type    string `json:"type"`
 	Version string `json:"version,omitempty"`
+
+	// Not in Kafka Connect: why a file can't be used. Class is its name then, and Type is "unknown".
+	Error string `json:"error,omitempty"`
 }
 
 // CreateRequest is the body of POST /connectors.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -16,7 +17,7 @@ import (
 
 // tlsSettings returns the TLS configuration that a client's settings describe, or nil for connections without TLS.
 func tlsSettings(settings map[string]string) (*tls.Config, error) {
-	switch protocol := settings["security.protocol"]; protocol {
+	switch protocol := strings.ToUpper(settings["security.protocol"]); protocol {
 	case "", "PLAINTEXT", "SASL_PLAINTEXT":
 		return nil, nil
 	case "SSL", "SASL_SSL":
@@ -76,7 +77,7 @@ func TLSConfig(settings map[string]string) (*tls.Config, error) {
 
 // saslOptions returns the options by which a client proves who it is.
 func saslOptions(settings map[string]string) ([]kgo.Opt, error) {
-	protocol := settings["security.protocol"]
+	protocol := strings.ToUpper(settings["security.protocol"])
 	if protocol != "SASL_PLAINTEXT" && protocol != "SASL_SSL" {
 		return nil, nil
 	}

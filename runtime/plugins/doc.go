@@ -2,7 +2,8 @@
 //
 // Every executable regular file directly in such a folder counts as a plugin. It is started once and asked which
 // connectors it has. The answer holds until the file's size or modification time changes. The folders are scanned every
-// second, and when somebody looks for a class that is not known, so plugins can be added while the worker runs.
+// second, and when somebody looks for a class, so plugins can be added while the worker runs. Several files may have
+// the same class in different versions (version.go). A checksum file beside a plugin is verified at every start.
 //
 // The package owns the folder for the plugins' sockets, and the table of Java class names. It does not watch over the
 // processes that it starts: the caller stops them, and starts them again if they die.

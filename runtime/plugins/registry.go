@@ -1,12 +1,13 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +28,17 @@ func (c *ConnectorClass) Type() string {
 		return "sink"
 	}
 	return "source"
+}
+
+// Names returns the Java classes that this class replaces, and its own name.
+func (c *ConnectorClass) Names() []string {
+	names := slices.DeleteFunc(slices.Clone(c.Aliases), func(alias string) bool { return !strings.Contains(alias, ".") })
+	for _, java := range javaClasses {
+		if java.connector == c.Name && !slices.Contains(names, java.class) {
+			names = append(names, java.class)
+		}
+	}
+	return append(names, c.Name)
 }
 
 // isNamed reports whether a user may mean this class by a name.
@@ -90,7 +102,8 @@ func (r *Registry) Close() error {
 	return os.RemoveAll(r.sockets)
 }
 
-// All returns all connector classes by name, sinks before sources, as Kafka Connect lists them.
+// All returns all connector classes by name, sinks before sources, as Kafka Connect lists them. The newest version
+// of a class comes first. Of two files with the same version, that in the earlier folder counts.
 func (r *Registry) All() []*ConnectorClass {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,51 +112,63 @@ func (r *Registry) All() []*ConnectorClass {
 	for _, f := range r.files {
 		all = append(all, f.classes...)
 	}
-	sort.Slice(all, func(i, j int) bool {
-		a, b := all[i], all[j]
-		if a.Sink != b.Sink {
-			return a.Sink
+	folderOf := func(c *ConnectorClass) int {
+		return slices.IndexFunc(r.dirs, func(dir string) bool { return filepath.Clean(dir) == filepath.Dir(c.Path) })
+	}
+	slices.SortFunc(all, func(a, b *ConnectorClass) int {
+		if order := cmp.Or(cmp.Compare(a.Type(), b.Type()), cmp.Compare(a.Name, b.Name)); order != 0 {
+			return order
 		}
-		if a.Name != b.Name {
-			return a.Name < b.Name
-		}
-		return a.Path < b.Path
+		return cmp.Or(compareVersions(b.Version, a.Version), folderOf(a)-folderOf(b), cmp.Compare(a.Path, b.Path))
 	})
-	return all
+	return slices.CompactFunc(all, func(a, b *ConnectorClass) bool { return a.Name == b.Name && a.Version == b.Version })
 }
 
-// Lookup returns the connector class of a name: our own, an alias that the plugin declares, or that of a Java class. It
+// Lookup is Select for any version.
+func (r *Registry) Lookup(name string) *ConnectorClass { return r.Select(Selector{Class: name}) }
+
+// Select returns a connector class by our own name, an alias that the plugin declares, or the name of a Java class. It
 // returns nil if none is known, and does not scan the folders.
-func (r *Registry) Lookup(name string) *ConnectorClass {
+func (r *Registry) Select(wanted Selector) *ConnectorClass {
 	for _, c := range r.All() {
-		if c.isNamed(name) {
+		if c.isNamed(wanted.Class) && wanted.allows(c.Version) {
 			return c
 		}
 	}
 	return nil
 }
 
-// Find returns the connector class of a name, like Lookup. If none is known, it scans the folders. The error is an
-// *UnknownClassError.
-func (r *Registry) Find(ctx context.Context, name string) (*ConnectorClass, error) {
-	class := r.Lookup(name)
-	if class != nil {
+// Versions returns the installed versions of a class, the newest first.
+func (r *Registry) Versions(name string) (versions []string) {
+	for _, c := range r.All() {
+		if c.isNamed(name) {
+			versions = append(versions, c.Version)
+		}
+	}
+	return versions
+}
+
+// Find is like Select, but scans the folders first. The error is an *UnknownClassError or an *UnknownVersionError.
+func (r *Registry) Find(ctx context.Context, wanted Selector) (*ConnectorClass, error) {
+	r.scan()
+	r.waitForDescriptions(ctx, func() bool {
+		class := r.Select(wanted)
+		return class != nil && !r.isDescribingVersionOf(class.Path)
+	})
+	if class := r.Select(wanted); class != nil {
 		return class, nil
 	}
 
-	r.scan()
-	r.waitForDescriptions(ctx, func() bool {
-		class = r.Lookup(name)
-		return class != nil
-	})
-	if class != nil {
-		return class, nil
+	name := wanted.Class
+	if versions := r.Versions(name); len(versions) > 0 {
+		return nil, &UnknownVersionError{Selector: wanted, Installed: versions}
 	}
 
 	var known []string
 	for _, c := range r.All() {
 		known = append(known, c.Name)
 	}
+	known = slices.Compact(known)
 	slices.SortStableFunc(known, func(a, b string) int {
 		_, editsToA := connectapi.Nearest(name, []string{a})
 		_, editsToB := connectapi.Nearest(name, []string{b})

@@ -67,7 +67,7 @@ func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	if p, err := registry.Find(ctx, "FileStreamSink"); err != nil || p.Name != "file-sink" {
+	if p, err := registry.Find(ctx, Selector{Class: "FileStreamSink"}); err != nil || p.Name != "file-sink" {
 		t.Fatalf("found %v, %v", p, err)
 	}
 
@@ -90,7 +90,7 @@ func TestBrokenFileIsNamedInTheErrorForAClassItMayHave(t *testing.T) {
 	defer registry.Close()
 
 	registry.Scan(t.Context())
-	_, err := registry.Find(t.Context(), "mysql")
+	_, err := registry.Find(t.Context(), Selector{Class: "mysql"})
 
 	if err == nil || !strings.Contains(err.Error(), "rude") || !strings.Contains(err.Error(), "hello") {
 		t.Fatalf("got %v", err)

@@ -6,6 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -21,8 +24,7 @@ const (
 
 // pluginFile is an executable file in one of the folders, as it was when it was last described.
 type pluginFile struct {
-	size    int64
-	modTime time.Time
+	state   fileState
 	classes []*ConnectorClass
 
 	err            error // why it can't be used
@@ -33,8 +35,11 @@ type pluginFile struct {
 	retryAt      time.Time
 }
 
-func (f *pluginFile) hasChanged(info fs.FileInfo) bool {
-	return f.size != info.Size() || !f.modTime.Equal(info.ModTime())
+// fileState changes when a plugin or its checksum file does.
+type fileState struct {
+	size                  int64
+	mode                  fs.FileMode
+	modTime, checksumTime int64 // Unix ns
 }
 
 // mustDescribeAgain reports whether a file that has not changed must be described once more.
@@ -44,6 +49,8 @@ func (f *pluginFile) mustDescribeAgain() bool {
 
 // Run scans the folders until ctx ends.
 func (r *Registry) Run(ctx context.Context) {
+	r.warnOfJavaPlugins()
+
 	tick := time.NewTicker(scanInterval)
 	defer tick.Stop()
 
@@ -104,7 +111,7 @@ func (r *Registry) scan() {
 		for _, entry := range entries {
 			path := filepath.Join(dir, entry.Name())
 			info, err := os.Stat(path)
-			if err != nil || !info.Mode().IsRegular() || info.Mode()&0o111 == 0 {
+			if err != nil || !mayBePlugin(info) {
 				continue
 			}
 			exists[path] = true
@@ -120,10 +127,54 @@ func (r *Registry) scan() {
 	}
 }
 
+// filePrefix begins the usual name of a plugin.
+const filePrefix = "penstock-connector-"
+
+// mayBePlugin reports whether a file is meant to be a plugin. A download lacks the permission to be executed, and on some
+// volumes every file has it.
+func mayBePlugin(info fs.FileInfo) bool {
+	isOtherFile := slices.Contains([]string{".jar", ".yaml", checksumSuffix}, filepath.Ext(info.Name()))
+	return info.Mode().IsRegular() && !isOtherFile && (isExecutable(info) || strings.HasPrefix(info.Name(), filePrefix))
+}
+
+func isExecutable(info fs.FileInfo) bool { return info.Mode()&0o111 != 0 }
+
+// warnOfJavaPlugins names the folders that hold plugins of Kafka Connect.
+func (r *Registry) warnOfJavaPlugins() {
+	for _, dir := range r.dirs {
+		hasJars := func(pattern string) bool {
+			jars, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+			return len(jars) > 0
+		}
+		if filepath.Ext(dir) == ".jar" || slices.ContainsFunc([]string{"*.jar", "*/*.jar", "*/lib/*.jar"}, hasJars) {
+			r.log.Warn("plugin.path has Java archives, which are not loaded; "+
+				"GET /connector-plugins lists the Java classes that have a replacement", "path", dir)
+		}
+	}
+}
+
+var versionInFileName = regexp.MustCompile(`[-_.@]v?[0-9].*$`)
+
+// isDescribingVersionOf reports whether a new file is being described whose name differs from that of a plugin only by a
+// version. Which version a connector gets must not depend on which file answers first.
+func (r *Registry) isDescribingVersionOf(path string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	withoutVersion := func(path string) string { return versionInFileName.ReplaceAllString(filepath.Base(path), "") }
+	for other, isNew := range r.beingDescribed {
+		if isNew && withoutVersion(other) == withoutVersion(path) {
+			return true
+		}
+	}
+	return false
+}
+
 // describeIfNeeded describes a file in a goroutine of its own. The caller holds the lock.
 func (r *Registry) describeIfNeeded(path string, info fs.FileInfo) {
 	known := r.files[path]
-	isNew := known == nil || known.hasChanged(info)
+	state := fileState{info.Size(), info.Mode(), info.ModTime().UnixNano(), checksumTime(path)}
+	isNew := known == nil || known.state != state
 	_, isBeingDescribed := r.beingDescribed[path]
 	if r.isClosed || isBeingDescribed || !isNew && !known.mustDescribeAgain() {
 		return
@@ -138,8 +189,10 @@ func (r *Registry) describeIfNeeded(path string, info fs.FileInfo) {
 			return
 		}
 
-		described := &pluginFile{size: info.Size(), modTime: info.ModTime()}
-		described.classes, described.err = r.describe(r.ctx, path)
+		described := &pluginFile{state: state, err: errors.New("the file is not executable: run chmod +x on it")}
+		if isExecutable(info) {
+			described.classes, described.err = r.describe(r.ctx, path)
+		}
 		if r.ctx.Err() == nil {
 			r.publish(path, described, known)
 		}

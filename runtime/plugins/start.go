@@ -43,6 +43,9 @@ func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logge
 
 // start is the only place that starts plugins (I1). Limits for their processes, or a sandbox, would belong here.
 func (r *Registry) start(ctx context.Context, path string, log *slog.Logger) (*host.Process, error) {
+	if err := verifyChecksum(path); err != nil {
+		return nil, err
+	}
 	settings, err := readLaunchSettings(path + ".yaml")
 	if err != nil {
 		return nil, err

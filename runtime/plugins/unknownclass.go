@@ -46,7 +46,7 @@ func (e *UnknownClassError) Error() string {
 
 // mayHave guesses by the file's name whether the file would have a class if it could be used.
 func (p Problem) mayHave(class string) bool {
-	file := strings.ToLower(strings.TrimPrefix(filepath.Base(p.Path), "penstock-connector-"))
+	file := strings.ToLower(strings.TrimPrefix(filepath.Base(p.Path), filePrefix))
 	isFileNamedAfterClass := strings.Contains(file, strings.ToLower(ownName(class)))
 	isClassNamedAfterFile := len(file) > 2 && strings.Contains(strings.ToLower(class), file)
 	return isFileNamedAfterClass || isClassNamedAfterFile

@@ -1,11 +1,13 @@
 package herder
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"time"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -53,11 +55,18 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 		return api.StateInfo{}, errs.Errorf(errs.NotFound, "No status found for connector %s", name)
 	}
 
+	// A unit whose plugin has not started yet shows the version that it would get.
+	installed := ""
+	if class := h.cfg.Runtime.Plugins().Select(plugins.SelectorOf(connector.Config)); class != nil {
+		installed = class.Version
+	}
+
 	info := api.StateInfo{
 		Name: name,
 		Connector: api.ConnectorState{
 			State:       api.State(status.State),
 			WorkerID:    status.WorkerID,
+			Version:     cmp.Or(status.Version, installed),
 			Trace:       valueOrEmpty(status.Trace),
 			NextRestart: formatTime(status.NextRestart),
 		},
@@ -79,6 +88,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			ID:              task.ID,
 			State:           api.State(task.State),
 			WorkerID:        task.WorkerID,
+			Version:         cmp.Or(task.Version, installed),
 			Trace:           valueOrEmpty(task.Trace),
 			RestartAttempts: task.RestartAttempts,
 			NextRestart:     formatTime(task.NextRestart),

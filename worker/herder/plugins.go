@@ -1,27 +1,34 @@
 package herder
 
 import (
+	"cmp"
 	"context"
+	"path/filepath"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
 // Plugins returns the classes of connectors, and with connectorsOnly=false also those of transforms,
-// converters and the like.
+// converters and the like. Files that are no usable plugins come last.
 func (h *Herder) Plugins(connectorsOnly bool) []api.PluginInfo {
 	infos := []api.PluginInfo{}
 	for _, class := range h.cfg.Runtime.Classes(connectorsOnly) {
-		infos = append(infos, api.PluginInfo{Class: class.Class, Type: class.Type, Version: class.Version})
+		version := cmp.Or(class.Version, h.cfg.Info.Version) // built-in classes have none of their own
+		infos = append(infos, api.PluginInfo{Class: class.Class, Type: class.Type, Version: version})
+	}
+	for _, problem := range h.cfg.Runtime.Plugins().Problems() {
+		infos = append(infos, api.PluginInfo{Class: filepath.Base(problem.Path), Type: "unknown", Error: problem.Err.Error()})
 	}
 	return infos
 }
 
 // PluginConfig returns the configuration keys of a class.
-func (h *Herder) PluginConfig(ctx context.Context, class string) ([]api.ConfigKey, error) {
-	keys, err := h.cfg.Runtime.Definitions(ctx, class)
+func (h *Herder) PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error) {
+	keys, err := h.cfg.Runtime.Definitions(ctx, plugins.Selector{Class: class, Versions: versions})
 	if err != nil {
 		return nil, errs.Errorf(errs.NotFound, "%v", err)
 	}

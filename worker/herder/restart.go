@@ -42,12 +42,12 @@ func (h *Herder) RequestRestart(ctx context.Context, name string, includeTasks, 
 		return api.StateInfo{}, err
 	}
 	if !onlyFailed || status.Connector.State == api.Failed {
-		status.Connector.State, status.Connector.Trace = api.Restarting, ""
+		status.Connector.State = api.Restarting
 	}
 	for i := range status.Tasks {
 		task := &status.Tasks[i]
 		if includeTasks && (!onlyFailed || task.State == api.Failed) {
-			task.State, task.Trace = api.Restarting, ""
+			task.State = api.Restarting
 		}
 	}
 

@@ -45,6 +45,8 @@ type Status struct {
 
 	// For a running task: what it is doing.
 	Activity string `json:"activity,omitempty"`
+
+	Version string `json:"version,omitempty"` // of the plugin
 }
 
 // TaskStatus is the status of a task with its number.

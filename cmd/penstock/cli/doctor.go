@@ -183,6 +183,9 @@ func (d *doctor) checkPlugins(ctx context.Context) {
 
 	classes := 0
 	for _, p := range plugins {
+		if p.Error != "" {
+			d.report("plugin "+p.Class, severityFail, "%s", p.Error)
+		}
 		if isConnectorClass(p) {
 			classes++
 		}

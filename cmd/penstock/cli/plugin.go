@@ -26,12 +26,15 @@ func (s *session) listPluginsCommand() *cobra.Command {
 			return err
 		}
 		if !*listsAll {
-			plugins = slices.DeleteFunc(plugins, func(p api.PluginInfo) bool { return !isConnectorClass(p) })
+			plugins = slices.DeleteFunc(plugins, func(p api.PluginInfo) bool { return !isConnectorClass(p) && p.Error == "" })
 		}
 
 		t := newTable("CLASS", "TYPE", "VERSION")
 		for _, p := range plugins {
 			t.add(p.Class, p.Type, p.Version)
+			if p.Error != "" {
+				t.footer += "\n" + p.Class + ": " + p.Error + "\n"
+			}
 		}
 		return s.print(plugins, t)
 	})

@@ -1,0 +1,949 @@
+openapi: 3.1.0
+info:
+  title: Penstock
+  version: "1"
+  description: >-
+    The REST interface of Kafka Connect, with a few more calls and members. Every path also answers OPTIONS, and HEAD if it has GET.
+    The schema registry on the same listener has the interface of Confluent's, which is not repeated here.
+  license: {name: Apache 2.0, identifier: Apache-2.0}
+
+x-errors: &errors
+  "400": {$ref: "#/components/responses/Error"}
+  "403": {$ref: "#/components/responses/Error"}
+  "404": {$ref: "#/components/responses/Error"}
+  "409": {$ref: "#/components/responses/Error"}
+  "413": {$ref: "#/components/responses/Error"}
+  "500": {$ref: "#/components/responses/Error"}
+  "503": {$ref: "#/components/responses/Error"}
+
+paths:
+  /:
+    get:
+      operationId: getServer
+      summary: Versions, and the id of the Kafka cluster
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Server"}}}
+
+  /health:
+    get:
+      operationId: getHealth
+      summary: Whether the worker works
+      responses:
+        "200":
+          description: Healthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "500":
+          description: Unhealthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "503":
+          description: Starting
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+
+  /health/ready:
+    get:
+      operationId: getReadiness
+      summary: The same as /health
+      responses:
+        "200":
+          description: Healthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "500":
+          description: Unhealthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "503":
+          description: Starting
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+
+  /health/live:
+    get:
+      operationId: getLiveness
+      summary: Whether the process answers
+      responses:
+        "200":
+          description: Healthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "500":
+          description: Unhealthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+        "503":
+          description: Starting
+          content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+
+  /metrics:
+    get:
+      operationId: getMetrics
+      summary: Metrics in the format of Prometheus
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {text/plain: {schema: {type: string}}}
+
+  /connectors:
+    get:
+      operationId: listConnectors
+      summary: The names of all connectors, or their states and configurations
+      parameters:
+        - $ref: "#/components/parameters/expand"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connectors"}}}
+    post:
+      operationId: createConnector
+      summary: Create a connector
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NewConnector"}}}
+      responses:
+        <<: *errors
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+
+  /connectors/{name}:
+    get:
+      operationId: getConnector
+      summary: Configuration and tasks
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+    delete:
+      operationId: deleteConnector
+      summary: Delete a connector. Its offsets stay
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /connectors/{name}/config:
+    get:
+      operationId: getConfig
+      summary: The configuration, with references unresolved
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/StoredConfig"}}}
+    put:
+      operationId: putConfig
+      summary: Replace the configuration, or create the connector
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Config"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: Replaced
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+    patch:
+      operationId: patchConfig
+      summary: Change some keys. null deletes a key
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Config"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
+
+  /connectors/{name}/status:
+    get:
+      operationId: getStatus
+      summary: The states of the connector and its tasks
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+
+  /connectors/{name}/pause:
+    put:
+      operationId: pause
+      summary: Pause the tasks
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "202":
+          description: Accepted
+
+  /connectors/{name}/resume:
+    put:
+      operationId: resume
+      summary: Resume a paused or stopped connector
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "202":
+          description: Accepted
+
+  /connectors/{name}/stop:
+    put:
+      operationId: stop
+      summary: Stop the connector and remove its tasks
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /connectors/{name}/restart:
+    post:
+      operationId: restart
+      summary: Restart the connector, or its tasks too
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/includeTasks"
+        - $ref: "#/components/parameters/onlyFailed"
+      responses:
+        <<: *errors
+        "202":
+          description: A parameter is true
+          content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+        "204":
+          description: Done
+
+  /connectors/{name}/topics:
+    get:
+      operationId: getTopics
+      summary: The topics that the connector has used
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: object, additionalProperties: {$ref: "#/components/schemas/Topics"}}}}
+
+  /connectors/{name}/topics/reset:
+    put:
+      operationId: resetTopics
+      summary: Forget which topics the connector has used
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "202":
+          description: Accepted
+
+  /connectors/{name}/signals:
+    post:
+      operationId: sendSignal
+      summary: Send a signal, such as to load a table again
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Signal"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: Stored
+          content: {application/json: {schema: {type: object, properties: {id: {type: string}}}}}
+
+  /connectors/{name}/tasks:
+    get:
+      operationId: getTasks
+      summary: The configurations of the tasks
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Task"}}}}
+    post:
+      operationId: putTasks
+      summary: Only for other workers, which sign the call
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/StoredConfig"}}}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /connectors/{name}/fence:
+    put:
+      operationId: fenceTasks
+      summary: Only for other workers, which sign the call
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /connectors/{name}/tasks-config:
+    get:
+      operationId: getTaskConfigs
+      summary: The configurations of the tasks, by their names
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: object, additionalProperties: {$ref: "#/components/schemas/StoredConfig"}}}}
+
+  /connectors/{name}/tasks/{task}/status:
+    get:
+      operationId: getTaskStatus
+      summary: The state of a task
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/task"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/TaskState"}}}
+
+  /connectors/{name}/tasks/{task}/restart:
+    post:
+      operationId: restartTask
+      summary: Restart a task
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/task"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /connectors/{name}/offsets:
+    get:
+      operationId: getOffsets
+      summary: The committed offsets
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Offsets"}}}
+    patch:
+      operationId: alterOffsets
+      summary: Change offsets
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+        - $ref: "#/components/parameters/stop"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsRequest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsResult"}}}
+    delete:
+      operationId: resetOffsets
+      summary: Delete all offsets
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+        - $ref: "#/components/parameters/stop"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsResult"}}}
+
+  /api/v1/connectors/{name}/offsets:
+    patch:
+      operationId: alterOffsetsV1
+      summary: Change offsets. Kafka Connect, which would ignore dry_run, does not have this path
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+        - $ref: "#/components/parameters/stop"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsRequest"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsResult"}}}
+    delete:
+      operationId: resetOffsetsV1
+      summary: Delete all offsets. Kafka Connect, which would ignore dry_run, does not have this path
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+        - $ref: "#/components/parameters/stop"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/OffsetsResult"}}}
+
+  /api/v1/connectors/{name}/dlq:
+    get:
+      operationId: listDeadLetters
+      summary: A page of the dead letter queue
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/letterCursor"
+        - $ref: "#/components/parameters/letterLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetters"}}}
+
+  /api/v1/connectors/{name}/dlq/records/{id}:
+    get:
+      operationId: getDeadLetter
+      summary: A dead letter with its content
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/id"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetter"}}}
+
+  /api/v1/connectors/{name}/dlq/replay:
+    post:
+      operationId: replayDeadLetters
+      summary: Produce dead letters to their topics again
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - $ref: "#/components/parameters/dry_run"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Replay"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
+
+  /api/v1/logs:
+    get:
+      operationId: getLogs
+      summary: Recent lines of a connector's log, from all of its workers
+      parameters:
+        - $ref: "#/components/parameters/logConnector"
+        - $ref: "#/components/parameters/logTask"
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/since"
+        - $ref: "#/components/parameters/logLimit"
+        - $ref: "#/components/parameters/logCursor"
+        - $ref: "#/components/parameters/local"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}
+
+  /connector-plugins:
+    get:
+      operationId: listPlugins
+      summary: The installed classes
+      parameters:
+        - $ref: "#/components/parameters/connectorsOnly"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Plugin"}}}}
+
+  /connector-plugins/{class}/config:
+    get:
+      operationId: getPluginConfig
+      summary: The configuration keys of a class
+      parameters:
+        - $ref: "#/components/parameters/class"
+        - $ref: "#/components/parameters/version"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Key"}}}}
+
+  /connector-plugins/{class}/config/validate:
+    put:
+      operationId: validate
+      summary: Check a configuration. Its errors are part of the answer
+      parameters:
+        - $ref: "#/components/parameters/class"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Config"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Validation"}}}
+
+  /admin/loggers:
+    get:
+      operationId: listLoggers
+      summary: The loggers that have a level of their own
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: object, additionalProperties: {$ref: "#/components/schemas/Logger"}}}}
+
+  /admin/loggers/{logger}:
+    get:
+      operationId: getLogger
+      summary: The level of a logger
+      parameters:
+        - $ref: "#/components/parameters/logger"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Logger"}}}
+    put:
+      operationId: putLogger
+      summary: Set the level of a logger and its descendants
+      parameters:
+        - $ref: "#/components/parameters/logger"
+        - $ref: "#/components/parameters/scope"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NewLevel"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: The loggers that were changed
+          content: {application/json: {schema: {type: array, items: {type: string}}}}
+        "204":
+          description: All workers were asked
+
+components:
+  responses:
+    Error:
+      description: The call failed. After 503, and after 409 because of a rebalance, it can be made again.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+
+  parameters:
+    name: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: orders}
+    task: {name: task, in: path, required: true, schema: {type: integer}, example: 0}
+    class: {name: class, in: path, required: true, schema: {type: string, minLength: 1}, example: file-sink}
+    logger: {name: logger, in: path, required: true, schema: {type: string, minLength: 1}, example: rest}
+    id: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/LetterID"}, example: "0:0"}
+    logConnector: {name: connector, in: query, required: true, schema: {type: string}, example: orders}
+    expand:
+      name: expand
+      in: query
+      description: status, info or both
+      schema: {type: array, items: {type: string}}
+    includeTasks:
+      name: includeTasks
+      in: query
+      description: Also restart the tasks
+      schema: {type: boolean}
+    onlyFailed:
+      name: onlyFailed
+      in: query
+      description: Only restart what has failed
+      schema: {type: boolean}
+    connectorsOnly:
+      name: connectorsOnly
+      in: query
+      description: Leave out transforms, predicates and converters
+      schema: {type: boolean, default: true}
+    version:
+      name: version
+      in: query
+      description: A version or a range of versions
+      schema: {type: string}
+    scope:
+      name: scope
+      in: query
+      description: cluster for all workers
+      schema: {type: string}
+    dry_run:
+      name: dry_run
+      in: query
+      description: Only show what would happen
+      schema: {type: boolean}
+    stop:
+      name: stop
+      in: query
+      description: Stop the connector for the change, and give it its former state afterwards
+      schema: {type: boolean}
+    letterCursor:
+      name: cursor
+      in: query
+      description: The first dead letter of the page
+      schema: {$ref: "#/components/schemas/LetterID"}
+    letterLimit:
+      name: limit
+      in: query
+      description: The size of the page
+      schema: {type: integer, minimum: 1, maximum: 1000, default: 50}
+    logTask:
+      name: task
+      in: query
+      description: Only lines of this task
+      schema: {type: integer, minimum: 0}
+    level:
+      name: level
+      in: query
+      description: The lowest level
+      schema: {type: string}
+    since:
+      name: since
+      in: query
+      description: Only later lines
+      schema: {type: string, format: date-time}
+    logLimit:
+      name: limit
+      in: query
+      description: Only the last so many lines
+      schema: {type: integer, minimum: 1, maximum: 10000, default: 200}
+    logCursor:
+      name: cursor
+      in: query
+      description: Only lines after those of an earlier answer
+      schema: {type: string}
+    local:
+      name: local
+      in: query
+      description: Do not ask other workers
+      schema: {type: boolean}
+
+  schemas:
+    StoredConfig: {type: object, additionalProperties: {type: string}}
+    Config: {type: object, additionalProperties: {type: [string, number, boolean, "null"]}}
+    State: {enum: [RUNNING, FAILED, PAUSED, UNASSIGNED, RESTARTING, STOPPED]}
+    ConnectorType: {enum: [source, sink, unknown]}
+    LetterID: {type: string, pattern: "^[0-9]+:[0-9]+$", description: Partition and offset in the queue}
+    Partition: {type: object, additionalProperties: {type: [string, number, boolean, "null"]}}
+    Offset: {type: [object, "null"], additionalProperties: {type: [string, number, boolean, "null"]}}
+    Connectors:
+      oneOf:
+        - {type: array, items: {type: string}}
+        - {type: object, additionalProperties: {$ref: "#/components/schemas/Expanded"}}
+
+    Error:
+      type: object
+      required: [error_code, message]
+      properties:
+        error_code: {type: integer}
+        message: {type: string}
+
+    Server:
+      type: object
+      required: [version, commit, kafka_cluster_id, penstock_version]
+      properties:
+        version: {type: string}
+        commit: {type: string}
+        kafka_cluster_id: {type: string}
+        penstock_version: {type: string}
+
+    Health:
+      type: object
+      required: [status, message]
+      properties:
+        status: {enum: [healthy, starting, unhealthy]}
+        message: {type: string}
+
+    NewConnector:
+      type: object
+      required: [name, config]
+      properties:
+        name: {type: [string, number, boolean]}
+        config: {$ref: "#/components/schemas/Config"}
+        initial_state: {type: [string, "null"], description: "RUNNING, PAUSED or STOPPED"}
+
+    Connector:
+      type: object
+      required: [name, config, tasks, type]
+      properties:
+        name: {type: string}
+        config: {$ref: "#/components/schemas/StoredConfig"}
+        tasks: {type: array, items: {$ref: "#/components/schemas/TaskID"}}
+        type: {$ref: "#/components/schemas/ConnectorType"}
+
+    Expanded:
+      type: object
+      properties:
+        status: {$ref: "#/components/schemas/Status"}
+        info: {$ref: "#/components/schemas/Connector"}
+
+    TaskID:
+      type: object
+      required: [connector, task]
+      properties:
+        connector: {type: string}
+        task: {type: integer}
+
+    Task:
+      type: object
+      required: [id, config]
+      properties:
+        id: {$ref: "#/components/schemas/TaskID"}
+        config: {$ref: "#/components/schemas/StoredConfig"}
+
+    Status:
+      type: object
+      required: [name, connector, tasks, type]
+      properties:
+        name: {type: string}
+        connector: {$ref: "#/components/schemas/ConnectorState"}
+        tasks: {type: array, items: {$ref: "#/components/schemas/TaskState"}}
+        type: {$ref: "#/components/schemas/ConnectorType"}
+        warnings: {type: array, items: {type: string}}
+
+    ConnectorState:
+      type: object
+      required: [state, worker_id]
+      properties:
+        state: {$ref: "#/components/schemas/State"}
+        worker_id: {type: string}
+        version: {type: string}
+        trace: {type: string}
+        restart_attempts: {type: string}
+        next_restart: {type: string}
+
+    TaskState:
+      type: object
+      required: [id, state, worker_id]
+      properties:
+        id: {type: integer}
+        state: {$ref: "#/components/schemas/State"}
+        worker_id: {type: string}
+        restart_attempts: {type: integer}
+        version: {type: string}
+        trace: {type: string}
+        next_restart: {type: string}
+        waiting_for: {type: string}
+        waiting_since: {type: string}
+        activity: {type: string}
+
+    Topics:
+      type: object
+      required: [topics]
+      properties:
+        topics: {type: array, items: {type: string}}
+
+    Signal:
+      type: object
+      required: [type]
+      properties:
+        type: {enum: [execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, log]}
+        id: {type: [string, "null"]}
+        data: {$ref: "#/components/schemas/SignalData"}
+
+    SignalData:
+      type: [object, "null"]
+      properties:
+        data-collections: {type: [array, "null"], items: {type: string}}
+        additional-conditions: {type: [array, "null"], items: {$ref: "#/components/schemas/SignalCondition"}}
+        type: {type: [string, "null"]}
+        additional-condition: {type: [string, "null"]}
+        surrogate-key: {type: [string, "null"]}
+        message: {type: [string, "null"]}
+
+    SignalCondition:
+      type: object
+      required: [data-collection, filter]
+      properties:
+        data-collection: {type: string}
+        filter: {type: string}
+
+    Offsets:
+      type: object
+      required: [offsets]
+      properties:
+        offsets: {type: array, items: {$ref: "#/components/schemas/Position"}}
+
+    Position:
+      type: object
+      required: [partition]
+      properties:
+        partition: {$ref: "#/components/schemas/Partition"}
+        offset: {$ref: "#/components/schemas/Offset"}
+
+    OffsetsRequest:
+      type: object
+      properties:
+        offsets: {type: [array, "null"], items: {$ref: "#/components/schemas/Position"}}
+        to: {type: [string, "null"], description: "Instead of offsets: earliest, latest or a time", examples: [earliest]}
+
+    OffsetsResult:
+      type: object
+      required: [message]
+      properties:
+        message: {type: string}
+        changes: {type: array, items: {$ref: "#/components/schemas/OffsetChange"}}
+
+    OffsetChange:
+      type: object
+      required: [partition, old, new, effect]
+      properties:
+        partition: {$ref: "#/components/schemas/Partition"}
+        old: {$ref: "#/components/schemas/Offset"}
+        new: {$ref: "#/components/schemas/Offset"}
+        effect: {type: string}
+
+    DeadLetters:
+      type: object
+      required: [topic, items]
+      properties:
+        topic: {type: string}
+        items: {type: array, items: {$ref: "#/components/schemas/DeadLetter"}}
+        next: {$ref: "#/components/schemas/LetterID"}
+
+    DeadLetter:
+      type: object
+      required: [id, timestamp, replayed]
+      properties:
+        id: {$ref: "#/components/schemas/LetterID"}
+        timestamp: {type: string}
+        replayed: {type: boolean}
+        topic: {type: string}
+        partition: {type: integer}
+        offset: {type: integer}
+        stage: {type: string}
+        error: {type: string}
+        key: {description: Any JSON. Lists leave out the content.}
+        value: {}
+        headers: {type: array, items: {type: object, properties: {name: {type: string}, value: {}}}}
+
+    Replay:
+      type: object
+      required: [ids]
+      properties:
+        ids: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/LetterID"}}
+        topic: {type: [string, "null"], description: Instead of the original topic}
+        again: {type: [boolean, "null"], description: Also what was replayed before}
+
+    ReplayResult:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/ReplayOutcome"}}
+
+    ReplayOutcome:
+      type: object
+      required: [id, result]
+      properties:
+        id: {$ref: "#/components/schemas/LetterID"}
+        result: {enum: [replayed, would be replayed, replayed before, dropped by a transform, failed]}
+        topic: {type: string}
+        error: {type: string}
+
+    Logs:
+      type: object
+      required: [lines, cursor, truncated]
+      properties:
+        lines: {type: array, items: {$ref: "#/components/schemas/LogLine"}}
+        cursor: {type: string}
+        truncated: {type: boolean}
+        warnings: {type: array, items: {type: string}}
+
+    LogLine:
+      type: object
+      required: [time, level, worker, connector, message]
+      properties:
+        time: {type: string}
+        level: {type: string}
+        worker: {type: string}
+        connector: {type: string}
+        message: {type: string}
+        task: {type: integer}
+        fields: {type: object, additionalProperties: {type: string}}
+
+    Plugin:
+      type: object
+      required: [class, type]
+      properties:
+        class: {type: string}
+        type: {type: string}
+        version: {type: string}
+        error: {type: string, description: Why the file that is named in class can't be used}
+
+    Key:
+      type: object
+      required: [name, type, required, default_value, importance, documentation, group, width, display_name, dependents, order_in_group, order]
+      properties:
+        name: {type: string}
+        type: {enum: [BOOLEAN, STRING, INT, SHORT, LONG, DOUBLE, LIST, CLASS, PASSWORD]}
+        required: {type: boolean}
+        default_value: {type: [string, "null"]}
+        importance: {enum: [HIGH, MEDIUM, LOW]}
+        documentation: {type: string}
+        group: {type: [string, "null"]}
+        width: {enum: [NONE, SHORT, MEDIUM, LONG]}
+        display_name: {type: string}
+        dependents: {type: array, items: {type: string}}
+        order_in_group: {type: integer}
+        order: {type: integer}
+
+    Value:
+      type: object
+      required: [name, value, recommended_values, errors, visible]
+      properties:
+        name: {type: string}
+        value: {type: [string, "null"]}
+        recommended_values: {type: array, items: {type: string}}
+        errors: {type: array, items: {type: string}}
+        visible: {type: boolean}
+        warnings: {type: array, items: {type: string}}
+
+    Validation:
+      type: object
+      required: [name, error_count, groups, configs]
+      properties:
+        name: {type: string}
+        error_count: {type: integer}
+        groups: {type: array, items: {type: string}}
+        configs: {type: array, items: {$ref: "#/components/schemas/ValidatedKey"}}
+
+    ValidatedKey:
+      type: object
+      required: [definition, value]
+      properties:
+        definition: {oneOf: [{$ref: "#/components/schemas/Key"}, {type: "null"}]}
+        value: {$ref: "#/components/schemas/Value"}
+
+    Logger:
+      type: object
+      required: [level, last_modified]
+      properties:
+        level: {type: string}
+        last_modified: {type: [integer, "null"]}
+
+    NewLevel:
+      type: object
+      required: [level]
+      properties:
+        level: {type: string, examples: [INFO]}

@@ -1,0 +1,37 @@
+package rest
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+)
+
+func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
+	s := New(newConfig(t), &fakeWorker{})
+	engine := s.newEngine()
+	s.routeMonitoring(engine)
+	s.routeConnectors(engine)
+	s.routeAdmin(engine)
+	routes := map[string]bool{}
+	for _, route := range engine.Routes() {
+		routes[route.Method+" "+regexp.MustCompile(`:(\w+)`).ReplaceAllString(route.Path, "{$1}")] = true
+	}
+
+	var document struct{ Paths map[string]map[string]any }
+	if err := yaml.Unmarshal(openAPISource, &document); err != nil {
+		t.Fatal(err)
+	}
+	documented := map[string]bool{}
+	for path, operations := range document.Paths {
+		for method := range operations {
+			documented[strings.ToUpper(method)+" "+path] = true
+		}
+	}
+
+	if diff := cmp.Diff(routes, documented); diff != "" {
+		t.Errorf("the routes (-) and openapi.yaml (+) differ:\n%s", diff)
+	}
+}

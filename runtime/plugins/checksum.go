@@ -1,0 +1,61 @@
+package plugins
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+// checksumSuffix follows the name of a plugin in that of its checksum file, which holds what sha256sum prints.
+const checksumSuffix = ".sha256"
+
+// verifyChecksum returns an error if a plugin has a checksum file that does not match it.
+func verifyChecksum(path string) error {
+	file, err := os.Open(path + checksumSuffix)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("reading the plugin's checksum: %w", err)
+	}
+	defer file.Close()
+	want, err := io.ReadAll(io.LimitReader(file, 2*sha256.Size))
+	if err != nil {
+		return fmt.Errorf("reading the plugin's checksum: %w", err)
+	}
+
+	got, err := hashFile(path)
+	if err != nil {
+		return fmt.Errorf("computing the plugin's checksum: %w", err)
+	}
+	if !strings.EqualFold(got, string(want)) {
+		return fmt.Errorf("the plugin is not started: its SHA-256 checksum is %s, but %s does not begin with that; "+
+			"install both files again", got, file.Name())
+	}
+	return nil
+}
+
+func hashFile(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+
+	hash := sha256.New()
+	_, err = io.Copy(hash, file)
+	return hex.EncodeToString(hash.Sum(nil)), err
+}
+
+// checksumTime returns when the checksum file of a plugin was written, in Unix ns, or 0 if there is none.
+func checksumTime(path string) int64 {
+	info, err := os.Stat(path + checksumSuffix)
+	if err != nil {
+		return 0
+	}
+	return info.ModTime().UnixNano()
+}
