@@ -196,7 +196,7 @@ func (s configSection) unknownKey(nameInSection string) UnusedKey {
 		key.IsRefused = true
 	}
 	if key.IsRefused {
-		key.Text += ". It would select or protect data, so the connector is refused instead of running without it"
+		key.Text += " (It would select or protect data, so the connector is refused instead of running without it.)"
 	}
 	return key
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -157,8 +158,8 @@ func TestMySQLTypes(t *testing.T) {
 	}
 	for i, c := range cases {
 		t.Run(c.name+c.variant, func(t *testing.T) {
-			golden := filepath.Join("testdata/mysql", c.name+c.variant+".want")
-			want := readFile(t, golden)
+			goldenFile := filepath.Join("testdata/mysql", c.name+c.variant+".want")
+			want := readFile(t, goldenFile)
 			n := strings.Count(want, "\n")
 			if golden.IsUpdating() {
 				taps[i].until(t, 20*time.Second, "something streamed", func(r []*kgo.Record) bool { return len(r) > c.snapshot })
@@ -179,7 +180,7 @@ func TestMySQLTypes(t *testing.T) {
 				t.Errorf("status is %+v", st)
 			}
 			if golden.IsUpdating() {
-				if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
+				if err := os.WriteFile(goldenFile, []byte(got.String()), 0o644); err != nil {
 					t.Fatal(err)
 				}
 				return
