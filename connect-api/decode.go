@@ -59,7 +59,7 @@ func (r *Reader) decodePresent(s *Schema) any {
 	case TypeBoolean:
 		return r.Bool()
 	case TypeString:
-		return r.String()
+		return r.Text()
 	case TypeBytes:
 		return append([]byte{}, r.Bytes()...)
 	case TypeArray:
@@ -127,7 +127,7 @@ func (r *Reader) decodeMap(s *Schema) any {
 
 		for range count {
 			if hasStringKeys {
-				key := r.String()
+				key := r.Text()
 				byString[key] = r.Decode(s.elem)
 			} else {
 				key := comparableKey(r.Decode(s.keys))

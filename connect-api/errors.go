@@ -30,7 +30,7 @@ func (k Kind) String() string {
 }
 
 // Error is an error of a connector, with what it means for the task. Connectors make one with [ConfigError], [Retry],
-// [DataError] or [NotConnectedError], and may wrap it.
+// [DataError] or [NotConnectedError], and may wrap it. These functions never return nil, even if the cause is nil.
 type Error struct {
 	Kind       Kind
 	Key        string        // of Config: the configuration key
@@ -40,7 +40,13 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	return e.Err.Error()
+	switch {
+	case e.Err != nil:
+		return e.Err.Error()
+	case e.Kind == Config:
+		return "the connector refuses the value of " + e.Key
+	}
+	return "the connector gave no reason for a " + e.Kind.String() + " error"
 }
 
 func (e *Error) Unwrap() error {

@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -55,24 +56,40 @@ func (o Offset) Fields() (map[string]any, error) {
 	return decodeMembers(string(o))
 }
 
-// Int64 returns the value with the name, which must be an integer.
-func (o Offset) Int64(name string) (int64, error) {
-	fields, err := o.Fields()
-	if err != nil {
-		return 0, err
-	}
-	n, ok := fields[name].(int64)
-	if !ok {
-		return 0, fmt.Errorf("offset %s has no integer %q", string(o), name)
-	}
-	return n, nil
+// Int64 returns the value with the name, or an error if there is none or it is not an integer.
+func (p Partition) Int64(name string) (int64, error) { return fieldOf[int64](p, name) }
+
+// Text returns the value with the name, or an error if there is none or it is not a string.
+func (p Partition) Text(name string) (string, error) { return fieldOf[string](p, name) }
+
+// Int64 returns the value with the name, or an error if there is none or it is not an integer.
+func (o Offset) Int64(name string) (int64, error) { return fieldOf[int64](o, name) }
+
+// Text returns the value with the name, or an error if there is none or it is not a string.
+func (o Offset) Text(name string) (string, error) { return fieldOf[string](o, name) }
+
+// ErrNoValue is wrapped by the errors of a [Partition] or an [Offset] for a value that is missing or null.
+var ErrNoValue = errors.New("no value")
+
+// flatObject is a Partition or an Offset.
+type flatObject interface {
+	Fields() (map[string]any, error)
 }
 
-// Text returns the value with the name. ok is false if there is none, or it is not a string.
-func (o Offset) Text(name string) (text string, ok bool) {
-	fields, _ := o.Fields()
-	text, ok = fields[name].(string)
-	return text, ok
+func fieldOf[T any](object flatObject, name string) (value T, err error) {
+	fields, err := object.Fields()
+	if err != nil {
+		return value, err
+	}
+	if fields[name] == nil {
+		return value, fmt.Errorf("there is %w for %q in '%v'", ErrNoValue, name, object)
+	}
+
+	value, ok := fields[name].(T)
+	if !ok {
+		return value, fmt.Errorf("%q in '%v' must be of type %T", name, object, value)
+	}
+	return value, nil
 }
 
 // Position is an offset of a source partition.

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// Reader reads the parts of an encoded value, one after the other. Only Decode and String allocate memory.
+// Reader reads the parts of an encoded value, one after the other. Only Decode and Text allocate memory.
 //
 // After the first error, all methods return zero values, and Err returns the error. So it can be checked once
 // at the end. A copy of a Reader continues at the same place.
@@ -143,8 +143,8 @@ func (r *Reader) Bytes() []byte {
 	return r.next(int(n))
 }
 
-// String reads a string.
-func (r *Reader) String() string {
+// Text reads a string.
+func (r *Reader) Text() string {
 	return string(r.Bytes())
 }
 

@@ -88,7 +88,11 @@ func callConnector(call func() error) (err error) {
 			}
 		}
 	}()
-	return call()
+
+	if err = call(); err != nil {
+		_ = err.Error() // an error that is a nil pointer must panic here, and not where it would end the process
+	}
+	return err
 }
 
 // find returns the connector with the name, or the gRPC error NOT_FOUND.

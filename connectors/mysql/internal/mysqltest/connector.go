@@ -162,7 +162,7 @@ func (c *Connector) commit(partition connectapi.Partition, offset connectapi.Off
 	c.positions = append(c.positions, Position{Partition: partition, Offset: offset, RecordsBefore: len(c.records)})
 
 	// A task also streams before it resumes a snapshot.
-	if _, isInSnapshot := offset.Text("snapshot"); !isInSnapshot {
+	if _, err := offset.Text("snapshot"); err != nil { // not in a snapshot
 		c.markers.committed = c.markers.streamed
 	}
 }
