@@ -113,9 +113,9 @@
 // # Errors
 //
 // An error fails the task. The worker starts it again after a while, up to errors.restart.max.attempts times, but not
-// if a record is to blame (see [DataError]). With [Retry] the worker waits at least as long as you say. [ConfigError]
-// tells the user which configuration key is wrong. If a sink can't write one record, it calls [Record.Fail] and goes
-// on with the others.
+// if a record is to blame (see [DataError]). After [Retry] the task stays open, and the method is called again.
+// [ConfigError] tells the user which configuration key is wrong. If a sink can't write one record, it calls
+// [Record.Fail] and goes on with the others.
 //
 // # Tests
 //

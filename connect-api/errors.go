@@ -58,9 +58,12 @@ func ConfigError(key string, err error) error {
 	return &Error{Kind: Config, Key: key, Err: err}
 }
 
-// Retry returns an error for something that may succeed later. Either the same function is called again after the
-// given time, or the task fails and the worker starts it again, no sooner than after this time. The task then resumes
-// at its committed offsets. If the time is 0, the waiting time grows with each failure.
+// Retry returns an error for something that may succeed later. If Read, Write, Commit or Assigned returns it, the method
+// is called again after the given time, and the task's status shows the error. Write gets the same records again. If the
+// time is 0, the pauses grow. Users limit the pauses with errors.retry.delay.max.ms, and the time until the task fails
+// with errors.retry.timeout.
+//
+// If Open returns it, the task fails, and the worker starts it again no sooner than after the given time.
 func Retry(err error, after time.Duration) error {
 	return &Error{Kind: Transient, RetryAfter: after, Err: err}
 }
@@ -71,7 +74,8 @@ func DataError(err error) error {
 	return &Error{Kind: Data, Err: err}
 }
 
-// NotConnectedError returns an error for a system that can't be reached.
+// NotConnectedError returns an error for a system that can't be reached. The task fails and is opened anew; use [Retry]
+// if it can connect again by itself.
 func NotConnectedError(err error) error {
 	return &Error{Kind: NotConnected, Err: err}
 }

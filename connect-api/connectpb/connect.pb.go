@@ -2241,10 +2241,11 @@ type Open struct {
 	Task            uint32                 `protobuf:"varint,2,opt,name=task,proto3" json:"task,omitempty"`
 	Config          *Config                `protobuf:"bytes,3,opt,name=config,proto3" json:"config,omitempty"`
 	MaxBatchBytes   uint64                 `protobuf:"varint,4,opt,name=max_batch_bytes,json=maxBatchBytes,proto3" json:"max_batch_bytes,omitempty"`    // size at which the plugin completes a batch; a single record may be larger, up to max_message_bytes
-	RetryTimeoutMs  int64                  `protobuf:"varint,5,opt,name=retry_timeout_ms,json=retryTimeoutMs,proto3" json:"retry_timeout_ms,omitempty"` // how long the plugin retries after TRANSIENT errors before the task fails; 0: it does not retry
+	RetryTimeoutMs  int64                  `protobuf:"varint,5,opt,name=retry_timeout_ms,json=retryTimeoutMs,proto3" json:"retry_timeout_ms,omitempty"` // how long the plugin retries after TRANSIENT errors before the task fails; 0: it does not retry; -1: no limit
 	Committed       []*Position            `protobuf:"bytes,6,rep,name=committed,proto3" json:"committed,omitempty"`
-	MaxMessageBytes uint64                 `protobuf:"varint,7,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"` // of one gRPC message
-	Shared          *Shared                `protobuf:"bytes,8,opt,name=shared,proto3" json:"shared,omitempty"`                                             // sink; absent: all rows come in batches
+	MaxMessageBytes uint64                 `protobuf:"varint,7,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`   // of one gRPC message
+	Shared          *Shared                `protobuf:"bytes,8,opt,name=shared,proto3" json:"shared,omitempty"`                                               // sink; absent: all rows come in batches
+	RetryMaxDelayMs int64                  `protobuf:"varint,9,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"` // the longest pause between two attempts; 0: a minute
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2333,6 +2334,13 @@ func (x *Open) GetShared() *Shared {
 		return x.Shared
 	}
 	return nil
+}
+
+func (x *Open) GetRetryMaxDelayMs() int64 {
+	if x != nil {
+		return x.RetryMaxDelayMs
+	}
+	return 0
 }
 
 // ReadTopic asks the host for the records of a topic, from its start. The host answers with TopicRecords of the same id.
@@ -3721,7 +3729,7 @@ const file_connect_proto_rawDesc = "" +
 	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xdd\x02\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x8a\x03\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -3730,7 +3738,8 @@ const file_connect_proto_rawDesc = "" +
 	"\x10retry_timeout_ms\x18\x05 \x01(\x03R\x0eretryTimeoutMs\x12;\n" +
 	"\tcommitted\x18\x06 \x03(\v2\x1d.penstock.connect.v1.PositionR\tcommitted\x12*\n" +
 	"\x11max_message_bytes\x18\a \x01(\x04R\x0fmaxMessageBytes\x123\n" +
-	"\x06shared\x18\b \x01(\v2\x1b.penstock.connect.v1.SharedR\x06shared\"a\n" +
+	"\x06shared\x18\b \x01(\v2\x1b.penstock.connect.v1.SharedR\x06shared\x12+\n" +
+	"\x12retry_max_delay_ms\x18\t \x01(\x03R\x0fretryMaxDelayMs\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +

@@ -36,10 +36,10 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Connector is the service of a plugin. The first six methods concern whole connectors. Source and Sink are one stream
+// Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
 // for each task.
 //
-// An error of Validate, Tasks, Watch, Alter and Deleted is a gRPC status that has a Failure among its details. Without
+// An error of Validate, Tasks, Watch, Alter, Locate and Deleted is a gRPC status that has a Failure among its details. Without
 // one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorClient interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long
@@ -180,10 +180,10 @@ type Connector_SinkClient = grpc.BidiStreamingClient[ToSink, FromSink]
 // All implementations must embed UnimplementedConnectorServer
 // for forward compatibility.
 //
-// Connector is the service of a plugin. The first six methods concern whole connectors. Source and Sink are one stream
+// Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
 // for each task.
 //
-// An error of Validate, Tasks, Watch, Alter and Deleted is a gRPC status that has a Failure among its details. Without
+// An error of Validate, Tasks, Watch, Alter, Locate and Deleted is a gRPC status that has a Failure among its details. Without
 // one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorServer interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long

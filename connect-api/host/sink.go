@@ -17,10 +17,11 @@ const maxQueuedEvents = 64
 
 // SinkOptions configure a sink task.
 type SinkOptions struct {
-	Connector    string // name of the connector in the plugin
-	Task         int
-	Config       map[string]string
-	RetryTimeout time.Duration // how long the plugin retries after transient errors; 0: it does not retry
+	Connector     string // name of the connector in the plugin
+	Task          int
+	Config        map[string]string
+	RetryTimeout  time.Duration // how long the plugin retries after transient errors; 0: never; -1 ms: forever
+	RetryMaxDelay time.Duration // between two attempts; 0: a minute
 }
 
 // Sink is a sink task that runs in a plugin. One goroutine calls Recv, and one other calls NewBatch, Send and
@@ -51,6 +52,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 			Config:          &connectpb.Config{Connector: opts.Connector, Values: opts.Config},
 			MaxMessageBytes: uint64(p.opts.MaxMessageBytes),
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
+			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 			Shared:          s.slots.create(p.log),
 		}}})
 	if err != nil {

@@ -27,7 +27,8 @@ type SourceOptions struct {
 
 	MaxBatchBytes     int           // size at which the plugin completes a batch; 0: 1 MiB
 	Credit            int           // bytes of rows that may be on their way and in memory (I4); 0: 4 MiB
-	RetryTimeout      time.Duration // how long the plugin retries after transient errors; 0: it does not retry
+	RetryTimeout      time.Duration // how long the plugin retries after transient errors; 0: never; -1 ms: forever
+	RetryMaxDelay     time.Duration // between two attempts; 0: a minute
 	AckResendInterval time.Duration // after which an idle stream repeats the last acknowledgement; 0: 5 s
 
 	// ReadTopic is called in a goroutine of its own when the task wants to read a topic. It writes the
@@ -73,6 +74,7 @@ func (p *Process) OpenSource(ctx context.Context, opts SourceOptions) (*Source, 
 			MaxBatchBytes:   uint64(opts.MaxBatchBytes),
 			MaxMessageBytes: uint64(p.opts.MaxMessageBytes),
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
+			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 		}}})
 	if err != nil {
 		return nil, err

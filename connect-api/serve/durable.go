@@ -25,12 +25,14 @@ type durableReporter struct {
 	timer       *time.Timer // sends pending
 	isScheduled bool        // the timer runs
 
-	failedMu sync.Mutex
-	failed   []*connectpb.Failed // not sent yet
+	failedMu  sync.Mutex
+	failed    []*connectpb.Failed        // not sent yet
+	hasFailed map[connectapi.Origin]bool // since beginBatch; a method that is retried may fail a record again
 }
 
 func (r *durableReporter) init(t *taskStream) {
 	r.stream, r.pending = t, connectapi.Offsets{}
+	r.hasFailed = map[connectapi.Origin]bool{}
 	r.timer = time.AfterFunc(time.Hour, func() { _ = r.sendPending() }) // add sets the real time
 }
 
@@ -76,6 +78,13 @@ func (r *durableReporter) sendPendingLocked() error {
 	return err
 }
 
+// beginBatch is called before the task gets a batch for the first time.
+func (r *durableReporter) beginBatch() {
+	r.failedMu.Lock()
+	defer r.failedMu.Unlock()
+	clear(r.hasFailed)
+}
+
 // addFailed is called when the task fails a single record. A Committer may do that from any goroutine, at any
 // time before the commit that includes the record.
 func (r *durableReporter) addFailed(record *connectapi.Record, err error) {
@@ -94,7 +103,10 @@ func (r *durableReporter) addFailed(record *connectapi.Record, err error) {
 
 	r.failedMu.Lock()
 	defer r.failedMu.Unlock()
-	r.failed = append(r.failed, failed)
+	if !r.hasFailed[origin] {
+		r.hasFailed[origin] = true
+		r.failed = append(r.failed, failed)
+	}
 }
 
 // send sends offsets. The failed records below them come first, since the worker has to handle them before it

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ type reporter struct {
 	mu             sync.Mutex
 	metrics        map[string]float64 // the last value of each
 	waitingFor     string
+	retryReason    string // replaces waitingFor while a method of the task is retried
 	activity       string
 	sentAt         time.Time
 	sentWaitingFor string            // of the last report that was sent
@@ -60,6 +62,18 @@ func (r *reporter) reportActivity(text string) {
 	r.sendSoon()
 }
 
+// reportRetry sends a report that says why a method of the task is retried. An empty reason ends that.
+func (r *reporter) reportRetry(reason string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isClosed {
+		return
+	}
+
+	r.retryReason = validText(reason)
+	r.sendSoon()
+}
+
 // validText returns a text as valid UTF-8. Protobuf refuses other strings, which ends the stream.
 func validText(text string) string {
 	return strings.ToValidUTF8(text, "\uFFFD")
@@ -67,10 +81,11 @@ func validText(text string) string {
 
 // sendSoon makes a report, and sends it as soon as reportInterval allows. The caller holds the lock.
 func (r *reporter) sendSoon() {
-	r.pending = &connectpb.Report{WaitingFor: r.waitingFor, Metrics: maps.Clone(r.metrics), Activity: r.activity}
+	waitingFor := cmp.Or(r.retryReason, r.waitingFor)
+	r.pending = &connectpb.Report{WaitingFor: waitingFor, Metrics: maps.Clone(r.metrics), Activity: r.activity}
 
 	delay := reportInterval - time.Since(r.sentAt)
-	if r.waitingFor != r.sentWaitingFor || delay <= 0 {
+	if waitingFor != r.sentWaitingFor || delay <= 0 {
 		r.sendPending()
 		return
 	}

@@ -105,7 +105,7 @@ func (t *sinkTask) run() error {
 }
 
 func (t *sinkTask) openTask() error {
-	err := t.callWithRetries(t.ctx, func() (err error) {
+	err := callConnector(func() (err error) {
 		t.task, err = t.connector.OpenSink(t.ctx, t.options.Config.GetValues(), t)
 		return err
 	})
@@ -231,6 +231,7 @@ func (t *sinkTask) handleBatch(f *connectpb.Frame) error {
 
 // write passes the rows of a batch to the task, and then releases their memory.
 func (t *sinkTask) write(f *connectpb.Frame, rows []byte, isShared bool) error {
+	t.durable.beginBatch()
 	t.records.Reset(rows, int(f.Count), f.BaseTimestamp, t.directory, t.durable.addFailed)
 	if isShared {
 		t.records.SetShared()
@@ -238,7 +239,7 @@ func (t *sinkTask) write(f *connectpb.Frame, rows []byte, isShared bool) error {
 
 	var err error
 	if f.Count > 0 {
-		err = t.callWithRetries(t.ctx, func() error { return t.task.Write(t.ctx, &t.records) })
+		err = t.callWithRetries(func() error { return t.task.Write(t.ctx, &t.records) })
 		if err == nil {
 			err = t.records.Err()
 		}
@@ -285,7 +286,7 @@ func (t *sinkTask) flush(all bool) error {
 // commit returns the offsets that the task's Commit reports, without those of partitions that are not assigned.
 func (t *sinkTask) commit(all bool) (connectapi.Offsets, error) {
 	var durable connectapi.Offsets
-	err := t.callWithRetries(t.ctx, func() (err error) {
+	err := t.callWithRetries(func() (err error) {
 		durable, err = t.task.(connectapi.Committer).Commit(t.ctx, all)
 		return err
 	})
@@ -306,7 +307,7 @@ func (t *sinkTask) assign(offsets connectapi.Offsets) error {
 	start := maps.Clone(offsets)
 	if assigner, ok := t.task.(connectapi.Assigner); ok {
 		var chosen connectapi.Offsets
-		err := t.callWithRetries(t.ctx, func() (err error) {
+		err := t.callWithRetries(func() (err error) {
 			chosen, err = assigner.Assigned(t.ctx, offsets)
 			return err
 		})

@@ -149,7 +149,7 @@ func (t *sourceTask) openTask() error {
 	}
 
 	go t.receiveLoop()
-	err = t.callWithRetries(t.ctx, func() (err error) {
+	err = callConnector(func() (err error) {
 		t.task, err = t.connector.OpenSource(t.ctx, t.options.Config.GetValues(), t)
 		return err
 	})
@@ -197,12 +197,13 @@ func (t *sourceTask) readLoop(ctx context.Context) {
 	batch := connectapi.NewBatch(catalog)
 	batch.SetLimit(t.maxBatchBytes)
 	read := func() error { return t.task.Read(ctx, batch) }
+	retrier := t.newRetrier()
 	idlePause := wait.Backoff{First: time.Millisecond, Max: 100 * time.Millisecond}
 
 	for ctx.Err() == nil {
 		startedAt := time.Now()
-		err := t.callWithRetries(ctx, read)
-		wasEmpty := isEmpty(batch)
+		err := retrier.callRead(read)
+		wasEmpty, hasRows := isEmpty(batch), batch.Len() > 0
 
 		if !isPanic(err) { // a panic may leave a position without its rows
 			if sizeErr := t.checkRowSizes(batch); sizeErr != nil {
@@ -214,7 +215,13 @@ func (t *sourceTask) readLoop(ctx context.Context) {
 			}
 		}
 
+		if err == nil || hasRows {
+			retrier.reset()
+		}
 		if err != nil {
+			if err = retrier.pauseAfter(ctx, err); err == nil {
+				continue
+			}
 			isStopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || connectapi.KindOf(err) == connectapi.Transient)
 			if !isStopped {
 				t.readError = err

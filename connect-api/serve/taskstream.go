@@ -11,7 +11,6 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // closeTimeout is how long a task's Close may take.
@@ -77,47 +76,6 @@ func (s *taskStream) Report(waitingFor string, metrics map[string]float64) {
 // ReportActivity sends the worker what the task is doing.
 func (s *taskStream) ReportActivity(text string) {
 	s.reports.reportActivity(text)
-}
-
-// callWithRetries calls code of the connector. While it returns transient errors, it is called again, for as
-// long as the retry timeout in the stream's first message allows. Penstock's worker sends 0, so nothing is retried
-// here: the task fails, and the worker restarts it. The acceptance suite, which restarts nothing, sends a timeout.
-func (s *taskStream) callWithRetries(ctx context.Context, call func() error) error {
-	hasWaited := false
-	defer func() {
-		if hasWaited {
-			s.Report("", nil)
-		}
-	}()
-
-	timeout := time.Duration(s.options.GetRetryTimeoutMs()) * time.Millisecond
-	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: 10 * time.Second}
-	var firstFailure time.Time
-	for {
-		err := callConnector(call)
-		e := connectapi.AsError(err)
-		if e == nil || e.Kind != connectapi.Transient {
-			return err
-		}
-
-		if firstFailure.IsZero() {
-			firstFailure = time.Now()
-		}
-		delay := e.RetryAfter
-		if delay <= 0 {
-			delay = backoff.Next()
-		}
-		if time.Since(firstFailure)+delay > timeout {
-			return err
-		}
-
-		s.log.Warn("trying again", "after", delay.String(), "error", err.Error())
-		s.Report("trying again after an error: "+err.Error(), nil)
-		hasWaited = true
-		if !wait.Sleep(ctx, delay) {
-			return err
-		}
-	}
 }
 
 // closeTask calls a task's Close, and reports whether it returned in time. It has its own deadline, because

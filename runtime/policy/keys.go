@@ -12,21 +12,23 @@ const DeadLetterTopicKey = "errors.deadletterqueue.topic.name"
 func Keys() []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{
 		{
-			Name:    "errors.retry.timeout",
+			Name:    retryTimeoutKey,
 			Type:    connectapi.LongConfig,
 			Default: new("0"),
+			Min:     new(-1.0),
 			Width:   connectapi.MediumWidth,
 			Display: "Retry Timeout for Errors",
-			Doc: "Accepted for compatibility, without effect: transforms and converters would fail again, " +
-				"and connectors decide themselves how long they try again.",
+			Doc: "How long (ms) a task tries again before it fails, after an error that its connector marks as retriable " +
+				"or while a schema registry cannot be reached; 0 or -1: without limit. No record is skipped for such an error.",
 		},
 		{
-			Name:    "errors.retry.delay.max.ms",
+			Name:    retryMaxDelayKey,
 			Type:    connectapi.LongConfig,
 			Default: new("60000"),
+			Min:     new(0.0),
 			Width:   connectapi.MediumWidth,
 			Display: "Maximum Delay Between Retries for Errors",
-			Doc:     "Accepted for compatibility, without effect; see errors.retry.timeout.",
+			Doc:     "Longest pause (ms) between two attempts; pauses double from 100 ms. Less than 10 counts as 10.",
 		},
 		{
 			Name:    "errors.tolerance",

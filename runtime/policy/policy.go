@@ -29,6 +29,9 @@ type Policy struct {
 	// HideSecrets replaces the secrets of the configuration in a text. It may be nil.
 	HideSecrets func(string) string
 
+	// Retry holds for transient errors of the connector, and for the wait for a schema registry.
+	Retry Retry
+
 	skipsFailures bool // errors.tolerance=all
 	logsFailures  bool // errors.log.enable, or there is no dead letter queue in which they can be seen
 	logsContent   bool // errors.log.include.messages
@@ -41,6 +44,7 @@ type Policy struct {
 // New returns the policy that a connector's validated configuration describes.
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
 	return &Policy{
+		Retry:         retryOf(cfg),
 		skipsFailures: Is(cfg["errors.tolerance"], "all"),
 		logsFailures:  Is(cfg["errors.log.enable"], "true") || Is(cfg[DeadLetterTopicKey], ""),
 		logsContent:   Is(cfg["errors.log.include.messages"], "true"),

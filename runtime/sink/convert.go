@@ -45,7 +45,7 @@ func newRecordConverter() recordConverter {
 }
 
 // convert adds a record to the batch. One that can't be converted goes to the dead letter queue and the error policy. While
-// a schema registry can't be reached, convert waits, until ctx ends.
+// a schema registry can't be reached, convert waits, until ctx ends or the policy's time is over.
 func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) error {
 	err := t.tryConvert(ctx, batch, r)
 	if !convert.IsRegistryUnavailable(err) {
@@ -54,7 +54,7 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 
 	t.cfg.Log.Warn("waiting for the schema registry", "error", err)
 	defer t.waits.Begin("the schema registry: " + err.Error())()
-	return convert.Retry(ctx, func() error { return t.tryConvert(ctx, batch, r) })
+	return convert.Retry(ctx, t.cfg.ErrorPolicy.Retry, err, func() error { return t.tryConvert(ctx, batch, r) })
 }
 
 func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) (err error) {

@@ -114,6 +114,9 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		Connector: cfg.Class,
 		Task:      cfg.Task,
 		Config:    cfg.TaskConfig,
+
+		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
+		RetryMaxDelay: cfg.ErrorPolicy.Retry.MaxDelay,
 	})
 	if err != nil {
 		return nil, err

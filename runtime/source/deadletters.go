@@ -45,7 +45,7 @@ func (e *rowError) Unwrap() error { return e.err }
 // it is durable, and it is part of the transaction of an exactly-once task.
 func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, cause error) (*kgo.Record, error) {
 	failed, ok := errors.AsType[*rowError](cause)
-	if !ok {
+	if !ok || !policy.IsRecordAtFault(failed.err) {
 		return nil, cause
 	}
 

@@ -42,13 +42,13 @@ func (t *Task) prepareRecord(
 	return record, nil
 }
 
-// convertWhenAvailable tries to convert a row until the schema registry can be reached, or until work ends.
+// convertWhenAvailable tries to convert a row until the schema registry can be reached, see [convert.Retry].
 func (t *Task) convertWhenAvailable(
 	work context.Context, row *connectapi.RawRow, record *kgo.Record, memory *recordMemory, failure error,
 ) (ok bool, err error) {
 	t.cfg.Log.Warn("waiting for the schema registry", "error", failure)
 	defer t.waits.Begin("the schema registry: " + failure.Error())()
-	err = convert.Retry(work, func() error {
+	err = convert.Retry(work, t.cfg.ErrorPolicy.Retry, failure, func() error {
 		ok, err = t.convert(work, row, record, memory)
 		return err
 	})

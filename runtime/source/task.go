@@ -130,6 +130,9 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		Committed: committed,
 		Credit:    credit,
 		ReadTopic: t.readTopic,
+
+		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
+		RetryMaxDelay: cfg.ErrorPolicy.Retry.MaxDelay,
 	})
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ type filesConfig struct {
 	Holds bool          `connect:"holds,default=false" doc:"Keep records until they are committed."`
 	Late  bool          `connect:"late,default=false" doc:"With holds: call Retain after the records were read, and not before."`
 	Slow  time.Duration `connect:"slow.ms,default=0" doc:"Time that each write takes."`
+	Needs string        `connect:"needs" doc:"File without which each write returns a transient error."`
 }
 
 var files = connectapi.Sink[filesConfig]{
@@ -47,6 +48,17 @@ func (s *filesTask) Write(ctx context.Context, records *connectapi.Records) erro
 		if err := s.writeRecord(record); err != nil {
 			return err
 		}
+	}
+	return retryWithout(s.cfg.Needs)
+}
+
+// retryWithout returns a transient error while a file is missing. An empty name stands for no file.
+func retryWithout(file string) error {
+	if file == "" {
+		return nil
+	}
+	if _, err := os.Stat(file); err != nil {
+		return connectapi.Retry(err, 0)
 	}
 	return nil
 }

@@ -1,0 +1,93 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+const (
+	defaultMaxRetryDelay = time.Minute
+
+	// recoveredAfter is how long a Read must run after a failure until it counts as waiting for data. An attempt to
+	// connect to a host that does not answer ends sooner.
+	recoveredAfter = 3 * time.Minute
+)
+
+// retrier decides whether a method of a task is called again after an error, and tells the worker of the wait.
+type retrier struct {
+	stream  *taskStream
+	timeout time.Duration
+	retries wait.Retries
+}
+
+func (s *taskStream) newRetrier() retrier {
+	timeout := time.Duration(s.options.GetRetryTimeoutMs()) * time.Millisecond
+	maxDelay := cmp.Or(time.Duration(s.options.GetRetryMaxDelayMs())*time.Millisecond, defaultMaxRetryDelay)
+	return retrier{stream: s, timeout: timeout, retries: wait.NewRetries(timeout, maxDelay)}
+}
+
+// pauseAfter returns nil when it is time for the next attempt, or else the error with which the task ends.
+func (r *retrier) pauseAfter(ctx context.Context, err error) error {
+	e := connectapi.AsError(err)
+	if e.Kind != connectapi.Transient || r.timeout == 0 || ctx.Err() != nil {
+		return err
+	}
+
+	if !r.retries.HasFailed() {
+		r.stream.log.Warn("trying again after an error", "error", err.Error())
+	}
+	r.stream.reports.reportRetry("another attempt to succeed: " + err.Error())
+
+	// Another worker may have got the task during the pause (I8).
+	if r.retries.Pause(ctx, e.RetryAfter) && r.stream.worker.waitUntilHeard(ctx) {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("no attempt succeeded within %v (errors.retry.timeout): %w", r.timeout, err)
+}
+
+// reset is called after a success.
+func (r *retrier) reset() {
+	if r.retries.HasFailed() {
+		r.retries.Reset()
+		r.stream.reports.reportRetry("")
+	}
+}
+
+// callRead calls a source's Read once. A Read that works again does not return while there is no data, so earlier
+// failures are forgotten when it has run for long enough.
+func (r *retrier) callRead(read func() error) error {
+	if !r.retries.HasFailed() {
+		return callConnector(read)
+	}
+
+	recovered := time.AfterFunc(recoveredAfter, func() { r.stream.reports.reportRetry("") })
+	err := callConnector(read)
+	if !recovered.Stop() {
+		r.reset()
+	}
+	return err
+}
+
+// callWithRetries calls a method of the task, and again after each transient error, as long as the worker allows.
+func (t *sinkTask) callWithRetries(call func() error) error {
+	retrier := t.newRetrier()
+	defer retrier.reset()
+
+	for {
+		err := callConnector(call)
+		if err == nil {
+			return nil
+		}
+		if err := retrier.pauseAfter(t.ctx, err); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/connectpb"
+)
+
+var errBusy = connectapi.Retry(errors.New("busy"), 0)
+
+// allowRetries prepares a stream for pauses of at most 300 ms. The function it returns tells what the task waits for.
+func allowRetries(ctx context.Context, s *taskStream, timeoutMs int64) (waitingFor func() string) {
+	s.ctx, s.worker, s.log = ctx, &workerLiveness{}, slog.New(slog.DiscardHandler)
+	s.options = &connectpb.Open{RetryTimeoutMs: timeoutMs, RetryMaxDelayMs: 300}
+	s.reports.send = func(*connectpb.Report) {}
+
+	return func() string {
+		s.reports.mu.Lock()
+		defer s.reports.mu.Unlock()
+		return s.reports.sentWaitingFor
+	}
+}
+
+func TestPausesGrowUntilTheTimeIsOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		task := &sinkTask{}
+		allowRetries(t.Context(), &task.taskStream, 1000)
+		start := time.Now()
+		var attempts []time.Duration
+
+		err := task.callWithRetries(func() error {
+			attempts = append(attempts, time.Since(start))
+			return errBusy
+		})
+
+		if fmt.Sprint(attempts) != "[0s 100ms 300ms 600ms 900ms 1s]" || !errors.Is(err, errBusy) {
+			t.Errorf("attempts at %v ended with %v", attempts, err)
+		}
+	})
+}
+
+func TestSinkIsNotRetriedWhileItsWorkerIsSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		task := &sinkTask{}
+		allowRetries(ctx, &task.taskStream, -1)
+		task.worker.init(time.Second)
+
+		task.callWithRetries(func() error {
+			if task.worker.isSilent() {
+				t.Fatal("the task writes, although another worker may have it")
+			}
+			return errBusy
+		})
+	})
+}
+
+func TestSourceIsRetriedUntilItIsStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		task := newSourceTask(100, 100)
+		waitingFor := allowRetries(t.Context(), &task.taskStream, -1)
+		task.task = readFunc(func(context.Context, *connectapi.Batch) error { return errBusy })
+
+		task.readLoop(ctx)
+
+		if task.readError != nil || !strings.Contains(waitingFor(), "busy") {
+			t.Errorf("the task waited for %q, and ended with %v", waitingFor(), task.readError)
+		}
+	})
+}
+
+func TestReadThatWaitsForDataCountsAsRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stream := &taskStream{}
+		waitingFor := allowRetries(t.Context(), stream, 1000)
+		retrier := stream.newRetrier()
+		retrier.pauseAfter(t.Context(), errBusy)
+
+		err := retrier.callRead(func() error {
+			time.Sleep(time.Hour)
+			if reason := waitingFor(); reason != "" {
+				t.Errorf("the task still waits for %s", reason)
+			}
+			return errBusy
+		})
+
+		if err := retrier.pauseAfter(t.Context(), err); err != nil {
+			t.Errorf("the second failure is not retried: %v", err)
+		}
+	})
+}
+
+func TestRecordThatFailsInEachAttemptIsReportedOnce(t *testing.T) {
+	var durable durableReporter
+	durable.init(nil)
+	defer durable.close()
+
+	for _, offset := range []int64{1, 2, 1, 2} {
+		durable.addFailed(&connectapi.Record{Original: connectapi.Origin{Offset: offset}}, nil)
+	}
+
+	if len(durable.failed) != 2 {
+		t.Errorf("the worker is told of %v", durable.failed)
+	}
+}
+
+func TestErrorThatIsANilPointerFailsOnlyItsTask(t *testing.T) {
+	if err := callConnector(func() error { return (*connectapi.ValueError)(nil) }); !isPanic(err) {
+		t.Errorf("the error has no stack trace: %v", err)
+	}
+}
