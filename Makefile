@@ -17,8 +17,9 @@ NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPat
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: ## build bin/penstock and bin/plugins/*
+build: ## build bin/penstock, bin/penstock-acceptance and bin/plugins/*
 	$(GOBUILD) -o bin/penstock ./cmd/penstock
+	$(GOBUILD) -o bin/ ./connect-api/acceptance/penstock-acceptance
 	@mkdir -p bin/plugins
 	@for p in $(PLUGINS); do echo "building plugin $$p"; $(GOBUILD) -o bin/plugins/penstock-connector-$$p ./connectors/$$p/plugin || exit 1; done
 
@@ -63,7 +64,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSchemathesis ./internal/e2e
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestTheDocumentedBackup' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./runtime/transform/...
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./cmd/penstock/scaffold ./runtime/transform/...
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

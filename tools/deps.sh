@@ -62,6 +62,7 @@ for flavor in mysql mariadb; do
 done
 # What the tests need of Python: pyarrow reads what the lake connector wrote; the others are Kafka clients and their codecs.
 python=(pyarrow==26.0.1 "confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0 python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
+mapfile -t -O ${#python[@]} python < "$here/examples/plugin-python/requirements.txt" # and what the plugin in Python needs
 if [ "$(cat "$cache/venv/.has" 2> /dev/null)" != "${python[*]}" ]; then
   echo "installing ${python[*]} into $cache/venv"
   [ -x "$cache/venv/bin/python" ] || python3 -m venv "$cache/venv"

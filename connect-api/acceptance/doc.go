@@ -14,5 +14,5 @@
 //		})
 //	}
 //
-// No worker, broker or network is needed.
+// No worker, broker or network is needed. The command penstock-acceptance runs the same tests without Go.
 package acceptance

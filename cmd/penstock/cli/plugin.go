@@ -10,9 +10,10 @@ import (
 )
 
 func (s *session) pluginCommand() *cobra.Command {
-	return parentCommand("plugin", "Show the installed connectors, transforms and converters",
+	return parentCommand("plugin", "Show the installed connectors, transforms and converters, or begin a new plugin",
 		s.listPluginsCommand(),
 		s.describePluginCommand(),
+		s.newPluginCommand(),
 	)
 }
 

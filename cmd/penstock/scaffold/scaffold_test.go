@@ -1,0 +1,76 @@
+package scaffold
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Without PENSTOCK_SLOW only the imports are resolved: the same tests run in the folders of the templates.
+func TestNewModuleWorksAsItIs(t *testing.T) {
+	for _, pluginType := range []string{"source", "sink"} {
+		parent := t.TempDir()
+		if err := (Plugin{Name: "journal", Type: pluginType, SDK: FindSDK()}).Write(parent); err != nil {
+			t.Fatal(err)
+		}
+
+		command := exec.Command("go", "list", "-test", "-deps")
+		if os.Getenv("PENSTOCK_SLOW") != "" {
+			command = exec.Command("go", "test", "-trimpath", "-vet=off")
+		}
+		command.Dir = filepath.Join(parent, "journal")
+
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", pluginType, err, output)
+		}
+	}
+}
+
+func TestExistingFolderIsRefused(t *testing.T) {
+	parent, name := filepath.Split(t.TempDir())
+
+	err := Plugin{Name: name, Type: "sink", SDK: FindSDK()}.Write(parent)
+
+	if !errors.Is(err, os.ErrExist) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestWrongDescriptionsAreRefused(t *testing.T) {
+	for _, p := range []Plugin{
+		{Name: "../journal", Type: "sink", SDK: FindSDK()},
+		{Name: "journal", Type: "transform", SDK: FindSDK()},
+		{Name: "journal", Type: "sink", SDK: filepath.Join(FindSDK(), "tools")},
+	} {
+		if p.Validate() == nil {
+			t.Errorf("%+v is accepted", p)
+		}
+	}
+}
+
+func TestGuideShowsTheCodeOfANewSource(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/writing-connectors.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	if err := (Plugin{Name: "journal", Type: "source"}).addCode(files); err != nil {
+		t.Fatal(err)
+	}
+	code := files["main.go"] + files["task.go"] + files["offsets.go"] + files["main_test.go"]
+
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+
+	if len(blocks) == 0 {
+		t.Error("the guide has no code")
+	}
+	for _, block := range blocks {
+		if !strings.Contains(code, block[1]) {
+			t.Errorf("the template does not have this code of the guide:\n%s", block[1])
+		}
+	}
+}
