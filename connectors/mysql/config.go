@@ -24,6 +24,8 @@ var Source = connectapi.Source[Config]{
 	},
 	Validate:              validate,
 	Open:                  open,
+	AlterOffsets:          alterOffsets,
+	OffsetsAt:             offsetsAt,
 	ExactlyOnce:           func(Config) bool { return true }, // see I2
 	TransactionBoundaries: true,
 }

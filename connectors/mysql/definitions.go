@@ -21,6 +21,20 @@ type definitions struct {
 
 	// changed are the tables that have changed since that position. They are missing from tables.
 	changed []schema.TableID
+
+	// isComplete means that the log has no schema change at all since that position.
+	isComplete bool
+}
+
+func (d *definitions) catalog(dialect schema.Dialect) *schema.Catalog {
+	catalog := schema.NewCatalog(dialect)
+	for name, charset := range d.databases {
+		catalog.SetDatabase(name, charset)
+	}
+	for _, definition := range d.tables {
+		catalog.Put(definition.Table)
+	}
+	return catalog
 }
 
 // readDefinitions returns the definitions of the wanted tables at a position (I3).
@@ -50,6 +64,7 @@ func (t *task) readDefinitions(
 	}
 
 	changes, err := t.conn.ChangesSince(ctx, at)
+	d.isComplete = len(changes) == 0
 	d.tables = slices.DeleteFunc(d.tables, func(table server.Definition) bool { return changes.Affect(table.Table.ID) })
 	for _, statement := range changes {
 		for _, id := range statement.Tables {
@@ -66,16 +81,8 @@ func (t *task) readDefinitions(
 
 // useDefinitions replaces the catalog, and begins a new history with it.
 func (t *task) useDefinitions(ctx context.Context, d definitions) error {
-	catalog := schema.NewCatalog(t.conn.Dialect)
-	for name, charset := range d.databases {
-		catalog.SetDatabase(name, charset)
-	}
-	for _, definition := range d.tables {
-		catalog.Put(definition.Table)
-	}
-
-	t.tables.catalog = catalog
-	return t.history.beginChain(ctx, catalog)
+	t.tables.catalog = d.catalog(t.conn.Dialect)
+	return t.history.beginChain(ctx, t.tables.catalog)
 }
 
 // correctDefinition puts a definition into the catalog and the history, unless it is there already.
@@ -93,7 +100,17 @@ func (t *task) correctDefinition(table *schema.Table) {
 
 // loadCatalog reads the definitions at the offset from the history.
 func (t *task) loadCatalog(ctx context.Context) error {
-	catalog, err := t.history.load(ctx, t.host, t.conn)
+	if t.offset.History == "" {
+		index, err := t.history.readIndex(ctx, t.host, t.conn.Dialect)
+		if err != nil {
+			return err
+		}
+		if !index.isTakeover(&t.offset) {
+			return t.rebuildCatalog(ctx, index.anchors)
+		}
+	}
+
+	catalog, err := t.history.load(ctx, t.host, t.conn, t.offset.History)
 	if errors.Is(err, errHistoryLost) {
 		return t.recoverCatalog(ctx)
 	}
@@ -194,7 +211,7 @@ func (s *sender) definitionFor(
 		if !isComplete || s.conn.Dialect.IsMariaDB && isAmbiguous(table, known) {
 			return nil, fmt.Errorf("the schema of table %s %w. The schema history %s. The server's present one "+
 				"can't be used: %s. The log describes most tables if binlog_row_metadata is FULL. "+
-				"The table can be left out with table.exclude.list",
+				"The table can be left out with table.exclude.list, or the offset can be set after its last change",
 				id, errUnknownSchema, historyProblem, err.Error())
 		}
 	}

@@ -13,6 +13,9 @@
 // done what it says. So a definition is compared with the server's before it is used (verify.go). Nothing tells exactly
 // when an unlogged change was made, so there is a warning whenever both definitions fit the rows.
 //
+// An offset that a user gives is checked against the log (alteroffsets.go). It names no record of the schema history, so
+// the task first finds out which definitions are valid there (movedoffset.go).
+//
 // The packages under internal are these:
 //
 //	server   connections, and most questions to the server

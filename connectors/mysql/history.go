@@ -73,6 +73,13 @@ func (h *history) add(record *schema.Record) {
 		record.Position = h.offset.logFields()
 	}
 
+	// These fields are for the historyIndex.
+	if o := h.offset; o.Fingerprint.Start != 0 && record.Position["file"] == o.position.File {
+		record.Position["penstock_from"] = int64(o.position.Pos)
+		record.Position["penstock_event"] = int64(o.Fingerprint.Start)
+		record.Position["penstock_crc"] = int64(o.Fingerprint.Checksum)
+	}
+
 	id := rand.Text()[:16]
 	h.out.Add(h.route, []byte(id+"<"+h.offset.History), record.Marshal())
 	h.offset.History = id
@@ -100,10 +107,12 @@ func (h *history) beginChain(ctx context.Context, catalog *schema.Catalog) error
 	return nil
 }
 
-// load returns the catalog at the offset. For an offset that names no record, such as one of Debezium, it compares
-// positions.
-func (h *history) load(ctx context.Context, host connectapi.SourceContext, conn *server.Conn) (*schema.Catalog, error) {
-	chain, err := h.findChain(ctx, host)
+// load returns the catalog of the chain that ends with a record. Without a lastID, it returns that of Debezium's
+// records up to the offset.
+func (h *history) load(
+	ctx context.Context, host connectapi.SourceContext, conn *server.Conn, lastID string,
+) (*schema.Catalog, error) {
+	chain, err := h.findChain(ctx, host, lastID)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +129,7 @@ func (h *history) load(ctx context.Context, host connectapi.SourceContext, conn 
 		if err != nil || record.Server != h.prefix {
 			return err
 		}
-		if chain == nil && h.isAfterOffset(record, value, conn) {
+		if chain == nil && (belongsToChain(value) || h.isAfterOffset(record, value, conn)) {
 			return nil
 		}
 
@@ -134,9 +143,9 @@ func (h *history) load(ctx context.Context, host connectapi.SourceContext, conn 
 	return catalog, err
 }
 
-// findChain returns the ids of the records that lead to the offset, or nil if the offset names none.
-func (h *history) findChain(ctx context.Context, host connectapi.SourceContext) (map[string]bool, error) {
-	if h.offset.History == "" {
+// findChain returns the ids of the records up to lastID, or nil if that is empty.
+func (h *history) findChain(ctx context.Context, host connectapi.SourceContext, lastID string) (map[string]bool, error) {
+	if lastID == "" {
 		return nil, nil
 	}
 
@@ -150,7 +159,7 @@ func (h *history) findChain(ctx context.Context, host connectapi.SourceContext) 
 	}
 
 	chain := map[string]bool{}
-	for id := h.offset.History; id != ""; id = previous[id] {
+	for id := lastID; id != ""; id = previous[id] {
 		if _, exists := previous[id]; !exists || chain[id] {
 			return nil, errHistoryLost
 		}

@@ -25,6 +25,9 @@ type offset struct {
 
 	extension
 
+	// movedFrom is where the offset stood before a user edited it, if the extension tells that.
+	movedFrom anchor
+
 	// These are only set in an offset without an extension, such as one of Debezium.
 	hasUnfinishedSnapshot    bool
 	hasUnfinishedIncremental bool
@@ -150,13 +153,13 @@ func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDS
 		return o, err
 	}
 	o.position, o.seconds, o.serverID = fields.position(), fields.number("ts_sec"), uint32(fields.number("server_id"))
-	if o.position.File == "" {
-		return o, errors.New("it has no file")
-	}
 	if text := fields.text("gtids"); text != "" {
 		if o.gtids, err = parseGTIDs(text); err != nil {
 			return o, err
 		}
+	}
+	if o.position.File == "" {
+		return o, errors.New("it has no file")
 	}
 
 	if fields.text("penstock") == "" {
@@ -175,6 +178,7 @@ func (o *offset) decodeExtension(fields offsetFields) (err error) {
 		return errors.New("a newer version of the connector has written it")
 	}
 	if o.At != o.position.String() {
+		o.movedFrom = anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
 		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused}
 	}
 

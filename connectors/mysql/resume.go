@@ -23,7 +23,8 @@ type lostLogError struct {
 
 func (e *lostLogError) Error() string {
 	return fmt.Sprintf("the log cannot be followed from %s, where the connector stood at %s: %s. "+
-		"Take a new snapshot with snapshot.mode=when_needed", e.position, e.time.UTC().Format(time.RFC3339), e.reason)
+		"Take a new snapshot with `penstock connector offsets reset CONNECTOR`; snapshot.mode=when_needed does so by itself",
+		e.position, e.time.UTC().Format(time.RFC3339), e.reason)
 }
 
 func (t *task) lostLog(format string, args ...any) error {

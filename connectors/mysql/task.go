@@ -20,8 +20,8 @@ import (
 )
 
 // newSnapshotAdvice ends the errors after which the log cannot be read on.
-const newSnapshotAdvice = "take a new snapshot: start the connector once with snapshot.mode=always, " +
-	"and set the mode back when it is over. Rows that were deleted in between get no event"
+const newSnapshotAdvice = "take a new snapshot with `penstock connector offsets reset CONNECTOR` " +
+	"(and snapshot.mode=initial). Rows that were deleted in between get no event"
 
 // waitingSignals is how many signals of the topic are queued while the task is busy.
 const waitingSignals = 16

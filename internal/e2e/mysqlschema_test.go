@@ -79,7 +79,7 @@ func TestMySQLTablesThatTheHistoryDoesNotKnow(t *testing.T) {
 	db.Exec(t, create("unlogged.behind")+strings.ReplaceAll(swap, "%s", "unlogged.behind"))
 	s.Start(t)
 	trace := awaitTask(t, s, "unlogged", 30*time.Second, "FAILED")
-	for _, part := range []string{"table unlogged.behind", "changed the table since", "table.exclude.list", "snapshot.mode=always"} {
+	for _, part := range []string{"table unlogged.behind", "changed the table since", "table.exclude.list", "offsets reset"} {
 		if !strings.Contains(trace, part) {
 			t.Errorf("the trace does not say %q: %s", part, trace)
 		}

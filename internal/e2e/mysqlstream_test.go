@@ -209,7 +209,7 @@ func TestMySQLSessionsThatLogTooLittle(t *testing.T) {
 		p.count(t, 30*time.Second, 2)
 
 		db.Exec(t, session.sql)
-		if trace := awaitTask(t, s, name, 30*time.Second, "FAILED"); !strings.Contains(trace, session.told) || !strings.Contains(trace, "snapshot.mode=always") {
+		if trace := awaitTask(t, s, name, 30*time.Second, "FAILED"); !strings.Contains(trace, session.told) || !strings.Contains(trace, "offsets reset") {
 			t.Errorf("%s: the trace names neither the setting nor the way out: %s", name, trace)
 		}
 		cfg["snapshot.mode"] = "always"

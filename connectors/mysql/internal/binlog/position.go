@@ -16,6 +16,16 @@ type Position struct {
 	Pos  uint64
 }
 
+// ParsePosition reads file:pos. It returns the zero position for any other text.
+func ParsePosition(text string) Position {
+	colon := strings.LastIndexByte(text, ':')
+	pos, err := strconv.ParseUint(text[colon+1:], 10, 64)
+	if colon < 0 || err != nil {
+		return Position{}
+	}
+	return Position{File: text[:colon], Pos: pos}
+}
+
 // String returns file:pos.
 func (p Position) String() string {
 	return fmt.Sprintf("%s:%d", p.File, p.Pos)
@@ -23,10 +33,15 @@ func (p Position) String() string {
 
 // IsBefore reports whether p comes before o. The zero position comes before all others.
 func (p Position) IsBefore(o Position) bool {
+	return p.Compare(o) < 0
+}
+
+// Compare orders positions like [cmp.Compare].
+func (p Position) Compare(o Position) int {
 	if p.File == o.File {
-		return p.Pos < o.Pos
+		return cmp.Compare(p.Pos, o.Pos)
 	}
-	return cmp.Less(fileNumber(p.File), fileNumber(o.File))
+	return cmp.Compare(fileNumber(p.File), fileNumber(o.File))
 }
 
 func fileNumber(file string) uint64 {

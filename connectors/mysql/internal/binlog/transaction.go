@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 )
@@ -28,6 +29,7 @@ const (
 // Transaction is a group of events that the server has logged at once. It may be a single statement.
 type Transaction struct {
 	Start, End   Position
+	BeginPos     uint64 // of the event that stands for BEGIN; in MySQL, that of the GTID comes before it
 	GTID         GTID
 	Outcome      Outcome
 	XID          string // of an XA transaction
@@ -55,6 +57,10 @@ type indexRange struct{ start, end int }
 
 func (t *Transaction) add(e *Event) {
 	const eventOverhead = 64
+	if t.count == 0 {
+		t.BeginPos = e.Start
+	}
+
 	t.count++
 	if t.size += len(e.Body) + eventOverhead; t.size > maxKeptBytes {
 		return
@@ -77,6 +83,15 @@ func (t *Transaction) rollBackTo(index int) {
 func (t *Transaction) IsRolledBack(index int) bool {
 	i := sort.Search(len(t.rolledBack), func(i int) bool { return t.rolledBack[i].end > index })
 	return i < len(t.rolledBack) && t.rolledBack[i].start <= index
+}
+
+// IsOlderThan reports whether the transaction was committed before a time. If the log has only seconds, one in the same
+// second is not older.
+func (t *Transaction) IsOlderThan(at time.Time) bool {
+	if t.CommitMicros != 0 {
+		return t.CommitMicros < at.UnixMicro()
+	}
+	return int64(t.Seconds) < at.Unix()
 }
 
 // IsInMemory reports whether all events of the transaction were kept.

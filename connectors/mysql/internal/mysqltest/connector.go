@@ -157,6 +157,27 @@ func (c *Connector) Commit(partition connectapi.Partition, offset connectapi.Off
 	c.update(func() { c.commit(partition, offset) })
 }
 
+// AlterOffset commits an offset for a user, unless the connector refuses it. The task is stopped first.
+func (c *Connector) AlterOffset(partition connectapi.Partition, offset connectapi.Offset) error {
+	c.Stop()
+	to := []connectapi.Position{{Partition: partition, Offset: offset}}
+	if _, err := c.definition.AlterOffsets(c.t.Context(), c.Config, to, false); err != nil {
+		return err
+	}
+
+	c.Commit(partition, offset)
+	return nil
+}
+
+// OffsetAt returns the offset that belongs to a time. The zero time stands for the end of the log.
+func (c *Connector) OffsetAt(at time.Time) (connectapi.Offset, error) {
+	positions, err := c.definition.OffsetsAt(c.t.Context(), c.Config, at)
+	if err != nil {
+		return "", err
+	}
+	return positions[0].Offset, nil
+}
+
 // commit adds a position. The caller holds mu.
 func (c *Connector) commit(partition connectapi.Partition, offset connectapi.Offset) {
 	c.positions = append(c.positions, Position{Partition: partition, Offset: offset, RecordsBefore: len(c.records)})

@@ -162,6 +162,13 @@ func (s SchemaChanges) Affect(id schema.TableID) bool {
 	return slices.ContainsFunc(s, func(statement *schema.Statement) bool { return statement.MayChange(id) })
 }
 
+// AffectDatabase reports whether a statement may have changed the character set of a database.
+func (s SchemaChanges) AffectDatabase(name string) bool {
+	return slices.ContainsFunc(s, func(statement *schema.Statement) bool {
+		return len(statement.Tables) == 0 && strings.EqualFold(statement.Database, name)
+	})
+}
+
 // ChangesSince returns the schema changes from a position to the end of the log. A definition that was read before the
 // call, and that they do not affect, was already valid at that position.
 func (c *Conn) ChangesSince(ctx context.Context, from binlog.Position) (SchemaChanges, error) {
@@ -169,9 +176,13 @@ func (c *Conn) ChangesSince(ctx context.Context, from binlog.Position) (SchemaCh
 	if err != nil {
 		return nil, err
 	}
+	return c.ChangesBetween(ctx, from, end)
+}
 
+// ChangesBetween returns the schema changes between two positions.
+func (c *Conn) ChangesBetween(ctx context.Context, from, to binlog.Position) (SchemaChanges, error) {
 	var changes SchemaChanges
-	err = c.ScanLog(ctx, from, end, func(t *binlog.Transaction) {
+	err := c.ScanLog(ctx, from, to, func(t *binlog.Transaction) {
 		for _, query := range t.Definitions {
 			changes = append(changes, query.Statement)
 		}

@@ -1,0 +1,88 @@
+package mysql
+
+import (
+	"bytes"
+	"context"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// anchor says that the chain which ends with a record has the definitions at a position.
+type anchor struct {
+	id          string
+	position    binlog.Position
+	fingerprint binlog.Fingerprint // of an earlier event in the same file; it tells which log is meant
+}
+
+// historyIndex tells what a history has for an offset that names none of its records.
+type historyIndex struct {
+	anchors    []anchor        // in the order of the topic
+	firstOwn   binlog.Position // of the first record that belongs to a chain
+	hasForeign bool            // there are records of Debezium, or of the first version of this connector
+}
+
+// isTakeover reports whether an offset is the one at which Debezium has left the history. A takeover is repeated if the
+// task is killed after its first records.
+func (x *historyIndex) isTakeover(o *offset) bool {
+	isRepeated := x.hasForeign && x.firstOwn == o.position
+	return o.Partial.IsFromDebezium && (x.firstOwn.File == "" || isRepeated)
+}
+
+// belongsToChain reports whether a record was written by history.add.
+func belongsToChain(value []byte) bool {
+	return bytes.Contains(value, []byte(`"penstockVersion"`))
+}
+
+func (h *history) readIndex(
+	ctx context.Context, host connectapi.SourceContext, dialect schema.Dialect,
+) (x historyIndex, err error) {
+	err = h.visit(ctx, host, func(id, previousID string, value []byte) error {
+		if !belongsToChain(value) {
+			x.hasForeign = true
+			return nil
+		}
+
+		record, err := dialect.ParseRecord(value)
+		if err == nil && record.Server == h.prefix {
+			x.add(id, previousID, record)
+		}
+		return err
+	})
+	return x, err
+}
+
+// add adds the anchors before and after a record.
+func (x *historyIndex) add(id, previousID string, record *schema.Record) {
+	fields := offsetFields(record.Position)
+	if x.firstOwn.File == "" {
+		x.firstOwn = fields.position()
+	}
+
+	fingerprint := binlog.Fingerprint{
+		Start:    uint64(fields.number("penstock_event")),
+		Checksum: uint32(fields.number("penstock_crc")),
+	}
+	if fingerprint.Start == 0 {
+		return
+	}
+	after := anchor{id, fields.position(), fingerprint}
+	before := anchor{previousID, fields.position(), fingerprint}
+	before.position.Pos = uint64(fields.number("penstock_from"))
+
+	// There is no anchor between the records of one transaction, or between those with which a chain begins.
+	if n := len(x.anchors) - 1; n >= 0 && x.anchors[n].id == previousID && x.anchors[n].fingerprint == fingerprint {
+		isSameTransaction := before.position.IsBefore(x.anchors[n].position)
+		isBeginning := record.DDL == "" && len(record.Changes) > 0 && record.Changes[0].Type == schema.Create
+		if isSameTransaction || isBeginning {
+			x.anchors[n].id = id
+			return
+		}
+	}
+
+	if previousID != "" {
+		x.anchors = append(x.anchors, before)
+	}
+	x.anchors = append(x.anchors, after)
+}
