@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/convert/javatext"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 )
 
 // HeaderConverter converts the values of headers.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 var decimalFormatKey = connectapi.ConfigKey{

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/convert/jsonrow"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 )

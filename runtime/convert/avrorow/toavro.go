@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 // The names and properties that Confluent's AvroConverter uses.

@@ -8,7 +8,7 @@ import (
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 // object returns a struct. An object without properties of its own is a map.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 // message says how the values of a Protobuf message are read as a struct, and written.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/avroname"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 

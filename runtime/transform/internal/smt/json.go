@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/jsonvalue"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
 // Object is a JSON object whose members are still text. If a name occurs twice, the last member counts.

@@ -2,7 +2,7 @@ package jsonvalue
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/runtime/convert/repeated"
+	"github.com/penstockio/penstock/connect-api/repeated"
 )
 
 // structPlan is what is prepared once for the values of a struct's schema.
