@@ -14,6 +14,8 @@ func Transforms() []smt.Class[smt.Transform] {
 		smt.Define(prefix+"Filter", newFilter, "Keeps the records for which an expression is true."),
 		smt.Define(prefix+"HeaderToValue", newHeaderToValue, "Copies or moves headers into fields of the value."),
 		smt.Define(prefix+"TimezoneConverter", newTimezoneConverter, "Converts the times in change events to a time zone."),
+		smt.Define(prefix+"UnwrapFromEnvelope", newOldUnwrap,
+			"The old name of ExtractNewRecordState. By default it drops deletes and tombstones."),
 		smt.Define(prefix+"outbox.EventRouter", newOutbox, "Turns the new rows of an outbox table into messages."),
 		smt.Define(prefix+"partitions.PartitionRouting", newPartitionRouting, "Chooses the partition by fields of an event."),
 	}

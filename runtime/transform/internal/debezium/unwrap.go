@@ -83,6 +83,19 @@ type eventReader interface {
 	widen(row, deleted connectapi.Value) (connectapi.Value, error)
 }
 
+// newOldUnwrap returns the transform UnwrapFromEnvelope, which has the defaults of Debezium 0.9.
+func newOldUnwrap(cfg unwrapConfig) (smt.Transform, error) {
+	if value, isSet := cfg.Raw["drop.deletes"]; isSet {
+		return nil, smt.Invalid("drop.deletes", value, "this key is gone; use delete.handling.mode")
+	}
+	if value, isSet := cfg.Raw["operation.header"]; isSet {
+		return nil, smt.Invalid("operation.header", value, "this key is gone; use add.headers=op")
+	}
+
+	cfg.OldMode = cmp.Or(cfg.OldMode, "drop")
+	return newUnwrap(cfg)
+}
+
 func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
 	t := &unwrap{cfg: cfg, dropper: newFieldDropper(cfg.dropFieldsConfig)}
 	t.onDelete, t.keepsTombstones = cfg.deletes()
