@@ -116,6 +116,10 @@ type ConfigKey struct {
 	// warning.
 	SelectsData bool
 
+	// OldName is an earlier name of the key. Its value is used if a configuration does not have Name. A password
+	// can't have one.
+	OldName string
+
 	// Recommend returns the values that a form offers, and Visible whether the form shows the key. Both get
 	// the parsed values of all keys, and are optional.
 	Recommend func(parsed map[string]any) []string
@@ -156,6 +160,9 @@ func (d *ConfigDef) Define(k ConfigKey) error {
 	}
 	if _, isDefined := d.index[k.Name]; isDefined {
 		return fmt.Errorf("Configuration %s is defined twice.", k.Name) // Kafka's words
+	}
+	if k.OldName != "" && k.Type == PasswordConfig {
+		return fmt.Errorf("configuration key %s is a password, which would not be hidden under its old name", k.Name)
 	}
 	if k.Required && k.Default != nil {
 		return fmt.Errorf("defining %s: a required key has no default", k.Name)

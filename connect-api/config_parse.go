@@ -3,6 +3,7 @@ package connectapi
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -145,9 +146,29 @@ func formatLimit(f float64) string {
 	return strconv.FormatFloat(f, 'f', -1, 64)
 }
 
+// textIn returns the text that a configuration has for the key, under its name or else under its old name.
+func (k *ConfigKey) textIn(values map[string]string) (text string, isGiven bool) {
+	text, isGiven = values[k.Name]
+	if !isGiven && k.OldName != "" {
+		text, isGiven = values[k.OldName]
+	}
+	return text, isGiven
+}
+
+// withCurrentNames returns a copy of a configuration in which the values of old names are also under the current ones.
+func (d *ConfigDef) withCurrentNames(values map[string]string) map[string]string {
+	values = maps.Clone(values)
+	for i := range d.keys {
+		if text, isGiven := d.keys[i].textIn(values); isGiven {
+			values[d.keys[i].Name] = text
+		}
+	}
+	return values
+}
+
 // valueIn returns the parsed value that the key has in a configuration, or its default.
 func (k *ConfigKey) valueIn(values map[string]string) (any, error) {
-	text, isGiven := values[k.Name]
+	text, isGiven := k.textIn(values)
 	switch {
 	case isGiven:
 	case k.Required:

@@ -27,6 +27,7 @@ import (
 //	secret               the value of a string is a password; fields of type Password always are
 //	internal             set by Tasks, not by users
 //	selects              see ConfigKey.SelectsData
+//	old_name=NAME        see ConfigKey.OldName
 //	class                the value of a string is the name of a class
 //	importance=high      or medium, low; the default is high for required keys, and else medium
 //	group=NAME order=N width=short display=NAME dependents=A|B format=FORMAT example=VALUE
@@ -48,13 +49,14 @@ func ConfigOf[Config any]() (*ConfigDef, error) {
 }
 
 // RawConfig can be embedded in a configuration struct. It then gets all keys as the user wrote them. That is for keys
-// whose names are not fixed, such as column.mask.with.12.chars; declare those in [Info.OtherKeys].
+// whose names are not fixed, such as column.mask.with.12.chars; declare those in [Info.OtherKeys]. A key that is
+// set by its old name is there under both names.
 type RawConfig struct {
 	Raw map[string]string
 }
 
 func (c *RawConfig) setRaw(values map[string]string) {
-	c.Raw = maps.Clone(values)
+	c.Raw = values
 }
 
 var (
@@ -174,6 +176,8 @@ func (k *ConfigKey) setOption(name, value string) error {
 		k.Internal = true
 	case "selects":
 		k.SelectsData = true
+	case "old_name":
+		k.OldName = value
 
 	case "secret":
 		k.Type = PasswordConfig
@@ -231,7 +235,7 @@ func DecodeConfig[Config any](d *ConfigDef, values map[string]string) (Config, e
 	}
 
 	if raw, ok := any(&cfg).(interface{ setRaw(map[string]string) }); ok {
-		raw.setRaw(values)
+		raw.setRaw(d.withCurrentNames(values))
 	}
 
 	target := reflect.ValueOf(&cfg).Elem()

@@ -38,15 +38,33 @@ func (r *Runtime) UnusedKeys(cfg map[string]string) []UnusedKey {
 
 func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {
 	sections := newConfigSections(cfg, class)
+	renamed := map[string]connectapi.ConfigKey{}
+	for _, key := range class.Config.Keys() {
+		if key.OldName != "" {
+			renamed[key.OldName] = key
+		}
+	}
+
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		if key, isUnused := idleConverterKey(name, cfg); isUnused {
+		if current, isOld := renamed[name]; isOld {
+			if value, isSet := cfg[current.Name]; isSet && value != cfg[name] {
+				unused = append(unused, overriddenOldKey(current))
+			}
+		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
 			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class.OtherKeys); isUnused {
 			unused = append(unused, key)
 		}
 	}
 	return unused
+}
+
+// overriddenOldKey describes the old name of a key that has another value under its current name.
+func overriddenOldKey(key connectapi.ConfigKey) UnusedKey {
+	text := fmt.Sprintf("%s has no effect: it is the old name of %s, which has another value; remove one of them",
+		key.OldName, key.Name)
+	return UnusedKey{Name: key.OldName, Text: text, IsRefused: key.SelectsData}
 }
 
 // idleConverterKey describes a key of a converter that has no effect because another key is missing. It returns false

@@ -778,6 +778,7 @@ type Key struct {
 	Required      bool                   `protobuf:"varint,17,opt,name=required,proto3" json:"required,omitempty"`                          // there is no default
 	Suggested     []string               `protobuf:"bytes,18,rep,name=suggested,proto3" json:"suggested,omitempty"`                         // values that a form offers; others are allowed, too
 	SelectsData   bool                   `protobuf:"varint,19,opt,name=selects_data,json=selectsData,proto3" json:"selects_data,omitempty"` // the key decides which data leaves the source, or protects data
+	OldName       string                 `protobuf:"bytes,20,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`              // an earlier name, whose value is used if a configuration does not have `name`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -943,6 +944,13 @@ func (x *Key) GetSelectsData() bool {
 		return x.SelectsData
 	}
 	return false
+}
+
+func (x *Key) GetOldName() string {
+	if x != nil {
+		return x.OldName
+	}
+	return ""
 }
 
 // Config is a configuration with all references resolved, so it contains secrets in clear text. It must never be logged.
@@ -3534,7 +3542,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x04help\x18\x04 \x01(\tR\x04help\"\x1e\n" +
 	"\x04Kind\x12\t\n" +
 	"\x05GAUGE\x10\x00\x12\v\n" +
-	"\aCOUNTER\x10\x01\"\xe5\x05\n" +
+	"\aCOUNTER\x10\x01\"\x80\x06\n" +
 	"\x03Key\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x1d.penstock.connect.v1.Key.TypeR\x04type\x12\x1d\n" +
@@ -3559,7 +3567,8 @@ const file_connect_proto_rawDesc = "" +
 	"\aexample\x18\x10 \x01(\tR\aexample\x12\x1a\n" +
 	"\brequired\x18\x11 \x01(\bR\brequired\x12\x1c\n" +
 	"\tsuggested\x18\x12 \x03(\tR\tsuggested\x12!\n" +
-	"\fselects_data\x18\x13 \x01(\bR\vselectsData\"l\n" +
+	"\fselects_data\x18\x13 \x01(\bR\vselectsData\x12\x19\n" +
+	"\bold_name\x18\x14 \x01(\tR\aoldName\"l\n" +
 	"\x04Type\x12\n" +
 	"\n" +
 	"\x06STRING\x10\x00\x12\v\n" +

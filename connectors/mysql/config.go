@@ -47,8 +47,8 @@ type Options struct {
 	Retries   int           `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again before it fails; -1: without end."`
 	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
 
-	DatabaseInclude   string `connect:"database.include.list,default=,selects" doc:"Regular expressions of databases to capture."`
-	DatabaseExclude   string `connect:"database.exclude.list,default=,selects" doc:"Regular expressions of databases not to capture."`
+	DatabaseInclude   string `connect:"database.include.list,old_name=database.whitelist,default=,selects" doc:"Regular expressions of databases to capture."`
+	DatabaseExclude   string `connect:"database.exclude.list,old_name=database.blacklist,default=,selects" doc:"Regular expressions of databases not to capture."`
 	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low" doc:"Whether the server's own tables are left out."`
 	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`
 	GTIDSourceExclude string `connect:"gtid.source.excludes,default=,selects,importance=low" doc:"The same for those that do not."`
@@ -83,8 +83,8 @@ type Options struct {
 	SendsSchemaChanges    bool   `connect:"include.schema.changes,default=true" doc:"Whether schema changes are sent to the topic <prefix>."`
 	SendsComments         bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of tables and columns are sent."`
 	SendsQueries          bool   `connect:"include.query,default=false,importance=low" doc:"Whether events contain their statement. That also shows columns that are masked or left out."`
-	HistoryTopic          string `connect:"schema.history.internal.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default: <prefix>.schema-history."`
-	OnlyCapturedTables    bool   `connect:"schema.history.internal.store.only.captured.tables.ddl,default=false,importance=low" doc:"Whether the first snapshot and the schema change topic leave out tables that are not captured."`
+	HistoryTopic          string `connect:"schema.history.internal.kafka.topic,old_name=database.history.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default: <prefix>.schema-history."`
+	OnlyCapturedTables    bool   `connect:"schema.history.internal.store.only.captured.tables.ddl,old_name=database.history.store.only.captured.tables.ddl,default=false,importance=low" doc:"Whether the first snapshot and the schema change topic leave out tables that are not captured."`
 	OnlyCapturedDatabases bool   `connect:"schema.history.internal.store.only.captured.databases.ddl,default=false,importance=low" doc:"Whether the schema history leaves out databases that are not captured."`
 }
 

@@ -48,6 +48,9 @@ func (p *generatedPage) addKeys(title string, keys []connectapi.ConfigKey) {
 		if len(key.OneOf) > 0 {
 			key.Doc += " One of `" + strings.Join(key.OneOf, "`, `") + "`."
 		}
+		if key.OldName != "" {
+			key.Doc += " Its old name `" + key.OldName + "` works, too."
+		}
 		if !key.Internal {
 			p.addRow("`"+key.Name+"`", defaultValue, key.Doc)
 		}

@@ -98,6 +98,7 @@ func encodeKey(k *connectapi.ConfigKey) *connectpb.Key {
 		Format:      k.Format,
 		Example:     k.Example,
 		SelectsData: k.SelectsData,
+		OldName:     k.OldName,
 	}
 }
 
@@ -133,6 +134,7 @@ func DecodeConfigDef(keys []*connectpb.Key) (*connectapi.ConfigDef, error) {
 			Format:      k.Format,
 			Example:     k.Example,
 			SelectsData: k.SelectsData,
+			OldName:     k.OldName,
 		})
 		if err != nil {
 			return nil, err

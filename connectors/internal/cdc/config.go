@@ -11,19 +11,19 @@ import (
 type Config struct {
 	connectapi.RawConfig
 
-	Prefix           string `connect:"topic.prefix,required" doc:"Logical name of the server. Topics are named <prefix>.<database>.<table>. Changing it makes a new connector."`
+	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required" doc:"Logical name of the server. Topics are named <prefix>.<database>.<table>. Changing it makes a new connector."`
 	Delimiter        string `connect:"topic.delimiter,default=.,importance=low" doc:"What separates the parts of a topic's name."`
 	TopicNaming      string `connect:"topic.naming.strategy,default=io.debezium.schema.DefaultTopicNamingStrategy,importance=low" doc:"The default, or DefaultUnicodeTopicNamingStrategy of the same package."`
-	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
+	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,old_name=heartbeat.topics.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
 	HeartbeatTopic   string `connect:"topic.heartbeat.name,default=,importance=low" doc:"Whole name of the topic for heartbeats, in place of topic.heartbeat.prefix."`
 	TransactionTopic string `connect:"topic.transaction,default=transaction,importance=low" doc:"Transaction metadata goes to the topic <prefix>.<this>."`
 	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
 	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low" doc:"The same for names of fields."`
 
-	TableInclude      string `connect:"table.include.list,default=,selects" doc:"Regular expressions of database.table to capture."`
-	TableExclude      string `connect:"table.exclude.list,default=,selects" doc:"Regular expressions of database.table not to capture."`
-	ColumnInclude     string `connect:"column.include.list,default=,selects" doc:"Regular expressions of database.table.column to send in values."`
-	ColumnExclude     string `connect:"column.exclude.list,default=,selects" doc:"Regular expressions of database.table.column not to send in values."`
+	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects" doc:"Regular expressions of database.table to capture."`
+	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects" doc:"Regular expressions of database.table not to capture."`
+	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects" doc:"Regular expressions of database.table.column to send in values."`
+	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects" doc:"Regular expressions of database.table.column not to send in values."`
 	KeyColumns        string `connect:"message.key.columns,default=,selects" doc:"Keys in place of the primary keys, as table:column,column;table:column."`
 	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low" doc:"Regular expressions of database.table.column whose schemas name the column's type."`
 	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low" doc:"The same for database.table.type."`
@@ -64,12 +64,12 @@ var OtherKeys = []connectapi.OtherKey{
 			"column.truncate.to.N.chars",
 	},
 	{
-		Pattern: `(database|table|column)\.(whitelist|blacklist)`,
-		Refused: "this name is gone from Debezium, too; use the key that ends with include.list or exclude.list",
+		Pattern: `sanitize\.field\.names`,
+		Refused: "this key is gone from Debezium, too; use field.name.adjustment.mode, with avro for true",
 	},
+	{Pattern: `transaction\.topic`, Refused: "this key is gone from Debezium, too; use topic.transaction"},
 	{Pattern: `post\.processors|snapshot\..*custom\.name`, Refused: "Java classes can't run in this connector"},
 
-	{Pattern: `database\.server\.name`, Ignored: "use topic.prefix"},
 	{Pattern: `compression\.type`, Ignored: "use producer.override.compression.type"},
 	{
 		Pattern: `max\.batch\.size|max\.queue\.size.*|(signal\.)?poll\..*|(snapshot|query)\.fetch\.size|` +
