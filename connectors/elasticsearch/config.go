@@ -37,11 +37,12 @@ type Config struct {
 	SchemaIgnore bool                `connect:"schema.ignore,default=false" doc:"Whether mappings are left to Elasticsearch instead of made from schemas."`
 	TopicSchIgn  []string            `connect:"topic.schema.ignore,default=,importance=low" doc:"Topics for which schema.ignore is true."`
 	CompactMaps  bool                `connect:"compact.map.entries,default=true,importance=low" doc:"Whether maps with string keys become objects; otherwise, and with other keys, an array of {key,value}."`
-	WriteMethod  string              `connect:"write.method,default=INSERT,suggest=INSERT|UPSERT" doc:"INSERT replaces a document, with an external version so that replays never put an older one back; UPSERT changes the fields a record carries and inserts what is not there."`
+	WriteMethod  string              `connect:"write.method,old_name=index.write.method,default=INSERT,suggest=INSERT|UPSERT" doc:"INSERT replaces a document, with an external version so that replays never put an older one back; UPSERT changes the fields a record carries and inserts what is not there."`
 	VersionFrom  string              `connect:"external.version.header,default=,importance=low" doc:"Header that holds the version of INSERT and of its deletes; without one it is the record's offset."`
 	OnNull       string              `connect:"behavior.on.null.values,default=FAIL,suggest=FAIL|IGNORE|DELETE" doc:"What a record without a value does: fail, nothing, or delete the document."`
 	OnMalformed  string              `connect:"behavior.on.malformed.documents,default=FAIL,suggest=FAIL|WARN|IGNORE" doc:"What a document that Elasticsearch refuses does: fail the record, be logged and dropped, be dropped."`
 	DropInvalid  bool                `connect:"drop.invalid.message,default=false,importance=low" doc:"Whether records that cannot become documents are logged and dropped instead of failed."`
 	IndexName    string              `connect:"index.name.format,default=${topic},importance=low" doc:"Name of the index; ${topic} stands for the record's topic in lower case. Penstock's own key."`
+	IndexMap     []string            `connect:"topic.index.map,default=,importance=low" doc:"Pairs topic:index for topics whose index is not named by index.name.format."`
 	Decimals     string              `connect:"decimal.handling,default=double,suggest=double|keyword,importance=low" doc:"How Decimals are mapped: double (the document holds all digits, the index a double) or keyword (a string). Penstock's own key."`
 }

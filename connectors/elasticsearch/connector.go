@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,7 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 		Aliases: []string{
 			"io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", "ElasticsearchSinkConnector", "ElasticsearchSink",
 			"io.aiven.connect.elasticsearch.ElasticsearchSinkConnector",
+			"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
 		},
 		Metrics: metrics,
 	},
@@ -48,7 +50,7 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 	own := d.Validate
 	d.Validate = func(ctx context.Context, values map[string]string) ([]connectapi.Finding, error) {
 		f, err := own(ctx, values)
-		return append(findOther(values), f...), err
+		return slices.Concat(findOther(values), warnOfIndexMap(values), f), err
 	}
 	return d, nil
 }

@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -13,13 +14,14 @@ import (
 // settings is a checked configuration.
 type settings struct {
 	Config
-	urls        []*url.URL
-	upsert      bool
-	onNull      string // fail, ignore, delete
-	onMalformed string // fail, warn, ignore
-	keyword     bool   // Decimals as strings
-	keyIgnored  map[string]bool
-	schIgnored  map[string]bool
+	urls         []*url.URL
+	upsert       bool
+	onNull       string // fail, ignore, delete
+	onMalformed  string // fail, warn, ignore
+	keyword      bool   // Decimals as strings
+	keyIgnored   map[string]bool
+	schIgnored   map[string]bool
+	indexByTopic map[string]string
 }
 
 // check returns the settings, or all that is wrong without asking a server, each under its key.
@@ -83,10 +85,30 @@ func check(cfg Config) (*settings, error) {
 	if _, err := s.index("topic"); err != nil {
 		bad("index.name.format", "%v", err)
 	}
+	if err := s.readIndexMap(); err != nil {
+		bad("topic.index.map", "%v", err)
+	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *settings) readIndexMap() error {
+	s.indexByTopic = map[string]string{}
+	for _, pair := range s.IndexMap {
+		topic, index, _ := strings.Cut(pair, ":")
+		topic, index = strings.TrimSpace(topic), strings.TrimSpace(index)
+		if topic == "" || index == "" {
+			return fmt.Errorf("%q is not of the form topic:index", pair)
+		}
+
+		s.indexByTopic[topic] = index
+		if _, err := s.index(topic); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func setOf(list []string) map[string]bool {
@@ -105,7 +127,7 @@ const maxIndexName = 255
 
 // index returns the index of a topic's documents.
 func (s *settings) index(topic string) (string, error) {
-	name := strings.ReplaceAll(s.IndexName, "${topic}", topic)
+	name := cmp.Or(s.indexByTopic[topic], strings.ReplaceAll(s.IndexName, "${topic}", topic))
 	name = strings.TrimLeft(strings.ToLower(name), "-_+")
 	if len(name) > maxIndexName {
 		name = strings.ToValidUTF8(name[:maxIndexName], "")

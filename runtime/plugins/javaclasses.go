@@ -35,9 +35,9 @@ var javaClasses = []javaClass{
 		taskClass: "io.aiven.connect.elasticsearch.ElasticsearchSinkTask",
 	},
 	{
-		class:     "io.aiven.connect.opensearch.OpensearchSinkConnector",
+		class:     "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
 		connector: "elasticsearch",
-		taskClass: "io.aiven.connect.opensearch.OpensearchSinkTask",
+		taskClass: "io.aiven.kafka.connect.opensearch.OpensearchSinkTask",
 	},
 	{
 		class:     "org.apache.kafka.connect.file.FileStreamSourceConnector",
