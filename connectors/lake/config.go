@@ -18,6 +18,8 @@ const Version = "1.0.0"
 
 // Config configures lake; the keys are those of Confluent's S3 sink where it has one of the meaning.
 type Config struct {
+	connectapi.RawConfig
+
 	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake" doc:"Where the files go: file:///folder or s3://bucket/prefix. Or set s3.bucket.name."`
 	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store" doc:"Bucket, instead of a location."`
 	Region    string              `connect:"s3.region,group=Store" doc:"Region of the bucket; empty: it is asked for."`
@@ -26,6 +28,9 @@ type Config struct {
 	AccessKey string              `connect:"aws.access.key.id,group=Store" doc:"Access key; empty: from AWS environment variables, AWS files or the machine's role."`
 	SecretKey connectapi.Password `connect:"aws.secret.access.key,group=Store" doc:"Secret key of aws.access.key.id."`
 	TopicsDir string              `connect:"topics.dir,group=Store" doc:"Folder below the location for all tables. Empty: none, but 'topics' with s3.bucket.name."`
+
+	AivenAccessKey string              `connect:"s3.credentials.provider.access_key_id,importance=low,group=Store" doc:"Access key, as Aiven names it. It is used if aws.access.key.id is not set."`
+	AivenSecretKey connectapi.Password `connect:"s3.credentials.provider.secret_access_key,importance=low,group=Store" doc:"Secret key of s3.credentials.provider.access_key_id."`
 
 	FlushSize      int           `connect:"flush.size,default=100000,min=1,importance=high,group=Rotation" doc:"Records of a topic partition after which its files end."`
 	RotateBytes    int64         `connect:"rotate.bytes,default=134217728,min=1,max=4294967296,group=Rotation" doc:"Bytes of encoded keys and values of a topic partition after which its files end."`
@@ -44,7 +49,9 @@ type Config struct {
 	Extractor      string        `connect:"timestamp.extractor,default=Wallclock,class,suggest=Wallclock|Record|RecordField,group=Partitioning" doc:"Time of a record: the clock's, the record's, or a field's."`
 	TimestampField string        `connect:"timestamp.field,default=timestamp,group=Partitioning" doc:"Field of the RecordField extractor; a path of nested fields has dots."`
 
-	Format     string `connect:"format.class,default=ParquetFormat,class,group=Format" doc:"Format of the files: Parquet."`
+	Format     string `connect:"format.class,default=ParquetFormat,class,suggest=ParquetFormat|JsonFormat|ByteArrayFormat,group=Format" doc:"ParquetFormat, or one line for each value: JsonFormat or ByteArrayFormat."`
+	LineCodec  string `connect:"s3.compression.type,default=none,one_of=none|gzip,group=Format" doc:"Compression of JsonFormat and ByteArrayFormat."`
+	Decimals   string `connect:"json.decimal.format,default=BASE64,one_of=BASE64|NUMERIC,group=Format" doc:"How JsonFormat writes decimals."`
 	Codec      string `connect:"parquet.codec,default=snappy,one_of=snappy|zstd|gzip|none,group=Format" doc:"Compression of Parquet pages."`
 	TimeType   string `connect:"time.type,default=time,one_of=time|micros,group=Format" doc:"Times of day as Parquet's TIME (beyond a day is an error), or as an integer of microseconds."`
 	Compatible string `connect:"schema.compatibility,default=NONE,group=Format" doc:"NONE: each version of a schema has files of its own, open side by side."`
@@ -111,20 +118,52 @@ func class(name, suffix string) string {
 	return strings.ToLower(strings.TrimSuffix(name, suffix))
 }
 
+func (c *Config) credentials() (accessKey, secretKey string) {
+	if c.AccessKey == "" {
+		return c.AivenAccessKey, string(c.AivenSecretKey)
+	}
+	return c.AccessKey, string(c.SecretKey)
+}
+
+// The results of Config.format.
+const (
+	parquetFormat = "parquet"
+	jsonFormat    = "json"
+	bytesFormat   = "bytearray"
+)
+
+func (c *Config) format() string { return class(c.Format, "Format") }
+
+func (c *Config) checkFormat() error {
+	switch c.format() {
+	case parquetFormat:
+		return nil
+	case jsonFormat, bytesFormat:
+		if c.NullValues == "write" {
+			return connectapi.ConfigError("behavior.on.null.values", errors.New("write needs ParquetFormat: use ignore or fail"))
+		}
+		return nil
+	}
+	return connectapi.ConfigError("format.class",
+		fmt.Errorf("%s is not written by this connector: use ParquetFormat, JsonFormat or ByteArrayFormat", c.Format))
+}
+
 // check finds what is wrong without going outside.
 func (c *Config) check() error {
 	var all []error
 	if _, err := c.target(); err != nil {
 		all = append(all, err)
 	}
-	if class(c.Format, "Format") != "parquet" {
-		all = append(all, connectapi.ConfigError("format.class", fmt.Errorf("%s is not written by this connector: only ParquetFormat is", c.Format)))
-	}
+	all = append(all, c.checkFormat(), c.checkFixedKeys())
 	if !strings.EqualFold(c.Compatible, "none") {
 		all = append(all, connectapi.ConfigError("schema.compatibility", fmt.Errorf("%s is not offered: records are not projected to another version; with NONE each version has files of its own", c.Compatible)))
 	}
 	if (c.AccessKey == "") != (c.SecretKey == "") {
 		all = append(all, connectapi.ConfigError("aws.secret.access.key", errors.New("and aws.access.key.id go together: set both or neither")))
+	}
+	if (c.AivenAccessKey == "") != (c.AivenSecretKey == "") {
+		all = append(all, connectapi.ConfigError("s3.credentials.provider.secret_access_key",
+			errors.New("and s3.credentials.provider.access_key_id go together: set both or neither")))
 	}
 	_, err := newPartitioner(c, time.Now)
 	return errors.Join(append(all, err)...)

@@ -45,9 +45,15 @@
 // as …+{first offset}-{last offset}.parquet: nothing is overwritten and nothing lost, and the four columns tell
 // which rows are the same.
 //
+// # Lines
+//
+// With JsonFormat and ByteArrayFormat a file has one line for each value, whatever its schema, and nothing else. So it does
+// not say which records it holds. A file whose name is taken counts as published if the bytes are the same. Otherwise it is
+// named …+{first offset}-{last offset}+{hash of its bytes}, and records may be in both files.
+//
 // # Invariants
 //
-//	I1. A name ending in .parquet is a whole file: it is published by one link, rename or PUT, after its last byte is durable.
+//	I1. A name with the extension of a format is a whole file: it is published by one link, rename or PUT, after its last byte is durable.
 //	I2. A published file is never changed, replaced or removed.
 //	I3. An offset is reported only when every row below it is published, failed or left out by configuration.
 //	I4. No path escapes the location, whatever topics, fields and values are called.

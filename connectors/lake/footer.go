@@ -22,7 +22,7 @@ const (
 
 // closeWriter ends the Parquet file. The library stores whole values as minimum and maximum in the footer, so the end of
 // the file is held back until long ones have been removed from it.
-func (f *file) closeWriter() error {
+func (f *parquetFile) closeWriter() error {
 	if err := f.pw.Flush(); err != nil {
 		return err
 	}

@@ -36,6 +36,9 @@ var tombstones = func() *layout {
 	return &layout{single: true, leaves: 1, parquet: parquetSchema([]parquet.Field{&groupField{parquet.Optional(parquet.String()), keyColumn}})}
 }()
 
+// lines is the layout of all values in formats that have no columns.
+var lines = &layout{}
+
 func newLayout(s *connectapi.Schema, micros bool) (*layout, error) {
 	l := &layout{schema: s}
 	var fields []parquet.Field
@@ -82,6 +85,7 @@ func parquetSchema(fields []parquet.Field) *parquet.Schema {
 // layouts keeps the layouts of a task's schemas; wrong ones too, so that each is compiled once.
 type layouts struct {
 	micros    bool
+	isLines   bool
 	byPointer map[*connectapi.Schema]*layoutOrError
 	byContent map[uint64][]*layoutOrError
 }
@@ -96,6 +100,9 @@ type layoutOrError struct {
 const maxLayouts = 1 << 12
 
 func (ls *layouts) of(s *connectapi.Schema) (*layout, error) {
+	if ls.isLines {
+		return lines, nil
+	}
 	if x, ok := ls.byPointer[s]; ok {
 		return x.layout, x.err
 	}

@@ -59,7 +59,9 @@ type fileName struct {
 	pad     int
 }
 
-func (n fileName) String() string {
+func (n fileName) String() string { return n.withoutExtension() + ".parquet" }
+
+func (n fileName) withoutExtension() string {
 	b := append([]byte(folderName(n.tp.Topic)), '+')
 	b = strconv.AppendInt(b, int64(n.tp.Partition), 10)
 	b = fmt.Appendf(b, "+%0*d", n.pad, n.first)
@@ -69,7 +71,7 @@ func (n fileName) String() string {
 	if n.history != "" {
 		b = appendEscaped(append(b, '+'), n.history)
 	}
-	return string(append(b, ".parquet"...))
+	return string(b)
 }
 
 // tempPrefix is what names of unfinished local files of a topic partition begin with.

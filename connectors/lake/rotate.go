@@ -186,8 +186,8 @@ func (t *task) buffered() (n int64) {
 func (t *task) relieve(ctx context.Context) error {
 	for t.open > 0 && t.buffered() > t.cfg.BufferBytes {
 		f := t.largest()
-		if f != nil && f.mem > 2*f.fixed() {
-			if err := f.spill(); err != nil {
+		if f != nil && f.mem > 2*f.format.fixed() {
+			if err := f.format.spill(); err != nil {
 				t.broken = err
 				return err
 			}

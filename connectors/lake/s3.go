@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -43,8 +44,9 @@ func newS3Store(c *Config, t target) (*s3Store, error) {
 			lookup = minio.BucketLookupPath
 		}
 	}
-	creds := credentials.NewStaticV4(c.AccessKey, string(c.SecretKey), "")
-	if c.AccessKey == "" {
+	accessKey, secretKey := c.credentials()
+	creds := credentials.NewStaticV4(accessKey, secretKey, "")
+	if accessKey == "" {
 		creds = credentials.NewChainCredentials([]credentials.Provider{
 			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{Client: &http.Client{Timeout: s3CheckTimeout}},
 		})
@@ -161,7 +163,10 @@ func (u *s3Upload) Write(b []byte) (int, error) {
 }
 
 func (u *s3Upload) publish(ctx context.Context, path string) error {
-	o := minio.PutObjectOptions{ContentType: parquetType, DisableMultipart: true}
+	o := minio.PutObjectOptions{DisableMultipart: true}
+	if strings.HasSuffix(path, ".parquet") {
+		o.ContentType = parquetType
+	}
 	o.SetMatchETagExcept("*")
 	_, err := u.s.client.PutObject(ctx, u.s.target.bucket, u.s.object(path), io.NewSectionReader(u.f, 0, u.size), u.size, o)
 	if err == nil {

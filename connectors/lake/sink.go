@@ -15,10 +15,11 @@ import (
 var Sink = connectapi.Sink[Config]{
 	Info: connectapi.Info{
 		Name: "lake", Version: Version,
-		Doc: "Writes records into Parquet files in a local folder or an S3-compatible store, one folder a table.",
+		Doc: "Writes records into files of Parquet, JSON or bytes in a local folder or an S3-compatible store, one folder a table.",
 		Aliases: []string{
 			"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector",
 		},
+		OtherKeys: otherKeys,
 		Metrics: []connectapi.Metric{
 			{Name: "files", Help: "Files published.", Counter: true},
 			{Name: "rows", Help: "Rows in published files.", Counter: true},
@@ -71,8 +72,9 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 		return nil, err
 	}
 	t := &task{
-		cfg: cfg, host: host, store: s, parts: parts, layouts: layouts{micros: cfg.TimeType == "micros"}, now: now,
-		of: map[connectapi.TopicPartition]*partition{},
+		cfg: cfg, host: host, store: s, parts: parts, now: now,
+		layouts: layouts{micros: cfg.TimeType == "micros", isLines: cfg.format() != parquetFormat},
+		of:      map[connectapi.TopicPartition]*partition{},
 	}
 	t.timer = time.AfterFunc(time.Hour, host.RequestCommit)
 	t.timer.Stop()
@@ -120,7 +122,7 @@ func (t *task) settle(ctx context.Context) error {
 		if f.finished {
 			continue
 		}
-		if err := f.drain(); err != nil {
+		if err := f.format.drain(); err != nil {
 			t.broken = err
 			return err
 		}

@@ -238,7 +238,7 @@ func TestValidate(t *testing.T) {
 		{[]string{"location", ok, "partitioner.class", "TimeBasedPartitioner", "partition.duration.ms", "1", "path.format", "YYYY/'..'/MM"}, "path.format", `makes a folder called ".."`},
 		{[]string{"location", ok, "partitioner.class", "TimeBasedPartitioner", "partition.duration.ms", "1", "path.format", "'YYYY"}, "path.format", "not closed"},
 		{[]string{"location", ok, "timestamp.extractor", "x.Y"}, "timestamp.extractor", `"x.Y" is none of`},
-		{[]string{"location", ok, "format.class", "io.confluent.connect.s3.format.json.JsonFormat"}, "format.class", "JsonFormat is not written"},
+		{[]string{"location", ok, "format.class", "io.confluent.connect.s3.format.avro.AvroFormat"}, "format.class", "AvroFormat is not written"},
 		{[]string{"location", ok, "schema.compatibility", "BACKWARD"}, "schema.compatibility", "BACKWARD is not offered"},
 		{[]string{"location", ok, "aws.access.key.id", "x"}, "aws.secret.access.key", "go together"},
 		{[]string{"location", "s3://b/x", "store.url", "nowhere"}, "store.url", "is not http(s)://host:port"},

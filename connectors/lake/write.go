@@ -113,14 +113,15 @@ func (t *task) write(ctx context.Context, p *partition, at slotKey, when time.Ti
 			}
 		}
 		if f := s.file; f != nil {
-			if failed := f.add(r); failed != nil {
+			staged, failed := f.add(r)
+			if failed != nil {
 				return failed, nil
 			}
-			if f.rows.n == 1 {
+			if staged == 1 {
 				t.dirty = append(t.dirty, f)
 			}
-			if f.rows.n >= stageRows {
-				if err := f.drain(); err != nil {
+			if staged >= stageRows {
+				if err := f.format.drain(); err != nil {
 					t.broken = err
 					return nil, err
 				}
@@ -144,6 +145,10 @@ func (t *task) begin(ctx context.Context, p *partition, at slotKey, offset int64
 		}
 	}
 	s := p.slot(at)
+	if at.layout == lines { // such files do not say which records they hold
+		return s, t.createFile(p, s, offset)
+	}
+
 	dir := at.dir()
 	old, err := findWritten(ctx, t.store, dir, fileName{tp: p.tp, first: offset, pad: t.cfg.OffsetPad}, at.history)
 	if err != nil {
@@ -157,12 +162,16 @@ func (t *task) begin(ctx context.Context, p *partition, at slotKey, offset int64
 			return s, nil
 		}
 	}
+	return s, t.createFile(p, s, offset)
+}
+
+func (t *task) createFile(p *partition, s *slot, offset int64) error {
 	up, err := t.store.create(tempPrefix(p.tp))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s.file = newFile(p.tp, at, up, codecs[t.cfg.Codec])
+	s.file = newFile(p.tp, s.key, up, &t.cfg)
 	s.file.first = offset
 	t.open++
-	return s, nil
+	return nil
 }
