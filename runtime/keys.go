@@ -276,7 +276,8 @@ func checkConverter(value any) error {
 		return nil
 	}
 	if _, ok := convert.Resolve(class); !ok {
-		return fmt.Errorf("Class %s could not be found; known are %s", class, strings.Join(convert.Classes(), ", "))
+		return fmt.Errorf("Class %s could not be found; Java plugins are not loaded, and these are built in: %s",
+			class, strings.Join(convert.Classes(), ", "))
 	}
 	return nil
 }

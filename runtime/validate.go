@@ -45,11 +45,13 @@ type Item struct {
 	Text  *string // the value as text, or a placeholder for a secret; nil: null
 }
 
-// Errors returns all errors, in the order of the keys.
+// Errors returns all errors, in the order of the keys. Each names its key.
 func (v *Validation) Errors() []string {
 	var all []string
 	for _, item := range v.Items {
-		all = append(all, item.Value.Errors...)
+		for _, text := range item.Value.Errors {
+			all = append(all, withKey(item.Value.Name, text))
+		}
 	}
 	return all
 }
@@ -59,13 +61,18 @@ func (v *Validation) Warnings() []string {
 	var all []string
 	for _, item := range v.Items {
 		for _, text := range item.Value.Warnings {
-			if !strings.Contains(text, item.Value.Name) {
-				text = item.Value.Name + ": " + text
-			}
-			all = append(all, text)
+			all = append(all, withKey(item.Value.Name, text))
 		}
 	}
 	return all
+}
+
+// withKey puts a key before a text that does not name it.
+func withKey(key, text string) string {
+	if strings.Contains(text, key) {
+		return text
+	}
+	return key + ": " + text
 }
 
 // Validate checks a connector's configuration: the keys of the framework, of transforms and of converters, and the

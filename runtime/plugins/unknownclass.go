@@ -20,6 +20,9 @@ type UnknownClassError struct {
 func (e *UnknownClassError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Failed to find any class that implements Connector and which name matches %s.", e.Class)
+	if isJavaName := strings.Contains(e.Class, "."); isJavaName {
+		b.WriteString(" Java plugins are not loaded: connector.class must name a connector that is written for Penstock.")
+	}
 	if len(e.Known) > 0 {
 		fmt.Fprintf(&b, " Available connectors are: %s.", strings.Join(e.Known, ", "))
 	} else {
