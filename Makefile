@@ -65,6 +65,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestTheDocumentedBackup' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./cmd/penstock/scaffold ./runtime/transform/...
+	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \

@@ -1,0 +1,301 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// configurationCase is a connector's configuration, and what should come of it.
+type configurationCase struct {
+	Source       string         // where it was published
+	Config       map[string]any // as it is written there
+	Placeholders map[string]any // values for the keys that the author leaves to the reader
+
+	Table    string   // for a database source: the table that gets the sample row
+	Input    string   // for a sink: which of sampleRecords its topic gets
+	Target   string   // where the sample arrives: a topic, an index, or the beginning of an object's name
+	Contains []string // what arrives with it
+	Refusal  []string // if the configuration is refused: the key and the reason in the answer
+}
+
+// sampleName is in each row, line and record that a connector is given.
+const sampleName = "Grace Hopper"
+
+const (
+	sampleRow    = `{"id":7,"name":"` + sampleName + `"}`
+	sampleSchema = `"type":"struct","optional":true,"name":"Row",
+		"fields":[{"field":"id","type":"int32"},{"field":"name","type":"string"}]`
+	sampleKey   = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":7}}`
+	sampleValue = `{"schema":{` + sampleSchema + `},"payload":` + sampleRow + `}`
+	sampleEvent = `{"schema":{"type":"struct","name":"shop.Envelope","fields":[
+		{"field":"before",` + sampleSchema + `},
+		{"field":"after",` + sampleSchema + `},
+		{"field":"source","type":"struct","fields":[{"field":"ts_ms","type":"int64"}]},
+		{"field":"op","type":"string"}]},
+		"payload":{"before":null,"after":` + sampleRow + `,"source":{"ts_ms":1},"op":"c"}}`
+)
+
+var sampleRecords = map[string]struct{ key, value string }{
+	"json":                {"7", sampleRow},
+	"row":                 {sampleKey, sampleValue},
+	"row with string key": {`{"schema":{"type":"string"},"payload":"7"}`, sampleValue},
+	"event":               {sampleKey, sampleEvent},
+}
+
+func TestConfigurationsOfJavaConnectors(t *testing.T) {
+	t.Parallel()
+	runConfigurations(t, "testdata/configurations")
+}
+
+// TestPublishedConfigurations runs the configurations that testdata/configurations/README.md lists.
+func TestPublishedConfigurations(t *testing.T) {
+	dir := os.Getenv("PENSTOCK_CONFIGURATIONS")
+	if dir == "" {
+		t.Skip("set PENSTOCK_CONFIGURATIONS to a folder of cases; see testdata/configurations/README.md")
+	}
+	runConfigurations(t, dir)
+}
+
+func TestConfigurationsOnConnectorPages(t *testing.T) {
+	t.Parallel()
+	cases := map[string]configurationCase{
+		"elasticsearch.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
+		"file-sink.md":     {Input: "row"},
+		"file-source.md":   {Target: "lines"},
+		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
+		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
+	}
+
+	forEachFile(t, "../../docs/connectors/*.md", func(t *testing.T, path string) {
+		c, isKnown := cases[filepath.Base(path)]
+		if !isKnown {
+			t.Fatal("add a case for this page")
+		}
+
+		_, example, _ := strings.Cut(readFile(t, path), "```json\n")
+		decodeStrictly(t, example, &c.Config)
+		c.run(t)
+	})
+}
+
+func runConfigurations(t *testing.T, dir string) {
+	forEachFile(t, filepath.Join(dir, "*.json"), func(t *testing.T, path string) {
+		var c configurationCase
+		decodeStrictly(t, readFile(t, path), &c)
+		c.run(t)
+	})
+}
+
+func forEachFile(t *testing.T, pattern string, test func(t *testing.T, path string)) {
+	paths, _ := filepath.Glob(pattern)
+	if len(paths) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) { test(t, path) })
+	}
+}
+
+// decodeStrictly decodes the JSON value at the beginning of a text.
+func decodeStrictly(t *testing.T, text string, v any) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	decoder.UseNumber()
+	if err := decoder.Decode(v); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (c *configurationCase) run(t *testing.T) {
+	// The worker has the converters of Kafka's connect-distributed.properties.
+	s := newServer(t, "mysql", "elasticsearch", "lake", "file")
+	add(t, filepath.Join(s.Dir, "penstock.properties"), "key.converter=JsonConverter\nvalue.converter=JsonConverter\n")
+	s.Start(t)
+
+	maps.Copy(c.Config, c.Placeholders)
+	c.replace("schema.registry.url", s.REST)
+	c.replace("bootstrap.servers", s.Broker)
+	readTarget := c.prepare(t, s)
+
+	name := "example"
+	if c.has("name") {
+		name = c.get("name")
+	}
+	body, err := json.Marshal(map[string]any{"name": name, "config": c.Config})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := call(t, s, "POST", "/connectors", string(body))
+
+	if c.Refusal != nil && a.code == http.StatusBadRequest {
+		t.Log(a.body)
+		checkContainsAll(t, a.body, c.Refusal)
+		return
+	}
+	if c.Refusal != nil || a.code != http.StatusCreated {
+		t.Fatalf("the answer is %d: %s", a.code, a.body)
+	}
+
+	var delivered string
+	testenv.Eventually(t, 30*time.Second, "the sample arrives", func() bool {
+		s.AwaitRunning(t, name)
+		delivered = readTarget()
+		return strings.Contains(delivered, sampleName)
+	})
+	checkContainsAll(t, delivered, c.Contains)
+}
+
+func checkContainsAll(t *testing.T, text string, parts []string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in %.2000s", part, text)
+		}
+	}
+}
+
+func (c *configurationCase) has(key string) bool   { return c.Config[key] != nil }
+func (c *configurationCase) get(key string) string { return fmt.Sprint(c.Config[key]) }
+
+// replace changes the values of all keys that end with a suffix.
+func (c *configurationCase) replace(suffix, value string) {
+	for key := range c.Config {
+		if strings.HasSuffix(key, suffix) {
+			c.Config[key] = value
+		}
+	}
+}
+
+// prepare points the configuration's addresses, credentials and paths at the test's own, and puts the sample where
+// the connector reads. It returns a function that reads what the connector has delivered.
+func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarget func() string) {
+	path := filepath.Join(s.Dir, "example")
+	if c.has("file") {
+		c.Config["file"] = path
+	}
+
+	if c.Input == "" {
+		if c.Table != "" {
+			c.prepareTable(t)
+		} else {
+			write(t, path, sampleName+"\n")
+		}
+		return func() string { return string(newTap(t, s, c.Target).count(t, 30*time.Second, 1)[0].Value) }
+	}
+
+	c.produceSamples(t, s)
+	switch {
+	case c.has("connection.url"):
+		return c.prepareIndex(t)
+	case c.has("s3.bucket.name"):
+		return c.prepareBucket(t)
+	case c.has("location"):
+		c.Config["location"] = "file://" + path
+		return func() string { return fmt.Sprint(testenv.ReadLake(path)) }
+	}
+	return func() string { return readFile(t, path) }
+}
+
+// produceSamples produces one record, or as many as fill a file.
+func (c *configurationCase) produceSamples(t *testing.T, s *testenv.Penstock) {
+	sample := sampleRecords[c.Input]
+	topic, _, _ := strings.Cut(c.get("topics"), ",")
+	flushSize, _ := strconv.Atoi(c.get("flush.size"))
+
+	records := make([]*kgo.Record, max(flushSize, 1))
+	for i := range records {
+		records[i] = &kgo.Record{Topic: topic, Key: []byte(sample.key), Value: []byte(sample.value)}
+	}
+	produce(t, s, records...)
+}
+
+func (c *configurationCase) prepareTable(t *testing.T) {
+	db := testenv.SharedMariaDB(t)
+	database, _, _ := strings.Cut(c.Table, ".")
+	user := "reader_of_" + database
+	db.Exec(t, fmt.Sprintf(`CREATE DATABASE %[1]s;
+		CREATE TABLE %[2]s (id INT PRIMARY KEY, name VARCHAR(40), email VARCHAR(40));
+		INSERT INTO %[2]s VALUES (7, '%[3]s', 'grace@example.com');
+		CREATE OR REPLACE USER %[4]s@'127.0.0.1' IDENTIFIED BY 'example-password';
+		GRANT SELECT, RELOAD, SHOW DATABASES, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %[4]s@'127.0.0.1'`,
+		database, c.Table, sampleName, user))
+	t.Cleanup(func() { db.Exec(t, "DROP DATABASE "+database) })
+
+	c.replace("database.hostname", "127.0.0.1")
+	c.replace("database.port", strconv.Itoa(db.Port))
+	c.replace("database.user", user)
+	c.replace("database.password", "example-password")
+}
+
+func (c *configurationCase) prepareIndex(t *testing.T) (readTarget func() string) {
+	es := testenv.SharedElasticsearch(t)
+	c.replace("connection.url", es.URL)
+
+	send := func(method, path string) string {
+		_, body, err := es.Do(method, "/"+c.Target+path, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(body)
+	}
+	send("DELETE", "") // an earlier case may have used the index
+
+	return func() string {
+		send("POST", "/_refresh")
+		return send("GET", "/_search")
+	}
+}
+
+func (c *configurationCase) prepareBucket(t *testing.T) (readTarget func() string) {
+	backend, bucket := s3mem.New(), c.get("s3.bucket.name")
+	if err := backend.CreateBucket(bucket); err != nil {
+		t.Fatal(err)
+	}
+	store := httptest.NewServer(gofakes3.New(backend).Server())
+	t.Cleanup(store.Close)
+
+	c.Config["store.url"] = store.URL
+	if !c.has("s3.credentials.provider.access_key_id") {
+		c.Config["aws.access.key.id"] = "example-key"
+		c.Config["aws.secret.access.key"] = "example-secret"
+	}
+
+	return func() string {
+		content, err := readFirstObject(backend, bucket, c.Target)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(content)
+	}
+}
+
+// readFirstObject returns the content of the first object whose name has a prefix, or nil if there is none.
+func readFirstObject(backend gofakes3.Backend, bucket, prefix string) ([]byte, error) {
+	list, err := backend.ListBucket(bucket, &gofakes3.Prefix{HasPrefix: true, Prefix: prefix}, gofakes3.ListBucketPage{})
+	if err != nil || len(list.Contents) == 0 {
+		return nil, err
+	}
+
+	object, err := backend.GetObject(bucket, list.Contents[0].Key, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer object.Contents.Close()
+	return io.ReadAll(object.Contents)
+}
