@@ -205,7 +205,7 @@ func testMistakesAreRefused(f *fixture) {
 		f.edit(first, "ts_sec", 1):            "--to TIME",
 		f.edit(bare(first), "snapshot", true): "middle of a snapshot",
 	}
-	if gtids, ok := first.Text("gtids"); ok {
+	if gtids, err := first.Text("gtids"); err == nil {
 		refusals[f.edit(second, "pos", start)] = "leave gtids out"
 		refusals[f.edit(second, "gtids", gtids)] = fmt.Sprintf(`"pos": %d}`, start)
 		refusals[connectapi.NewOffset("gtids", gtids)] = fmt.Sprintf(`"pos": %d}`, start)

@@ -81,7 +81,7 @@ value.converter=${dir:`+dir+`:converter}
 		fmt.Sprintf(`{"connector.class":"file-sink","topics":"x","file":"${file:%s:a}"}`, "/etc/ssl/openssl.cnf"): "can't be resolved",
 		fmt.Sprintf(`{"connector.class":"file-source","topic":"x","file":"f","transforms":%q}`, ref("topic")):     "must hold the names themselves",
 		fmt.Sprintf(`{"connector.class":"file-source","topic":"x","file":"f","transforms":"r","transforms.r.type":"RegexRouter",
-			"transforms.r.replacement":"x","transforms.r.regex":%q}`, ref("pattern")): "error parsing regexp: missing closing )",
+			"transforms.r.replacement":"x","transforms.r.regex":%q}`, ref("pattern")): "a bracket is not closed",
 	} {
 		if a := want(t, s, 400, "PUT", "/connectors/wrong/config", body); !strings.Contains(a.body, says) || strings.Contains(a.body, "5ecret") {
 			t.Errorf("%s: %s, want %q in it", body, a.body, says)
