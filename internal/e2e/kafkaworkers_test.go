@@ -28,6 +28,21 @@ func TestWorkersOnKafka(t *testing.T) {
 			want(t, ws[(i+1)%3], 204, "DELETE", path, "")
 		}
 	})
+	t.Run("offsets", func(t *testing.T) {
+		in, out := filepath.Join(ws[0].Dir, "lines-in"), filepath.Join(ws[0].Dir, "lines-out")
+		write(t, in, "a\n")
+		ws[0].Create(t, "in", fileSource(in, "lines"))
+		ws[0].Create(t, "out", fileSink(out, "lines"))
+		awaitContent(t, out, "a")
+
+		expect(t, ws[1], "DELETE /connectors/in/offsets?stop=true", 200)
+		awaitContent(t, out, "a a")
+		expect(t, ws[2], `PATCH /connectors/out/offsets?stop=true {"to":"2001-01-01T00:00:00Z"}`, 200)
+		awaitContent(t, out, "a a a a")
+
+		expect(t, ws[0], "DELETE /connectors/in", 204)
+		expect(t, ws[0], "DELETE /connectors/out", 204)
+	})
 	t.Run("SIGTERM and SIGKILL", func(t *testing.T) {
 		const tasks = 9
 		want(t, ws[0], 201, "PUT", "/connectors/some/config", sinkOf(tasks, filepath.Join(ws[0].Dir, "out")))

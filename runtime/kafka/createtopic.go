@@ -89,11 +89,13 @@ func createTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (isCre
 	return err == nil, err
 }
 
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{0,249}$`)
+var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
 
 // CheckTopicName is the validator of configuration keys that are empty or name a topic.
 func CheckTopicName(value any) error {
-	if name, _ := value.(string); !topicName.MatchString(name) || name == "." || name == ".." {
+	const maxLength = 249
+	name, _ := value.(string)
+	if !topicName.MatchString(name) || len(name) > maxLength || name == "." || name == ".." {
 		return errors.New("the name of a topic consists of up to 249 ASCII letters, digits, dots, underscores and hyphens")
 	}
 	return nil
