@@ -78,6 +78,9 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		return err
 	}
 	tuneMemory(p)
+	if p.worker {
+		relaxTimers()
+	}
 
 	defer func() { err = errors.Join(err, n.close()) }()
 	if err := n.openListeners(p); err != nil {
