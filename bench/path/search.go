@@ -14,7 +14,8 @@ import (
 )
 
 func searchSection(mysql *testenv.MySQL, rows, rounds int) error {
-	elasticsearch, err := testenv.StartElasticsearch("")
+	// The options for tests turn off Java's optimizing compiler, so that it starts sooner. No user runs it like that.
+	elasticsearch, err := testenv.StartElasticsearch("", "ES_JAVA_OPTS=-Xms2g -Xmx2g")
 	if err != nil {
 		return err
 	}
