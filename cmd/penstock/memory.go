@@ -23,6 +23,10 @@ const (
 	// rest of a worker's heap is small compared with them, so with a percentage alone the collector would use more
 	// CPU than the sink.
 	minHeapGrowth = 24 << 20
+
+	// scanFactor lets the heap grow by so many times its bytes with pointers, since those are what a collection costs.
+	// It matters when there are many, as with a large schema registry.
+	scanFactor = 4
 )
 
 // tuneMemory sets the parameters of the garbage collector, unless the user has set them.
@@ -41,33 +45,37 @@ func tuneMemory(p parts) {
 // adjustAfterEachCollection makes the process set its GC percentage anew after each garbage collection. The percentage
 // depends on how much of the heap is in use then.
 func adjustAfterEachCollection() {
-	s := &collectionSentinel{percent: minGCPercent, liveBytes: []metrics.Sample{{Name: "/gc/heap/live:bytes"}}}
+	s := &collectionSentinel{
+		percent: minGCPercent,
+		heap:    []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}},
+	}
 	runtime.SetFinalizer(s, (*collectionSentinel).collected)
 }
 
 // collectionSentinel is an object that nothing refers to. So the next garbage collection calls its finalizer, which is the
 // method collected. That sets the finalizer again, for the collection after that.
 type collectionSentinel struct {
-	percent   int
-	liveBytes []metrics.Sample
+	percent int
+	heap    []metrics.Sample
 }
 
 func (s *collectionSentinel) collected() {
-	metrics.Read(s.liveBytes)
-	if percent := gcPercent(s.liveBytes[0].Value.Uint64()); percent != s.percent {
+	metrics.Read(s.heap)
+	if percent := gcPercent(s.heap[0].Value.Uint64(), s.heap[1].Value.Uint64()); percent != s.percent {
 		s.percent = percent
 		debug.SetGCPercent(percent)
 	}
 	runtime.SetFinalizer(s, (*collectionSentinel).collected)
 }
 
-// gcPercent returns the percentage by which a heap may grow: about minHeapGrowth, but at least minGCPercent. It
+// gcPercent returns the percentage by which a heap may grow: the most that one of the constants above allows. It
 // is a multiple of ten, so that it changes less often: setting the percentage stops the program for a moment.
-func gcPercent(liveBytes uint64) int {
+func gcPercent(liveBytes, scannedBytes uint64) int {
 	const step, maxPercent = 10, 1000
 	if liveBytes == 0 {
 		return maxPercent
 	}
-	percent := int(min(100*minHeapGrowth/liveBytes, maxPercent))
+	growth := max(minHeapGrowth, scanFactor*scannedBytes)
+	percent := int(min(100*growth/liveBytes, maxPercent))
 	return max(minGCPercent, percent/step*step)
 }

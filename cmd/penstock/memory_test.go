@@ -22,9 +22,15 @@ func TestASmallHeapMayGrowByAFixedAmount(t *testing.T) {
 		{120 << 20, 40},
 		{1 << 40, 40},
 	} {
-		if got := gcPercent(test.liveBytes); got != test.want {
+		if got := gcPercent(test.liveBytes, 0); got != test.want {
 			t.Errorf("%d bytes in use: got %d %%, want %d", test.liveBytes, got, test.want)
 		}
+	}
+}
+
+func TestAHeapWithManyPointersMayGrowMore(t *testing.T) {
+	if got := gcPercent(100<<20, 50<<20); got != 200 {
+		t.Errorf("got %d %%, want 200", got)
 	}
 }
 

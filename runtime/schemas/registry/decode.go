@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 
@@ -19,9 +20,9 @@ func decodeKey(text []byte) (key recordKey, err error) {
 	err = eachMember(text, func(name string, value gjson.Result) (err error) {
 		switch name {
 		case "keytype":
-			key.Type = value.Str
+			key.Type = strings.Clone(value.Str)
 		case "subject":
-			key.Subject = value.Str
+			key.Subject = strings.Clone(value.Str)
 		case "version":
 			key.Version, err = strconv.Atoi(value.Raw)
 		}
@@ -55,7 +56,10 @@ func decodeSchemaValue(text []byte) (v schemaValue, err error) {
 		case "schemaTags":
 			v.SchemaTags = json.RawMessage(value.Raw)
 		case "schema":
-			v.Schema = value.Str // nearly always has escapes, so gjson has copied it already
+			v.Schema = value.Str
+			if !strings.Contains(value.Raw, `\`) { // otherwise gjson has copied it already
+				v.Schema = strings.Clone(v.Schema)
+			}
 		case "deleted":
 			v.Deleted = value.Type == gjson.True
 		}
@@ -64,7 +68,8 @@ func decodeSchemaValue(text []byte) (v schemaValue, err error) {
 	return v, err
 }
 
-// eachMember calls decode for the members of a JSON object that are not null.
+// eachMember calls decode for the members of a JSON object that are not null. Their strings share the memory of text,
+// so decode has to copy what it keeps.
 func eachMember(text []byte, decode func(name string, value gjson.Result) error) (err error) {
 	const maxShallowSize = 64 << 10 // encoding/json checks longer texts, because it limits how deep they are nested
 	isValid := gjson.ValidBytes
@@ -72,7 +77,7 @@ func eachMember(text []byte, decode func(name string, value gjson.Result) error)
 		isValid = json.Valid
 	}
 
-	object := gjson.ParseBytes(text)
+	object := gjson.Parse(unsafe.String(unsafe.SliceData(text), len(text))) //nolint:gosec // see above
 	if !object.IsObject() || !isValid(text) {
 		return errors.New("it is no JSON object")
 	}
