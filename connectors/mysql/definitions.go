@@ -58,6 +58,9 @@ func (t *task) readDefinitions(
 		case err == nil:
 			d.tables = append(d.tables, definition)
 		case server.IsMissing(err): // dropped just now
+		case server.IsDenied(err) && t.settings.needsDefinition(id):
+			return d, fmt.Errorf("%w. Grants on columns are not enough. Run %s, or leave the table out",
+				err, t.conn.Grant("SELECT", server.QuoteTable(id)))
 		case server.IsTransient(err) || t.settings.needsDefinition(id):
 			return d, err
 		}

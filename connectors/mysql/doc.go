@@ -2,8 +2,8 @@
 // from exactly where the snapshot stood. Its keys and events are Debezium's; DIFFERENCES.md lists the exceptions.
 //
 // One goroutine does the work (task.go). After each connect it checks that the log is still the one that the offset
-// belongs to (resume.go). It finishes the snapshots that are due (snapshot.go, view.go), and follows the log
-// (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, or from a topic
+// belongs to (resume.go, failover.go). It finishes the snapshots that are due (snapshot.go, view.go), and follows the
+// log (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, or from a topic
 // (signals.go). Between two transactions it reads the next chunk of an incremental snapshot (incremental.go).
 //
 // A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,

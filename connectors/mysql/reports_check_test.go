@@ -6,13 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
-
-// incrementalTimeout is how long the rows of an incremental snapshot may take after the task has caught up with the log.
-const incrementalTimeout = 3 * time.Second
 
 // checkEvents compares the events since the last check with the lines of an @expect.
 func (r *reportRun) checkEvents(lines []string) error {
@@ -23,11 +19,9 @@ func (r *reportRun) checkEvents(lines []string) error {
 
 	want := expandExpectations(lines)
 	if r.connector.Config["signal.data.collection"] != "" {
-		r.connector.Timeout = incrementalTimeout
 		_ = r.connector.Await(func() bool { // the comparison below shows what is missing
 			return len(r.formatEvents(r.connector.Records()[r.checkedRecords:])) >= len(want)
 		})
-		r.connector.Timeout = reportTimeout
 	}
 
 	records := r.connector.Records()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,9 +57,6 @@ func newReportRun(t *testing.T, report report, server *mysqltest.Server) *report
 	}
 
 	if args, ok := report.find("own-server"); ok {
-		if os.Getenv("PENSTOCK_SLOW") != "1" {
-			t.Skip("needs a server of its own; set PENSTOCK_SLOW=1 to run it")
-		}
 		r.server = mysqltest.StartServer(t, server.Flavor, strings.Fields(args)...)
 	} else {
 		t.Cleanup(r.cleanServer)
@@ -100,7 +96,7 @@ func (r *reportRun) run() {
 
 func (r *reportRun) runStep(directive, argument string) error {
 	switch directive {
-	case "only", "own-server", "show", "allow-repeats", "no-replica": // these apply to the whole file
+	case "only", "own-server", "slow", "show", "allow-repeats", "no-replica": // these apply to the whole file
 		return nil
 	}
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,6 +31,9 @@ func TestReports(t *testing.T) {
 					continue
 				}
 				t.Run(report.name, func(t *testing.T) {
+					if report.isSlow() && os.Getenv("PENSTOCK_SLOW") != "1" {
+						t.Skip("is slow or depends on timing; set PENSTOCK_SLOW=1 to run it")
+					}
 					newReportRun(t, report, server).run()
 				})
 			}
@@ -71,6 +75,12 @@ func (r report) find(directive string) (argument string, ok bool) {
 func (r report) has(directive string) bool {
 	_, ok := r.find(directive)
 	return ok
+}
+
+// isSlow reports whether a case takes long or depends on timing.
+func (r report) isSlow() bool {
+	sleeps := func(step reportStep) bool { return strings.Contains(strings.ToUpper(step.argument), "SLEEP(") }
+	return r.has("slow") || r.has("own-server") || slices.ContainsFunc(r.steps, sleeps)
 }
 
 // mayChangeColumns reports whether tables or the configuration are changed after the connector's first start.

@@ -76,6 +76,12 @@ func (t *task) locateOffset(ctx context.Context) (binlog.Request, error) {
 		return byPosition, t.checkUnloggedGTIDs()
 	}
 
+	if hasGTIDs && !hasPosition {
+		if err := t.detectInheritedID(ctx, files); err != nil {
+			return byGTIDs, err
+		}
+	}
+
 	// A server whose log was rewritten gives the same GTIDs to other transactions.
 	isSameServer := t.offset.Server == t.conn.Identity
 	if !hasGTIDs || match == logRewritten && isSameServer {
@@ -179,6 +185,10 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 	if err != nil {
 		return nil, err
 	}
+	applied, err := t.conn.GTIDs("@@global.gtid_slave_pos")
+	if err != nil {
+		return nil, err
+	}
 
 	start := t.offset.gtids.Clone()
 	isIncluded := func(g *mysql.MariadbGTID) bool {
@@ -187,6 +197,9 @@ func (t *task) checkMariaDBGTIDs(logStart binlog.Position) (mysql.GTIDSet, error
 	for domain, read := range domainsOf(start) {
 		// A domain that was deleted is still listed at the start of older files.
 		last := cmp.Or(domainsOf(logged)[domain], domainsOf(purged)[domain])
+		if last == nil && isSameGTID(domainsOf(applied)[domain], read) {
+			continue // a replica has applied exactly what was read, so its log need not have it
+		}
 		if last == nil || last.SequenceNumber < read.SequenceNumber {
 			if isIncluded(read) {
 				return nil, t.missingTransactions("up to " + read.String())
@@ -263,8 +276,18 @@ func domainsOf(set mysql.GTIDSet) map[uint32]*mysql.MariadbGTID {
 	return nil
 }
 
+// missingTransactions returns the error for a server that lacks transactions which were read.
 func (t *task) missingTransactions(gtids string) error {
-	return t.lostLog("transactions %s were read, but this server does not have them. It was restored from a backup, "+
+	isBehind, err := t.isReplicaBehind()
+	if err != nil {
+		return err
+	}
+	if isBehind {
+		return fmt.Errorf("%w: server %s does not have transactions %s yet. If that lasts, see SHOW REPLICA STATUS there",
+			errReplicaBehind, t.conn.Identity, gtids)
+	}
+
+	return t.lostLog("transactions %s were read, but this server's log does not have them. It was restored from a backup, "+
 		"or they are errant. If it is only a replica that is behind, the task goes on when it has caught up", gtids)
 }
 

@@ -176,7 +176,7 @@ func (t *task) shouldRetry(err error, earlierFailures int) bool {
 	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
 		return earlierFailures == 0 // the check of the offset may find out why
 	}
-	return server.IsTransient(err)
+	return server.IsTransient(err) || errors.Is(err, errReplicaBehind)
 }
 
 // connectAndCapture works over one connection. It always returns an error; io.EOF if the log is not to be followed.

@@ -143,7 +143,12 @@ func (t *task) lockTables(locker *server.Conn) error {
 	for i, id := range ids {
 		locks[i] = server.QuoteTable(id) + " READ"
 	}
-	return locker.Exec("LOCK TABLES " + strings.Join(locks, ", "))
+
+	err = locker.Exec("LOCK TABLES " + strings.Join(locks, ", "))
+	if server.IsMissing(err) { // the next attempt lists the tables again
+		return fmt.Errorf("%w: %w", errSchemaChanged, err)
+	}
+	return err
 }
 
 // beginView starts the transactions of the readers, and notes their position.

@@ -96,17 +96,9 @@ func (c *Conn) prepareSession() error {
 		}
 	}
 
-	row, err := c.Row(3, "SELECT @@version, @@lower_case_table_names, @@global.character_set_server LIMIT 1")
-	if err != nil {
+	var err error
+	if c.Dialect, err = c.readDialect(); err != nil {
 		return err
-	}
-	var major, minor, patch int
-	_, _ = fmt.Sscanf(row[0], "%d.%d.%d", &major, &minor, &patch)
-	c.Dialect = schema.Dialect{
-		IsMariaDB:      strings.Contains(strings.ToLower(row[0]), "mariadb"),
-		Version:        major*10000 + minor*100 + patch,
-		LowerCaseNames: int(toNumber(row[1])),
-		Charset:        row[2],
 	}
 
 	timeLimit, identity := "max_execution_time", "server_uuid"
@@ -131,6 +123,48 @@ func (c *Conn) prepareSession() error {
 
 	c.Identity, err = c.Variable(identity)
 	return err
+}
+
+// readDialect finds out what the server is. MariaDB can be set to tell any version, but only it executes /*M! comments.
+func (c *Conn) readDialect() (schema.Dialect, error) {
+	row, err := c.Row(4, "SELECT @@version, @@lower_case_table_names, @@global.character_set_server, 0 /*M! +1 */ LIMIT 1")
+	if err != nil {
+		return schema.Dialect{}, err
+	}
+
+	var major, minor, patch int
+	_, _ = fmt.Sscanf(row[0], "%d.%d.%d", &major, &minor, &patch)
+	namesMariaDB := strings.Contains(strings.ToLower(row[0]), "mariadb")
+	dialect := schema.Dialect{
+		IsMariaDB:      namesMariaDB || row[3] == "1",
+		Version:        major*10000 + minor*100 + patch,
+		LowerCaseNames: int(toNumber(row[1])),
+		Charset:        row[2],
+	}
+
+	if dialect.IsMariaDB && (!namesMariaDB || major < 10) {
+		dialect.Version, err = c.probeMariaDBVersion()
+	}
+	return dialect, err
+}
+
+// probeMariaDBVersion returns the highest version whose comments the server executes, which is its own.
+func (c *Conn) probeMariaDBVersion() (int, error) {
+	executed, ignored := 10_00_00, 99_99_99
+	for ignored-executed > 1 {
+		middle := (executed + ignored) / 2
+		row, err := c.Row(1, fmt.Sprintf("SELECT 0 /*M!%d +1 */ LIMIT 1", middle))
+		if err != nil {
+			return 0, err
+		}
+
+		if row[0] == "1" {
+			executed = middle
+		} else {
+			ignored = middle
+		}
+	}
+	return executed, nil
 }
 
 // showEverythingAsItIs undoes the settings by which MySQL hides generated keys, and MariaDB hides events or shows old

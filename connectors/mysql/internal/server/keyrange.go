@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,17 +84,37 @@ func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
 	return bound, err
 }
 
-// HighestKey returns the key of the last row, or nil if there is none. It also returns nil where the result might be
-// too low: a server may sort strings by their beginnings only, and round floats.
-func (c *Chunker) HighestKey(conn *Conn) (cdc.Bound, error) {
-	for _, column := range c.key {
-		switch column.Type {
-		case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "date", "datetime", "timestamp":
-		default:
-			return nil, nil
-		}
+// HighestKey returns a bound after which the table has no row, or nil if it finds none.
+func (c *Chunker) HighestKey(conn *Conn) (_ cdc.Bound, err error) {
+	if !slices.ContainsFunc(c.key, maySortInexactly) {
+		return c.keyAt(conn, Range{}, "DESC", 0)
 	}
-	return c.keyAt(conn, Range{}, "DESC", 0)
+
+	// The result may be too low, so a second query checks it. Both must see the same rows.
+	if _, err := conn.BeginView(); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, conn.Exec("ROLLBACK")) }()
+
+	highest, err := c.keyAt(conn, Range{}, "DESC", 0)
+	if highest == nil {
+		return nil, err
+	}
+	higher, err := conn.Rows(0, c.Select("1", Range{After: highest})+" LIMIT 1")
+	if err != nil || len(higher) > 0 {
+		return nil, err
+	}
+	return highest, nil
+}
+
+// maySortInexactly reports whether the last value of a sorted column may not be its highest. A server may sort strings
+// by their beginnings only, and round floats.
+func maySortInexactly(column *schema.Column) bool {
+	switch column.Type {
+	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "date", "datetime", "timestamp":
+		return false
+	}
+	return true
 }
 
 func (c *Chunker) keyAt(conn *Conn, r Range, direction string, offset int) (cdc.Bound, error) {

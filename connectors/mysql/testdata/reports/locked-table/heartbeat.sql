@@ -1,6 +1,7 @@
 -- A batch job has locked the table of the heartbeat query. Changes keep flowing.
 -- Manual: heartbeat.action.query
 
+-- @slow it waits for a timeout
 -- @config heartbeat.interval.ms=100
 -- @config heartbeat.action.query=DELETE FROM shop.beats
 CREATE TABLE t (id INT PRIMARY KEY);

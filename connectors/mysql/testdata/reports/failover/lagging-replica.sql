@@ -1,0 +1,16 @@
+-- The address leads to a replica that is two seconds behind the connector, and then catches up.
+-- Report: https://github.com/apache/flink-cdc/pull/4468
+
+-- @own-server
+-- @replica
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+-- @start
+-- @detach-replica
+INSERT INTO t VALUES (1, 1);
+-- @expect c t id=1 v=1
+-- @failover
+DO SLEEP(2);
+START REPLICA;
+DO SLEEP(2);
+INSERT INTO t VALUES (2, 2);
+-- @expect c t id=2 v=2
