@@ -75,7 +75,7 @@ func parseReplayRequest(c *gin.Context) (request deadletter.ReplayRequest, err e
 		return request, api.Errorf(http.StatusBadRequest, `"ids" must name from 1 to %d dead letters`, api.MaxDeadLetters)
 	}
 
-	request.Topic, request.Again = body.Topic, body.Again
+	request.Topic, request.Again, request.Force = body.Topic, body.Again, body.Force
 	for _, text := range body.IDs {
 		id, err := parseLetterID(text)
 		if err != nil {

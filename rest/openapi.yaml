@@ -845,6 +845,7 @@ components:
         ids: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/LetterID"}}
         topic: {type: [string, "null"], description: Instead of the original topic}
         again: {type: [boolean, "null"], description: Also what was replayed before}
+        force: {type: [boolean, "null"], description: Also what a later record with the same key has superseded}
 
     ReplayResult:
       type: object
@@ -857,7 +858,7 @@ components:
       required: [id, result]
       properties:
         id: {$ref: "#/components/schemas/LetterID"}
-        result: {enum: [replayed, would be replayed, replayed before, dropped by a transform, failed]}
+        result: {enum: [replayed, would be replayed, replayed before, superseded, dropped by a transform, failed]}
         topic: {type: string}
         error: {type: string}
 

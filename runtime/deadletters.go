@@ -59,14 +59,23 @@ func (d *DeadLetters) Readable(ctx context.Context, letter *kgo.Record, kind con
 
 // Replay produces dead letters again, see [deadletter.Queue.Replay].
 func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayRequest) ([]deadletter.Outcome, error) {
-	target := deadletter.Target{Restore: d.restoreConsumed, CheckTopic: d.checkTarget}
 	cfg := d.config.Values
+	if d.isSink && !policy.Is(cfg["errors.tolerance"], "all") && !request.Force {
+		return nil, connectapi.ConfigError("errors.tolerance", errors.New("without errors.tolerance=all the sink does not pass "+
+			"a record that fails, and a replay would double it: restart the task instead, or use the option force"))
+	}
+
+	target := deadletter.Target{
+		Restore:    d.restoreConsumed,
+		CheckTopic: d.checkTarget,
+		Cluster:    d.rt.clients.OfConsumers(kafka.Overrides(cfg, "consumer")),
+	}
 	if !d.isSink {
 		pipeline, err := d.rt.newPipeline(cfg)
 		if err != nil {
 			return nil, err
 		}
-		target.Restore = pipeline.Restore
+		target.Restore, target.Cluster = pipeline.Restore, d.rt.clients.OfProducers(kafka.Overrides(cfg, "producer"))
 	}
 
 	producer, err := d.newProducer()

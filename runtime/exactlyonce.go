@@ -1,11 +1,15 @@
 package runtime
 
 import (
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
 )
 
 // The keys of source connectors for exactly-once delivery (KIP-618).
@@ -17,12 +21,14 @@ const (
 
 func exactlyOnceKeys() []connectapi.ConfigKey {
 	const group = "Exactly Once Support"
+	supports, boundaries := []string{"requested", "required"}, []string{"poll", "interval", "connector"}
 	return []connectapi.ConfigKey{
 		{
 			Name:       exactlyOnceSupportKey,
 			Type:       connectapi.StringConfig,
 			Default:    new("requested"),
-			OneOf:      []string{"requested", "required"},
+			Suggested:  supports,
+			Validators: oneOfIgnoringCase(supports),
 			Importance: connectapi.Medium,
 			Group:      group,
 			Width:      connectapi.ShortWidth,
@@ -34,13 +40,14 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 			Name:       transactionBoundaryKey,
 			Type:       connectapi.StringConfig,
 			Default:    new("poll"),
-			OneOf:      []string{"poll", "interval", "connector"},
+			Suggested:  boundaries,
+			Validators: oneOfIgnoringCase(boundaries),
 			Importance: connectapi.Medium,
 			Group:      group,
 			Width:      connectapi.ShortWidth,
 			Display:    "Transaction Boundary",
-			Doc: "Where transactions end when the worker writes exactly once: after each batch, after some time, " +
-				"or where the connector says.",
+			Doc: "Where transactions end when the worker writes exactly once: after each batch (poll), after some time (interval), " +
+				"or where the connector says (connector).",
 		},
 		{
 			Name:       transactionIntervalKey,
@@ -56,6 +63,15 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 	}
 }
 
+func oneOfIgnoringCase(words []string) []func(any) error {
+	return []func(any) error{func(value any) error {
+		if text, _ := value.(string); !slices.Contains(words, strings.ToLower(text)) {
+			return errors.New("String must be one of: " + strings.Join(words, ", "))
+		}
+		return nil
+	}}
+}
+
 // exactlyOnceProblems returns what a source's configuration demands and the worker or the plugin does not have, by key.
 // validation is the plugin's answer for this configuration.
 func exactlyOnceProblems(
@@ -63,7 +79,7 @@ func exactlyOnceProblems(
 ) map[string][]string {
 	problems := map[string][]string{}
 
-	if cfg[exactlyOnceSupportKey] == "required" {
+	if policy.Is(cfg[exactlyOnceSupportKey], "required") {
 		if !isEnabled {
 			problems[exactlyOnceSupportKey] = []string{
 				"This worker does not write exactly once: set exactly.once.source.support=enabled on all workers, " +
@@ -75,7 +91,7 @@ func exactlyOnceProblems(
 		}
 	}
 
-	if cfg[transactionBoundaryKey] == "connector" && !class.TransactionBoundaries {
+	if policy.Is(cfg[transactionBoundaryKey], "connector") && !class.TransactionBoundaries {
 		problems[transactionBoundaryKey] = []string{
 			fmt.Sprintf("The connector %s does not mark transactions: use poll or interval.", class.Name),
 		}

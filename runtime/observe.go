@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -43,6 +44,7 @@ type observer struct {
 	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
 	onWait          func(waiting.Reason) // called when what the task waits for changes
 	onActivity      func(string)         // called when what the task is doing changes
+	errorPolicy     *policy.Policy       // may be nil
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
@@ -93,7 +95,12 @@ func (o *observer) update(now time.Time) {
 	}
 
 	o.reportWait(o.currentWait(report.WaitingFor, now), now)
-	o.reportActivity(report.Activity, now)
+
+	activity := report.Activity
+	if o.errorPolicy != nil && o.errorPolicy.Skipped() != "" {
+		activity = strings.TrimSuffix(o.errorPolicy.Skipped()+"; "+activity, "; ")
+	}
+	o.reportActivity(activity, now)
 }
 
 func (o *observer) showPluginMetrics(values map[string]float64) {

@@ -172,6 +172,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	o := &observer{
 		task:            running,
 		declaredMetrics: t.class.Metrics,
+		errorPolicy:     builder.errorPolicy,
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
 		onActivity:      func(text string) { r.schedule(func() { r.handleTaskActivity(t, text) }) },
 		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },

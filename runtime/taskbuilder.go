@@ -202,7 +202,7 @@ func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
 	boundary := cmp.Or(b.connectorConfig[transactionBoundaryKey], string(source.BoundaryPoll))
 	ms, _ := strconv.ParseInt(b.connectorConfig[transactionIntervalKey], 10, 64) // it was validated; 0 if it is not set
 	return &source.ExactlyOnce{
-		Boundary: source.Boundary(boundary),
+		Boundary: source.Boundary(strings.ToLower(strings.TrimSpace(boundary))),
 		Interval: time.Duration(ms) * time.Millisecond,
 	}
 }
@@ -287,6 +287,9 @@ func newConverters(connector, worker map[string]string, registry schemas.Registr
 	addProblem("key.converter", err)
 
 	class, config = converterConfig(connector, worker, "value.converter")
+	if unpacksPayload(connector) {
+		config["envelopes.pass"] = "true"
+	}
 	value, err := convert.New(class, convert.Options{Kind: convert.Value, Registry: registry}, config)
 	addProblem("value.converter", err)
 
@@ -295,6 +298,17 @@ func newConverters(connector, worker map[string]string, registry schemas.Registr
 	addProblem("header.converter", err)
 
 	return converters{key: key, value: value, header: header}, errors.Join(problems...)
+}
+
+// unpacksPayload reports whether a transform names the member "payload". Its user then means to read JsonConverter's
+// envelopes as plain JSON.
+func unpacksPayload(connector map[string]string) bool {
+	for _, value := range keysUnder(connector, "transforms.") {
+		if strings.HasPrefix(value, "payload") {
+			return true
+		}
+	}
+	return false
 }
 
 // converterConfig returns a converter's class and its own keys. Both come from the connector if that names a class, and

@@ -146,7 +146,8 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 			v.addError(key, err.Error())
 		}
 	}
-	v.addOverrides(cfg)
+	r.addOverrides(v, cfg)
+	v.warnOfUnknownProviders(cfg)
 	for key, err := range r.cfg.Overrides.refused(cfg) {
 		v.addError(key, err.Error())
 	}
@@ -162,7 +163,7 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 }
 
 // addOverrides adds the settings of Kafka clients that the configuration has, and what is wrong with them.
-func (v *Validation) addOverrides(cfg map[string]string) {
+func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
 	for _, client := range []string{"producer", "consumer", "admin"} {
 		overrides := kafka.Overrides(cfg, client)
 		for _, setting := range slices.Sorted(maps.Keys(overrides)) {
@@ -177,6 +178,26 @@ func (v *Validation) addOverrides(cfg map[string]string) {
 				value.Errors = []string{fmt.Sprintf("Invalid value %s for configuration %s: %v", overrides[setting], key.Name, err)}
 			}
 			v.Items = append(v.Items, Item{Key: key, Value: value, Text: valueText(key, value, cfg)})
+		}
+
+		// This reads the files that the settings name, which the worker's policy may forbid.
+		if overrides["security.protocol"] != "" && r.cfg.Overrides.check(cfg) == nil {
+			if err := r.clients.CheckOverrides(client, overrides); err != nil {
+				v.addError(client+".override.security.protocol", err.Error())
+			}
+		}
+	}
+}
+
+var wholeReference = regexp.MustCompile(`^\$\{\w+:.+\}$`)
+
+// warnOfUnknownProviders warns of the references that are left in a resolved configuration.
+func (v *Validation) warnOfUnknownProviders(cfg map[string]string) {
+	for _, key := range slices.Sorted(maps.Keys(cfg)) {
+		if wholeReference.MatchString(cfg[key]) {
+			item := v.item(key)
+			item.Value.Warnings = append(item.Value.Warnings,
+				key+" looks like a reference, but is not resolved: see config.providers in the worker's configuration")
 		}
 	}
 }

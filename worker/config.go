@@ -66,6 +66,13 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
+
+	properties = maps.Clone(properties)
+	for _, key := range []string{"exactly.once.source.support", "connect.protocol"} { // Kafka Connect ignores their case
+		if value, isSet := properties[key]; isSet {
+			properties[key] = strings.ToLower(value)
+		}
+	}
 	values, err := connectapi.DecodeConfig[configValues](definition, properties)
 	if err != nil {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)

@@ -14,7 +14,7 @@ func TestWrongValuesAreRefusedByName(t *testing.T) {
 		"offset.storage.partitions":               "many",
 		"config.storage.replication.factor":       "-2",
 		"status.storage.replication.factor":       "65537", // 1<<16 + 1
-		"connect.protocol":                        "eager",
+		"connect.protocol":                        "hasty",
 		"exactly.once.source.support":             "yes",
 		"topic.creation.enable":                   "maybe",
 		"connector.client.config.override.policy": "Mine",

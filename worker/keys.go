@@ -133,8 +133,8 @@ type configValues struct {
 	// preparing, then enabled.
 	ExactlyOnce string `connect:"exactly.once.source.support,default=disabled,one_of=disabled|preparing|enabled"`
 
-	// Accepted for compatibility; both values mean the same. The protocol eager would stop everything at each change.
-	Protocol string `connect:"connect.protocol,default=sessioned,one_of=sessioned|compatible"`
+	// Accepted for compatibility; all values mean the same.
+	Protocol string `connect:"connect.protocol,default=sessioned,one_of=sessioned|compatible|eager"`
 
 	// Whether source connectors' topic.creation.* keys take effect.
 	TopicCreation bool `connect:"topic.creation.enable,default=true"`

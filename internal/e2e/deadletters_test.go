@@ -101,3 +101,24 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 	})
 	dlq(t, s, "list out", "has no dead letter queue")
 }
+
+func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s,
+		&kgo.Record{Topic: "t", Key: []byte("deleted"), Value: []byte("bad")},
+		&kgo.Record{Topic: "t", Key: []byte("unchanged"), Value: []byte("bad")},
+		&kgo.Record{Topic: "t", Key: []byte("deleted")})
+
+	for _, hasHeaders := range []string{"true", "false"} {
+		name := "headers-" + hasHeaders
+		cfg := fileSink(filepath.Join(s.Dir, name), "t")
+		cfg["value.converter"], cfg["errors.tolerance"] = jsonConverter, "all"
+		cfg["errors.deadletterqueue.topic.name"], cfg["errors.deadletterqueue.context.headers.enable"] = name, hasHeaders
+		s.Create(t, name, cfg)
+		awaitAnswer(t, s, "/connectors/"+name+"/status", "skipped 2 record(s)")
+
+		dlq(t, s, "replay --all --dry-run "+name, "0:0 superseded - - 0:1 would be replayed")
+		dlq(t, s, "replay --all --dry-run --force "+name, "0:0 would be replayed")
+	}
+}

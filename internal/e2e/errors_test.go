@@ -149,3 +149,21 @@ func TestTombstonesStayNull(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainJSONIsReadAsLenientlyAsInKafkaConnect(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	envelope := []byte(`{"schema":{"type":"int32"},"payload":1}`)
+	produce(t, s,
+		&kgo.Record{Topic: "t", Key: envelope, Value: envelope},
+		&kgo.Record{Topic: "t", Key: []byte{}, Value: []byte("\uFEFF" + `{"payload":2}`)},
+		&kgo.Record{Topic: "t", Value: []byte{}})
+	cfg := fileSink(filepath.Join(s.Dir, "out"), "t")
+	cfg["key.converter"], cfg["key.converter.schemas.enable"] = jsonConverter, "false"
+	cfg["value.converter"], cfg["value.converter.schemas.enable"] = jsonConverter, "false"
+	cfg["transforms"], cfg["transforms.a.type"], cfg["transforms.a.field"] = "a", "ExtractField$Value", "payload"
+
+	s.Create(t, "out", cfg)
+
+	awaitContent(t, cfg["file"], "1 2 null")
+}

@@ -50,6 +50,7 @@ type ReplayRequest struct {
 	IDs   []string `json:"ids"`
 	Topic string   `json:"topic,omitempty"` // instead of the original one
 	Again bool     `json:"again,omitempty"` // also dead letters that were replayed before
+	Force bool     `json:"force,omitempty"` // also those whose topic has a later record with the same key
 }
 
 // ReplayResult is the answer to a ReplayRequest.

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,6 +54,15 @@ var jsonDefinition = mustDefine(
 		Validators: []func(any) error{checkSchemaContent},
 		Doc:        "The schema of all values that a sink reads, which are then plain JSON. It needs schemas.enable=true.",
 	},
+	connectapi.ConfigKey{
+		Name:       "envelopes.pass",
+		Type:       connectapi.BooleanConfig,
+		Default:    new("false"),
+		Importance: connectapi.Low,
+		Group:      "Schemas",
+		Display:    "Pass Envelopes",
+		Doc:        "With schemas.enable=false: whether a value with schema and payload is read as plain JSON, instead of failing.",
+	},
 	decimalFormatKey,
 	connectapi.ConfigKey{
 		Name:       "replace.null.with.default",
@@ -78,6 +88,8 @@ type jsonConverter struct {
 	hasSchemas bool
 	content    *connectapi.Schema // of schema.content, or nil
 	format     jsonvalue.Format
+
+	passesEnvelopes bool // as plain JSON, if hasSchemas is false
 
 	encoded  []byte
 	prefixes lastUsed[*connectapi.Schema, []byte] // what comes before the payload, for each schema
@@ -113,6 +125,8 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 		prefixes:   newLastUsed[*connectapi.Schema, []byte](cacheSize),
 		parser:     jsonvalue.Parser{Format: format.Remembering()},
 		schemas:    newLastUsed[string, *connectapi.Schema](cacheSize),
+
+		passesEnvelopes: cfg["envelopes.pass"].(bool) || options.Kind == Key, // many sinks do not use their keys
 	}, nil
 }
 
@@ -179,6 +193,7 @@ func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byt
 	if data == nil {
 		return connectapi.Value{}, nil
 	}
+	data = bytes.TrimPrefix(data, []byte("\uFEFF")) // a byte order mark
 	if !c.hasSchemas {
 		return c.decodePlain(record.Topic, data)
 	}
@@ -208,13 +223,17 @@ func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byt
 }
 
 func (c *jsonConverter) decodePlain(topic string, data []byte) (connectapi.Value, error) {
+	if len(bytes.TrimSpace(data)) == 0 {
+		return connectapi.Value{}, nil // as in Kafka Connect; some producers write no key as an empty one
+	}
 	if !json.Valid(data) {
-		err := fmt.Errorf("a value of topic %s is not JSON (JsonConverter): %.60q", topic, data)
+		err := fmt.Errorf("a %s of topic %s is not JSON (JsonConverter): %.60q", cmp.Or(c.kind, Value), topic, data)
 		return connectapi.Value{}, connectapi.DataError(err)
 	}
-	if c.isEnvelope(data) {
+	if !c.passesEnvelopes && c.isEnvelope(data) {
 		return connectapi.Value{}, connectapi.DataError(fmt.Errorf("a value of topic %s was written together with its schema: "+
-			"set schemas.enable=true on the converter", topic))
+			"name the converter in the connector's value.converter, and set its schemas.enable=true, "+
+			"or its envelopes.pass=true to take schema and payload as plain JSON", topic))
 	}
 	return valueWithoutSchema(data), nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,6 +104,28 @@ func (q *Queue) scan(ctx context.Context, from ID, end int64, each func(Letter, 
 		letter.IsReplayed = q.replayed.has(letter.ID)
 		return each(letter, record)
 	})
+}
+
+// scanIDs calls each with the dead letters that have one of some sorted ids.
+func (q *Queue) scanIDs(ctx context.Context, ids []ID, each func(Letter, *kgo.Record)) error {
+	for len(ids) > 0 {
+		count := 1
+		for count < len(ids) && ids[count].Partition == ids[0].Partition {
+			count++
+		}
+
+		err := q.scan(ctx, ids[0], ids[count-1].Offset+1, func(letter Letter, record *kgo.Record) error {
+			if _, isWanted := slices.BinarySearchFunc(ids, letter.ID, ID.compare); isWanted {
+				each(letter, record)
+			}
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+		ids = ids[count:]
+	}
+	return nil
 }
 
 // List returns dead letters in the order of their ids. next is the id of the first one that did not fit, if there is one.

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,15 @@ type ReplayRequest struct {
 	IDs    []ID
 	Topic  string // instead of the original one
 	Again  bool   // also those that were replayed before
+	Force  bool   // also those that are superseded
 	DryRun bool
+}
+
+func (r ReplayRequest) topicOf(record *kgo.Record) string { return cmp.Or(r.Topic, record.Topic) }
+
+// isRedirected reports whether a record is known to go to another topic than its own.
+func (r ReplayRequest) isRedirected(record *kgo.Record) bool {
+	return record.Topic != "" && r.topicOf(record) != record.Topic
 }
 
 // Target is the part of a replay that differs between sources and sinks.
@@ -34,6 +43,7 @@ type Target struct {
 	// CheckTopic returns an error if no records may be replayed to a topic.
 	CheckTopic func(topic string) error
 
+	Cluster *kafka.Clients // that has the original topics
 	Produce func(ctx context.Context, record *kgo.Record) error
 }
 
@@ -45,6 +55,7 @@ const (
 	Replayed       Result = "replayed"
 	WouldReplay    Result = "would be replayed"
 	ReplayedBefore Result = "replayed before"
+	Superseded     Result = "superseded" // by a later record with the same key
 	Dropped        Result = "dropped by a transform"
 	Failed         Result = "failed"
 )
@@ -59,18 +70,17 @@ type Outcome struct {
 
 // Replay produces dead letters again, in the order of their ids, and returns an outcome for each.
 func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target) ([]Outcome, error) {
-	ids := slices.Compact(slices.SortedFunc(slices.Values(request.IDs), ID.compare))
+	request.IDs = slices.Compact(slices.SortedFunc(slices.Values(request.IDs), ID.compare))
 
-	var outcomes []Outcome
-	for len(ids) > 0 {
-		count := 1
-		for count < len(ids) && ids[count].Partition == ids[0].Partition {
-			count++
+	var superseded map[ID]bool
+	if !request.Force {
+		var err error
+		if superseded, err = q.findSuperseded(ctx, request, target); err != nil {
+			return nil, err
 		}
-		outcomes = append(outcomes, q.replayPartition(ctx, ids[:count], request, target)...)
-		ids = ids[count:]
 	}
 
+	outcomes := q.replayAll(ctx, request, target, superseded)
 	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Result == Replayed }) {
 		return outcomes, nil
 	}
@@ -82,29 +92,27 @@ func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target
 	return outcomes, nil
 }
 
-// replayPartition replays the dead letters with sorted ids of one partition.
-func (q *Queue) replayPartition(ctx context.Context, ids []ID, request ReplayRequest, target Target) []Outcome {
-	outcomes := make([]Outcome, len(ids))
-	err := q.scan(ctx, ids[0], ids[len(ids)-1].Offset+1, func(letter Letter, record *kgo.Record) error {
-		i, isWanted := slices.BinarySearchFunc(ids, letter.ID, ID.compare)
+func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Target, superseded map[ID]bool) []Outcome {
+	byID := map[ID]Outcome{}
+	err := q.scanIDs(ctx, request.IDs, func(letter Letter, record *kgo.Record) {
 		switch {
-		case !isWanted:
 		case letter.IsReplayed && !request.Again:
-			outcomes[i].Result = ReplayedBefore
+			byID[letter.ID] = Outcome{Result: ReplayedBefore}
+		case superseded[letter.ID]:
+			byID[letter.ID] = Outcome{Result: Superseded}
 		default:
-			outcomes[i] = q.replayOne(ctx, record, request, target)
+			byID[letter.ID] = q.replayOne(ctx, record, request, target)
 		}
-		return ctx.Err()
 	})
-	if err == nil {
-		err = ErrNotFound
-	}
 
-	for i, id := range ids {
-		if outcomes[i].Result == "" {
-			outcomes[i] = Outcome{Result: Failed, Err: err}
+	outcomes := make([]Outcome, len(request.IDs))
+	for i, id := range request.IDs {
+		outcome, wasRead := byID[id]
+		if !wasRead {
+			outcome = Outcome{Result: Failed, Err: cmp.Or(err, ErrNotFound)}
 		}
-		outcomes[i].ID = id
+		outcome.ID = id
+		outcomes[i] = outcome
 	}
 	return outcomes
 }
@@ -121,7 +129,7 @@ func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request Repla
 		return Outcome{Result: Dropped}
 	}
 
-	if request.Topic != "" && request.Topic != record.Topic {
+	if request.topicOf(record) != record.Topic {
 		record.Topic, record.Partition = request.Topic, kafka.ByKey
 	}
 	if record.Topic == "" {

@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +16,7 @@ const maxRequestSizeKey = "max.request.size"
 // The batch sizes that the client library accepts.
 const (
 	minBatchLimit = 512
-	maxBatchLimit = 1 << 30
+	maxBatchLimit = maxRequestBytes
 )
 
 // BatchLimits is how large the batches of a source task may be in each topic. It is safe for concurrent use.
@@ -38,12 +40,12 @@ func (c *Clients) BatchLimits(overrides map[string]string) (*BatchLimits, error)
 		return limits, nil
 	}
 
-	n, err := strconv.ParseInt(value, 10, 32)
-	if err != nil || n < minBatchLimit || n > maxBatchLimit {
+	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 32)
+	if err != nil || n < minBatchLimit {
 		return nil, fmt.Errorf("invalid value %q for configuration %s: must be a whole number from %d to %d",
-			value, maxRequestSizeKey, minBatchLimit, maxBatchLimit)
+			value, maxRequestSizeKey, minBatchLimit, math.MaxInt32)
 	}
-	limits.largest = int(n)
+	limits.largest = int(min(n, maxBatchLimit))
 	compression := settings["compression.type"]
 	limits.ignoresTopicLimits = compression != "" && compression != "none"
 	return limits, nil

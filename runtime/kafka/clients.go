@@ -29,6 +29,9 @@ const (
 	maxFetchPerBroker    = 4 << 20
 )
 
+// maxRequestBytes limits requests and their answers. It is Kafka's default of socket.request.max.bytes.
+const maxRequestBytes = 100 << 20
+
 // transactionTimeout is Kafka's default of transaction.timeout.ms.
 const transactionTimeout = time.Minute
 
@@ -75,8 +78,15 @@ func (c *Clients) Bootstrap() []string { return c.cfg.Bootstrap }
 
 // OfProducers returns clients for the cluster that producers with these overrides write to, with the same credentials.
 func (c *Clients) OfProducers(overrides map[string]string) *Clients {
-	settings := c.settingsOf("producer.", overrides)
+	return c.withCluster(c.settingsOf("producer.", overrides))
+}
 
+// OfConsumers is like OfProducers, for the cluster that consumers read.
+func (c *Clients) OfConsumers(overrides map[string]string) *Clients {
+	return c.withCluster(c.settingsOf("consumer.", overrides))
+}
+
+func (c *Clients) withCluster(settings map[string]string) *Clients {
 	cfg := c.cfg
 	cfg.Props = map[string]string{}
 	maps.Copy(cfg.Props, c.cfg.Props)
@@ -209,6 +219,16 @@ func (c *Clients) newAdmin(role string, overrides map[string]string) (*kgo.Clien
 	return c.newClient(role, settings, fromSettings...)
 }
 
+// CheckOverrides returns an error if a kind of client can't be made with a connector's settings for the cluster and the
+// login. It does not connect.
+func (c *Clients) CheckOverrides(kind string, overrides map[string]string) error {
+	client, err := c.newClient(kind, c.settingsOf(kind+".", overrides))
+	if err == nil {
+		client.Close()
+	}
+	return err
+}
+
 // Raw returns a client without the settings of any role.
 func (c *Clients) Raw(role string, opts ...kgo.Opt) (*kgo.Client, error) {
 	return c.newClient(role, nil, opts...)
@@ -271,8 +291,8 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 		kgo.ClientID(id),
 		kgo.SoftwareNameAndVersion("penstock", "1"),
 		kgo.Dialer(dialer.DialContext),
-		kgo.BrokerMaxReadBytes(100 << 20),
-		kgo.BrokerMaxWriteBytes(100 << 20),
+		kgo.BrokerMaxReadBytes(maxRequestBytes),
+		kgo.BrokerMaxWriteBytes(maxRequestBytes),
 		kgo.MaxDecompressBatchBytes(MaxDecompressed), // I1
 		kgo.WithDecompressor(c.decompressor),         // I1; nil for the first client, which has the library's
 		kgo.DisableClientMetrics(),

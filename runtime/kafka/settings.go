@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,12 +16,16 @@ import (
 // settingParser returns the options of the client library for the value of one Kafka client setting.
 type settingParser func(value string) ([]kgo.Opt, error)
 
-// maxTimeout is the longest timeout that the client library accepts.
-const maxTimeout = 15 * time.Minute
+// The client library has narrower limits than Java's clients. A value beyond them is replaced by the limit.
+const (
+	minTimeout     = 100 * time.Millisecond
+	maxTimeout     = 15 * time.Minute
+	longestSetting = math.MaxInt32 * time.Millisecond
+)
 
 // commonParsers has the settings that every kind of client has.
 var commonParsers = map[string]settingParser{
-	"metadata.max.age.ms": milliseconds(func(d time.Duration) kgo.Opt { return kgo.MetadataMaxAge(max(d, time.Second)) }),
+	"metadata.max.age.ms": milliseconds(time.Second, time.Hour, kgo.MetadataMaxAge),
 
 	"request.timeout.ms": number(100, math.MaxInt32, func(n int64) kgo.Opt {
 		return kgo.RequestTimeoutOverhead(min(time.Duration(n)*time.Millisecond, maxTimeout))
@@ -39,30 +45,28 @@ var producerParsers = withCommonParsers(map[string]settingParser{
 	"acks":                acks,
 	"enable.idempotence":  enableIdempotence,
 	"compression.type":    compressionType,
-	"linger.ms":           milliseconds(func(d time.Duration) kgo.Opt { return kgo.ProducerLinger(d) }),
-	"delivery.timeout.ms": milliseconds(func(d time.Duration) kgo.Opt { return kgo.RecordDeliveryTimeout(d) }),
-	"request.timeout.ms":  milliseconds(func(d time.Duration) kgo.Opt { return kgo.ProduceRequestTimeout(d) }),
+	"linger.ms":           milliseconds(0, time.Minute, kgo.ProducerLinger),
+	"delivery.timeout.ms": milliseconds(time.Second, longestSetting, kgo.RecordDeliveryTimeout),
+	"request.timeout.ms":  milliseconds(minTimeout, longestSetting, kgo.ProduceRequestTimeout),
 
-	maxRequestSizeKey: number(minBatchLimit, maxBatchLimit, func(n int64) kgo.Opt {
-		return kgo.ProducerBatchMaxBytes(int32(n))
+	maxRequestSizeKey: number(minBatchLimit, math.MaxInt32, func(n int64) kgo.Opt {
+		return kgo.ProducerBatchMaxBytes(int32(min(n, maxBatchLimit)))
 	}),
-	"buffer.memory": number(1, math.MaxInt32, func(n int64) kgo.Opt { return kgo.MaxBufferedBytes(int(n)) }),
+	"buffer.memory": number(1, math.MaxInt, func(n int64) kgo.Opt { return kgo.MaxBufferedBytes(int(n)) }),
 })
 
 // consumerParsers has the settings of consumers.
 var consumerParsers = withCommonParsers(map[string]settingParser{
 	"auto.offset.reset":     autoOffsetReset,
 	"isolation.level":       isolationLevel,
-	"fetch.max.wait.ms":     milliseconds(func(d time.Duration) kgo.Opt { return kgo.FetchMaxWait(d) }),
-	"session.timeout.ms":    milliseconds(func(d time.Duration) kgo.Opt { return kgo.SessionTimeout(d) }),
-	"heartbeat.interval.ms": milliseconds(func(d time.Duration) kgo.Opt { return kgo.HeartbeatInterval(d) }),
-	"max.poll.interval.ms":  milliseconds(func(d time.Duration) kgo.Opt { return kgo.RebalanceTimeout(d) }),
+	"fetch.max.wait.ms":     milliseconds(10*time.Millisecond, longestSetting, kgo.FetchMaxWait),
+	"session.timeout.ms":    milliseconds(minTimeout, longestSetting, kgo.SessionTimeout),
+	"heartbeat.interval.ms": milliseconds(time.Millisecond, longestSetting, kgo.HeartbeatInterval),
+	"max.poll.interval.ms":  milliseconds(minTimeout, longestSetting, kgo.RebalanceTimeout),
 
-	"fetch.max.bytes": number(1, math.MaxInt32, func(n int64) kgo.Opt { return kgo.FetchMaxBytes(int32(n)) }),
-	"fetch.min.bytes": number(1, math.MaxInt32, func(n int64) kgo.Opt { return kgo.FetchMinBytes(int32(n)) }),
-	"max.partition.fetch.bytes": number(1, math.MaxInt32, func(n int64) kgo.Opt {
-		return kgo.FetchMaxPartitionBytes(int32(n))
-	}),
+	"fetch.max.bytes":           size(maxRequestBytes/2, kgo.FetchMaxBytes), // an answer has more than its records
+	"fetch.min.bytes":           size(maxRequestBytes/2, kgo.FetchMinBytes),
+	"max.partition.fetch.bytes": size(maxRequestBytes/2, kgo.FetchMaxPartitionBytes),
 })
 
 // withCommonParsers adds the common settings to those of one kind of client. If both have a key, it means what it means
@@ -90,15 +94,22 @@ func parseSettings(parsers map[string]settingParser, settings map[string]string)
 	return all, nil
 }
 
-// milliseconds returns the parser for a time that is given in milliseconds.
-func milliseconds(option func(time.Duration) kgo.Opt) settingParser {
-	return number(0, math.MaxInt32, func(n int64) kgo.Opt { return option(time.Duration(n) * time.Millisecond) })
+// milliseconds returns the parser for a time that is given in milliseconds. It brings the time between two limits.
+func milliseconds[Opt kgo.Opt](shortest, longest time.Duration, option func(time.Duration) Opt) settingParser {
+	return number(0, math.MaxInt64, func(n int64) kgo.Opt {
+		return option(max(shortest, time.Duration(min(n, longest.Milliseconds()))*time.Millisecond))
+	})
+}
+
+// size returns the parser for a number of bytes. It brings the number between 1 and a limit.
+func size[Opt kgo.Opt](largest int64, option func(int32) Opt) settingParser {
+	return number(0, math.MaxInt32, func(n int64) kgo.Opt { return option(int32(min(max(n, 1), largest))) })
 }
 
 // number returns the parser for a number between two limits.
 func number(lowest, highest int64, option func(int64) kgo.Opt) settingParser {
 	return func(value string) ([]kgo.Opt, error) {
-		n, err := strconv.ParseInt(value, 10, 64)
+		n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 		if err != nil || n < lowest || n > highest {
 			return nil, fmt.Errorf("must be a whole number from %d to %d", lowest, highest)
 		}
@@ -154,8 +165,18 @@ func autoOffsetReset(value string) ([]kgo.Opt, error) {
 	case "none":
 		return []kgo.Opt{kgo.ConsumeStartOffset(atStart), kgo.ConsumeResetOffset(kgo.NoResetOffset())}, nil
 	}
-	return nil, errors.New("must be earliest, latest or none")
+
+	match := byDuration.FindStringSubmatch(value)
+	if match == nil {
+		return nil, errors.New("must be earliest, latest, none or an age such as by_duration:PT1H")
+	}
+	days, _ := strconv.Atoi(match[1]) // 0 without days
+	rest, err := time.ParseDuration("0s" + strings.ToLower(match[2]))
+	start := kgo.NewOffset().AfterMilli(max(time.Now().UTC().AddDate(0, 0, -days).Add(-rest).UnixMilli(), 0))
+	return []kgo.Opt{kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(start)}, err
 }
+
+var byDuration = regexp.MustCompile(`^by_duration:P(?:(\d{1,5})D)?(?:T([0-9.HMS]+))?$`)
 
 func isolationLevel(value string) ([]kgo.Opt, error) {
 	switch value {

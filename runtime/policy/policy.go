@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -39,6 +40,9 @@ type Policy struct {
 
 	failures prometheus.Counter
 	skipped  prometheus.Counter
+
+	skippedCount atomic.Int64
+	lastReason   atomic.Pointer[string] // for skipping a record
 }
 
 // New returns the policy that a connector's validated configuration describes.
@@ -82,6 +86,8 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 	}
 
 	p.skipped.Inc()
+	p.skippedCount.Add(1)
+	p.lastReason.Store(new(fmt.Sprintf("%s: %.300s", stage, p.Describe(err))))
 	if p.logsFailures {
 		args := []any{"stage", string(stage), "error", p.Describe(err), "topic", origin.Topic}
 		if hasOffset(origin) {
@@ -93,6 +99,15 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 		p.log.Log(context.Background(), slog.LevelWarn, "a record failed and was skipped", args...)
 	}
 	return nil
+}
+
+// Skipped describes the records that were skipped, for the task's status. It returns "" if there are none.
+func (p *Policy) Skipped() string {
+	reason := p.lastReason.Load()
+	if reason == nil {
+		return ""
+	}
+	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s", p.skippedCount.Load(), *reason)
 }
 
 // IsRecordAtFault reports whether an error from a transform or a converter can be the fault of the record. It is not if a

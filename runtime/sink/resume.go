@@ -96,6 +96,16 @@ func (t *Task) checkCommittedOffsets(ctx context.Context, committed map[string]m
 		return nil, fmt.Errorf("comparing the offsets of consumer group %s with its topics: %w", t.cfg.Group, err)
 	}
 
+	for topic, partitions := range committed {
+		for partition := range partitions {
+			_, hasOffset := positions[connectapi.TopicPartition{Topic: topic, Partition: partition}]
+			if !hasOffset && t.resetPolicy == resetNone {
+				return nil, &positionError{fmt.Errorf("topic %s, partition %d: consumer group %s has no offset, and "+
+					"auto.offset.reset is none: set one with `penstock connector offsets set`", topic, partition, t.cfg.Group)}
+			}
+		}
+	}
+
 	changed := connectapi.Offsets{}
 	for tp, p := range positions {
 		start, problem := p.start(t.resetPolicy)

@@ -99,3 +99,22 @@ func (t *Task) subscribeToMatches(ctx context.Context) {
 	}
 	t.client.AddConsumeTopics(topics...)
 }
+
+// reportMissingTopics says so if topics still don't exist some time after the start. Their names may be misspelled.
+func (t *Task) reportMissingTopics(ctx context.Context) {
+	if !wait.Sleep(ctx, eagerDiscoveryTime) {
+		return
+	}
+	cfg := t.cfg.TaskConfig
+	existing, err := ListTopics(ctx, kadm.NewClient(t.client), cfg)
+	if err != nil {
+		return // a broker that is away shows elsewhere
+	}
+
+	missing := slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return slices.Contains(existing, topic) })
+	if len(missing) > 0 {
+		t.cfg.Log.Warn("some of the connector's topics do not exist; they are read when they do", "topics", missing)
+	} else if len(existing) == 0 {
+		t.cfg.Log.Warn("no topic matches topics.regex so far", "topics.regex", cfg["topics.regex"])
+	}
+}

@@ -149,13 +149,17 @@ func (t *Task) newConsumer() (*kgo.Client, error) {
 // has set others for consumers.
 func (t *Task) sessionOptions() []kgo.Opt {
 	sessionTimeout := t.cfg.SessionTimeout
+	heartbeat := t.cfg.Clients.ConsumerSetting("heartbeat.interval.ms", t.cfg.ConsumerOverrides)
+	if ms, err := strconv.ParseInt(heartbeat, 10, 32); err == nil { // it may be meant for Kafka's longer default session
+		sessionTimeout = max(sessionTimeout, 3*time.Duration(ms)*time.Millisecond)
+	}
 	setting := t.cfg.Clients.ConsumerSetting("session.timeout.ms", t.cfg.ConsumerOverrides)
 	if ms, err := strconv.ParseInt(setting, 10, 32); err == nil { // Clients.Consumer refuses a wrong value
 		sessionTimeout = time.Duration(ms) * time.Millisecond
 	}
 
 	opts := []kgo.Opt{kgo.SessionTimeout(sessionTimeout)}
-	if t.cfg.Clients.ConsumerSetting("heartbeat.interval.ms", t.cfg.ConsumerOverrides) == "" {
+	if heartbeat == "" {
 		opts = append(opts, kgo.HeartbeatInterval(sessionTimeout/3))
 	}
 	return opts
@@ -181,6 +185,7 @@ func (t *Task) Run(ctx context.Context) error {
 	context.AfterFunc(t.work, stopReading)
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
+	goroutines.Go(func() { t.reportMissingTopics(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
 	goroutines.Go(func() {
 		<-reading.Done()

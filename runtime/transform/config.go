@@ -114,8 +114,11 @@ func (r *configReader) predicateOf(alias string) (predicate smt.Predicate, isNeg
 	predicateKey, negateKey := "transforms."+alias+".predicate", "transforms."+alias+".negate"
 	name, negate := r.value(predicateKey), strings.ToLower(r.value(negateKey))
 	predicate, isKnown := r.predicates[name]
+	_, hasKey := r.cfg[predicateKey]
 
 	switch {
+	case hasKey && name == "":
+		r.refuse(predicateKey, "it is empty; remove the key if the transform is meant for all records")
 	case negate != "" && negate != "true" && negate != "false":
 		r.refuse(negateKey, "Expected value to be either true or false")
 	case name == "" && negate == "true":

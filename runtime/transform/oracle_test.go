@@ -152,7 +152,7 @@ func (o *oracle) fromJava(j *javaRecord) *Record {
 	r := &Record{
 		Topic:     j.Topic,
 		Partition: int32(*cmp.Or(j.Partition, new(int64(connectapi.NoPartition)))),
-		Millis:    *cmp.Or(j.Millis, new(int64(connectapi.NoTime))),
+		Millis:    *cmp.Or(j.Millis, new(connectapi.NoTime)),
 		Key:       o.decode(j.Key),
 		Value:     o.decode(j.Value),
 	}

@@ -87,8 +87,7 @@ func (s *session) replayCommand() *cobra.Command {
 		Use:   "replay CONNECTOR [ID...]",
 		Short: "Produce dead letters to their topics again",
 		Long: "Produce dead letters to their topics again, after the cause of their failure was mended.\n\n" +
-			"All consumers of a topic get them, after everything that was written meanwhile. So an old record can replace a newer\n" +
-			"one with the same key. For the changes of a table, `penstock connector snapshot` is the safer repair.",
+			"All consumers of a topic get them. So a dead letter is left out if its topic has a later record with the same key.",
 		Example: "  penstock dlq replay search 0:17 0:18\n  penstock dlq replay search --all --dry-run",
 		Args:    cobra.MinimumNArgs(1),
 	}
@@ -97,6 +96,7 @@ func (s *session) replayCommand() *cobra.Command {
 	isAll := flags.Bool("all", false, "all dead letters that were not replayed yet")
 	isDryRun := flags.Bool("dry-run", false, "only show what would happen")
 	flags.StringVar(&request.Topic, "topic", "", "topic to produce to (default: the original one)")
+	flags.BoolVar(&request.Force, "force", false, "also superseded dead letters; they replace the later records with their keys")
 	flags.BoolVar(&request.Again, "again", false, "also dead letters that were replayed before")
 
 	return s.onQueue(command, func(ctx context.Context, args []string) (err error) {
@@ -154,6 +154,9 @@ func (s *session) printReplay(result api.ReplayResult) error {
 	failed := 0
 	for _, item := range result.Items {
 		t.add(item.ID, item.Result, item.Topic, item.Error)
+		if item.Result == "superseded" {
+			t.footer = "\nsuperseded: left out, since the topic has a later record with the same key; see --force\n"
+		}
 		if item.Error != "" {
 			failed++
 		}
