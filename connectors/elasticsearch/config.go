@@ -8,6 +8,8 @@ import (
 
 // Config holds the keys: Confluent's names, and a few of our own that say so.
 type Config struct {
+	connectapi.RawConfig // for the worker's errors.* keys
+
 	URLs         []string            `connect:"connection.url,required,format=url,example=http://localhost:9200" doc:"URLs of the servers, http or https, separated by commas. One that does not answer is left out for a while."`
 	Username     string              `connect:"connection.username,default=" doc:"User of basic authentication."`
 	Password     connectapi.Password `connect:"connection.password,default=" doc:"Password of the user."`
@@ -40,8 +42,8 @@ type Config struct {
 	WriteMethod  string              `connect:"write.method,old_name=index.write.method,default=INSERT,suggest=INSERT|UPSERT" doc:"INSERT replaces a document, with an external version so that replays never put an older one back; UPSERT changes the fields a record carries and inserts what is not there."`
 	VersionFrom  string              `connect:"external.version.header,default=,importance=low" doc:"Header that holds the version of INSERT and of its deletes; without one it is the record's offset."`
 	OnNull       string              `connect:"behavior.on.null.values,default=FAIL,suggest=FAIL|IGNORE|DELETE" doc:"What a record without a value does: fail, nothing, or delete the document."`
-	OnMalformed  string              `connect:"behavior.on.malformed.documents,default=FAIL,suggest=FAIL|WARN|IGNORE" doc:"What a document that Elasticsearch refuses does: fail the record, be logged and dropped, be dropped."`
-	DropInvalid  bool                `connect:"drop.invalid.message,default=false,importance=low" doc:"Whether records that cannot become documents are logged and dropped instead of failed."`
+	OnMalformed  string              `connect:"behavior.on.malformed.documents,default=FAIL,suggest=FAIL|WARN|IGNORE" doc:"What a document that Elasticsearch refuses does: FAIL fails the record, WARN drops it with a warning in the log, IGNORE with a line at INFO. With errors.tolerance=all it is always skipped, and goes to the dead letter queue or the log."`
+	DropInvalid  bool                `connect:"drop.invalid.message,default=false,importance=low" doc:"Whether records that cannot become documents are logged and dropped instead of failed. With errors.tolerance=all they are always skipped, and go to the dead letter queue or the log."`
 	IndexName    string              `connect:"index.name.format,default=${topic},importance=low" doc:"Name of the index; ${topic} stands for the record's topic in lower case. Penstock's own key."`
 	IndexMap     []string            `connect:"topic.index.map,default=,importance=low" doc:"Pairs topic:index for topics whose index is not named by index.name.format."`
 	Decimals     string              `connect:"decimal.handling,default=double,suggest=double|keyword,importance=low" doc:"How Decimals are mapped: double (the document holds all digits, the index a double) or keyword (a string). Penstock's own key."`

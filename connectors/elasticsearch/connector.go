@@ -50,7 +50,7 @@ func (c connector) Definition() (*connectapi.Definition, error) {
 	own := d.Validate
 	d.Validate = func(ctx context.Context, values map[string]string) ([]connectapi.Finding, error) {
 		f, err := own(ctx, values)
-		return slices.Concat(findOther(values), warnOfIndexMap(values), f), err
+		return slices.Concat(findOther(values), warnOfIndexMap(values), warnOfBypassedQueue(values), f), err
 	}
 	return d, nil
 }

@@ -24,7 +24,9 @@
 // and the task's status says for what. 500 and answers that make no sense are tried max.retries times, then the task
 // fails; so does a task at once whose credentials or privileges are refused, or whose index may not be made. Documents
 // that the server refuses (400) follow behavior.on.malformed.documents; a request refused as a whole is sent in halves
-// until the one document at fault is found.
+// until the one document at fault is found. With errors.tolerance=all the task drops nothing itself: it reports such
+// records to the worker (dropped.go). An index that is deleted under a running task is made again, with a warning
+// (replaced.go).
 //
 // # Invariants
 //

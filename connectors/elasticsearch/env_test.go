@@ -41,18 +41,19 @@ func (l *lockedBuffer) String() string {
 
 // testHost is the worker's end of a task that is driven directly.
 type testHost struct {
-	text    lockedBuffer
-	mu      sync.Mutex
-	waiting string
-	reasons []string // every other reason reported
-	values  map[string]float64
-	asked   int
-	failed  map[int64]error
+	text     lockedBuffer
+	mu       sync.Mutex
+	waiting  string
+	reasons  []string // every other reason reported
+	values   map[string]float64
+	asked    int
+	activity lockedBuffer
+	failed   map[int64]error
 }
 
 func (h *testHost) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&h.text, nil)) }
 
-func (h *testHost) ReportActivity(string) {}
+func (h *testHost) ReportActivity(text string) { fmt.Fprintln(&h.activity, text) }
 
 func (h *testHost) Report(waiting string, values map[string]float64) {
 	h.mu.Lock()

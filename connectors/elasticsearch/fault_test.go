@@ -137,7 +137,7 @@ func TestMalformedDocumentsFollowTheirKey(t *testing.T) {
 		if n := len(r.host.failures()); n != want || f.document("good") != "{}" {
 			t.Errorf("%s: %d failed, good: %s", mode, n, f.document("good"))
 		}
-		if logged := strings.Contains(r.host.text.String(), "document_parsing_exception"); logged != (mode == "WARN") {
+		if logged := strings.Contains(r.host.text.String(), "document_parsing_exception"); logged != (mode != "FAIL") {
 			t.Errorf("%s: log %s", mode, r.host.text.String())
 		}
 	}

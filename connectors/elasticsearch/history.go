@@ -34,6 +34,7 @@ type histories struct {
 	last    historyKey
 	lastNum int64
 	numbers map[historyKey]int64
+	lost    map[historyKey]int64 // numbers that were noted in an index that was since deleted
 }
 
 type historyKey struct{ index, topic, history string }
@@ -51,9 +52,10 @@ func (h *histories) number(ctx context.Context, index, topic, history string) (i
 	n, known := h.numbers[key]
 	if !known {
 		var err error
-		if n, err = h.t.noteHistory(ctx, key, 0); err != nil {
+		if n, err = h.t.noteHistory(ctx, key, h.lost[key]); err != nil {
 			return 0, err
 		}
+		delete(h.lost, key)
 		if len(h.numbers) >= maxIndices {
 			clear(h.numbers)
 		}
@@ -61,6 +63,23 @@ func (h *histories) number(ctx context.Context, index, topic, history string) (i
 	}
 	h.last, h.lastNum = key, n
 	return n, nil
+}
+
+// forget makes number note the histories of an index again. Their numbers will not be lower than before, because
+// documents with those may already be in the new index.
+func (h *histories) forget(index string) {
+	if len(h.lost) >= maxIndices {
+		clear(h.lost)
+	}
+	for key, n := range h.numbers {
+		if key.index == index {
+			h.lost[key] = n
+			delete(h.numbers, key)
+		}
+	}
+
+	h.last = historyKey{}
+	h.t.latest.Clear()
 }
 
 // historyAttempts is how often a note is written again that another task overwrote.

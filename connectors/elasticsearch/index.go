@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api"
 )
@@ -16,7 +17,18 @@ type indices struct {
 	t          *task
 	lastIndex  string
 	lastSchema *connectapi.Schema
-	ready      map[string]map[uint64]bool // of an index: fingerprints of schemas; 0: it is there
+	states     map[string]*indexState
+
+	round      int // each index is checked for replacement once in a round
+	roundStart time.Time
+	lastWrite  time.Time // when the last Write returned
+}
+
+// indexState is what a task knows of an index.
+type indexState struct {
+	schemas  map[uint64]bool // fingerprints of the schemas that are mapped; 0 stands for no schema
+	identity identity
+	round    int // of the last check
 }
 
 // maxIndices bounds what is remembered: past it all is looked up again.
@@ -28,23 +40,42 @@ const notWorker = -1
 // ensure returns once the index is there with a mapping of the schema's fields; a nil schema is left to Elasticsearch. An
 // error is fatal, or ctx's.
 func (x *indices) ensure(ctx context.Context, index string, s *connectapi.Schema) error {
-	if index == x.lastIndex && s == x.lastSchema && len(x.ready) > 0 {
+	if index == x.lastIndex && s == x.lastSchema {
 		return nil
 	}
-	if !x.ready[index][s.Fingerprint()] {
+
+	state := x.stateOf(index)
+	if state.round != x.round {
+		x.recheck(ctx, index, state)
+	}
+
+	if !state.schemas[s.Fingerprint()] {
 		if err := x.make(ctx, index, s); err != nil {
 			return err
 		}
-		if len(x.ready) >= maxIndices || len(x.ready[index]) >= maxSchemas {
-			clear(x.ready)
+		if !state.identity.exists() {
+			state.identity = x.identify(ctx, index)
 		}
-		if x.ready[index] == nil {
-			x.ready[index] = map[uint64]bool{}
+		if len(state.schemas) >= maxSchemas {
+			clear(state.schemas)
 		}
-		x.ready[index][s.Fingerprint()] = true
+		state.schemas[s.Fingerprint()] = true
 	}
+
 	x.lastIndex, x.lastSchema = index, s
 	return nil
+}
+
+func (x *indices) stateOf(index string) *indexState {
+	state := x.states[index]
+	if state == nil {
+		if len(x.states) >= maxIndices {
+			clear(x.states)
+		}
+		state = &indexState{schemas: map[uint64]bool{}, round: x.round}
+		x.states[index] = state
+	}
+	return state
 }
 
 func (x *indices) make(ctx context.Context, index string, s *connectapi.Schema) error {

@@ -318,6 +318,18 @@ func TestSmallSecuredServer(t *testing.T) {
 			t.Error("nothing was refused: the queue was not full")
 		}
 	})
+	t.Run("no privilege to check the index", func(t *testing.T) {
+		key := call("POST", "/_security/api_key",
+			`{"name":"w","role_descriptors":{"r":{"indices":[{"names":["blind"],"privileges":["auto_configure","write"]}]}}}`)
+		r := newRun(t, "blind", es.URL, map[string]string{"connection.api.key": key["encoded"].(string)})
+
+		r.writeRow(t, 1)
+		r.writeRowAfterPause(t, 2)
+
+		if log := r.host.text.String(); count("blind") != 1 || strings.Count(log, "will not notice") != 1 {
+			t.Errorf("want a document and one warning; the log is %s", log)
+		}
+	})
 	t.Run("API key", func(t *testing.T) {
 		k := call("POST", "/_security/api_key", `{"name":"k","role_descriptors":{"r":{"cluster":["monitor"],"indices":[{"names":["mine"],"privileges":["create_index","view_index_metadata","index","delete","write"]}]}}}`)
 		key := base64.StdEncoding.EncodeToString([]byte(k["id"].(string) + ":" + k["api_key"].(string)))

@@ -72,8 +72,8 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		budget: newBudget(int(set.Buffered), int(set.BufferBytes)), limit: newLimiter(int(set.InFlight)),
 		longPause: longPause, stuckAfter: stuckAfter, failed: make(chan struct{}), waitOf: map[int]string{}, seed: maphash.MakeSeed(),
 	}
-	t.index = &indices{t: t, ready: map[string]map[uint64]bool{}}
-	t.past = &histories{t: t, numbers: map[historyKey]int64{}}
+	t.index = &indices{t: t, states: map[string]*indexState{}}
+	t.past = &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}}
 	t.bulkBytes.Store(set.BulkBytes)
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
 	for i := range int(set.InFlight) {
@@ -96,6 +96,10 @@ func (t *task) Write(ctx context.Context, rs *connectapi.Records) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)() // a failed lane ends waits here
+
+	t.index.beginWrite()
+	defer t.index.endWrite()
+
 	b := t.track.begin()
 	var tp connectapi.TopicPartition
 	next := int64(-1)
@@ -305,28 +309,6 @@ func (t *task) err() error {
 		return t.failure
 	default:
 		return nil
-	}
-}
-
-// invalid deals with a record that cannot become a document.
-func (t *task) invalid(r *connectapi.Record, err error) {
-	if !t.set.DropInvalid {
-		r.Fail(connectapi.DataError(err))
-		t.anyFailed.Store(true)
-		return
-	}
-	o := r.Original
-	t.log.Warn("dropped a record (drop.invalid.message)", "topic", o.Topic, "partition", o.Partition, "offset", o.Offset, "error", err.Error())
-}
-
-// malformed deals with a document that Elasticsearch refuses.
-func (t *task) malformed(it *item, err error) {
-	t.counters.malformed.Add(1)
-	switch t.set.onMalformed {
-	case "fail":
-		t.failItem(it, err)
-	case "warn":
-		t.log.Warn("dropped a document (behavior.on.malformed.documents)", "topic", it.origin.Topic, "partition", it.origin.Partition, "offset", it.origin.Offset, "error", err.Error())
 	}
 }
 

@@ -144,3 +144,33 @@ func TestSearchComesBack(t *testing.T) {
 	awaitTask(t, s, "search", 30*time.Second, "RUNNING")
 	testenv.Eventually(t, 20*time.Second, "everything is committed", func() bool { return committed(t, s, "connect-search", "comesback") == 101 })
 }
+
+func TestSearchSinkReportsDroppedRecordsAndADeletedIndex(t *testing.T) {
+	t.Parallel()
+	es := testenv.SharedElasticsearch(t)
+	s := server(t, "elasticsearch")
+	produce(t, s, value("refused", `{"_id":1}`), value("refused", "1"))
+
+	s.Create(t, "out", map[string]string{
+		"connector.class":                   "elasticsearch",
+		"connection.url":                    es.URL,
+		"topics":                            "refused",
+		"key.ignore":                        "true",
+		"value.converter":                   jsonConverter,
+		"value.converter.schemas.enable":    "false",
+		"behavior.on.malformed.documents":   "ignore",
+		"drop.invalid.message":              "true",
+		"errors.tolerance":                  "all",
+		"errors.deadletterqueue.topic.name": "failed",
+	})
+	awaitAnswer(t, s, "/api/v1/connectors/out/dlq", `"0:1"`)
+
+	if status, _, err := es.Do("DELETE", "/refused", ""); status != 200 {
+		t.Fatalf("deleting the index: %d, %v", status, err)
+	}
+	testenv.Eventually(t, time.Minute, "the log warns of the loss", func() bool {
+		produce(t, s, value("refused", "{}"))
+		return strings.Contains(s.Log(), "earlier documents are missing")
+	})
+	awaitAnswer(t, s, "/connectors/out/status", "earlier documents are missing")
+}

@@ -1,0 +1,69 @@
+package elasticsearch
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+const (
+	onMalformedKey = "behavior.on.malformed.documents"
+	dropInvalidKey = "drop.invalid.message"
+)
+
+// invalid deals with a record that cannot become a document.
+func (t *task) invalid(r *connectapi.Record, err error) {
+	if t.set.DropInvalid && !workerSkipsFailures(t.set.Raw) {
+		t.logDropped(slog.LevelWarn, dropInvalidKey, r.Original, err)
+		return
+	}
+
+	r.Fail(connectapi.DataError(err))
+	t.anyFailed.Store(true)
+}
+
+// malformed deals with a document that Elasticsearch refuses.
+func (t *task) malformed(it *item, err error) {
+	t.counters.malformed.Add(1)
+	switch {
+	case t.set.onMalformed == "fail", workerSkipsFailures(t.set.Raw):
+		t.failItem(it, err)
+	case t.set.onMalformed == "warn":
+		t.logDropped(slog.LevelWarn, onMalformedKey, it.origin, err)
+	default:
+		t.logDropped(slog.LevelInfo, onMalformedKey, it.origin, err)
+	}
+}
+
+func (t *task) logDropped(level slog.Level, key string, origin connectapi.Origin, err error) {
+	t.log.Log(context.Background(), level, "dropped a record ("+key+")",
+		"topic", origin.Topic, "partition", origin.Partition, "offset", origin.Offset, "error", err.Error())
+}
+
+// workerSkipsFailures reports whether the task goes on after a failed record, which the worker then queues or logs.
+func workerSkipsFailures(values map[string]string) bool {
+	return isWord(values["errors.tolerance"], "all")
+}
+
+func isWord(value, word string) bool { return strings.EqualFold(strings.TrimSpace(value), word) }
+
+// warnOfBypassedQueue warns if there is a dead letter queue that will not get the records that the task drops.
+func warnOfBypassedQueue(values map[string]string) []connectapi.Finding {
+	queue := strings.TrimSpace(values["errors.deadletterqueue.topic.name"])
+	if queue == "" || workerSkipsFailures(values) {
+		return nil
+	}
+
+	warnings := []string{"records that this key drops are only logged; " +
+		"set errors.tolerance=all to get them into the dead letter queue " + queue}
+	var findings []connectapi.Finding
+	if mode := values[onMalformedKey]; isWord(mode, "warn") || isWord(mode, "ignore") {
+		findings = append(findings, connectapi.Finding{Key: onMalformedKey, Warnings: warnings})
+	}
+	if isWord(values[dropInvalidKey], "true") {
+		findings = append(findings, connectapi.Finding{Key: dropInvalidKey, Warnings: warnings})
+	}
+	return findings
+}

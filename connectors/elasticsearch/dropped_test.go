@@ -1,0 +1,45 @@
+package elasticsearch
+
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestDroppedRecordsAreLoggedWithTheirOrigin(t *testing.T) {
+	es := testenv.SharedElasticsearch(t)
+	for mode, level := range map[string]string{"warn": "WARN", "ignore": "INFO"} {
+		ix := index(t)
+		r := newRun(t, ix, es.URL, map[string]string{onMalformedKey: mode, dropInvalidKey: "true"})
+
+		r.write(t, rec{key: text("a"), value: jsonValue(`{"_id":1}`)}, rec{key: text("b"), value: jsonValue(`1`)})
+		r.flush(t)
+
+		contains(t, r.host.text.String(),
+			level+` msg="dropped a record (behavior.on.malformed.documents)" topic=`+ix+" partition=0 offset=0",
+			`WARN msg="dropped a record (drop.invalid.message)" topic=`+ix+" partition=0 offset=1")
+		if failed := r.host.failures(); len(failed) > 0 {
+			t.Errorf("%s: failed: %v", mode, failed)
+		}
+	}
+}
+
+func TestValidationWarnsOfAQueueThatMissesDroppedRecords(t *testing.T) {
+	definition, err := Sink.Definition()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for tolerance, want := range map[string]int{"none": 2, "ALL": 0} {
+		findings, err := definition.Validate(t.Context(), map[string]string{
+			"connection.url":                    testenv.SharedElasticsearch(t).URL,
+			"errors.tolerance":                  tolerance,
+			"errors.deadletterqueue.topic.name": "failed",
+			onMalformedKey:                      "WARN",
+			dropInvalidKey:                      "true",
+		})
+		if err != nil || len(findings) != want {
+			t.Errorf("%s: got %v, %v; want %d warnings", tolerance, findings, err, want)
+		}
+	}
+}

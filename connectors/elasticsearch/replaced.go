@@ -1,0 +1,110 @@
+package elasticsearch
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Elasticsearch creates a missing index for the first document that names it, and its answer does not say so. A task
+// therefore compares the uuid of an index now and then with the one that it saw before.
+const (
+	recheckInterval   = 3 * time.Second        // while records keep coming
+	recheckAfterPause = 250 * time.Millisecond // without records
+	identifyTimeout   = 2 * time.Second
+)
+
+// identity is what the name of an index stands for: a uuid, or one of the constants.
+type identity string
+
+const (
+	identityUnknown   identity = ""
+	identityMissing   identity = "missing"
+	identityForbidden identity = "forbidden" // the user may not read it
+	identityAlias     identity = "alias"     // its indices may change, as in a rollover
+)
+
+// beginWrite lets earlier checks expire if it is time. An index is then checked before its next document.
+func (x *indices) beginWrite() {
+	if time.Since(x.lastWrite) < recheckAfterPause && time.Since(x.roundStart) < recheckInterval {
+		return
+	}
+
+	x.round++
+	x.roundStart = time.Now()
+	x.lastIndex = ""
+}
+
+func (x *indices) endWrite() { x.lastWrite = time.Now() }
+
+// recheck finds out whether an index was deleted or replaced. If so it warns, and forgets what the mapping had.
+func (x *indices) recheck(ctx context.Context, index string, state *indexState) {
+	state.round = x.round
+	before := state.identity
+	if before == identityForbidden {
+		return
+	}
+
+	start := time.Now()
+	current := x.identify(ctx, index)
+	x.roundStart = x.roundStart.Add(time.Since(start)) // checks of many indices must leave time for documents
+	if current == identityUnknown || current == before {
+		return
+	}
+
+	state.identity = current
+	if !before.exists() || current == identityAlias || current == identityForbidden {
+		return
+	}
+
+	clear(state.schemas)
+	x.t.past.forget(index)
+	x.warnOfLoss(index, current)
+}
+
+func (id identity) exists() bool { return id != identityUnknown && id != identityMissing }
+
+// identify asks the server once. It never fails or waits for a server that is away: documents don't depend on it.
+func (x *indices) identify(ctx context.Context, index string) identity {
+	set := x.t.set
+	path := "/" + url.PathEscape(index) + "/_settings/index.uuid?flat_settings=true"
+	status, reply, err := x.t.client.do(ctx, min(set.ReadTimeout, identifyTimeout), http.MethodGet, path, "", nil)
+	switch {
+	case err != nil:
+		return identityUnknown
+	case status == http.StatusNotFound && errorOf(reply).Type == typeNoIndex:
+		return identityMissing
+	case status == http.StatusForbidden && errorOf(reply).Type != typeBlocked:
+		x.t.log.Warn("the task will not notice if the index is deleted: grant view_index_metadata and restart the task",
+			"index", index, "answer", set.redact(statusText(status, reply)))
+		return identityForbidden
+	}
+
+	var byName map[string]struct {
+		Settings map[string]identity `json:"settings"`
+	}
+	if status != http.StatusOK || json.Unmarshal(reply, &byName) != nil || len(byName) == 0 {
+		return identityUnknown
+	}
+	if found, isIndex := byName[index]; isIndex {
+		return found.Settings["index.uuid"]
+	}
+	return identityAlias
+}
+
+// warnOfLoss writes to the log and to the task's status, which shows the last warning until the task ends.
+func (x *indices) warnOfLoss(index string, current identity) {
+	what := "was deleted: earlier documents are missing"
+	if current != identityMissing {
+		what = "was replaced: earlier documents are missing unless they were restored, " +
+			"and Elasticsearch may have guessed the types of its fields"
+	}
+	text := fmt.Sprintf("index %s %s. To rebuild it, stop the connector, delete the index, reset the offsets, and resume",
+		index, what)
+
+	x.t.log.Warn(text, "index", index)
+	x.t.host.ReportActivity("warning: " + text)
+}

@@ -1,0 +1,72 @@
+package elasticsearch
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// writeRow writes the document "a", with a field whose type Elasticsearch would not guess.
+func (r *run) writeRow(t *testing.T, n int8) {
+	t.Helper()
+	schema := connectapi.NewStruct("row").Field("n", connectapi.Int8Schema).MustBuild()
+	r.write(t, rec{key: text("a"), value: structOf(t, schema, map[string]any{"n": n})})
+	r.flush(t)
+}
+
+func (r *run) writeRowAfterPause(t *testing.T, n int8) {
+	t.Helper()
+	r.index.lastWrite = time.Now().Add(-recheckAfterPause)
+	r.writeRow(t, n)
+}
+
+func TestDeletedIndexIsMadeAgainWithAWarning(t *testing.T) {
+	es, ix := testenv.SharedElasticsearch(t), index(t)
+	r := newRun(t, ix, es.URL, nil)
+	r.history = "first"
+	r.writeRow(t, 1)
+
+	do(t, es, "DELETE", "/"+ix, "", 200)
+	r.writeRowAfterPause(t, 2)
+
+	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "type:byte", "first:0")
+	contains(t, r.host.activity.String(), ix+" was deleted", "reset the offsets")
+	contains(t, r.host.text.String(), ix+" was deleted")
+}
+
+func TestIndexThatIsDeletedUnderLoadKeepsItsHistory(t *testing.T) {
+	es, ix := testenv.SharedElasticsearch(t), index(t)
+	r := newRun(t, ix, es.URL, nil)
+	for _, r.history = range []string{"first", "second"} {
+		r.writeRow(t, 1)
+	}
+	future := time.Now().Add(time.Hour)
+
+	do(t, es, "DELETE", "/"+ix, "", 200)
+	r.index.lastWrite, r.index.roundStart = future, future
+	r.writeRow(t, 2) // Elasticsearch creates the index
+	r.index.lastWrite, r.index.roundStart = future, time.Now().Add(-recheckInterval)
+	r.writeRow(t, 3)
+
+	contains(t, r.host.activity.String(), ix+" was replaced", "guessed")
+	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "second:1")
+	contains(t, fmt.Sprint(documents(t, es, ix)), "n:3")
+}
+
+func TestRolloverOfAnAliasIsNoLoss(t *testing.T) {
+	es, alias := testenv.SharedElasticsearch(t), index(t)
+	do(t, es, "PUT", "/"+alias+"-000001", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)
+	r := newRun(t, alias, es.URL, nil)
+	r.writeRow(t, 1)
+
+	do(t, es, "POST", "/"+alias+"/_rollover", "", 200)
+	do(t, es, "DELETE", "/"+alias+"-000001", "", 200)
+	r.writeRowAfterPause(t, 2)
+
+	if warning := r.host.activity.String(); warning != "" {
+		t.Errorf("false alarm: %s", warning)
+	}
+}
