@@ -25,7 +25,7 @@ type file struct {
 
 // fileFormat is the part of a file that depends on format.class.
 type fileFormat interface {
-	// stage takes a record and returns how many are staged. An error is the record's (I5).
+	// stage buffers a record and returns how many are staged. An error is the record's (I5).
 	stage(r *connectapi.Record) (staged int, err error)
 	// drain passes the staged records on, so that nothing refers to their batch (I6).
 	drain() error
@@ -61,7 +61,7 @@ func newFile(tp connectapi.TopicPartition, at slotKey, up upload, cfg *Config) *
 	return f
 }
 
-// add takes a record and returns how many are staged. An error is the record's (I5).
+// add buffers a record and returns how many are staged. An error is the record's (I5).
 func (f *file) add(r *connectapi.Record) (staged int, err error) {
 	if staged, err = f.format.stage(r); err != nil {
 		return 0, err

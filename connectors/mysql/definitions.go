@@ -227,7 +227,7 @@ func (s *sender) definitionFor(
 	return table, nil
 }
 
-// completeLabels takes the labels that older versions of MySQL cannot show from a table map, or warns if it has none.
+// completeLabels copies the labels that older versions of MySQL cannot show from a table map, or warns if it has none.
 func (s *sender) completeLabels(table *schema.Table, m *replication.TableMapEvent) *schema.Table {
 	const showsLabelsSince = 90700 // the oldest version with which that is tested
 	if s.conn.Dialect.IsMariaDB || s.conn.Dialect.Version >= showsLabelsSince {

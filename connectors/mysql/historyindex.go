@@ -9,14 +9,14 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
-// anchor says that the chain which ends with a record has the definitions at a position.
+// anchor records that the chain which ends with a record has the definitions at a position.
 type anchor struct {
 	id          string
 	position    binlog.Position
 	fingerprint binlog.Fingerprint // of an earlier event in the same file; it tells which log is meant
 }
 
-// historyIndex tells what a history has for an offset that names none of its records.
+// historyIndex finds what a history has for an offset that names none of its records.
 type historyIndex struct {
 	anchors    []anchor        // in the order of the topic
 	firstOwn   binlog.Position // of the first record that belongs to a chain

@@ -17,7 +17,7 @@ const HeaderPrefix = "__connect.errors."
 // maxMessageBytes bounds the text of an error in a header.
 const maxMessageBytes = 4096
 
-// Failure says which record failed, where and why.
+// Failure describes which record failed, where and why.
 type Failure struct {
 	Origin    connectapi.Origin // a partition or an offset that is not known is negative
 	Connector string

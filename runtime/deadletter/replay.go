@@ -19,7 +19,7 @@ const replayedHeader = "penstock.replayed.from"
 // noteTimeout is the time for noting replayed letters. That is also done if the caller has gone away.
 const noteTimeout = 15 * time.Second
 
-// ReplayRequest says which dead letters are replayed, and how.
+// ReplayRequest selects which dead letters are replayed, and how.
 type ReplayRequest struct {
 	IDs    []ID
 	Topic  string // instead of the original one

@@ -153,7 +153,7 @@ func listed(list kadm.ListedOffsets, err error) (connectapi.Offsets, error) {
 	return offsets, nil
 }
 
-// logRange says which offsets a partition has. The end is exclusive.
+// logRange is the range of offsets that a partition has. The end is exclusive.
 type logRange struct{ start, end int64 }
 
 // listLogs returns the ranges of those partitions that exist.

@@ -7,7 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Target says where offsets are moved.
+// Target is the place to which offsets are moved.
 type Target int
 
 // The targets. All but Given concern all partitions.

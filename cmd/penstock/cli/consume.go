@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/client"
 )
 
-// consumption says what `penstock topic consume` prints.
+// consumption holds the options for what `penstock topic consume` prints.
 type consumption struct {
 	registry      string
 	topic         string

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// exitCode tells a script how a command ended.
+// exitCode is the status with which a command ends.
 type exitCode int
 
 const (

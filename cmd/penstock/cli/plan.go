@@ -43,7 +43,7 @@ type keyChange struct {
 	New *string `json:"new"`
 }
 
-// pruning says which connectors are deleted if no file describes them.
+// pruning holds the options for which connectors are deleted if no file describes them.
 type pruning struct {
 	isEnabled bool
 	pattern   string

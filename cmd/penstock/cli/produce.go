@@ -20,7 +20,7 @@ import (
 // defaultMaxRecordSize is for a topic whose max.message.bytes the user may not read. It is below Kafka's default.
 const defaultMaxRecordSize = 1_000_000
 
-// production says how `topic produce` turns lines into records.
+// production holds the options for how `topic produce` turns lines into records.
 type production struct {
 	topic        string
 	partition    int32

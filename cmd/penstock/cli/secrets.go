@@ -19,7 +19,7 @@ const minSecretLength = 3
 // providerReference matches a value that only says where the worker finds a secret, such as ${file:/etc/db:password}.
 var providerReference = regexp.MustCompile(`^\$\{\w+:[^}]*\}$`)
 
-// secrets says what must not be printed of a connector's configurations (I3).
+// secrets holds what must not be printed of a connector's configurations (I3).
 type secrets struct {
 	keys  map[string]bool
 	texts []string // the longest first, since one may contain another

@@ -29,7 +29,7 @@ func IsVariable(name string) bool {
 	return name == urlVariable || name == contextVariable || name == passwordVariable
 }
 
-// target says where the servers are and how to log in. A context is a target with a name.
+// target holds the addresses of the servers and the login. A context is a target with a name.
 type target struct {
 	URL          string `json:"url" yaml:"url"`
 	User         string `json:"user,omitempty" yaml:"user,omitempty"`
