@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
 	"github.com/penstockio/penstock/runtime/transform"
 )
@@ -126,8 +126,8 @@ func (d *DeadLetters) newProducer() (*kgo.Client, error) {
 // restoreConsumed returns the record that a sink had consumed.
 func (d *DeadLetters) restoreConsumed(_ context.Context, letter *kgo.Record) (*kgo.Record, error) {
 	origin := deadletter.FailureOf(letter).Origin
-	if topics := kafka.SplitList(d.config.Values["topics"]); len(topics) == 1 {
-		origin.Topic = cmp.Or(origin.Topic, topics[0])
+	if !sink.Reads(d.config.Values, origin.Topic) { // whoever writes to the sink's topics can forge the headers
+		origin.Topic = ""
 	}
 
 	return &kgo.Record{

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/sink"
 )
 
 const connectorClassKey = "connector.class"
@@ -246,15 +246,16 @@ func refuseConverterVersion(value any) error {
 func transformKeys() []connectapi.ConfigKey {
 	return []connectapi.ConfigKey{
 		{
-			Name:       "transforms",
-			Type:       connectapi.ListConfig,
-			Default:    new(""),
-			Importance: connectapi.Low,
-			Group:      "Transforms",
-			Order:      8,
-			Width:      connectapi.LongWidth,
-			Display:    "Transforms",
-			Doc:        "Aliases for the transformations to be applied to records.",
+			Name:        "transforms",
+			SelectsData: true,
+			Type:        connectapi.ListConfig,
+			Default:     new(""),
+			Importance:  connectapi.Low,
+			Group:       "Transforms",
+			Order:       8,
+			Width:       connectapi.LongWidth,
+			Display:     "Transforms",
+			Doc:         "Aliases for the transformations to be applied to records.",
 		},
 		{
 			Name:       "predicates",
@@ -316,7 +317,7 @@ func sinkProblems(cfg map[string]string, workerGroup string) map[string][]string
 		problems["topics.regex"] = append(problems["topics.regex"], text)
 	}
 
-	topics, pattern := kafka.SplitList(cfg["topics"]), cfg["topics.regex"]
+	topics, pattern := kafka.SplitList(cfg["topics"]), strings.TrimSpace(cfg["topics.regex"])
 	switch {
 	case len(topics) > 0 && pattern != "":
 		addForTopics("topics and topics.regex are mutually exclusive options, but both are set.")
@@ -324,19 +325,12 @@ func sinkProblems(cfg map[string]string, workerGroup string) map[string][]string
 		addForTopics("Must configure one of topics or topics.regex")
 	}
 
-	if queue := strings.TrimSpace(cfg[policy.DeadLetterTopicKey]); queue != "" {
-		isRead := slices.Contains(topics, queue)
-		if re, err := javaregexp.Compile(pattern); pattern != "" && err == nil {
-			isMatch, _ := re.Matches(queue) // tasks report a pattern that takes too long
-			isRead = isRead || isMatch
-		}
-		if isRead {
-			addForTopics(fmt.Sprintf("The DLQ topic '%s' may not be among the topics the sink reads: "+
-				"it would read its own failures.", queue))
-		}
+	if queue := strings.TrimSpace(cfg[policy.DeadLetterTopicKey]); sink.Reads(cfg, queue) {
+		addForTopics(fmt.Sprintf("The DLQ topic '%s' may not be among the topics the sink reads: "+
+			"it would read its own failures.", queue))
 	}
 
-	if group := cmp.Or(cfg[consumerGroupKey], "connect-"+cfg["name"]); group == workerGroup {
+	if group := cmp.Or(strings.TrimSpace(cfg[consumerGroupKey]), "connect-"+cfg["name"]); group == workerGroup {
 		problems["name"] = append(problems["name"],
 			fmt.Sprintf("Consumer group %s would be that of the workers themselves: choose another name.", group))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,17 +20,43 @@ const offsetTopicKey = "offsets.storage.topic"
 // OffsetTopic is an open topic of source offsets.
 type OffsetTopic interface {
 	source.OffsetStore
+
+	// Latest returns the last committed write to each partition of a connector.
+	Latest(ctx context.Context, connector string) ([]WrittenPosition, error)
+
 	Close()
+}
+
+// WrittenPosition is an offset, or its deletion, with the time at which it was written.
+type WrittenPosition struct {
+	Partition connectapi.Partition
+	Offset    connectapi.Offset
+	At        time.Time
+}
+
+// NewestPositions returns the newest offset of each partition, unless that was deleted. It reorders its argument.
+func NewestPositions(written []WrittenPosition) []connectapi.Position {
+	slices.SortStableFunc(written, func(a, b WrittenPosition) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), b.At.Compare(a.At))
+	})
+
+	var positions []connectapi.Position
+	for _, w := range slices.CompactFunc(written, func(a, b WrittenPosition) bool { return a.Partition == b.Partition }) {
+		if w.Offset != "" {
+			positions = append(positions, connectapi.Position{Partition: w.Partition, Offset: w.Offset})
+		}
+	}
+	return positions
 }
 
 // offsetStore holds the offsets of one source connector. It implements source.OffsetStore.
 //
 // Offsets are in the workers' shared topic, unless the connector names another one, or produces to another cluster.
-// Then it has its own topic, in the cluster that it produces to (KIP-618). For partitions that are not in there, the
-// shared topic still counts, so that a connector keeps its place when it gets a topic of its own. If both topics are in
+// Then it has its own topic, in the cluster that it produces to (KIP-618). Of two offsets in these topics, the
+// newer one counts, so that a connector keeps its place when it gets a topic of its own. If both topics are in
 // one cluster, the shared one gets a copy of all offsets, so that the way back is open too.
 type offsetStore struct {
-	shared   source.OffsetStore
+	shared   OffsetTopic
 	own      OffsetTopic // nil: none
 	isRemote bool        // the connector's own topic is in another cluster
 
@@ -59,18 +86,13 @@ func (s *offsetStore) close() {
 }
 
 func (s *offsetStore) Committed(ctx context.Context, connector string) ([]connectapi.Position, error) {
-	shared, err := s.shared.Committed(ctx, connector)
-	if err != nil || s.own == nil {
-		return shared, err
-	}
-	own, err := s.own.Committed(ctx, connector)
-	if err != nil {
-		return nil, err
+	if s.own == nil {
+		return s.shared.Committed(ctx, connector)
 	}
 
-	all := slices.Concat(own, shared) // of two offsets of a partition, the first one stays
-	slices.SortStableFunc(all, func(a, b connectapi.Position) int { return cmp.Compare(a.Partition, b.Partition) })
-	return slices.CompactFunc(all, func(a, b connectapi.Position) bool { return a.Partition == b.Partition }), nil
+	own, ownErr := s.own.Latest(ctx, connector)
+	shared, sharedErr := s.shared.Latest(ctx, connector)
+	return NewestPositions(append(own, shared...)), cmp.Or(ownErr, sharedErr)
 }
 
 func (s *offsetStore) Records(connector string, positions []connectapi.Position) ([]*kgo.Record, error) {

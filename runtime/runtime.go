@@ -54,7 +54,7 @@ type Runtime struct {
 	cfg     Config
 	plugins *plugins.Registry
 	clients *kafka.Clients
-	offsets source.OffsetStore
+	offsets OffsetTopic
 	log     *slog.Logger
 
 	metrics       *metrics
@@ -68,7 +68,7 @@ func New(
 	cfg Config,
 	registry *plugins.Registry,
 	clients *kafka.Clients,
-	offsets source.OffsetStore,
+	offsets OffsetTopic,
 	log *slog.Logger,
 	prom prometheus.Registerer,
 ) *Runtime {

@@ -252,7 +252,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 const consumerGroupKey = "consumer.override.group.id"
 
 func (r *Runtime) consumerGroup(connector string, cfg map[string]string) string {
-	return cmp.Or(cfg[consumerGroupKey], r.cfg.Defaults["consumer.group.id"], "connect-"+connector)
+	return cmp.Or(strings.TrimSpace(cmp.Or(cfg[consumerGroupKey], r.cfg.Defaults["consumer.group.id"])), "connect-"+connector)
 }
 
 // converters are those of one connector.

@@ -25,6 +25,8 @@ func TestMain(m *testing.M) { plugintest.Main(m, nil) }
 
 // memoryOffsets is an offset store in memory. It takes source offsets as committed as soon as their records are made.
 type memoryOffsets struct {
+	OffsetTopic // nil: the other methods are for connectors with a topic of their own
+
 	mu      sync.Mutex
 	offsets map[connectapi.Partition]connectapi.Offset
 }

@@ -117,7 +117,11 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 
 	var sections configSections
 	for _, alias := range kafka.SplitList(cfg["transforms"]) {
-		s := configSection{prefix: "transforms." + alias + ".", keys: named("type", "plugin.version", "predicate", "negate")}
+		s := configSection{prefix: "transforms." + alias + ".", keys: named("type", "plugin.version")}
+		for _, key := range named("predicate", "negate") {
+			key.SelectsData = true
+			s.keys = append(s.keys, key)
+		}
 		if definition, err := transform.Definition(cfg[s.prefix+"type"]); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}

@@ -46,6 +46,7 @@ func TestUnusedKeys(t *testing.T) {
 		{key: "value.converter.use.latest.version", text: "auto.register.schemas=false"},
 		{key: "owner", text: "is not known and has no effect"},
 		{key: "transforms.unwrap.delet.tombstone", text: "is not known"},
+		{key: "transform", text: "did you mean transforms?", isRefused: true},
 		{key: "transforms.mask.type", text: "mask is not in the list transforms"},
 	} {
 		t.Run(c.key, func(t *testing.T) {

@@ -130,12 +130,17 @@ type sourceOffsets struct {
 func (o sourceOffsets) Close() { o.topic.Close() }
 
 func (o sourceOffsets) Committed(ctx context.Context, connector string) ([]connectapi.Position, error) {
-	stored, err := o.topic.Committed(ctx, connector)
+	latest, err := o.Latest(ctx, connector)
+	return runtime.NewestPositions(latest), err
+}
+
+func (o sourceOffsets) Latest(ctx context.Context, connector string) ([]runtime.WrittenPosition, error) {
+	stored, err := o.topic.Latest(ctx, connector)
 	if err != nil {
 		return nil, err
 	}
 
-	var positions []connectapi.Position
+	var positions []runtime.WrittenPosition
 	for _, s := range stored {
 		partition, err := connectapi.CanonicalPartition(s.Partition)
 		if err != nil {
@@ -145,7 +150,7 @@ func (o sourceOffsets) Committed(ctx context.Context, connector string) ([]conne
 		if err != nil {
 			return nil, fmt.Errorf("reading the stored positions of connector %s: %w", connector, err)
 		}
-		positions = append(positions, connectapi.Position{Partition: partition, Offset: offset})
+		positions = append(positions, runtime.WrittenPosition{Partition: partition, Offset: offset, At: s.At})
 	}
 	return positions, nil
 }

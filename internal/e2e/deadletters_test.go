@@ -105,10 +105,12 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 	t.Parallel()
 	s := server(t, "file")
+	now := time.Now()
 	produce(t, s,
-		&kgo.Record{Topic: "t", Key: []byte("deleted"), Value: []byte("bad")},
-		&kgo.Record{Topic: "t", Key: []byte("unchanged"), Value: []byte("bad")},
-		&kgo.Record{Topic: "t", Key: []byte("deleted")})
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("deleted"), Value: []byte("bad")},
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("inserted")},
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("inserted"), Value: []byte("bad")},
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("deleted")})
 
 	for _, hasHeaders := range []string{"true", "false"} {
 		name := "headers-" + hasHeaders
@@ -118,7 +120,28 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 		s.Create(t, name, cfg)
 		awaitAnswer(t, s, "/connectors/"+name+"/status", "skipped 2 record(s)")
 
-		dlq(t, s, "replay --all --dry-run "+name, "0:0 superseded - - 0:1 would be replayed")
-		dlq(t, s, "replay --all --dry-run --force "+name, "0:0 would be replayed")
+		dlq(t, s, "replay --all --dry-run --topic t "+name, "0:0 superseded - - 0:1 would be replayed")
+		dlq(t, s, "replay --all --dry-run --force --topic t "+name, "0:0 would be replayed")
 	}
+}
+
+func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
+	t.Parallel()
+	db, s := testenv.SharedMariaDB(t), server(t, "mysql")
+	db.Exec(t, "CREATE DATABASE replays; CREATE TABLE replays.t (id INT PRIMARY KEY, n TEXT); INSERT INTO replays.t VALUES (0, '0')")
+	s.Create(t, "in", mysqlSource(db, "p", "replays", config{
+		"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "failed",
+		"transforms": "row,cast", "transforms.row.type": "ExtractNewRecordState",
+		"transforms.cast.type": "Cast$Value", "transforms.cast.spec": "n:int32",
+	}))
+	rows := newTap(t, s, "p.replays.t")
+	rows.count(t, time.Minute, 1)
+
+	db.Exec(t, "BEGIN; INSERT INTO replays.t VALUES (1, '1'); UPDATE replays.t SET n = 'last' WHERE id = 1; "+
+		"INSERT INTO replays.t VALUES (2, 'first'); UPDATE replays.t SET n = '2' WHERE id = 2; COMMIT")
+	rows.count(t, time.Minute, 3)
+	awaitAnswer(t, s, "/api/v1/connectors/in/dlq", `"id":"0:1"`)
+	expect(t, s, `PATCH /connectors/in/config {"transforms.cast.spec":"n:string"}`, 200)
+
+	dlq(t, s, "replay in --all", "0:0 replayed p.replays.t - 0:1 superseded")
 }

@@ -126,7 +126,7 @@ func TestSourceKeepsItsPlaceWhenItsOffsetTopicChanges(t *testing.T) {
 	s.Create(t, "in", fileSource(in, "t"))
 	s.Create(t, "out", fileSink(out, "t"))
 
-	for i, topic := range []string{"null", `"own"`, "null"} {
+	for i, topic := range []string{"null", `"own"`, "null", `"own"`} {
 		expect(t, s, `PATCH /connectors/in/config {"offsets.storage.topic":`+topic+"}", 200)
 		// This changes no offset, but the earlier task has ended afterwards.
 		expect(t, s, `PATCH /connectors/in/offsets?stop=true {"offsets":[{"partition":{"filename":"other"},"offset":null}]}`, 200)
@@ -134,7 +134,7 @@ func TestSourceKeepsItsPlaceWhenItsOffsetTopicChanges(t *testing.T) {
 		awaitAnswer(t, s, "/connectors/in/offsets", fmt.Sprintf(`"position":%d`, 2*i+2))
 	}
 
-	awaitContent(t, out, "0 1 2")
+	awaitContent(t, out, "0 1 2 3")
 	newTap(t, s, "own").until(t, time.Minute, "the task's offset", func(records []*kgo.Record) bool {
 		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return strings.Contains(string(r.Value), `"position":4`) })
 	})

@@ -84,3 +84,18 @@ func TestAHangingSinkIsSeen(t *testing.T) {
 type discard struct{}
 
 func (discard) Write(b []byte) (int, error) { return len(b), nil }
+
+func TestSinkSaysThatItWaitsForItsOwnCluster(t *testing.T) {
+	t.Parallel()
+	s, other := server(t, "file"), testenv.NewBroker(t)
+	cfg := fileSink(filepath.Join(s.Dir, "out"), "t")
+	cfg["consumer.override.bootstrap.servers"] = "PLAINTEXT://" + other.Addr
+	cfg["consumer.override.isolation.level"] = "read_committed "
+
+	s.Create(t, "out", cfg)
+	awaitAnswer(t, s, "/connectors/out/status", "a broker of the consumer's cluster")
+
+	other.Start(t)
+	produce(t, &testenv.Penstock{Broker: other.Addr}, value("t", "a"))
+	awaitContent(t, cfg["file"], "a")
+}

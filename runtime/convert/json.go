@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -226,7 +227,7 @@ func (c *jsonConverter) decodePlain(topic string, data []byte) (connectapi.Value
 	if len(bytes.TrimSpace(data)) == 0 {
 		return connectapi.Value{}, nil // as in Kafka Connect; some producers write no key as an empty one
 	}
-	if !json.Valid(data) {
+	if !json.Valid(data) || !utf8.Valid(data) {
 		err := fmt.Errorf("a %s of topic %s is not JSON (JsonConverter): %.60q", cmp.Or(c.kind, Value), topic, data)
 		return connectapi.Value{}, connectapi.DataError(err)
 	}

@@ -117,7 +117,7 @@ func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Tar
 	return outcomes
 }
 
-var errUnknownTopic = errors.New("the dead letter does not say from which topic it came " +
+var errUnknownTopic = errors.New("the dead letter does not say from which of the connector's topics it came " +
 	"(errors.deadletterqueue.context.headers.enable=true would): name the topic")
 
 func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request ReplayRequest, target Target) Outcome {

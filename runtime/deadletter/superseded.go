@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,16 +21,35 @@ import (
 
 type digest = [sha256.Size]byte
 
+// FollowsHeader marks a source's record that has the same timestamp as a row that failed before it. Its value is that of the
+// header SequenceHeader in the row's dead letter, which grows with each failure.
+const (
+	FollowsHeader  = "penstock.follows.failure"
+	SequenceHeader = "sequence" // after HeaderPrefix
+)
+
 // candidate is a dead letter with a key that is to go back to its topic.
 type candidate struct {
-	id     ID
-	origin connectapi.Origin // without an offset, millis tells where in the topic the record belongs
-	millis int64
-	value  digest
+	id       ID
+	origin   connectapi.Origin
+	millis   int64
+	sequence int64 // 0 for that of a sink
+	value    digest
+
+	isFound      bool // the record that failed in a sink was read
+	isSuperseded bool // by the records that were read so far
+}
+
+// valueDigest distinguishes a tombstone from an empty value.
+func valueDigest(record *kgo.Record) digest {
+	if record.Value == nil {
+		return digest{}
+	}
+	return sha256.Sum256(record.Value)
 }
 
 // candidates holds the candidates for one topic by their keys.
-type candidates map[digest][]candidate
+type candidates map[digest][]*candidate
 
 // findSuperseded returns the dead letters of a request whose topics have a later record with the same key.
 func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, target Target) (map[ID]bool, error) {
@@ -39,7 +60,13 @@ func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, targe
 			return
 		}
 
-		c := candidate{letter.ID, letter.Failure.Origin, letter.Timestamp.UnixMilli(), sha256.Sum256(record.Value)}
+		c := &candidate{
+			id:     letter.ID,
+			origin: letter.Failure.Origin,
+			millis: letter.Timestamp.UnixMilli(),
+			value:  valueDigest(record),
+		}
+		c.sequence, _ = strconv.ParseInt(Header(stored, SequenceHeader), 10, 64)
 		if !record.Timestamp.IsZero() {
 			c.millis = record.Timestamp.UnixMilli()
 		}
@@ -58,7 +85,8 @@ func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, targe
 	for topic, byKey := range byTopic {
 		err := byKey.readLaterRecords(ctx, target.Cluster, topic, func(record *kgo.Record) error {
 			for _, c := range byKey[sha256.Sum256(record.Key)] {
-				superseded[c.id] = superseded[c.id] || q.supersedes(record, c)
+				q.compare(c, record)
+				superseded[c.id] = c.isSuperseded
 			}
 			return nil
 		})
@@ -104,21 +132,35 @@ func (byKey candidates) readLaterRecords(
 	return err
 }
 
-// supersedes reports whether a record with the key of a candidate is a later one.
-func (q *Queue) supersedes(record *kgo.Record, c candidate) bool {
-	if sha256.Sum256(record.Value) == c.value {
-		return false // it may be the very record that failed
+// compare updates a candidate with the next record that has its key.
+func (q *Queue) compare(c *candidate, record *kgo.Record) {
+	if valueDigest(record) == c.value { // it may be the very record that failed, and a replay changes nothing
+		c.isFound, c.isSuperseded = c.sequence == 0, false
+		return
+	}
+	if replayed, isReplay := q.replayedFrom(record); isReplay {
+		c.isSuperseded = c.isSuperseded || replayed.compare(c.id) > 0
+		return
 	}
 
+	// A lower offset proves nothing, since the topic may have been created again.
+	hasHigherOffset := c.origin.Offset >= 0 && c.origin.Partition == record.Partition && record.Offset > c.origin.Offset
+	isMarked := c.sequence > 0 && slices.ContainsFunc(record.Headers, func(header kgo.RecordHeader) bool {
+		sequence, _ := strconv.ParseInt(string(header.Value), 10, 64)
+		return header.Key == FollowsHeader && sequence >= c.sequence
+	})
+	if c.isFound || hasHigherOffset || isMarked || record.Timestamp.UnixMilli() > c.millis {
+		c.isSuperseded = true
+	}
+}
+
+// replayedFrom returns the dead letter of this queue that a record was.
+func (q *Queue) replayedFrom(record *kgo.Record) (id ID, isReplay bool) {
 	for _, header := range record.Headers {
 		if text, isOurs := strings.CutPrefix(string(header.Value), q.Topic+":"); isOurs && header.Key == replayedHeader {
-			replayed, _ := ParseID(text)
-			return replayed.compare(c.id) > 0
+			id, err := ParseID(text)
+			return id, err == nil
 		}
 	}
-
-	if c.origin.Offset >= 0 && c.origin.Partition == record.Partition {
-		return record.Offset > c.origin.Offset
-	}
-	return record.Timestamp.UnixMilli() >= c.millis
+	return ID{}, false
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,7 +75,18 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 }
 
 // Bootstrap returns the configured brokers.
-func (c *Clients) Bootstrap() []string { return c.cfg.Bootstrap }
+func (c *Clients) Bootstrap() []string { return withoutProtocols(c.cfg.Bootstrap) }
+
+// withoutProtocols returns addresses as host:port. Java's clients ignore a prefix such as PLAINTEXT://.
+func withoutProtocols(addresses []string) []string {
+	plain := slices.Clone(addresses)
+	for i, address := range addresses {
+		if _, hostPort, hasProtocol := strings.Cut(address, "://"); hasProtocol {
+			plain[i] = hostPort
+		}
+	}
+	return plain
+}
 
 // OfProducers returns clients for the cluster that producers with these overrides write to, with the same credentials.
 func (c *Clients) OfProducers(overrides map[string]string) *Clients {
@@ -249,7 +261,7 @@ func (c *Clients) settingsOf(prefix string, overrides map[string]string) map[str
 	settings := map[string]string{}
 	for key, value := range c.cfg.Props {
 		if rest, ok := strings.CutPrefix(key, prefix); ok {
-			settings[rest] = value
+			settings[rest] = strings.TrimSpace(value)
 		}
 	}
 	maps.Copy(settings, overrides)
@@ -287,7 +299,7 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 	}
 
 	all := []kgo.Opt{
-		kgo.SeedBrokers(bootstrap...),
+		kgo.SeedBrokers(withoutProtocols(bootstrap)...),
 		kgo.ClientID(id),
 		kgo.SoftwareNameAndVersion("penstock", "1"),
 		kgo.Dialer(dialer.DialContext),

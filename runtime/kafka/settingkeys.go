@@ -26,7 +26,7 @@ func Overrides(connector map[string]string, client string) map[string]string {
 	overrides := map[string]string{}
 	for key, value := range connector {
 		if name, ok := strings.CutPrefix(key, client+".override."); ok {
-			overrides[name] = value
+			overrides[name] = strings.TrimSpace(value)
 		}
 	}
 	return overrides

@@ -45,7 +45,7 @@ func Keys() []connectapi.ConfigKey {
 			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Errors",
-			Doc:     "Whether each tolerated failure is logged. Without a dead letter queue it always is.",
+			Doc:     "Whether each tolerated failure is logged. Without a dead letter queue that has context headers it always is.",
 		},
 		{
 			Name:    "errors.log.include.messages",

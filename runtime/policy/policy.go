@@ -34,7 +34,7 @@ type Policy struct {
 	Retry Retry
 
 	skipsFailures bool // errors.tolerance=all
-	logsFailures  bool // errors.log.enable, or there is no dead letter queue in which they can be seen
+	logsFailures  bool // errors.log.enable, or no dead letter says why they failed
 	logsContent   bool // errors.log.include.messages
 	log           *slog.Logger
 
@@ -47,10 +47,11 @@ type Policy struct {
 
 // New returns the policy that a connector's validated configuration describes.
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
+	hasReasons := !Is(cfg[DeadLetterTopicKey], "") && Is(cfg["errors.deadletterqueue.context.headers.enable"], "true")
 	return &Policy{
 		Retry:         retryOf(cfg),
 		skipsFailures: Is(cfg["errors.tolerance"], "all"),
-		logsFailures:  Is(cfg["errors.log.enable"], "true") || Is(cfg[DeadLetterTopicKey], ""),
+		logsFailures:  Is(cfg["errors.log.enable"], "true") || !hasReasons,
 		logsContent:   Is(cfg["errors.log.include.messages"], "true"),
 		log:           log,
 		failures:      m.failures.WithLabelValues(connector, task),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,17 +16,28 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
+func patternOf(cfg map[string]string) string { return strings.TrimSpace(cfg["topics.regex"]) }
+
+// Reads reports whether a sink with this configuration reads a topic. A pattern that is invalid or too slow matches none.
+func Reads(cfg map[string]string, topic string) bool {
+	isMatch := false
+	if pattern, err := javaregexp.Compile(patternOf(cfg)); err == nil && topic != "" {
+		isMatch, _ = pattern.Matches(topic)
+	}
+	return isMatch || slices.Contains(kafka.SplitList(cfg["topics"]), topic)
+}
+
 // ListTopics returns the existing topics that a sink with this configuration reads.
 func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string) ([]string, error) {
 	existing, err := admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}
-	if cfg["topics.regex"] == "" {
+	if patternOf(cfg) == "" {
 		return slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return !existing.Has(topic) }), nil
 	}
 
-	pattern, err := javaregexp.Compile(cfg["topics.regex"])
+	pattern, err := javaregexp.Compile(patternOf(cfg))
 	if err != nil {
 		return nil, fmt.Errorf("topics.regex: %w", err)
 	}
@@ -49,7 +61,7 @@ var differsInGo = regexp.MustCompile(`\[[^\]]*\[|&&|\(\?[^:]|\\[0-9]`)
 // subscription returns the options by which the client finds the task's topics. There are none for a pattern that Go
 // does not read as Java does, such as one with a lookahead. Then discoverTopics finds the topics.
 func (t *Task) subscription() []kgo.Opt {
-	pattern := t.cfg.TaskConfig["topics.regex"]
+	pattern := patternOf(t.cfg.TaskConfig)
 	if pattern == "" {
 		return []kgo.Opt{kgo.ConsumeTopics(kafka.SplitList(t.cfg.TaskConfig["topics"])...)}
 	}
@@ -115,6 +127,6 @@ func (t *Task) reportMissingTopics(ctx context.Context) {
 	if len(missing) > 0 {
 		t.cfg.Log.Warn("some of the connector's topics do not exist; they are read when they do", "topics", missing)
 	} else if len(existing) == 0 {
-		t.cfg.Log.Warn("no topic matches topics.regex so far", "topics.regex", cfg["topics.regex"])
+		t.cfg.Log.Warn("no topic matches topics.regex so far", "topics.regex", patternOf(cfg))
 	}
 }

@@ -186,6 +186,7 @@ func (t *Task) Run(ctx context.Context) error {
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
 	goroutines.Go(func() { t.reportMissingTopics(reading) })
+	goroutines.Go(func() { t.watchCluster(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
 	goroutines.Go(func() {
 		<-reading.Done()

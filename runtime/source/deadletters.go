@@ -55,6 +55,10 @@ func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, cause 
 		return nil, err
 	}
 
+	if origin.Topic == t.cfg.DeadLetterTopic {
+		return nil, fmt.Errorf("a record failed (%w), and %s is its own topic: name another one", failed.err, policy.DeadLetterTopicKey)
+	}
+
 	letter := t.newDeadLetter(work, row, deadletter.Failure{
 		Origin:    origin,
 		Connector: t.cfg.Connector,
@@ -69,6 +73,23 @@ func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, cause 
 	return letter, nil
 }
 
+// failedRow is what a task remembers of its last dead letter.
+type failedRow struct {
+	millis   int64
+	sequence []byte // nil: no row has failed
+}
+
+// markOrder lets a replay tell that a record came after the task's dead letters so far, and before all later ones. That goes
+// by timestamps, and by a header where they are equal.
+func (t *Task) markOrder(record *kgo.Record) {
+	if record.Timestamp.IsZero() {
+		record.Timestamp = time.Now() // the producer may do this later
+	}
+	if last := t.lastFailure; last.sequence != nil && record.Key != nil && record.Timestamp.UnixMilli() == last.millis {
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: deadletter.FollowsHeader, Value: last.sequence})
+	}
+}
+
 // loggedValue is a key or a value that is only turned into text if it is logged.
 type loggedValue connectapi.Value
 
@@ -79,7 +100,13 @@ func (v loggedValue) LogValue() slog.Value {
 }
 
 func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failure deadletter.Failure) *kgo.Record {
-	letter := &kgo.Record{Topic: t.cfg.DeadLetterTopic, Partition: kafka.ByKey}
+	now := time.Now()
+	t.lastFailure = failedRow{millis: row.Millis, sequence: strconv.AppendInt(nil, now.UnixNano(), 10)}
+	if row.Millis == connectapi.NoTime {
+		t.lastFailure.millis = now.UnixMilli()
+	}
+
+	letter := &kgo.Record{Topic: t.cfg.DeadLetterTopic, Partition: kafka.ByKey, Timestamp: now}
 	format := jsonFormat
 	encode := func(value connectapi.Value) []byte {
 		encoded, err := t.letterConverter.Encode(ctx, letter, value)
@@ -97,6 +124,7 @@ func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failur
 	letter.Headers = append(letter.Headers, failure.Headers()...)
 	letter.Headers = append(letter.Headers,
 		kgo.RecordHeader{Key: deadletter.HeaderPrefix + timestampHeader, Value: strconv.AppendInt(nil, row.Millis, 10)},
+		kgo.RecordHeader{Key: deadletter.HeaderPrefix + deadletter.SequenceHeader, Value: t.lastFailure.sequence},
 		kgo.RecordHeader{Key: deadletter.HeaderPrefix + formatHeader, Value: []byte(format)})
 	return letter
 }

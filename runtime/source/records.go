@@ -29,6 +29,9 @@ func (t *Task) prepareRecord(
 	if convert.IsRegistryUnavailable(err) {
 		ok, err = t.convertWhenAvailable(work, row, record, memory, err)
 	}
+	if ok && t.cfg.DeadLetterTopic != "" {
+		t.markOrder(record)
+	}
 	if ok {
 		err = t.ensureTopicAndCheck(work, record, clock())
 	}

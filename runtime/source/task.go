@@ -94,6 +94,7 @@ type Task struct {
 	unflushedBytes  int                          // see keepBatchBelow
 	record          transform.Record             // the one that is being converted; transforms take a pointer, so it is reused
 	letterConverter convert.Converter            // of dead letters
+	lastFailure     failedRow
 }
 
 // Open fences earlier instances of the task, reads the committed source offsets, and opens the task in its plugin.

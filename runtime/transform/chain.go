@@ -11,6 +11,12 @@ import (
 // Record is a record on its way between a connector and a topic.
 type Record = smt.Record
 
+// Each router can multiply the length of a topic, by as much as its settings are long.
+const (
+	maxTopicBytes   = 1 << 10
+	maxSettingBytes = 64 << 10
+)
+
 // Chain applies the transforms of a connector in their order. It is used by one goroutine.
 type Chain struct {
 	steps []step
@@ -50,6 +56,9 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 		}
 
 		keep, err := s.transform.Apply(r)
+		if len(r.Topic) > maxTopicBytes {
+			err = fmt.Errorf("the new topic has %d bytes, and the limit is %d", len(r.Topic), maxTopicBytes)
+		}
 		if err != nil {
 			return false, connectapi.DataError(fmt.Errorf("transform %s: %w", s.alias, err))
 		}

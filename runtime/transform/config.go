@@ -96,7 +96,15 @@ func configure[T any](r *configReader, c catalog[T], alias string) (instance T) 
 		return instance
 	}
 
-	instance, err := class.New(r.keysUnder(prefix))
+	keys := r.keysUnder(prefix)
+	for key, value := range keys {
+		if len(value) > maxSettingBytes {
+			r.addProblem(prefix+key, fmt.Errorf("configuration %s%s is longer than %d bytes", prefix, key, maxSettingBytes))
+			return instance
+		}
+	}
+
+	instance, err := class.New(keys)
 	findings, otherErr := connectapi.FindingsOf(err)
 	for _, finding := range findings {
 		for _, text := range finding.Errors {

@@ -208,3 +208,12 @@ func TestCommonChainsDoNotAllocate(t *testing.T) {
 		t.Errorf("got %v allocations for each record", allocations)
 	}
 }
+
+func TestSmallConfigurationsCannotGrowWithoutLimit(t *testing.T) {
+	router := "TimestampRouter; topic.format=" + strings.Repeat("${topic}", 40)
+	expect(t, strings.Repeat(router+" >> ", 5)+router, "sink:order", "the limit is 1024")
+
+	const filter = "io.debezium.transforms.Filter; condition=[[1]]"
+	expect(t, filter+strings.Repeat(".map(a,{a:a})", 28)+".size()>0", "order", "the limit is 3 loops")
+	expect(t, filter+strings.Repeat(".map(a,["+strings.Repeat("a,", 999)+"a])", 2)+".all(a,a==a)", "order", "computed elements")
+}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -40,6 +41,7 @@ type storedOffset struct {
 	SourceOffset
 	key          []byte // of the record; later records of the partition must have the same
 	recordOffset int64
+	writtenAt    time.Time
 }
 
 // OpenOffsets opens the offset topic and reads it to its end.
@@ -67,6 +69,25 @@ func (o *Offsets) Problem() error { return o.table.Problem() }
 // has left open. So a task that has fenced its predecessor sees everything that the predecessor committed, and need
 // not wait until that transaction times out.
 func (o *Offsets) Committed(ctx context.Context, connector string) ([]SourceOffset, error) {
+	latest, err := o.Latest(ctx, connector)
+
+	committed := make([]SourceOffset, 0, len(latest))
+	for _, written := range latest {
+		if written.Offset != nil {
+			committed = append(committed, written.SourceOffset)
+		}
+	}
+	return committed, err
+}
+
+// WrittenOffset is an offset, or its deletion, with the time at which it was written.
+type WrittenOffset struct {
+	SourceOffset
+	At time.Time
+}
+
+// Latest is like Committed, but includes the partitions whose offsets were deleted.
+func (o *Offsets) Latest(ctx context.Context, connector string) ([]WrittenOffset, error) {
 	if err := o.table.ReadToEnd(ctx); err != nil {
 		return nil, err
 	}
@@ -90,11 +111,9 @@ func (o *Offsets) Committed(ctx context.Context, connector string) ([]SourceOffs
 		}
 	}
 
-	out := make([]SourceOffset, 0, len(offsets))
+	out := make([]WrittenOffset, 0, len(offsets))
 	for _, partition := range slices.Sorted(maps.Keys(offsets)) {
-		if offsets[partition].Offset != nil {
-			out = append(out, offsets[partition].SourceOffset)
-		}
+		out = append(out, WrittenOffset{offsets[partition].SourceOffset, offsets[partition].writtenAt})
 	}
 	return out, nil
 }
@@ -178,6 +197,7 @@ func decodeOffset(r *kgo.Record) (connector, partition string, stored storedOffs
 		SourceOffset: SourceOffset{Partition: bytes.Clone(key[1]), Offset: bytes.Clone(r.Value)},
 		key:          bytes.Clone(r.Key),
 		recordOffset: r.Offset,
+		writtenAt:    r.Timestamp,
 	}
 	return connector, partition, stored, nil
 }

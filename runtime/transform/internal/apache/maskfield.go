@@ -3,6 +3,7 @@ package apache
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -17,6 +18,8 @@ type maskFieldConfig struct {
 }
 
 type maskField struct {
+	smt.Logger
+
 	part   smt.Part
 	cfg    maskFieldConfig
 	editor *smt.Editor
@@ -40,6 +43,10 @@ func (t *maskField) Apply(r *smt.Record) (keep bool, err error) {
 }
 
 func (t *maskField) PlanStruct(p *smt.Planner) error {
+	if !slices.ContainsFunc(p.Fields(), func(f connectapi.Field) bool { return slices.Contains(t.cfg.Fields, f.Name) }) {
+		t.Log(slog.LevelWarn, "nothing is masked in some records: they have none of the fields at their top", "fields", t.cfg.Fields)
+	}
+
 	for _, f := range p.Fields() {
 		if !slices.Contains(t.cfg.Fields, f.Name) {
 			p.Copy(f)

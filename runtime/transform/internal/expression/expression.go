@@ -1,6 +1,7 @@
 package expression
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -110,7 +111,7 @@ func compile(language Language, text string, result *cel.Type) (*program, error)
 	if issues.Err() != nil {
 		return nil, firstIssue(issues)
 	}
-	if err := checkCalls(parsed); err != nil {
+	if err := cmp.Or(checkCalls(parsed), checkGrowth(parsed)); err != nil {
 		return nil, err
 	}
 	replaceNulls(parsed)

@@ -2,6 +2,7 @@ package expression
 
 import (
 	"fmt"
+	"slices"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
@@ -15,6 +16,9 @@ const (
 	maxLength      = 20_000  // of an expression, in characters
 	maxCost        = 200_000 // of one evaluation: about one for each operation, or for ten characters that it handles
 	maxReplacement = 32      // bytes
+
+	maxLoops            = 3
+	maxComputedElements = 16 // of all lists and maps of an expression with loops
 )
 
 // costEstimator charges for + by the size of its result. CEL only does that if it knows the types beforehand, which it
@@ -48,4 +52,27 @@ func checkCalls(parsed *cel.Ast) (err error) {
 		}
 	}))
 	return err
+}
+
+// checkGrowth refuses expressions that could put a value into lists again and again. That costs little, but checking the
+// type of the result, or comparing it, takes exponential time.
+func checkGrowth(parsed *cel.Ast) error {
+	loops, computed := 0, 0
+	ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
+		if e.Kind() == ast.ComprehensionKind {
+			loops++
+		}
+
+		elements := slices.Clone(e.AsList().Elements())
+		for _, entry := range e.AsMap().Entries() {
+			elements = append(elements, entry.AsMapEntry().Key(), entry.AsMapEntry().Value())
+		}
+		computed += len(slices.DeleteFunc(elements, func(e ast.Expr) bool { return e.Kind() == ast.LiteralKind }))
+	}))
+
+	if loops > maxLoops || loops > 0 && computed > maxComputedElements {
+		return fmt.Errorf("the limit is %d loops, such as all, exists and map, with %d computed elements of lists and maps",
+			maxLoops, maxComputedElements)
+	}
+	return nil
 }
