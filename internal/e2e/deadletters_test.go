@@ -128,7 +128,8 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 	t.Parallel()
 	db, s := testenv.SharedMariaDB(t), server(t, "mysql")
-	db.Exec(t, "CREATE DATABASE replays; CREATE TABLE replays.t (id INT PRIMARY KEY, n TEXT); INSERT INTO replays.t VALUES (0, '0')")
+	db.Exec(t, "CREATE OR REPLACE DATABASE replays; CREATE TABLE replays.t (id INT PRIMARY KEY, n TEXT); "+
+		"INSERT INTO replays.t VALUES (0, '0')")
 	s.Create(t, "in", mysqlSource(db, "p", "replays", config{
 		"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "failed",
 		"transforms": "row,cast", "transforms.row.type": "ExtractNewRecordState",
