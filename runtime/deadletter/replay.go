@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// replayedHeader says which dead letter a record was, as topic:partition:offset.
+// replayedHeader names the dead letter that a record was, as topic:partition:offset.
 const replayedHeader = "penstock.replayed.from"
 
 // noteTimeout is the time for noting replayed letters. That is also done if the caller has gone away.

@@ -24,7 +24,7 @@ const (
 	offsetField    = "kafka_offset"
 )
 
-// noOffset stands for a consumer offset that does not exist, or is to be deleted.
+// noOffset is a consumer offset that does not exist, or is to be deleted.
 const noOffset int64 = -1
 
 // Group is the consumer group of a sink connector.

@@ -65,7 +65,7 @@ func sourceEffect(change Change) string {
 	return "reading goes on at the new offset"
 }
 
-// Announce tells the connector of changes, which it may refuse. Unless this is a dry run, it also changes offsets that it
+// Announce sends changes to the connector, which may refuse them. Unless this is a dry run, it also changes offsets that it
 // keeps in the other system. isConfirmed is false if the connector does not say whether it keeps any.
 func (s *Source) Announce(ctx context.Context, changes []Change, isDryRun bool) (isConfirmed bool, err error) {
 	isConfirmed, err = s.Process.AlterOffsets(ctx, s.Class, s.Config, Positions(changes), isDryRun)

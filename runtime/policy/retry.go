@@ -16,7 +16,7 @@ const (
 	minRetryDelay        = 10 * time.Millisecond // without any pause, a task that fails would keep a core busy
 )
 
-// Retry says how a task tries again after errors that may go away.
+// Retry configures how a task tries again after errors that may go away.
 type Retry struct {
 	Timeout  time.Duration // from the first failure until the task fails; negative: no limit
 	MaxDelay time.Duration // between two attempts

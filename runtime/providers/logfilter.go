@@ -43,7 +43,7 @@ type LogFilter struct {
 	secrets []resolvedText // the oldest first
 }
 
-// Add tells the filter the secrets of a configuration: its passwords, and the values of its references.
+// Add registers the secrets of a configuration: its passwords, and the values of its references.
 func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 	added := config.secrets(keys)
 	if len(added) == 0 {

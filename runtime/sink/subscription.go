@@ -112,7 +112,7 @@ func (t *Task) subscribeToMatches(ctx context.Context) {
 	t.client.AddConsumeTopics(topics...)
 }
 
-// reportMissingTopics says so if topics still don't exist some time after the start. Their names may be misspelled.
+// reportMissingTopics warns if topics still don't exist some time after the start. Their names may be misspelled.
 func (t *Task) reportMissingTopics(ctx context.Context) {
 	if !wait.Sleep(ctx, eagerDiscoveryTime) {
 		return

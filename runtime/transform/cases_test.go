@@ -231,7 +231,7 @@ func TestResultsAreThoseOfJava(t *testing.T) {
 	golden.Compare(t, "differences.golden", differences)
 }
 
-// FuzzDamagedValues gives the chains of all cases other bytes with the same schemas.
+// FuzzDamagedValues runs the chains of all cases on other bytes with the same schemas.
 func FuzzDamagedValues(f *testing.F) {
 	cases := slices.Concat(readCases(f, "kafka"), readCases(f, "debezium"))
 	for i := 0; i < len(cases); i += 5 {

@@ -72,7 +72,7 @@ func (c catalog[T]) find(name string) (smt.Class[T], bool) {
 	return smt.Class[T]{}, false
 }
 
-// explainUnknown says that there is no class with a name, and what to use instead.
+// explainUnknown returns the message for an unknown class, with what to use instead.
 func (c catalog[T]) explainUnknown(name string) string {
 	unknown := "not a known " + c.kind
 	if _, ok := c.find(name + "$Value"); ok {

@@ -28,7 +28,7 @@ type assignment struct {
 	field  *connectapi.Schema
 }
 
-// emptyStruct stands for a struct in a path that is not there yet.
+// emptyStruct is used for a struct in a path that is not there yet.
 var emptyStruct = connectapi.NewValue(connectapi.NewStruct("").Optional().MustBuild(), []byte{})
 
 func newHeaderToValue(cfg headerToValueConfig) (smt.Transform, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
-// variables gives an expression the parts of a record, under the names that they have in Debezium's scripts.
+// variables holds the parts of a record for an expression, under the names that they have in Debezium's scripts.
 type variables struct {
 	language Language
 	record   *smt.Record
