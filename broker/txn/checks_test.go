@@ -15,7 +15,7 @@ import (
 func TestTimedOutTransactionIsAborted(t *testing.T) {
 	b := mustStart(t, newTestDisk(), Config{CheckInterval: time.Millisecond}, 1)
 	defer b.mustClose(t)
-	late := b.mustInitProducer(t, newcomer("t"), 20)
+	late := b.mustInitProducer(t, newcomer("t"), 60_000)
 	run(t,
 		func() error { return b.addPartitions(late, 1) },
 		func() error { return b.addGroup(late, "g") },
@@ -23,9 +23,12 @@ func TestTimedOutTransactionIsAborted(t *testing.T) {
 		func() error { return b.commitOffset(late, "g", 1, 5) },
 	)
 
+	open := b.txns.lockTransaction("t")
+	open.startedAt = open.startedAt.Add(-time.Minute)
+	open.mu.Unlock()
 	testenv.Eventually(t, 30*time.Second, "the transaction is aborted", func() bool {
 		r, _ := b.txns.Lookup("t")
-		return r.State == CompleteAbort
+		return r.State == CompleteAbort && b.metric(t, "transactions_timed_out_total") > 0
 	})
 
 	b.checkNoOpenTransaction(t, 1)

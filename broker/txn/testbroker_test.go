@@ -2,13 +2,16 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/goleak"
 
 	"github.com/penstockio/penstock/broker/batch"
@@ -19,6 +22,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -122,9 +126,14 @@ func (b *testBroker) initProducer(p Producer, timeoutMs int32) (Producer, error)
 	return b.txns.InitProducerID(context.Background(), p, timeoutMs)
 }
 
-func (b *testBroker) mustInitProducer(t testing.TB, p Producer, timeoutMs int32) Producer {
+// mustInitProducer asks again while the coordinator is aborting a transaction that has timed out, as clients do.
+func (b *testBroker) mustInitProducer(t testing.TB, p Producer, timeoutMs int32) (holder Producer) {
 	t.Helper()
-	holder, err := b.initProducer(p, timeoutMs)
+	var err error
+	testenv.Eventually(t, time.Minute, "no other change is under way", func() bool {
+		holder, err = b.initProducer(p, timeoutMs)
+		return !errors.Is(err, kerr.ConcurrentTransactions)
+	})
 	if err != nil {
 		t.Fatalf("becoming the holder of %q: %v", p.TransactionalID, err)
 	}
