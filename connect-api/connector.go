@@ -165,9 +165,13 @@ type TaskContext interface {
 	Report(waitingFor string, metrics map[string]float64)
 
 	// ReportActivity shows users what the task is doing, in its status. The text stays until the next call. It may be
-	// called often: the status follows within some seconds, and shows at most 4 KB.
+	// called often: the status follows within some seconds, and shows at most 4 KB. See also [WarningPrefix].
 	ReportActivity(text string)
 }
+
+// WarningPrefix begins an activity that an operator must see although the task goes on, such as a loss of data in the other
+// system. The rest of the text becomes the warning in the task's status, and should say what to do.
+const WarningPrefix = "warning: "
 
 // SourceContext is what the worker offers to a source task.
 type SourceContext interface {

@@ -747,6 +747,7 @@ components:
         waiting_for: {type: string}
         waiting_since: {type: string}
         activity: {type: string}
+        warning: {type: string}
 
     Topics:
       type: object

@@ -37,13 +37,19 @@ type observable interface {
 	Progress() uint64      // grows when records get through
 }
 
+// activity is what a task is doing, and what went wrong without making it fail.
+type activity struct {
+	text    string
+	warning string
+}
+
 // observer shows how a running task gets on, in its status, in metrics and in the log: what it is doing, what it
 // waits for, and when its last record got through.
 type observer struct {
 	task            observable
 	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
 	onWait          func(waiting.Reason) // called when what the task waits for changes
-	onActivity      func(string)         // called when what the task is doing changes
+	onActivity      func(activity)       // called when what the task is doing changes
 	errorPolicy     *policy.Policy       // may be nil
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
@@ -54,7 +60,7 @@ type observer struct {
 	progress           uint64
 	reportedWait       waiting.Reason
 	reportedAt         time.Time
-	reportedActivity   string
+	reportedActivity   activity
 	activityReportedAt time.Time
 }
 
@@ -95,12 +101,7 @@ func (o *observer) update(now time.Time) {
 	}
 
 	o.reportWait(o.currentWait(report.WaitingFor, now), now)
-
-	activity := report.Activity
-	if o.errorPolicy != nil && o.errorPolicy.Skipped() != "" {
-		activity = strings.TrimSuffix(o.errorPolicy.Skipped()+"; "+activity, "; ")
-	}
-	o.reportActivity(activity, now)
+	o.reportActivity(report.Activity, now)
 }
 
 func (o *observer) showPluginMetrics(values map[string]float64) {
@@ -183,13 +184,26 @@ func (o *observer) reportActivity(text string, now time.Time) {
 		return
 	}
 
+	var warnings []string
+	if warning, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
+		text, warnings = "", []string{warning}
+	}
+	if o.errorPolicy != nil && o.errorPolicy.Skipped() != "" {
+		warnings = append(warnings, o.errorPolicy.Skipped())
+	}
+
+	current := activity{text: o.forStatus(text), warning: o.forStatus(strings.Join(warnings, "; "))}
+	if current != o.reportedActivity {
+		o.reportedActivity, o.activityReportedAt = current, now
+		o.onActivity(current)
+	}
+}
+
+// forStatus returns a text without secrets, and cut to the size that a status takes.
+func (o *observer) forStatus(text string) string {
 	text = o.hideSecrets(text)
 	if len(text) > maxActivityBytes {
 		text = strings.ToValidUTF8(text[:maxActivityBytes-len("…")], "") + "…"
 	}
-
-	if text != o.reportedActivity {
-		o.reportedActivity, o.activityReportedAt = text, now
-		o.onActivity(text)
-	}
+	return text
 }

@@ -93,7 +93,7 @@ func TestReasonsOfWaitsShowNoSecret(t *testing.T) {
 // observeActivities returns what an observer reports of a task that has one of the activities in each second.
 func observeActivities(activities ...string) (reported []string) {
 	o := &observer{
-		onActivity:  func(text string) { reported = append(reported, text) },
+		onActivity:  func(a activity) { reported = append(reported, a.text) },
 		hideSecrets: strings.NewReplacer("5ecret", "${env:X}").Replace,
 	}
 
@@ -116,5 +116,16 @@ func TestLongActivityIsCutAndShowsNoSecret(t *testing.T) {
 
 	if len(text) > maxActivityBytes || strings.Contains(text, "5") {
 		t.Errorf("reported %d bytes: %s", len(text), text)
+	}
+}
+
+func TestWarningOfAPluginIsReportedApartFromItsActivity(t *testing.T) {
+	var got activity
+	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: strings.NewReplacer("5ecret", "x").Replace}
+
+	o.reportActivity("warning: index 5ecret was deleted", time.Now())
+
+	if got != (activity{warning: "index x was deleted"}) {
+		t.Errorf("reported %+v", got)
 	}
 }

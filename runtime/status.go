@@ -25,6 +25,7 @@ type Status struct {
 	State     State
 	Version   string // of the plugin; empty until that has started
 	Activity  string // what a running task is doing
+	Warning   string // what went wrong in a task without making it fail
 
 	// Of a failed unit:
 	Trace       string // the reason, and whether the unit is started again
@@ -53,8 +54,8 @@ func (s *statusReporter) setState(unit int, state State) {
 }
 
 // setRunning reports that a task runs, what it is doing, and what it waits for.
-func (s *statusReporter) setRunning(task int, activity string, waits waiting.Reason) {
-	status := Status{Task: task, State: Running, Activity: activity}
+func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) {
+	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning}
 	if waits.For != "" {
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
 	}

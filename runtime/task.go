@@ -27,7 +27,7 @@ type task struct {
 	phase    taskPhase
 	openedAt time.Time      // when the plugin opened it; zero: never
 	waits    waiting.Reason // what it waits for
-	activity string         // what it is doing
+	activity activity       // what it is doing
 }
 
 func (t *task) handle(event taskEvent) { t.phase = t.phase.next(event) }
@@ -174,7 +174,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		declaredMetrics: t.class.Metrics,
 		errorPolicy:     builder.errorPolicy,
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
-		onActivity:      func(text string) { r.schedule(func() { r.handleTaskActivity(t, text) }) },
+		onActivity:      func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
 		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
@@ -208,7 +208,7 @@ func (r *Runner) pauseOrResume(t *task, desired DesiredState) {
 	if desired.Target == TargetPaused {
 		t.handle(eventPause)
 		t.pause.Pause()
-		r.statuses.setState(t.id, Paused)
+		r.statuses.report(Status{Task: t.id, State: Paused, Warning: t.activity.warning})
 	} else {
 		t.handle(eventResume)
 		t.pause.Resume()
@@ -223,8 +223,8 @@ func (r *Runner) handleTaskWait(t *task, reason waiting.Reason) {
 }
 
 // handleTaskActivity is called when what a task is doing has changed.
-func (r *Runner) handleTaskActivity(t *task, activity string) {
-	t.activity = activity
+func (r *Runner) handleTaskActivity(t *task, a activity) {
+	t.activity = a
 	r.updateRunningStatus(t)
 }
 

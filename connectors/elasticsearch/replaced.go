@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Elasticsearch creates a missing index for the first document that names it, and its answer does not say so. A task
@@ -106,5 +108,5 @@ func (x *indices) warnOfLoss(index string, current identity) {
 		index, what)
 
 	x.t.log.Warn(text, "index", index)
-	x.t.host.ReportActivity("warning: " + text)
+	x.t.host.ReportActivity(connectapi.WarningPrefix + text)
 }

@@ -49,6 +49,8 @@ func TestDeadLettersOfASinkAreWrittenOnceAndReplayedOnce(t *testing.T) {
 
 	expect(t, s, `PATCH /connectors/out/config {"value.converter":"StringConverter"}`, 200)
 	expect(t, s, `PATCH /connectors/out/offsets?stop=true {"to":"latest"}`, 200) // the earlier task has ended after this
+	sh := newShell(t, s.REST, s.Broker)
+	sh.expect(0, "doctor", "connector out warn topic failed has dead letters that were not replayed")
 	dlq(t, s, "replay out --all --dry-run", "0:1 would be replayed t")
 	dlq(t, s, "replay out 0:0 --topic _schemas", "internal topic")
 	dlq(t, s, "replay out 0:1 0:7", "1 of 2 dead letters failed")
@@ -100,6 +102,11 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 		return strings.Contains(s.Log(), "topic=t partition=0 offset=0")
 	})
 	dlq(t, s, "list out", "has no dead letter queue")
+
+	sh := newShell(t, s.REST, s.Broker)
+	sh.await("connector list", "warning: task 0: skipped 1 record(s)")
+	sh.expect(0, "connector status", "Warning for out: task 0: skipped", "penstock connector logs out")
+	sh.expect(0, "doctor", "connector out warn task 0: skipped")
 }
 
 func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {

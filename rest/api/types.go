@@ -86,6 +86,9 @@ type TaskState struct {
 
 	// Not in Kafka Connect: what a running task is doing, in the words of its connector.
 	Activity string `json:"activity,omitempty"`
+
+	// Not in Kafka Connect: what went wrong since the task's start without making it fail, and what to do.
+	Warning string `json:"warning,omitempty"`
 }
 
 // StateInfo is the answer to GET /connectors/{name}/status. The tasks are sorted by their numbers.

@@ -33,9 +33,10 @@ type Policy struct {
 	// Retry holds for transient errors of the connector, and for the wait for a schema registry.
 	Retry Retry
 
-	skipsFailures bool // errors.tolerance=all
-	logsFailures  bool // errors.log.enable, or no dead letter says why they failed
-	logsContent   bool // errors.log.include.messages
+	skipsFailures bool   // errors.tolerance=all
+	logsFailures  bool   // errors.log.enable, or no dead letter says why they failed
+	logsContent   bool   // errors.log.include.messages
+	advice        string // where to find the skipped records
 	log           *slog.Logger
 
 	failures prometheus.Counter
@@ -48,11 +49,17 @@ type Policy struct {
 // New returns the policy that a connector's validated configuration describes.
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
 	hasReasons := !Is(cfg[DeadLetterTopicKey], "") && Is(cfg["errors.deadletterqueue.context.headers.enable"], "true")
+	advice := "To see which: penstock connector logs " + connector
+	if !Is(cfg[DeadLetterTopicKey], "") {
+		advice = "See penstock dlq list " + connector + ", mend the cause, and replay them"
+	}
+
 	return &Policy{
 		Retry:         retryOf(cfg),
 		skipsFailures: Is(cfg["errors.tolerance"], "all"),
 		logsFailures:  Is(cfg["errors.log.enable"], "true") || !hasReasons,
 		logsContent:   Is(cfg["errors.log.include.messages"], "true"),
+		advice:        advice,
 		log:           log,
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
@@ -108,7 +115,7 @@ func (p *Policy) Skipped() string {
 	if reason == nil {
 		return ""
 	}
-	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s", p.skippedCount.Load(), *reason)
+	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s. %s", p.skippedCount.Load(), *reason, p.advice)
 }
 
 // IsRecordAtFault reports whether an error from a transform or a converter can be the fault of the record. It is not if a

@@ -95,6 +95,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
+			Warning:         task.Warning,
 		})
 	}
 	return info, nil

@@ -116,6 +116,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		WaitingFor:      shorten(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
 		Activity:        s.Activity,
+		Warning:         s.Warning,
 		Version:         s.Version,
 	}
 	if s.Trace != "" {

@@ -46,6 +46,9 @@ type Status struct {
 	// For a running task: what it is doing.
 	Activity string `json:"activity,omitempty"`
 
+	// For a task: what went wrong without making it fail.
+	Warning string `json:"warning,omitempty"`
+
 	Version string `json:"version,omitempty"` // of the plugin
 }
 

@@ -59,6 +59,7 @@ type listedConnector struct {
 	Tasks        int       `json:"tasks"`
 	RunningTasks int       `json:"running_tasks"`
 	Problem      string    `json:"problem,omitempty"`
+	Warnings     []string  `json:"warnings,omitempty"` // of its tasks
 }
 
 func (s *session) listConnectors(ctx context.Context, _ []string) error {
@@ -84,11 +85,17 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 			Tasks:        len(status.Tasks),
 			RunningTasks: countTasks(status, api.Running),
 			Problem:      problemOf(status),
+			Warnings:     taskWarnings(status),
 		}
 		connectors = append(connectors, c)
 
+		problem := c.Problem
+		if len(c.Warnings) > 0 {
+			problem = cmp.Or(problem, "warning: "+c.Warnings[0])
+			t.footer = "\nTo see the warnings in full, with what to do: penstock connector status\n"
+		}
 		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]
-		t.add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), summary(c.Problem))
+		t.add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), summary(problem))
 	}
 	return s.print(connectors, t)
 }

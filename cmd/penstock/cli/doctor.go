@@ -205,13 +205,18 @@ func (d *doctor) checkConnectors(ctx context.Context) {
 		subject, status := "connector "+name, *d.connectors[name].Status
 		stored := definition{Name: name, Config: d.connectors[name].Info.Config}
 
-		switch problem := d.findSecrets(ctx, stored).hideInText(problemOf(status)); {
+		secrets := d.findSecrets(ctx, stored)
+		warnings := append(taskWarnings(status), d.deadLetterWarnings(ctx, stored)...)
+		switch problem := secrets.hideInText(problemOf(status)); {
 		case hasFailed(status):
 			d.report(subject, severityFail, "%s; see penstock connector status %s", problem, name)
 		case problem != "":
 			d.report(subject, severityWarn, "%s", problem)
-		default:
+		case len(warnings) == 0:
 			d.report(subject, severityOK, "%s", status.Connector.State)
+		}
+		for _, warning := range warnings {
+			d.report(subject, severityWarn, "%s", secrets.hideInText(warning))
 		}
 
 		findings, err := d.validate(ctx, stored)
@@ -222,6 +227,30 @@ func (d *doctor) checkConnectors(ctx context.Context) {
 			d.report(subject, f.Severity, "%s", f.Message)
 		}
 	}
+}
+
+// deadLetterWarnings looks for dead letters that were not replayed. A task forgets its warning when it restarts, but they stay.
+func (d *doctor) deadLetterWarnings(ctx context.Context, c definition) []string {
+	if d.server.Penstock == "" || strings.TrimSpace(c.Config["errors.deadletterqueue.topic.name"]) == "" {
+		return nil
+	}
+
+	const maxPages = 10
+	cursor := ""
+	for range maxPages {
+		page, err := d.worker.DeadLetters(ctx, c.Name, cursor, api.MaxDeadLetters)
+		if err != nil {
+			return []string{fmt.Sprintf("its dead letters were not checked: %v", err)}
+		}
+		if i := slices.IndexFunc(page.Items, func(letter api.DeadLetter) bool { return !letter.Replayed }); i >= 0 {
+			return []string{fmt.Sprintf("topic %s has dead letters that were not replayed: see penstock dlq list %s --from %s",
+				page.Topic, c.Name, page.Items[i].ID)}
+		}
+		if cursor = page.Next; cursor == "" {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("not all dead letters were checked: see penstock dlq list %s --from %s", c.Name, cursor)}
 }
 
 // checkWorkerAddresses connects to the advertised addresses of the workers that run something.

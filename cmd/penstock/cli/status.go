@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -138,11 +139,21 @@ func statusTable(statuses []api.StateInfo) *table {
 			t.add(status.Name, task.ID, task.State, task.WorkerID, details)
 			addTrace("Task "+strconv.Itoa(task.ID)+" of "+status.Name, task.Trace)
 		}
-		for _, warning := range status.Warnings {
+		for _, warning := range slices.Concat(taskWarnings(status), status.Warnings) {
 			t.footer += fmt.Sprintf("\nWarning for %s: %s\n", status.Name, warning)
 		}
 	}
 	return t
+}
+
+// taskWarnings returns what went wrong in the tasks of a connector without making them fail.
+func taskWarnings(status api.StateInfo) (warnings []string) {
+	for _, task := range status.Tasks {
+		if task.Warning != "" {
+			warnings = append(warnings, fmt.Sprintf("task %d: %s", task.ID, task.Warning))
+		}
+	}
+	return warnings
 }
 
 func describeRestart(at string) string {
