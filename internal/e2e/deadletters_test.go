@@ -76,6 +76,7 @@ func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
 
 			s.Create(t, "in", cfg)
 			awaitAnswer(t, s, "/api/v1/connectors/in/dlq", "KAFKA_PRODUCE")
+			dlq(t, s, "show in 0:0", `of source partition {"filename":`)
 			awaitAnswer(t, s, "/connectors/in/offsets", `"position":5005`)
 			expect(t, s, `PATCH /connectors/in/config {"transforms":"r","transforms.r.type":"RegexRouter","transforms.r.regex":".*",`+
 				`"transforms.r.replacement":"large","topic.creation.default.max.message.bytes":null}`, 200)

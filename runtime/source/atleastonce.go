@@ -102,7 +102,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 	clock := func() time.Time { return now } // saves reading the time for every record
 	rows := batch.Rows()
 	var row connectapi.RawRow
-	for rows.Next(&row) {
+	for i := 0; rows.Next(&row); i++ {
 		if row.Route.Raw {
 			if err := t.produceRaw(work, &row); err != nil {
 				return err
@@ -110,7 +110,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 			continue
 		}
 
-		record, err := t.prepareRecord(work, &row, memory, clock)
+		record, err := t.prepareRecord(work, &row, rowPlace{batch.Marks, i}, memory, clock)
 		if err != nil {
 			return err
 		}

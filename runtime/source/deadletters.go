@@ -43,12 +43,13 @@ func (e *rowError) Unwrap() error { return e.err }
 // handleFailed lets the error policy decide about a row that failed. If the row is skipped and the connector has a dead
 // letter queue, it returns the dead letter. That is produced like any other record, so no source offset passes it before
 // it is durable, and it is part of the transaction of an exactly-once task.
-func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, cause error) (*kgo.Record, error) {
+func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, place rowPlace, cause error) (*kgo.Record, error) {
 	failed, ok := errors.AsType[*rowError](cause)
 	if !ok || !policy.IsRecordAtFault(failed.err) {
 		return nil, cause
 	}
 
+	failed.err = place.addTo(failed.err)
 	origin := connectapi.Origin{Topic: row.Route.Topic, Partition: row.Route.Partition, Offset: -1}
 	err := t.cfg.ErrorPolicy.Handle(failed.stage, origin, failed.err, "key", loggedValue(row.Key), "value", loggedValue(row.Value))
 	if err != nil || t.cfg.DeadLetterTopic == "" {

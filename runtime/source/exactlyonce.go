@@ -237,7 +237,7 @@ func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceB
 		if err := applyMarks(i); err != nil {
 			return err
 		}
-		if err := l.produceRow(work, &row, memory); err != nil {
+		if err := l.produceRow(work, &row, rowPlace{batch.Marks, i}, memory); err != nil {
 			return err
 		}
 	}
@@ -277,13 +277,13 @@ func (l *exactlyOnceLoop) applyMark(work context.Context, mark connectapi.Mark) 
 }
 
 // produceRow converts a row, and produces its record.
-func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow, memory *recordMemory) error {
+func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow, place rowPlace, memory *recordMemory) error {
 	l.cfg.Metrics.polled.Inc()
 	if row.Route.Raw {
 		return l.produceRaw(work, row) // outside of the transaction: it must last even if that is aborted
 	}
 
-	record, err := l.prepareRecord(work, row, memory, time.Now)
+	record, err := l.prepareRecord(work, row, place, memory, time.Now)
 	if err != nil || record == nil {
 		return err
 	}

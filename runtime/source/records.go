@@ -22,7 +22,7 @@ import (
 //
 // clock returns the time against which the record's timestamp is checked.
 func (t *Task) prepareRecord(
-	work context.Context, row *connectapi.RawRow, memory *recordMemory, clock func() time.Time,
+	work context.Context, row *connectapi.RawRow, place rowPlace, memory *recordMemory, clock func() time.Time,
 ) (*kgo.Record, error) {
 	record := memory.newRecord()
 	ok, err := t.convert(work, row, record, memory)
@@ -37,7 +37,7 @@ func (t *Task) prepareRecord(
 	}
 
 	if err != nil {
-		return t.handleFailed(work, row, err)
+		return t.handleFailed(work, row, place, err)
 	}
 	if !ok {
 		return nil, nil
