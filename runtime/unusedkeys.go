@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
@@ -51,13 +52,21 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			if value, isSet := cfg[current.Name]; isSet && value != cfg[name] {
 				unused = append(unused, overriddenOldKey(current))
 			}
+		} else if name == policy.DeadLetterTopicKey && hasIdleQueue(cfg, class) {
+			text := name + " has no effect in a source without errors.tolerance=all: a record that fails ends the task"
+			unused = append(unused, UnusedKey{Name: name, Text: text})
 		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
 			unused = append(unused, key)
-		} else if key, isUnused := sections.check(name, class.OtherKeys); isUnused {
+		} else if key, isUnused := sections.check(name, class); isUnused {
 			unused = append(unused, key)
 		}
 	}
 	return unused
+}
+
+// hasIdleQueue reports whether a connector has a dead letter queue to which it never writes. A sink always writes to its own.
+func hasIdleQueue(cfg map[string]string, class *plugins.ConnectorClass) bool {
+	return !class.Sink && !policy.Is(cfg[policy.DeadLetterTopicKey], "") && !policy.Is(cfg["errors.tolerance"], "all")
 }
 
 // overriddenOldKey describes the old name of a key that has another value under its current name.
@@ -151,7 +160,7 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 }
 
 // check reports whether a key is unused, and why.
-func (s configSections) check(name string, otherKeys []connectapi.OtherKey) (key UnusedKey, isUnused bool) {
+func (s configSections) check(name string, class *plugins.ConnectorClass) (key UnusedKey, isUnused bool) {
 	index := slices.IndexFunc(s, func(section configSection) bool { return strings.HasPrefix(name, section.prefix) })
 	section := s[index]
 	nameInSection := strings.TrimPrefix(name, section.prefix)
@@ -163,14 +172,39 @@ func (s configSections) check(name string, otherKeys []connectapi.OtherKey) (key
 		if key, ok := unlistedAliasKey(name); ok {
 			return key, true
 		}
-		for _, other := range otherKeys {
+		for _, other := range class.OtherKeys {
 			if matchesWhole(other.Pattern, name) {
 				return checkOtherKey(name, other)
 			}
 		}
 	}
-	return section.unknownKey(nameInSection), true
+
+	key = section.unknownKey(nameInSection)
+	if section.hasConnectorKeys() {
+		key.Text += overrideAdvice(name, class)
+	}
+	return key, true
 }
+
+// overrideAdvice returns how to write a key if it is a setting of the connector's Kafka client, and otherwise "".
+func overrideAdvice(name string, class *plugins.ConnectorClass) string {
+	client := "producer"
+	if class.Sink {
+		client = "consumer"
+	}
+
+	setting := strings.TrimPrefix(name, client+".") // as in a worker's configuration
+	switch {
+	case slices.ContainsFunc(kafka.ClientKeys(client), func(key connectapi.ConfigKey) bool { return key.Name == setting }):
+		return fmt.Sprintf(" (for the connector's %s, write %[1]s.override.%s)", client, setting)
+	case slices.Contains(javaOnlySettings[client], setting):
+		return fmt.Sprintf(" (Kafka Connect takes it as %s.override.%s, but Penstock sizes batches itself)", client, setting)
+	}
+	return ""
+}
+
+// javaOnlySettings are common settings of Java's clients that ours do not have.
+var javaOnlySettings = map[string][]string{"consumer": {"max.poll.records"}, "producer": {"batch.size"}}
 
 // unlistedAliasKey describes a key of a transform or predicate whose alias is not in the list. It returns false for
 // other keys.
