@@ -748,6 +748,7 @@ components:
         waiting_since: {type: string}
         activity: {type: string}
         warning: {type: string}
+        outdated: {type: boolean}
 
     Topics:
       type: object

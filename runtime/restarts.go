@@ -84,6 +84,7 @@ func (r *Runner) restartTask(id int) {
 		t.handle(eventRestart) // in case it has ended already
 	}
 	delete(r.taskRetries, id)
+	r.statuses.setOutdated(id)
 	r.statuses.clearLastReport(id)
 }
 

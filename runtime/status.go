@@ -27,6 +27,8 @@ type Status struct {
 	Activity  string // what a running task is doing
 	Warning   string // what went wrong in a task without making it fail
 
+	IsOutdated bool // the task is stopping, and a new one will take its place
+
 	// Of a failed unit:
 	Trace       string // the reason, and whether the unit is started again
 	Attempts    int    // how often it was, or will be, started again by itself since it last worked
@@ -60,6 +62,14 @@ func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) 
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
 	}
 	s.report(status)
+}
+
+// setOutdated reports that a running task is being replaced. Its state stays until the new task reports one.
+func (s *statusReporter) setOutdated(task int) {
+	if status := s.reported[task]; status.State == Running {
+		status.IsOutdated = true
+		s.report(status)
+	}
 }
 
 // setFailed reports why a unit failed, and when it is started again.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/host"
@@ -72,6 +73,9 @@ func (r *Runner) stopUnwantedTasks(desired DesiredState) {
 		default:
 			delete(r.taskRetries, id)
 			t.stop(desired.MembershipLost)
+			if isReconfigured := desired.Config != nil && !maps.Equal(desired.Config, t.spec.Connector); isReconfigured {
+				r.statuses.setOutdated(id)
+			}
 		}
 	}
 
@@ -229,7 +233,7 @@ func (r *Runner) handleTaskActivity(t *task, a activity) {
 }
 
 func (r *Runner) updateRunningStatus(t *task) {
-	if t.phase != phasePaused && r.statuses.state(t.id) == Running {
+	if t.phase == phaseRunning && r.statuses.state(t.id) == Running {
 		r.statuses.setRunning(t.id, t.activity, t.waits)
 	}
 }

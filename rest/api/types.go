@@ -89,6 +89,9 @@ type TaskState struct {
 
 	// Not in Kafka Connect: what went wrong since the task's start without making it fail, and what to do.
 	Warning string `json:"warning,omitempty"`
+
+	// Not in Kafka Connect: the state is that of a task from before a restart or a change of the configuration.
+	IsOutdated bool `json:"outdated,omitempty"`
 }
 
 // StateInfo is the answer to GET /connectors/{name}/status. The tasks are sorted by their numbers.

@@ -3,10 +3,12 @@ package herder
 import (
 	"cmp"
 	"context"
+	"maps"
 	"strconv"
 	"time"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -80,6 +82,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 		info.Warnings = append(info.Warnings, unused.Text)
 	}
 
+	awaitsNewTasks := connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
 	for _, task := range h.cfg.Statuses.Tasks(name) {
 		if task.ID >= len(connector.Tasks) {
 			continue // the connector had more tasks before; this state will be deleted soon
@@ -96,6 +99,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
 			Warning:         task.Warning,
+			IsOutdated:      task.IsOutdated || awaitsNewTasks,
 		})
 	}
 	return info, nil

@@ -117,6 +117,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		WaitingSince:    s.WaitingSince,
 		Activity:        s.Activity,
 		Warning:         s.Warning,
+		IsOutdated:      s.IsOutdated,
 		Version:         s.Version,
 	}
 	if s.Trace != "" {

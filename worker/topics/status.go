@@ -49,6 +49,9 @@ type Status struct {
 	// For a task: what went wrong without making it fail.
 	Warning string `json:"warning,omitempty"`
 
+	// For a running task: it is stopping, and a new one will take its place.
+	IsOutdated bool `json:"outdated,omitempty"`
+
 	Version string `json:"version,omitempty"` // of the plugin
 }
 

@@ -164,6 +164,9 @@ func describeRestart(at string) string {
 }
 
 func describeWait(task api.TaskState) string {
+	if task.IsOutdated {
+		return "waits to be replaced by a new task"
+	}
 	if task.WaitingFor == "" {
 		return ""
 	}
@@ -203,7 +206,7 @@ func problemOf(status api.StateInfo) string {
 		if task.State != state {
 			return describe(unit, task.State, task.Trace)
 		}
-		if task.WaitingFor != "" {
+		if describeWait(task) != "" {
 			return unit + " " + describeWait(task)
 		}
 	}
@@ -216,8 +219,8 @@ type goal struct {
 	steadyFor time.Duration
 }
 
-// healthyAgain is the goal after a change or a restart. At first the states are still those of the old tasks, and
-// nothing in them shows that.
+// healthyAgain is the goal after a change or a restart. At first the states are still those of the old tasks. Penstock
+// marks them as outdated as soon as their workers know of the change. In Kafka Connect nothing shows it.
 var healthyAgain = goal{steadyFor: 3 * time.Second}
 
 // check returns nil if all connectors have reached the goal, and otherwise the error for a user who waits no longer.
