@@ -231,6 +231,17 @@ func useTopicsAndGroups(sh shell) {
 	sh.expect(0, "group describe connect-orders", "lag: 3")
 	sh.expect(0, "group delete connect-orders --yes")
 	sh.expect(3, "group describe connect-orders")
+	sh.expect(2, "topic alter orders --partitions 3", "add --yes", "overtake")
+	sh.expect(3, "topic alter none --partitions 3 --yes")
+	sh.expect(4, "topic alter orders --partitions 1 --yes", "has 2 partitions")
+	sh.expect(4, "topic alter orders --config retention.ms=long --yes", "retention.ms")
+	sh.expect(0, "topic alter orders --partitions 3 --config max.message.bytes=54321 --delete-config retention.ms --yes")
+	sh.await("topic describe orders -o yaml", "partition: 2")
+	sh.await("topic describe orders", "54321")
+	if strings.Contains(sh.expect(0, "topic describe orders"), " 7200000") {
+		sh.t.Error("retention.ms was not deleted")
+	}
+
 	sh.expect(2, "topic delete orders", "add --yes")
 	sh.expect(3, "topic delete orders none --yes", "orders deleted")
 }

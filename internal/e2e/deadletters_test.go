@@ -52,10 +52,11 @@ func TestDeadLettersOfASinkAreWrittenOnceAndReplayedOnce(t *testing.T) {
 	sh := newShell(t, s.REST, s.Broker)
 	sh.expect(0, "doctor", "connector out warn topic failed has dead letters that were not replayed")
 	dlq(t, s, "replay out --all --dry-run", "0:1 would be replayed t")
-	dlq(t, s, "replay out 0:0 --topic _schemas", "internal topic")
-	dlq(t, s, "replay out 0:1 0:7", "1 of 2 dead letters failed")
-	dlq(t, s, "replay out 0:1", "replayed before")
-	dlq(t, s, "replay out --all", "0:0 replayed t")
+	sh.expect(2, "dlq replay out --all", "add --yes to replay 2 dead letter(s)")
+	dlq(t, s, "replay out 0:0 --topic _schemas --yes", "internal topic")
+	dlq(t, s, "replay out 0:1 0:7 --yes", "1 of 2 dead letters failed")
+	dlq(t, s, "replay out 0:1 --yes", "replayed before")
+	dlq(t, s, "replay out --all --yes", "0:0 replayed t")
 	awaitContent(t, out, "1 4 1 4 three two")
 	dlq(t, s, "list out", "t:0:1 VALUE_CONVERTER true")
 }
@@ -80,7 +81,7 @@ func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
 			awaitAnswer(t, s, "/connectors/in/offsets", `"position":5005`)
 			expect(t, s, `PATCH /connectors/in/config {"transforms":"r","transforms.r.type":"RegexRouter","transforms.r.regex":".*",`+
 				`"transforms.r.replacement":"large","topic.creation.default.max.message.bytes":null}`, 200)
-			dlq(t, s, "replay in --all", "0:0 replayed large")
+			dlq(t, s, "replay in --all --yes", "0:0 replayed large")
 
 			replayed := newTap(t, s, "large").count(t, time.Minute, 1)[0]
 			if string(replayed.Value) != long || len(replayed.Headers) != 1 || string(replayed.Headers[0].Value) != "failed:0:0" {
@@ -152,5 +153,5 @@ func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 	awaitAnswer(t, s, "/api/v1/connectors/in/dlq", `"id":"0:1"`)
 	expect(t, s, `PATCH /connectors/in/config {"transforms.cast.spec":"n:string"}`, 200)
 
-	dlq(t, s, "replay in --all", "0:0 replayed p.replays.t - 0:1 superseded")
+	dlq(t, s, "replay in --all --yes", "0:0 replayed p.replays.t - 0:1 superseded")
 }

@@ -98,6 +98,7 @@ func (s *session) replayCommand() *cobra.Command {
 	flags.StringVar(&request.Topic, "topic", "", "topic to produce to (default: the original one)")
 	flags.BoolVar(&request.Force, "force", false, "also superseded dead letters; they replace the later records with their keys")
 	flags.BoolVar(&request.Again, "again", false, "also dead letters that were replayed before")
+	s.addYesFlag(command)
 
 	return s.onQueue(command, func(ctx context.Context, args []string) (err error) {
 		connector := args[0]
@@ -107,6 +108,13 @@ func (s *session) replayCommand() *cobra.Command {
 		}
 		if *isAll {
 			if request.IDs, err = s.listReplayable(ctx, connector, request); err != nil {
+				return err
+			}
+		}
+
+		if !*isDryRun && len(request.IDs) > 0 {
+			deed := fmt.Sprintf("replay %d dead letter(s) of %s at %s", len(request.IDs), connector, s.worker.Base)
+			if err := s.confirm(ctx, deed); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 func (s *session) topicCommand() *cobra.Command {
@@ -16,6 +18,7 @@ func (s *session) topicCommand() *cobra.Command {
 		s.withBrokers(&cobra.Command{Use: "list", Short: "List the topics", Args: cobra.NoArgs}, s.listTopics),
 		s.withBrokers(describe, s.describeTopic),
 		s.createTopicCommand(),
+		s.alterTopicCommand(),
 		s.deleteTopicCommand(),
 		s.produceCommand(),
 		s.consumeCommand(),
@@ -113,13 +116,9 @@ func (s *session) createTopicCommand() *cobra.Command {
 	settings := command.Flags().StringArray("config", nil, "a setting of the topic as `key=value`; may be repeated")
 
 	return s.withBrokers(command, func(ctx context.Context, names []string) error {
-		config := map[string]*string{}
-		for _, setting := range *settings {
-			key, value, ok := strings.Cut(setting, "=")
-			if !ok {
-				return usageErrorf("--config must be key=value, not %q", setting)
-			}
-			config[key] = &value
+		config, err := parseTopicSettings(*settings)
+		if err != nil {
+			return err
 		}
 
 		return s.changeEach(names, "created", func(name string) error {
@@ -127,6 +126,86 @@ func (s *session) createTopicCommand() *cobra.Command {
 			return explained(err, answer.ErrMessage)
 		})
 	})
+}
+
+// parseTopicSettings parses the values of the flag --config.
+func parseTopicSettings(settings []string) (map[string]*string, error) {
+	config := map[string]*string{}
+	for _, setting := range settings {
+		key, value, ok := strings.Cut(setting, "=")
+		if !ok {
+			return nil, usageErrorf("--config must be key=value, not %q", setting)
+		}
+		config[key] = &value
+	}
+	return config, nil
+}
+
+func (s *session) alterTopicCommand() *cobra.Command {
+	command := s.commandForTopics("alter TOPIC...", "Change the settings of topics, or add partitions", cobra.MinimumNArgs(1))
+	command.Example = "  penstock topic alter orders --config retention.ms=86400000 --delete-config max.message.bytes"
+	partitions := command.Flags().Int32("partitions", 0, "new number of partitions; it can only grow")
+	settings := command.Flags().StringArray("config", nil, "a setting of the topic as `key=value`; may be repeated")
+	deleted := command.Flags().StringArray("delete-config", nil, "a `key` that gets its default back; may be repeated")
+	command.MarkFlagsOneRequired("partitions", "config", "delete-config")
+	s.addYesFlag(command)
+
+	return s.withBrokers(command, func(ctx context.Context, names []string) error {
+		if command.Flags().Changed("partitions") && *partitions < 1 {
+			return usageErrorf("--partitions must be at least 1, not %d", *partitions)
+		}
+		config, err := parseTopicSettings(*settings)
+		if err != nil {
+			return err
+		}
+		var changes []kadm.AlterConfig
+		for key, value := range config {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value})
+		}
+		for _, key := range *deleted {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
+		}
+
+		deed := "alter " + strings.Join(names, ", ") + " at " + s.target.Brokers
+		if *partitions > 0 {
+			deed += " (with more partitions, a new record can overtake an old one with the same key)"
+		}
+		if err := s.confirm(ctx, deed); err != nil {
+			return err
+		}
+		return s.changeEach(names, "altered", func(name string) error {
+			return s.alterTopic(ctx, name, changes, int(*partitions))
+		})
+	})
+}
+
+// alterTopic changes the settings of a topic, and then the number of its partitions unless that is 0.
+func (s *session) alterTopic(ctx context.Context, name string, changes []kadm.AlterConfig, partitions int) error {
+	detail, err := s.brokers.topic(ctx, name)
+	if err != nil {
+		return err
+	}
+	if partitions > 0 && partitions < len(detail.Partitions) {
+		return exitErrorf(exitRefused, "it has %d partitions, and none can be removed", len(detail.Partitions))
+	}
+
+	if len(changes) > 0 {
+		answers, err := s.brokers.AlterTopicConfigs(ctx, changes, name)
+		for _, answer := range answers {
+			err = cmp.Or(err, explained(answer.Err, answer.ErrMessage))
+		}
+		if err != nil {
+			return fmt.Errorf("changing its settings: %w", err)
+		}
+	}
+
+	if partitions > len(detail.Partitions) {
+		answers, err := s.brokers.UpdatePartitions(ctx, partitions, name)
+		if err = cmp.Or(err, explained(answers[name].Err, answers[name].ErrMessage)); err != nil {
+			return fmt.Errorf("adding partitions: %w", err)
+		}
+	}
+	return nil
 }
 
 func (s *session) deleteTopicCommand() *cobra.Command {
