@@ -16,9 +16,9 @@
 //   - status.go, observe.go and metrics.go: what users see of all this
 //
 // The package does not take part in the worker group; the caller tells it when this worker has lost its place there. It
-// also validates connectors' configurations (validate.go, unusedkeys.go), and creates and reads topics for source tasks
-// (topics.go, readtopic.go). For users it changes offsets (offsets.go, offsetstore.go) and opens dead letter queues
-// (deadletters.go).
+// also validates connectors' configurations (validate.go, unusedkeys.go, conflicts.go), and creates and reads topics for
+// source tasks (topics.go, readtopic.go). For users it changes offsets (offsets.go, offsetstore.go) and opens dead letter
+// queues (deadletters.go).
 //
 // Invariants
 //

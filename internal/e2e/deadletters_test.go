@@ -155,3 +155,19 @@ func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 
 	dlq(t, s, "replay in --all --yes", "0:0 replayed p.replays.t - 0:1 superseded")
 }
+
+func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	for topic, queue := range map[string]string{"a": "b", "b": "c", "c": "d"} {
+		cfg := fileSink(filepath.Join(s.Dir, topic), topic)
+		cfg["errors.tolerance"], cfg["errors.deadletterqueue.topic.name"] = "all", queue
+		s.Create(t, topic, cfg)
+	}
+
+	answer := call(t, s, "PATCH", "/connectors/c/config", `{"errors.deadletterqueue.topic.name":"a"}`)
+
+	if !strings.Contains(answer.body, "through those of a, b") {
+		t.Errorf("the answer is %s", answer.body)
+	}
+}

@@ -175,6 +175,7 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 	if err != nil {
 		return validationError(err)
 	}
+	validation.AddConflicts(config, h.configsExcept(config["name"]))
 
 	problems := validation.Errors()
 	if len(problems) == 0 {
@@ -186,6 +187,17 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 	return errs.Errorf(errs.Invalid, "Connector configuration is invalid and contains the following %d error(s):\n%s\n"+
 		"You can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`",
 		len(problems), strings.Join(problems, "\n"))
+}
+
+// configsExcept returns the configurations of all connectors but one, by name.
+func (h *Herder) configsExcept(name string) map[string]map[string]string {
+	configs := map[string]map[string]string{}
+	for _, other := range h.cfg.Configs.Names() {
+		if connector, exists := h.cfg.Configs.Get(other); exists && other != name {
+			configs[other] = connector.Config
+		}
+	}
+	return configs
 }
 
 // validationError returns the error for a configuration that could not be validated.

@@ -56,6 +56,7 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 	if err != nil {
 		return api.ConfigInfos{}, validationError(err)
 	}
+	validation.AddConflicts(config, h.configsExcept(config["name"]))
 
 	infos := api.ConfigInfos{
 		Name:       given,

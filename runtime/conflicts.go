@@ -1,0 +1,67 @@
+package runtime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/sink"
+)
+
+const topicPrefixKey = "topic.prefix"
+
+// AddConflicts adds what is wrong with a configuration because of the other connectors, whose configurations are given
+// by name. References are not resolved for this.
+func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[string]string) {
+	if v.Class.Sink {
+		if loop := deadLetterLoop(cfg, others); loop != nil {
+			v.addError(policy.DeadLetterTopicKey, fmt.Sprintf("its dead letters would come back to this sink through those "+
+				"of %s, so a record that fails in each would go round for ever: name another topic", strings.Join(loop, ", ")))
+		}
+		return
+	}
+
+	prefix := strings.TrimSpace(cfg[topicPrefixKey])
+	if prefix == "" {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if strings.TrimSpace(others[name][topicPrefixKey]) == prefix {
+			item := v.item(topicPrefixKey)
+			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("connector %s has the same %s, so both can "+
+				"write to the same topics and take each other's signals: give each its own", name, topicPrefixKey))
+			return
+		}
+	}
+}
+
+// deadLetterLoop returns the names of the sinks through which the dead letters of a sink come back to it, or nil.
+func deadLetterLoop(cfg map[string]string, others map[string]map[string]string) []string {
+	names := slices.Sorted(maps.Keys(others))
+	visited := map[string]bool{}
+
+	var follow func(from map[string]string, path []string) []string
+	follow = func(from map[string]string, path []string) []string {
+		queue := strings.TrimSpace(from[policy.DeadLetterTopicKey])
+		if queue == "" || !policy.Is(from["errors.tolerance"], "all") {
+			return nil
+		}
+		if sink.Reads(cfg, queue) {
+			return path
+		}
+
+		for _, name := range names {
+			if visited[name] || !sink.Reads(others[name], queue) {
+				continue
+			}
+			visited[name] = true
+			if loop := follow(others[name], append(path, name)); loop != nil {
+				return loop
+			}
+		}
+		return nil
+	}
+	return follow(cfg, nil)
+}
