@@ -142,6 +142,22 @@ func Typed(v connectapi.Value) (connectapi.Value, error) {
 	return v, errors.New("it must be a string, a number or a boolean")
 }
 
+var largeIntegerSchema = connectapi.NewDecimal(0).MustBuild()
+
+// typedExactly is like Typed, but makes a decimal of an integer beyond int64, which a float64 would round.
+func typedExactly(v connectapi.Value) (connectapi.Value, error) {
+	typed, err := Typed(v)
+	if err != nil || typed.Schema().Type() != connectapi.TypeFloat64 || bytes.ContainsAny(v.Encoded(), ".eE") {
+		return typed, err
+	}
+
+	decimal, err := connectapi.ParseDecimal(string(bytes.TrimSpace(v.Encoded())))
+	if err != nil {
+		return v, err
+	}
+	return connectapi.Encode(largeIntegerSchema, decimal)
+}
+
 // Convert converts a value to a schema. Null stays null, and a value without a schema stays without one.
 func Convert(v connectapi.Value, to *connectapi.Schema, convert Conversion) (connectapi.Value, error) {
 	switch {
@@ -159,7 +175,7 @@ func convertJSON(v connectapi.Value, to *connectapi.Schema, convert Conversion) 
 	if v.IsNull() {
 		return v, nil
 	}
-	if v, err = Typed(v); err != nil {
+	if v, err = typedExactly(v); err != nil {
 		return v, err
 	}
 	if v, err = Convert(v, to, convert); err != nil {
