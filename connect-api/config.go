@@ -94,7 +94,7 @@ type ConfigKey struct {
 	Default  *string // nil: the default is null, unless the key is required
 	Doc      string
 
-	OneOf      []string // the only allowed values; of a list, the allowed elements
+	OneOf      []string // the only allowed values; of a list, the allowed elements. Users may write them in any case
 	Suggested  []string // values that a form offers; others are allowed, too
 	Min, Max   *float64 // of a number
 	Validators []func(value any) error

@@ -89,12 +89,25 @@ func (k *ConfigKey) convert(text string) (any, error) {
 		if text == "" {
 			return []string{}, nil
 		}
-		return listSeparator.Split(text, -1), nil
+		elements := listSeparator.Split(text, -1)
+		for i, element := range elements {
+			elements[i] = k.allowedSpelling(element)
+		}
+		return elements, nil
 
 	case PasswordConfig:
 		return Password(text), nil
 	}
-	return text, nil
+	return k.allowedSpelling(text), nil
+}
+
+// allowedSpelling returns the value of OneOf that differs from a text only in case, or else the text.
+func (k *ConfigKey) allowedSpelling(text string) string {
+	i := slices.IndexFunc(k.OneOf, func(allowed string) bool { return strings.EqualFold(allowed, text) })
+	if i < 0 || slices.Contains(k.OneOf, text) {
+		return text
+	}
+	return k.OneOf[i]
 }
 
 // check returns an error if the key does not allow a value. text is the value as it was given.

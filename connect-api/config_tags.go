@@ -22,7 +22,7 @@ import (
 //	required             there is no default
 //	default=VALUE        a default that has commas is put into a tag of its own: `default:"a,b"`
 //	min=N max=N          limits of a number
-//	one_of=A|B           the only allowed values
+//	one_of=A|B           the only allowed values; in another case they are decoded as written here
 //	suggest=A|B          values that forms offer
 //	secret               the value of a string is a password; fields of type Password always are
 //	internal             set by Tasks, not by users

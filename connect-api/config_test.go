@@ -67,6 +67,13 @@ func TestConfigErrorsHaveTheWordsOfKafka(t *testing.T) {
 	}
 }
 
+func TestAllowedValuesMayHaveAnyCase(t *testing.T) {
+	got, err := keyOf(t, sampleDef(t), "mode").Parse(" Fast ")
+	if got != "fast" || err != nil {
+		t.Errorf("got %q and %v, want fast", got, err)
+	}
+}
+
 func TestSecretsAreNeverPrinted(t *testing.T) {
 	const secret = "hunter2"
 	d := sampleDef(t)

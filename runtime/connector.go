@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
 )
 
 // taskConfigsTimeout is how long a plugin may take to make the task configurations.
@@ -109,13 +111,13 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 func makeTaskConfigs(
 	ctx context.Context, process *host.Process, class string, config map[string]string,
 ) ([]map[string]string, error) {
-	maxTasks, err := strconv.Atoi(cmp.Or(config["tasks.max"], "1"))
+	maxTasks, err := strconv.Atoi(cmp.Or(strings.TrimSpace(config["tasks.max"]), "1"))
 	if err != nil {
 		return nil, err
 	}
 
 	tasks, err := process.Tasks(ctx, class, config, maxTasks)
-	if err == nil && len(tasks) > maxTasks && config["tasks.max.enforce"] != "false" {
+	if err == nil && len(tasks) > maxTasks && !policy.Is(config["tasks.max.enforce"], "false") {
 		err = fmt.Errorf("the connector %s made %d tasks, more than tasks.max=%d", class, len(tasks), maxTasks)
 	}
 	return tasks, err

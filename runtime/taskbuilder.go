@@ -200,7 +200,8 @@ func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
 	}
 
 	boundary := cmp.Or(b.connectorConfig[transactionBoundaryKey], string(source.BoundaryPoll))
-	ms, _ := strconv.ParseInt(b.connectorConfig[transactionIntervalKey], 10, 64) // it was validated; 0 if it is not set
+	interval := strings.TrimSpace(b.connectorConfig[transactionIntervalKey])
+	ms, _ := strconv.ParseInt(interval, 10, 64) // it was validated; 0 if it is not set
 	return &source.ExactlyOnce{
 		Boundary: source.Boundary(strings.ToLower(strings.TrimSpace(boundary))),
 		Interval: time.Duration(ms) * time.Millisecond,

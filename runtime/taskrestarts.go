@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -65,7 +66,7 @@ func newRestartPolicy(connector, worker map[string]string) restartPolicy {
 	values := map[string]int64{}
 	for _, key := range RestartKeys() {
 		for _, text := range []string{*key.Default, worker[key.Name], connector[key.Name]} {
-			if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+			if n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil {
 				values[key.Name] = n
 			}
 		}

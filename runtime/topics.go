@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -95,7 +96,7 @@ func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpe
 		if key == "replication.factor" {
 			highest = math.MaxInt16
 		}
-		n, err := strconv.ParseInt(value, 10, 64)
+		n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 		if err != nil || n == 0 || n < -1 || n > highest {
 			return group, fmt.Errorf("Invalid value %s for configuration %s: must be a positive number up to %d, "+
 				"or -1 for the broker's default", value, fullKey, highest)

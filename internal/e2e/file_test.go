@@ -188,3 +188,18 @@ func TestFileRecreated(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestNumbersInAConfigurationMayHaveBlanksAroundThem(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	in := filepath.Join(s.Dir, "in")
+	write(t, in, "a\n")
+	source, sink := fileSource(in, "t"), fileSink(filepath.Join(s.Dir, "out"), "t")
+	source["topic.creation.default.partitions"], source["topic.creation.default.replication.factor"] = "2 ", " 1"
+	sink["tasks.max"] = "2 "
+
+	s.Create(t, "in", source)
+	s.Create(t, "out", sink)
+
+	awaitAnswer(t, s, "/connectors/out/tasks", `"task":1`)
+}

@@ -119,7 +119,7 @@ func TestJSONStructsDefaultsAndNulls(t *testing.T) {
 	for cfg, want := range map[string]string{
 		"":                                `{"id":1,"note":"none","price":"JxA=","tag":null}`,
 		"replace.null.with.default=false": `{"id":1,"note":null,"price":"JxA=","tag":null}`,
-		"decimal.format=NUMERIC":          `{"id":1,"note":"none","price":100.00,"tag":null}`,
+		"decimal.format=Numeric":          `{"id":1,"note":"none","price":100.00,"tag":null}`,
 	} {
 		m := map[string]string{"schemas.enable": "false"}
 		if k, val, ok := strings.Cut(cfg, "="); ok {

@@ -20,7 +20,7 @@ var decimalFormatKey = connectapi.ConfigKey{
 	Name:       "decimal.format",
 	Type:       connectapi.StringConfig,
 	Default:    new("BASE64"),
-	OneOf:      []string{"BASE64", "NUMERIC", "base64", "numeric"},
+	OneOf:      []string{"BASE64", "NUMERIC"},
 	Importance: connectapi.Low,
 	Group:      "Serialization",
 	Display:    "Decimal Format",

@@ -16,7 +16,7 @@ var stringDefinition = mustDefine(connectapi.ConfigKey{
 	Name:       "converter.encoding",
 	Type:       connectapi.StringConfig,
 	Default:    new("UTF-8"),
-	OneOf:      []string{"UTF-8", "UTF8", "utf-8", "utf8"},
+	OneOf:      []string{"UTF-8", "UTF8"},
 	Importance: connectapi.High,
 	Doc:        "Character encoding of the bytes. Only UTF-8 is supported.",
 })

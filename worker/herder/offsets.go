@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -189,7 +190,7 @@ func (h *Herder) fenceFormerTasks(ctx context.Context, name string, connector to
 	}
 
 	const mostTasks = 100 // tasks.max may be far above the real number; fenceRemovedTasks knows that, and fences the rest
-	maxTasks, _ := strconv.Atoi(connector.Config["tasks.max"])
+	maxTasks, _ := strconv.Atoi(strings.TrimSpace(connector.Config["tasks.max"]))
 	for task := range max(1, min(maxTasks, mostTasks), connector.FencedTasks) {
 		if err := h.fenceTask(ctx, name, task); err != nil {
 			return err

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -71,7 +72,7 @@ func NewWriter(s *Settings, connector string) *Writer {
 		current:           &buffer{},
 		flushed:           make(chan *buffer),
 		free:              make(chan *buffer, 2),
-		marksTransactions: s.Raw["transaction.boundary"] == "connector",
+		marksTransactions: strings.EqualFold(strings.TrimSpace(s.Raw["transaction.boundary"]), "connector"),
 	}
 	for _, operation := range s.SkippedOperations {
 		if len(operation) == 1 {
