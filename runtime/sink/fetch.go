@@ -20,6 +20,9 @@ const (
 	maxPollRecords = 10_000
 
 	fetchRetryPause = 100 * time.Millisecond
+
+	// fetchFailureLifetime is longer than the client's pause between two attempts, so a failure that lasts recurs within it.
+	fetchFailureLifetime = 10 * time.Second
 )
 
 // outgoingBatch is a batch for the plugin, with how far the task will have come in its partitions when it has been sent.
@@ -120,6 +123,7 @@ func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
 
 // noteFetchFailure shows in the log and in the task's status that it waits for fetches to work again.
 func (t *Task) noteFetchFailure(err error) {
+	t.lastFetchFailure.Store(time.Now().UnixMilli())
 	if t.endFetchFailure.Load() != nil {
 		return
 	}
@@ -134,6 +138,20 @@ func (t *Task) noteFetchSuccess() {
 	if endWait := t.endFetchFailure.Swap(nil); endWait != nil {
 		(*endWait)()
 		t.cfg.Log.Info("reading again")
+	}
+}
+
+// expireFetchFailure ends a failure that has not recurred, if a broker answers. The client does not tell of fetches
+// without records, so on an idle topic nothing else shows that they work again.
+func (t *Task) expireFetchFailure(ctx context.Context, now time.Time) {
+	if t.endFetchFailure.Load() == nil || now.Sub(time.UnixMilli(t.lastFetchFailure.Load())) < fetchFailureLifetime {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, fetchFailureLifetime)
+	defer cancel()
+	if t.client.Ping(ctx) == nil {
+		t.noteFetchSuccess()
 	}
 }
 

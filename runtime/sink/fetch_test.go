@@ -8,9 +8,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/kafkatest"
 )
 
 // fetchError returns the answer to a poll that failed. An empty topic stands for an error of the group.
@@ -70,5 +73,32 @@ func TestFetchErrorsThatNeedSomebodyToActFailTheTask(t *testing.T) {
 				t.Errorf("got %v, want an error that begins with %q", err, c.prefix)
 			}
 		})
+	}
+}
+
+func TestFetchFailureEndsWithoutRecordsIfTheBrokerAnswers(t *testing.T) {
+	cluster, clients := kafkatest.NewCluster(t)
+	client, err := clients.Raw("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	task := newTaskWithLog(&bytes.Buffer{})
+	task.client = client
+	isReportedAt := func(now time.Time) bool {
+		task.noteFetchFailure(kerr.NotLeaderForPartition)
+		task.expireFetchFailure(t.Context(), now)
+		return task.waits.Longest().For != ""
+	}
+
+	if !isReportedAt(time.Now()) {
+		t.Error("a recent failure is not reported")
+	}
+	if isReportedAt(time.Now().Add(time.Hour)) {
+		t.Error("an old failure is reported although the broker answers")
+	}
+	cluster.Close()
+	if !isReportedAt(time.Now().Add(time.Hour)) {
+		t.Error("the failure is not reported although the broker is away")
 	}
 }

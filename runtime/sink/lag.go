@@ -14,6 +14,7 @@ const lagInterval = 5 * time.Second
 
 // measureLag measures how many records follow after the group's offsets in the task's partitions, until ctx ends. It
 // asks the broker instead of using what was fetched: a task that hangs fetches nothing, and its lag matters most.
+// It also lets old failures of fetches expire.
 func (t *Task) measureLag(ctx context.Context) {
 	admin := kadm.NewClient(t.client)
 	tick := time.NewTicker(lagInterval)
@@ -21,7 +22,8 @@ func (t *Task) measureLag(ctx context.Context) {
 
 	for {
 		select {
-		case <-tick.C:
+		case now := <-tick.C:
+			t.expireFetchFailure(ctx, now)
 			t.updateLag(ctx, admin)
 		case <-ctx.Done():
 			return

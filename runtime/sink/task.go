@@ -89,10 +89,11 @@ type Task struct {
 	hasPartitionsOnce sync.Once
 
 	// For the task's status:
-	waits           waiting.Reasons
-	endFetchFailure atomic.Pointer[func()] // ends the wait for fetches to work again; nil while they work
-	durableUpdates  atomic.Uint64          // grows when records become durable
-	lastRecordTime  atomic.Int64           // timestamp of the last record that was read, in Unix ms
+	waits            waiting.Reasons
+	endFetchFailure  atomic.Pointer[func()] // ends the wait for fetches to work again; nil while they work
+	lastFetchFailure atomic.Int64           // when a fetch last failed, in Unix ms
+	durableUpdates   atomic.Uint64          // grows when records become durable
+	lastRecordTime   atomic.Int64           // timestamp of the last record that was read, in Unix ms
 
 	converter recordConverter // of fetchLoop alone
 }
