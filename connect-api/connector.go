@@ -64,10 +64,6 @@ type Source[Config any] struct {
 	// stands for the present end of the source. Without it, users can only give offsets, or delete them.
 	OffsetsAt func(ctx context.Context, cfg Config, at time.Time) ([]Position, error)
 
-	// Deleted removes what the connector has created in the other system, such as a replication slot, after a user has
-	// deleted the connector. The worker does not call it yet.
-	Deleted func(ctx context.Context, cfg Config) error
-
 	// TransactionBoundaries says that tasks mark where transactions begin and end, see [Batch.BeginTransaction].
 	TransactionBoundaries bool
 
@@ -90,9 +86,6 @@ type Sink[Config any] struct {
 	// Tasks returns the configurations of at most maxTasks tasks. Nil: there are maxTasks tasks with the same
 	// configuration. The worker divides the topics' partitions among them.
 	Tasks func(ctx context.Context, cfg Config, maxTasks int) ([]Config, error)
-
-	// Deleted removes what the connector has created in the other system, see [Source.Deleted]. It is not called yet.
-	Deleted func(ctx context.Context, cfg Config) error
 }
 
 // OneTask can be used as the Tasks function of a connector whose work can't be divided.
@@ -216,7 +209,6 @@ type Definition struct {
 	Watch        func(ctx context.Context, cfg map[string]string, changed func()) error
 	AlterOffsets func(ctx context.Context, cfg map[string]string, to []Position, dryRun bool) (isComplete bool, err error)
 	OffsetsAt    func(ctx context.Context, cfg map[string]string, at time.Time) ([]Position, error)
-	Deleted      func(ctx context.Context, cfg map[string]string) error
 	ExactlyOnce  func(cfg map[string]string) bool
 }
 

@@ -21,7 +21,6 @@ func (s Source[Config]) Definition() (*Definition, error) {
 		Config:                def,
 		TransactionBoundaries: s.TransactionBoundaries,
 		Validate:              decodeForValidate(def, s.Validate),
-		Deleted:               decodeForDeleted(def, s.Deleted),
 	}
 	d.OpenSource = func(ctx context.Context, values map[string]string, t SourceContext) (SourceTask, error) {
 		cfg, err := DecodeConfig[Config](def, values)
@@ -85,7 +84,6 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 		Info:     s.Info,
 		Config:   def,
 		Validate: decodeForValidate(def, s.Validate),
-		Deleted:  decodeForDeleted(def, s.Deleted),
 	}
 	d.OpenSink = func(ctx context.Context, values map[string]string, t SinkContext) (SinkTask, error) {
 		cfg, err := DecodeConfig[Config](def, values)
@@ -137,21 +135,6 @@ func decodeForValidate[Config any](
 			return nil, nil // already among the findings of the definition
 		}
 		return FindingsOf(validate(ctx, cfg))
-	}
-}
-
-func decodeForDeleted[Config any](
-	def *ConfigDef, deleted func(context.Context, Config) error,
-) func(context.Context, map[string]string) error {
-	if deleted == nil {
-		return nil
-	}
-	return func(ctx context.Context, values map[string]string) error {
-		cfg, err := DecodeConfig[Config](def, values)
-		if err != nil {
-			return err
-		}
-		return deleted(ctx, cfg)
 	}
 }
 

@@ -3818,15 +3818,14 @@ const file_connect_proto_rawDesc = "" +
 	"partitions\"~\n" +
 	"\x06Failed\x12<\n" +
 	"\x06record\x18\x01 \x01(\v2$.penstock.connect.v1.PartitionOffsetR\x06record\x126\n" +
-	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xb3\x05\n" +
+	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xf0\x04\n" +
 	"\tConnector\x12S\n" +
 	"\bDescribe\x12$.penstock.connect.v1.DescribeRequest\x1a!.penstock.connect.v1.Descriptions\x12H\n" +
 	"\bValidate\x12\x1b.penstock.connect.v1.Config\x1a\x1f.penstock.connect.v1.Validation\x12K\n" +
 	"\x05Tasks\x12!.penstock.connect.v1.TasksRequest\x1a\x1f.penstock.connect.v1.TasksReply\x12D\n" +
 	"\x05Watch\x12\x1b.penstock.connect.v1.Config\x1a\x1c.penstock.connect.v1.Changed0\x01\x12K\n" +
 	"\x05Alter\x12!.penstock.connect.v1.AlterRequest\x1a\x1f.penstock.connect.v1.AlterReply\x12N\n" +
-	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12A\n" +
-	"\aDeleted\x12\x1b.penstock.connect.v1.Config\x1a\x19.penstock.connect.v1.Done\x12L\n" +
+	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12L\n" +
 	"\x06Source\x12\x1d.penstock.connect.v1.ToSource\x1a\x1f.penstock.connect.v1.FromSource(\x010\x01\x12F\n" +
 	"\x04Sink\x12\x1b.penstock.connect.v1.ToSink\x1a\x1d.penstock.connect.v1.FromSink(\x010\x01B6Z4github.com/penstockio/penstock/connect-api/connectpbb\x06proto3"
 
@@ -3975,20 +3974,18 @@ var file_connect_proto_depIdxs = []int32{
 	13, // 76: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
 	19, // 77: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
 	21, // 78: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	13, // 79: penstock.connect.v1.Connector.Deleted:input_type -> penstock.connect.v1.Config
-	39, // 80: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	41, // 81: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 82: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 83: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 84: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 85: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 86: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	22, // 87: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	36, // 88: penstock.connect.v1.Connector.Deleted:output_type -> penstock.connect.v1.Done
-	40, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	42, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	82, // [82:91] is the sub-list for method output_type
-	73, // [73:82] is the sub-list for method input_type
+	39, // 79: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	41, // 80: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	8,  // 81: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	14, // 82: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	17, // 83: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	18, // 84: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	20, // 85: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	22, // 86: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	40, // 87: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	42, // 88: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	81, // [81:89] is the sub-list for method output_type
+	73, // [73:81] is the sub-list for method input_type
 	73, // [73:73] is the sub-list for extension type_name
 	73, // [73:73] is the sub-list for extension extendee
 	0,  // [0:73] is the sub-list for field type_name

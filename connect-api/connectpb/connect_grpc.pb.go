@@ -27,7 +27,6 @@ const (
 	Connector_Watch_FullMethodName    = "/penstock.connect.v1.Connector/Watch"
 	Connector_Alter_FullMethodName    = "/penstock.connect.v1.Connector/Alter"
 	Connector_Locate_FullMethodName   = "/penstock.connect.v1.Connector/Locate"
-	Connector_Deleted_FullMethodName  = "/penstock.connect.v1.Connector/Deleted"
 	Connector_Source_FullMethodName   = "/penstock.connect.v1.Connector/Source"
 	Connector_Sink_FullMethodName     = "/penstock.connect.v1.Connector/Sink"
 )
@@ -39,7 +38,7 @@ const (
 // Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
 // for each task.
 //
-// An error of Validate, Tasks, Watch, Alter, Locate and Deleted is a gRPC status that has a Failure among its details. Without
+// An error of Validate, Tasks, Watch, Alter and Locate is a gRPC status that has a Failure among its details. Without
 // one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorClient interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long
@@ -56,9 +55,6 @@ type ConnectorClient interface {
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterReply, error)
 	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
 	Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateReply, error)
-	// Deleted is meant for connectors that a user has deleted, not only stopped. The plugin removes what the connector has
-	// created in other systems, such as a replication slot. No worker calls it yet.
-	Deleted(ctx context.Context, in *Config, opts ...grpc.CallOption) (*Done, error)
 	Source(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSource, FromSource], error)
 	Sink(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSink, FromSink], error)
 }
@@ -140,16 +136,6 @@ func (c *connectorClient) Locate(ctx context.Context, in *LocateRequest, opts ..
 	return out, nil
 }
 
-func (c *connectorClient) Deleted(ctx context.Context, in *Config, opts ...grpc.CallOption) (*Done, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Done)
-	err := c.cc.Invoke(ctx, Connector_Deleted_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *connectorClient) Source(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSource, FromSource], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Connector_ServiceDesc.Streams[1], Connector_Source_FullMethodName, cOpts...)
@@ -183,7 +169,7 @@ type Connector_SinkClient = grpc.BidiStreamingClient[ToSink, FromSink]
 // Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
 // for each task.
 //
-// An error of Validate, Tasks, Watch, Alter, Locate and Deleted is a gRPC status that has a Failure among its details. Without
+// An error of Validate, Tasks, Watch, Alter and Locate is a gRPC status that has a Failure among its details. Without
 // one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorServer interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long
@@ -200,9 +186,6 @@ type ConnectorServer interface {
 	Alter(context.Context, *AlterRequest) (*AlterReply, error)
 	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
 	Locate(context.Context, *LocateRequest) (*LocateReply, error)
-	// Deleted is meant for connectors that a user has deleted, not only stopped. The plugin removes what the connector has
-	// created in other systems, such as a replication slot. No worker calls it yet.
-	Deleted(context.Context, *Config) (*Done, error)
 	Source(grpc.BidiStreamingServer[ToSource, FromSource]) error
 	Sink(grpc.BidiStreamingServer[ToSink, FromSink]) error
 	mustEmbedUnimplementedConnectorServer()
@@ -232,9 +215,6 @@ func (UnimplementedConnectorServer) Alter(context.Context, *AlterRequest) (*Alte
 }
 func (UnimplementedConnectorServer) Locate(context.Context, *LocateRequest) (*LocateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Locate not implemented")
-}
-func (UnimplementedConnectorServer) Deleted(context.Context, *Config) (*Done, error) {
-	return nil, status.Error(codes.Unimplemented, "method Deleted not implemented")
 }
 func (UnimplementedConnectorServer) Source(grpc.BidiStreamingServer[ToSource, FromSource]) error {
 	return status.Error(codes.Unimplemented, "method Source not implemented")
@@ -364,24 +344,6 @@ func _Connector_Locate_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Connector_Deleted_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(Config)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ConnectorServer).Deleted(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Connector_Deleted_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ConnectorServer).Deleted(ctx, req.(*Config))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Connector_Source_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(ConnectorServer).Source(&grpc.GenericServerStream[ToSource, FromSource]{ServerStream: stream})
 }
@@ -422,10 +384,6 @@ var Connector_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Locate",
 			Handler:    _Connector_Locate_Handler,
-		},
-		{
-			MethodName: "Deleted",
-			Handler:    _Connector_Deleted_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -225,14 +225,3 @@ func (p *Process) OffsetsAt(
 	}
 	return wire.DecodePositions(reply.Positions)
 }
-
-// Deleted lets a connector clean up after a user has deleted it. The worker does not call it yet.
-func (p *Process) Deleted(ctx context.Context, connector string, config map[string]string) error {
-	_, err := callPlugin(ctx, p, "cleaning up", func(ctx context.Context) (*connectpb.Done, error) {
-		return p.api.Deleted(ctx, &connectpb.Config{Connector: connector, Values: config})
-	})
-	if status.Code(err) == codes.Unimplemented {
-		return nil
-	}
-	return err
-}

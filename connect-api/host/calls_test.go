@@ -116,7 +116,7 @@ func TestErrorsOfAConnectorAreReturned(t *testing.T) {
 	}
 }
 
-func TestAlterOffsetsAndDeleted(t *testing.T) {
+func TestAlterOffsets(t *testing.T) {
 	ctx := contextFor(t, time.Minute)
 	p := start(t)
 	positions := []connectapi.Position{{
@@ -126,9 +126,6 @@ func TestAlterOffsetsAndDeleted(t *testing.T) {
 
 	if isExternal, err := p.AlterOffsets(ctx, "numbers", nil, positions, false); err != nil || !isExternal {
 		t.Errorf("altering offsets: external %v, %v", isExternal, err)
-	}
-	if err := p.Deleted(ctx, "numbers", nil); err != nil {
-		t.Errorf("deleted: %v", err)
 	}
 }
 

@@ -247,19 +247,3 @@ func (s *server) Locate(ctx context.Context, r *connectpb.LocateRequest) (*conne
 	})
 	return &connectpb.LocateReply{Positions: wire.EncodePositions(positions)}, wire.ToStatus(err)
 }
-
-// Deleted lets the connector clean up after a user has deleted it.
-func (s *server) Deleted(ctx context.Context, config *connectpb.Config) (*connectpb.Done, error) {
-	d, err := s.find(config.GetConnector())
-	if err != nil {
-		return nil, err
-	}
-	if d.Deleted == nil {
-		return &connectpb.Done{}, nil
-	}
-
-	if err := callConnector(func() error { return d.Deleted(ctx, config.Values) }); err != nil {
-		return nil, wire.ToStatus(err)
-	}
-	return &connectpb.Done{}, nil
-}

@@ -55,7 +55,7 @@ class Connector(connect_pb2_grpc.ConnectorServicer):
         """Replaces the generated methods, which would log a stack trace."""
         await context.abort(grpc.StatusCode.UNIMPLEMENTED)
 
-    Watch = Alter = Locate = Deleted = unimplemented
+    Watch = Alter = Locate = unimplemented
 
 
 def failure_of(error):
