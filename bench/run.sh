@@ -8,6 +8,8 @@ CGO_ENABLED=0 go run ./bench/idle
 echo; echo "== whole path: MySQL through the broker into Parquet files and into Elasticsearch"
 CGO_ENABLED=0 go build -trimpath -o bin/bench-path ./bench/path
 bin/bench-path
+echo; echo "== start of the schema registry"
+CGO_ENABLED=0 go run -trimpath ./bench/registry
 echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"
 CGO_ENABLED=0 go run ./bench/pluginwire
 echo; echo "== transforms, beside the classes of Kafka and Debezium"
