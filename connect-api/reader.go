@@ -177,6 +177,13 @@ func (r *Reader) SkipRow() {
 
 // Union reads the marker before a value whose schema is optional. It returns false if the value is null.
 func (r *Reader) Union() bool {
+	if r.err == nil && r.off < len(r.buf) {
+		if marker := r.buf[r.off]; marker == nullMarker || marker == notNullMarker {
+			r.off++
+			return marker == notNullMarker
+		}
+	}
+
 	switch n := r.Int(); n {
 	case 0:
 		return false

@@ -136,9 +136,9 @@ func (t *transcoder) action(r *connectapi.Record) (a action, err error) {
 func (a *action) append(dst []byte, document []byte, retryOnConflict int) []byte {
 	dst = append(dst, `{"`...)
 	dst = append(dst, a.op.String()...)
-	dst = append(dst, `":{"_index":`...)
-	dst = appendString(dst, a.index)
-	dst = append(dst, `,"_id":`...)
+	dst = append(dst, `":{"_index":"`...)
+	dst = append(dst, a.index...) // settings.index allows no character that needs an escape
+	dst = append(dst, `","_id":`...)
 	dst = appendString(dst, a.id)
 	if a.versioned {
 		dst = append(dst, `,"version":`...)

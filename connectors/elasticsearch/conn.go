@@ -4,25 +4,21 @@ import (
 	"context"
 	"io"
 	"net"
-	"sync"
 )
 
-// bulkConn is a connection that writes the body of a request in large pieces. Package http would use pieces of 32 KiB,
-// each of which costs a system call and wakes the server.
+// bulkConn is a connection that writes the body of a request in one piece. Package http would copy it in pieces of
+// 32 KiB, each of which costs a system call and wakes the server.
 type bulkConn struct {
 	net.Conn
 }
 
-type writeBuffer [512 << 10]byte
-
-var writeBuffers = sync.Pool{New: func() any { return new(writeBuffer) }}
-
+// ReadFrom lets the body write itself. The limit that package http puts around it is not needed: our bodies are byte
+// slices, and the limit is their length.
 func (c bulkConn) ReadFrom(body io.Reader) (int64, error) {
-	buffer := writeBuffers.Get().(*writeBuffer)
-	defer writeBuffers.Put(buffer)
-
-	onlyWriter := struct{ io.Writer }{c.Conn} // the connection's own ReadFrom would ignore the buffer
-	return io.CopyBuffer(onlyWriter, body, buffer[:])
+	if limited, ok := body.(*io.LimitedReader); ok {
+		body = limited.R
+	}
+	return io.Copy(c.Conn, body)
 }
 
 // dialBulk returns a dial function whose connections are bulkConns.

@@ -62,6 +62,10 @@ func (l *lane) deliver(ctx context.Context, c *chunk, which []int) error {
 		if err != nil {
 			return err
 		}
+		if out.isAllIndexed {
+			l.endIndexed(c.items)
+			return nil
+		}
 		if out.timedOut {
 			patience = min(2*patience, maxPatience)
 		}
@@ -149,6 +153,8 @@ type outcome struct {
 	long     bool
 	tooLarge bool
 	timedOut bool
+
+	isAllIndexed bool // the whole chunk is written, and items is empty
 }
 
 // request sends items once.
@@ -184,6 +190,9 @@ func (l *lane) judge(c *chunk, which []int, status int, reply []byte, err error)
 		return outcome{verdict: wait, timedOut: errors.Is(err, errTimeout), why: fmt.Sprintf("Elasticsearch at %s cannot be reached: %v", set.hosts(), err)}
 	}
 	if status >= 200 && status < 300 {
+		if len(which) == len(c.items) && isAllIndexed(reply, c.items) {
+			return outcome{verdict: done, isAllIndexed: true}
+		}
 		items, err := parseReply(reply, len(which))
 		if err == nil {
 			err = l.sameIDs(c, which, items)
@@ -251,6 +260,19 @@ func (l *lane) settle(ctx context.Context, c *chunk, which []int, replies []item
 		}
 	}
 	return left, why, long, nil
+}
+
+// endIndexed counts items as written. Those of one batch stand side by side, and are counted together.
+func (l *lane) endIndexed(items []item) {
+	l.t.counters.documents.Add(int64(len(items)))
+
+	first := 0
+	for i := range items {
+		if next := i + 1; next == len(items) || items[next].batch != items[i].batch {
+			items[i].batch.done(next - first)
+			first = next
+		}
+	}
 }
 
 // end brings an item to its end.

@@ -47,7 +47,7 @@ func newLane(t *task, number int) *lane {
 }
 
 // add takes an item with its lines.
-func (l *lane) add(it item, lines []byte) {
+func (l *lane) add(it *item, lines []byte) {
 	l.mu.Lock()
 	var c *chunk
 	if n := len(l.chunks); n > 0 && !l.full(l.chunks[n-1], len(lines)) {
@@ -60,7 +60,7 @@ func (l *lane) add(it item, lines []byte) {
 	it.from = len(c.lines)
 	c.lines = append(c.lines, lines...)
 	it.to = len(c.lines)
-	c.items = append(c.items, it)
+	c.items = append(c.items, *it)
 	first := len(c.items) == 1
 	full := l.full(c, 1)
 	if full {

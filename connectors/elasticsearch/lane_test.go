@@ -5,7 +5,7 @@ import "testing"
 func TestLaneDoesNotKeepChunksThatItHasSent(t *testing.T) {
 	l := newLane(&task{set: &settings{Config: Config{BatchSize: 1}}}, 0)
 	for range 3 {
-		l.add(item{}, []byte("{}\n"))
+		l.add(&item{}, []byte("{}\n"))
 	}
 
 	for range 3 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
 )
 
@@ -36,10 +35,6 @@ type itemReply struct {
 
 // parseReply reads a bulk answer of n items in the order they were sent.
 func parseReply(reply []byte, n int) ([]itemReply, error) {
-	if items, ok := parsePlainReply(string(reply), n); ok {
-		return items, nil
-	}
-
 	var r struct {
 		Errors *bool `json:"errors"`
 		Items  []struct {
@@ -65,33 +60,32 @@ func parseReply(reply []byte, n int) ([]itemReply, error) {
 	return out, nil
 }
 
-// parsePlainReply is a faster parseReply for the usual answer: all documents were indexed, and no id has an escape. It
-// returns false for any other.
-func parsePlainReply(reply string, n int) ([]itemReply, bool) {
-	rest, ok := strings.CutPrefix(reply, `{"errors":false,"items":[`)
-	if !ok {
-		return nil, false
+// isAllIndexed reports whether reply is the usual answer to a request of these items: it has each of their ids, without
+// an escape, and says that the document was indexed. Any other answer needs parseReply, which is much slower.
+func isAllIndexed(reply []byte, items []item) bool {
+	skip := func(text string) bool {
+		if len(reply) < len(text) || string(reply[:len(text)]) != text {
+			return false
+		}
+		reply = reply[len(text):]
+		return true
 	}
 
-	items := make([]itemReply, n)
-	opening := `{"index":{"_id":"`
+	opening := `{"errors":false,"items":[{"index":{"_id":"`
 	for i := range items {
-		if rest, ok = strings.CutPrefix(rest, opening); !ok {
-			return nil, false
+		id := items[i].id
+		if plainPrefix(id) < len(id) && strings.ContainsAny(id, `"\`) {
+			return false
+		}
+		if !skip(opening) || !skip(id) {
+			return false
+		}
+		if !skip(`","status":201}}`) && !skip(`","status":200}}`) {
+			return false
 		}
 		opening = `,{"index":{"_id":"`
-
-		items[i].ID, rest, _ = strings.Cut(rest, `"`)
-		items[i].Status = http.StatusCreated
-		if rest, ok = strings.CutPrefix(rest, `,"status":201}}`); !ok {
-			items[i].Status = http.StatusOK
-			rest, ok = strings.CutPrefix(rest, `,"status":200}}`)
-		}
-		if !ok || strings.Contains(items[i].ID, `\`) {
-			return nil, false
-		}
 	}
-	return items, rest == "]}"
+	return string(reply) == "]}"
 }
 
 // errorOf reads the error of an answer that is none to its request; empty if there is nothing to read.

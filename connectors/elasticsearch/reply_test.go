@@ -1,7 +1,6 @@
 package elasticsearch
 
 import (
-	"slices"
 	"strings"
 	"testing"
 )
@@ -90,17 +89,21 @@ func TestVerdicts(t *testing.T) {
 
 func TestOnlyWholePlainRepliesAreReadTheFastWay(t *testing.T) {
 	const reply = `{"errors":false,"items":[{"index":{"_id":"a","status":201}},{"index":{"_id":"b","status":200}}]}`
-	want := []itemReply{{ID: "a", Status: 201}, {ID: "b", Status: 200}}
-	if got, ok := parsePlainReply(reply, 2); !ok || !slices.Equal(got, want) {
-		t.Errorf("got %+v, %t", got, ok)
+	items := []item{{id: "a"}, {id: "b"}}
+	if !isAllIndexed([]byte(reply), items) {
+		t.Error("the usual reply was not recognized")
+	}
+	escaped := strings.Replace(reply, `"a"`, `"\n"`, 1)
+	if isAllIndexed([]byte(escaped), []item{{id: `\n`}, {id: "b"}}) {
+		t.Error("a line feed was taken for a backslash and an n")
 	}
 
-	others := []string{strings.Replace(reply, `"a"`, `"\n"`, 1), strings.Replace(reply, "200", "429", 1)}
+	others := []string{strings.Replace(reply, `"a"`, `"c"`, 1), strings.Replace(reply, "200", "429", 1)}
 	for length := range len(reply) {
 		others = append(others, reply[:length])
 	}
 	for _, other := range others {
-		if _, ok := parsePlainReply(other, 2); ok {
+		if isAllIndexed([]byte(other), items) {
 			t.Errorf("%s was read", other)
 		}
 	}

@@ -182,7 +182,15 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		t.failer.Key, t.failer.Value, t.failer.Headers = connectapi.Value{}, connectapi.Value{}, connectapi.Headers{}
 	}
 	b.pending.Add(1)
-	t.laneOf(&a).add(item{index: a.index, id: a.id, op: a.op, versioned: a.versioned, history: a.history, origin: r.Original, batch: b}, t.lines)
+	t.laneOf(&a).add(&item{
+		index:     a.index,
+		id:        a.id,
+		op:        a.op,
+		versioned: a.versioned,
+		history:   a.history,
+		origin:    r.Original,
+		batch:     b,
+	}, t.lines)
 	if cap(t.lines) > 1<<20 && len(t.lines) < 64<<10 {
 		t.lines, t.document = nil, nil
 	}
