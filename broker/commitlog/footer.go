@@ -32,7 +32,7 @@ const (
 type footer struct {
 	entries      []FooterEntry
 	indexByQueue map[uint32]int
-	isIncomplete bool // earlier frames of the segment could not be read, so it gets no footer
+	isIncomplete bool // the segment has frames from before the last start, so it gets no footer
 }
 
 // reset begins the summary of another segment.
@@ -132,28 +132,4 @@ func DecodeFooter(b []byte) ([]FooterEntry, error) {
 		})
 	}
 	return entries, nil
-}
-
-// resumeFooter collects the summary of the segment in which writing goes on after a start, from the frames that it
-// holds already.
-func (l *Log) resumeFooter(end int64) error {
-	l.footer.reset()
-
-	sc := &scanner{fs: l.fs}
-	sc.enter(l.currentSegment)
-	for position := l.currentSegment.first; position < end; {
-		h, payload, err := sc.frame(position)
-		if errors.As(err, new(invalidFrame)) {
-			// Damage in a part of the log that the index already covers must not stop the start.
-			l.footer.isIncomplete = true
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-
-		l.footer.add(h.kind, h.queue, payload)
-		position += h.frameSize()
-	}
-	return nil
 }

@@ -47,13 +47,14 @@ func footers(t testing.TB, l *Log) map[int64][]FooterEntry {
 	return got
 }
 
-// TestFooters: each sealed segment sums up what was written to it, with thousands of queues that take room for it, and
-// over restarts.
+// TestFooters: each sealed segment sums up what was written to it, with thousands of queues that take room for it.
+// A segment with a restart in it has no footer, rather than one that misses batches.
 func TestFooters(t *testing.T) {
 	d := disk.NewMem()
 	h := begin(t, d)
 	next := map[uint32]int64{}
 	want := map[int64]map[uint32]FooterEntry{}
+	var restarted int64
 	for i := range 4000 {
 		q := uint32(i*i) % 1500
 		at := h.data(q, next[q], i%300)
@@ -72,7 +73,8 @@ func TestFooters(t *testing.T) {
 		e.Batches, e.Bytes, e.Last, e.MaxTime = e.Batches+1, e.Bytes+int64(len(b)), next[q], 1000+next[q]
 		want[s.First][q] = e
 		next[q]++
-		if i%1000 == 500 {
+		if i == 1500 {
+			restarted = s.First
 			if err := h.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -80,7 +82,8 @@ func TestFooters(t *testing.T) {
 		}
 	}
 	segs, got := h.Segments(), footers(t, h.Log)
-	if len(segs) < 5 || len(got) != len(segs)-1 {
+	delete(want, restarted)
+	if len(segs) < 5 || len(got) != len(segs)-2 {
 		t.Fatalf("%d footers in %d segments", len(got), len(segs))
 	}
 	for _, s := range segs[:len(segs)-1] {

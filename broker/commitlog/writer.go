@@ -64,10 +64,7 @@ func (l *Log) Start(rec Recovery, e EpochRecord, h Hooks) error {
 	l.epoch, l.startEpoch, l.lastTime, l.hooks = rec.Epoch, e.Epoch, rec.Time, h
 	if i := l.indexOfSegment(rec.End); i >= 0 && rec.End < l.segments[i].end() {
 		l.currentSegment = l.segments[i]
-		if err := l.resumeFooter(rec.End); err != nil {
-			l.mu.Unlock()
-			return err
-		}
+		l.footer.isIncomplete = rec.End > l.currentSegment.first
 	}
 	l.zeroFill.reset(rec.End)
 	l.state = writerOpen
