@@ -1,9 +1,11 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -33,6 +35,7 @@ func decodeKey(text []byte) (key recordKey, err error) {
 
 // decodeSchemaValue decodes all but the subject, which the key has. Its strings don't keep the whole text in memory.
 func decodeSchemaValue(text []byte) (v schemaValue, err error) {
+	v.Schema, text = cutSchema(text)
 	err = eachMember(text, func(name string, value gjson.Result) (err error) {
 		switch name {
 		case "version":
@@ -56,16 +59,42 @@ func decodeSchemaValue(text []byte) (v schemaValue, err error) {
 		case "schemaTags":
 			v.SchemaTags = json.RawMessage(value.Raw)
 		case "schema":
-			v.Schema = value.Str
-			if !strings.Contains(value.Raw, `\`) { // otherwise gjson has copied it already
-				v.Schema = strings.Clone(v.Schema)
-			}
+			v.Schema = strings.Clone(value.Str)
 		case "deleted":
 			v.Deleted = value.Type == gjson.True
 		}
 		return err
 	})
 	return v, err
+}
+
+// unescaped maps the character after a backslash to what the two stand for, or to 0 if that is not simple.
+var unescaped = [256]byte{'"': '"', '\\': '\\', '/': '/', 'n': '\n', 'r': '\r', 't': '\t'}
+
+// cutSchema returns the member "schema" of a JSON object, and the object without it. The schema is most of a record and
+// full of escaped quotes; gjson would go over it three times. If anything is unusual, the object is returned whole.
+func cutSchema(object []byte) (schema string, rest []byte) {
+	before, text, found := bytes.Cut(object, []byte(`,"schema":"`))
+	if !found || bytes.LastIndexByte(before, '{') != 0 { // it could be a member of a nested object
+		return "", object
+	}
+
+	var room [2048]byte
+	decoded := slices.Grow(room[:0], len(text))[:len(text)]
+	for i, n := 0, 0; i < len(text)-1; i, n = i+1, n+1 {
+		c := text[i]
+		switch c {
+		case '"':
+			return string(decoded[:n]), slices.Concat(before, text[i+1:])
+		case '\\':
+			i++
+			if c = unescaped[text[i]]; c == 0 {
+				return "", object
+			}
+		}
+		decoded[n] = c
+	}
+	return "", object
 }
 
 // eachMember calls decode for the members of a JSON object that are not null. Their strings share the memory of text,
