@@ -6,6 +6,8 @@
 // log (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, or from a topic
 // (signals.go). Between two transactions it reads the next chunk of an incremental snapshot (incremental.go).
 //
+// A damaged or missing part of the log is skipped only if GTIDs show that it has no transaction (damage.go).
+//
 // A snapshot that was interrupted is finished from a new view of the tables. The log is first followed up to that view,
 // so an event never carries an older state of a row than the one before it.
 //

@@ -117,6 +117,12 @@ func (h *history) load(
 		return nil, err
 	}
 
+	if chain == nil { // isAfterOffset needs the order of the files
+		if _, err := conn.LogFiles(); err != nil {
+			return nil, err
+		}
+	}
+
 	catalog := schema.NewCatalog(conn.Dialect)
 	h.length = 0
 	err = h.visit(ctx, host, func(id, _ string, value []byte) error {
@@ -202,7 +208,7 @@ func (h *history) isAfterOffset(record *schema.Record, value []byte, conn *serve
 		return record.DDL != "" && position.text("snapshot") == "" && position.number("server_id") != 0
 	case position.number("event") > 0 && position.text("snapshot") == "":
 		// Debezium has noted the start of the statement's transaction.
-		return !position.position().IsBefore(h.offset.position)
+		return !conn.Order.IsBefore(position.position(), h.offset.position)
 	}
-	return h.offset.position.IsBefore(position.position())
+	return conn.Order.IsBefore(h.offset.position, position.position())
 }

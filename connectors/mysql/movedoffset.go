@@ -80,9 +80,9 @@ func (o *offset) placeAt(b server.Boundary, conn *server.Conn) error {
 // chooseAnchors returns the anchors to take definitions from. Later ones have precedence.
 func (t *task) chooseAnchors(ctx context.Context, anchors []anchor, present definitions) ([]anchor, error) {
 	var earlier, later []anchor
-	slices.SortStableFunc(anchors, func(a, b anchor) int { return a.position.Compare(b.position) })
+	slices.SortStableFunc(anchors, func(a, b anchor) int { return t.conn.Order.Compare(a.position, b.position) })
 	for _, a := range anchors {
-		if t.offset.position.IsBefore(a.position) {
+		if t.conn.Order.IsBefore(t.offset.position, a.position) {
 			later = append(later, a)
 		} else {
 			earlier = append(earlier, a)
@@ -100,7 +100,7 @@ func (t *task) chooseAnchors(ctx context.Context, anchors []anchor, present defi
 	}
 
 	var movedFrom anchor
-	if t.offset.movedFrom.position.IsBefore(t.offset.position) {
+	if t.conn.Order.IsBefore(t.offset.movedFrom.position, t.offset.position) {
 		if movedFrom, err = t.firstInLog(ctx, []anchor{t.offset.movedFrom}); err != nil {
 			return nil, err
 		}
@@ -147,7 +147,7 @@ func (t *task) copyUnchanged(ctx context.Context, a anchor, into *schema.Catalog
 	}
 
 	from, to := a.position, t.offset.position
-	if to.IsBefore(from) {
+	if t.conn.Order.IsBefore(to, from) {
 		from, to = to, from
 	}
 	changes, err := t.conn.ChangesBetween(ctx, from, to)

@@ -152,23 +152,28 @@ func (r *reportRun) runServerStep(directive, argument string) bool {
 		}
 	case "cut-after":
 		r.proxy.CutAfter(r.number(argument))
+	case "flip-after":
+		r.proxy.FlipAfter(r.number(argument))
 	case "stall-after":
 		r.proxy.StallAfter(r.number(argument))
 	case "replica":
-		r.standby = r.server.StartReplica(r.t)
+		r.standby = r.server.StartReplica(r.t, strings.Fields(argument)...)
+	case "read-replica":
+		r.standby.AwaitReplication(r.t, r.server)
+		r.proxy.SwitchTo(r.standby)
 	case "detach-replica":
 		r.standby.AwaitReplication(r.t, r.server)
 		r.standby.Exec(r.t, "STOP REPLICA")
 	case "on-replica":
 		r.standby.Exec(r.t, argument)
 	default:
-		return r.runOutageStep(directive)
+		return r.runOutageStep(directive, argument)
 	}
 	return true
 }
 
 // runOutageStep runs a directive that ends all sessions, and reports whether it was one.
-func (r *reportRun) runOutageStep(directive string) bool {
+func (r *reportRun) runOutageStep(directive, argument string) bool {
 	switch directive {
 	case "kill-connections":
 		r.server.KillConnections(r.t)
@@ -180,7 +185,9 @@ func (r *reportRun) runOutageStep(directive string) bool {
 		r.server.ResetLog(r.t)
 	case "restart-server":
 		r.server.Stop()
-		r.must(r.server.Start())
+		r.must(r.server.StartWith(strings.Fields(argument)...))
+	case "damage-log":
+		r.server.DamageLog(r.t, argument)
 	case "kill-server":
 		r.server.Kill()
 		r.must(r.server.Start())

@@ -123,7 +123,7 @@ func (t *task) matchLog(ctx context.Context, files []binlog.Position) (logMatch,
 	switch {
 	case o.Server != "" && o.Server != t.conn.Identity:
 		return logOfOtherServer, nil
-	case i < 0 && o.position.IsBefore(files[0]):
+	case i < 0 && t.conn.Order.IsBefore(o.position, files[0]):
 		return logPurged, nil
 	case hasPosition && o.Fingerprint.Start == 0:
 		return logUnverified, nil

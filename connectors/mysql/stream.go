@@ -109,6 +109,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 	if err != nil {
 		return err
 	}
+	parser.ReadsBegin = t.settings.SendsQueries
 
 	request.ServerID, request.Name = t.replicaID, t.settings.replicaName()
 	request.Heartbeat, request.Timeout = serverHeartbeat, t.settings.KeepAlive
@@ -171,6 +172,12 @@ func (s *stream) readStep(ctx context.Context) error {
 	}
 
 	step, err := s.scanner.Next()
+	if server.IsDamage(err) {
+		return s.handleDamage(ctx, err)
+	}
+	if step.FileAfterGap != "" {
+		err = s.checkGap(ctx, step.FileAfterGap)
+	}
 	if err != nil {
 		return err
 	}
@@ -206,7 +213,7 @@ func (s *stream) advanceOffset(step binlog.Step) error {
 	}
 
 	// A server that is asked by GTIDs begins at the start of a file, and skips what was read.
-	isSkipping := o.Server == s.conn.Identity && step.Resume.IsBefore(o.position)
+	isSkipping := o.Server == s.conn.Identity && s.conn.Order.IsBefore(step.Resume, o.position)
 	if step.Resume.File != "" && !isSkipping {
 		if o.Server != "" && o.Server != s.conn.Identity {
 			s.log.Warn("the log of another server is followed now", "before", o.Server, "now", s.conn.Identity)
@@ -295,7 +302,7 @@ func (s *stream) unreadBytes() (uint64, error) {
 	var bytes uint64
 	for _, end := range files {
 		switch {
-		case !read.IsBefore(end):
+		case !s.conn.Order.IsBefore(read, end):
 		case read.File == end.File:
 			bytes += end.Pos - read.Pos
 		default:

@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -41,6 +42,8 @@ type task struct {
 	offset  offset
 	tables  *tables
 	history *history
+
+	damagedAt binlog.Position // where the offset stood when the log last could not be read
 
 	nextSignal     *cdc.TopicSignal            // taken from signals, and not handled yet
 	interruptible  atomic.Pointer[server.Conn] // see allowInterruption
@@ -169,12 +172,14 @@ func (t *task) run(ctx context.Context) error {
 
 func (t *task) shouldRetry(err error, earlierFailures int) bool {
 	switch {
-	case t.wasInterrupted.Swap(false), errors.Is(err, errSchemaChanged):
+	case t.wasInterrupted.Swap(false), errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
 		return true
 	case t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
 		return false
 	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
 		return earlierFailures == 0 // the check of the offset may find out why
+	case errors.Is(err, binlog.ErrChecksum): // outside the stream, such as in a search of the log
+		return earlierFailures == 0
 	}
 	return server.IsTransient(err) || errors.Is(err, errReplicaBehind)
 }
@@ -185,6 +190,11 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.conn.Close()
+
+	// The server may have been restarted with other settings, or be another one.
+	if err := checkLogSettings(t.settings, t.conn); err != nil {
+		return err
+	}
 
 	for {
 		t.status.setWaiting("")

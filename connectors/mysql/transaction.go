@@ -157,7 +157,7 @@ func (s *sender) handleEvent(ctx context.Context, index int, e *binlog.Event) er
 
 func (s *sender) handleAnnotation(index int, e *binlog.Event) {
 	if s.settings.SendsQueries {
-		s.origin.query = e.Annotation()
+		s.origin.query = e.Annotation(s.content.Charset)
 		return
 	}
 

@@ -131,7 +131,8 @@ func (c *checker) checkLogSettings() {
 	if c.variable("log_slave_updates") == "0" || c.variable("log_replica_updates") == "0" {
 		if isReplica, _ := c.conn.IsReplica(); isReplica { // on MariaDB the user may lack the privilege
 			c.refuse(key, "%s is a replica that does not log what it replicates: set log_replica_updates "+
-				"(log_slave_updates on MariaDB) in its configuration and restart it", theServer)
+				"(log_slave_updates on MariaDB) in its configuration and restart it. "+
+				"If it was promoted, run RESET REPLICA ALL there", theServer)
 		}
 	}
 }

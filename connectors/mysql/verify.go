@@ -20,7 +20,7 @@ func (s *sender) verifyForRows(
 	ctx context.Context, known *schema.Table, fits func(*schema.Table) bool,
 ) (*schema.Table, error) {
 	// A stream that is behind does not ask again for rows that were already logged when it last asked.
-	if known.IsSequence || s.commit.Start.IsBefore(s.verified[known]) {
+	if known.IsSequence || s.conn.Order.IsBefore(s.commit.Start, s.verified[known]) {
 		return known, nil
 	}
 	end, err := s.conn.LogEnd()

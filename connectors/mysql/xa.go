@@ -63,7 +63,7 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 
 	for _, end := range slices.Backward(files) {
 		start := binlog.Position{File: end.File, Pos: binlog.FirstEvent}
-		if commit.Start.IsBefore(end) {
+		if s.conn.Order.IsBefore(commit.Start, end) {
 			end = commit.Start
 		}
 

@@ -68,20 +68,23 @@ func currentUser() string {
 }
 
 // Start starts the server. After Stop or Kill it has the same port and the same data again.
-func (s *MariaDB) Start() error {
+func (s *MariaDB) Start() error { return s.StartWith() }
+
+// StartWith is like Start, with more arguments for this one time.
+func (s *MariaDB) StartWith(more ...string) error {
 	bin, err := Lookup("mariadbd")
 	if err != nil {
 		return err
 	}
 
-	args := append([]string{
+	args := slices.Concat([]string{
 		"--no-defaults", "--user=" + currentUser(), "--datadir=" + filepath.Join(s.Dir, "data"),
 		"--tmpdir=" + filepath.Join(s.Dir, "tmp"),
 		"--socket=" + s.Socket, "--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1",
 		"--pid-file=" + filepath.Join(s.Dir, "pid"),
 		"--log-bin=mysql-bin", "--binlog-format=ROW", "--binlog-row-image=FULL", "--server-id=1", "--skip-name-resolve",
 		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--character-set-server=utf8mb4", smallRedoLog,
-	}, s.args...)
+	}, s.args, more)
 	p, err := start(filepath.Join(s.Dir, "log"), exec.Command(bin, args...))
 	if err != nil {
 		return err

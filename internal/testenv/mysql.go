@@ -83,13 +83,16 @@ func mysqld(args ...string) *exec.Cmd {
 }
 
 // Start starts the server. After Stop or Kill it has the same port and the same data again.
-func (s *MySQL) Start() error {
+func (s *MySQL) Start() error { return s.StartWith() }
+
+// StartWith is like Start, with more arguments for this one time.
+func (s *MySQL) StartWith(more ...string) error {
 	args := slices.Concat(dataDirArgs(s.Dir), smallMySQL, []string{
 		"--socket=" + filepath.Join(s.Dir, "s.sock"), "--pid-file=" + filepath.Join(s.Dir, "pid"),
 		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--mysqlx=OFF", "--secure-file-priv=NULL",
 		"--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON",
 		"--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0",
-	}, s.args)
+	}, s.args, more)
 	p, err := start(filepath.Join(s.Dir, "log"), mysqld(args...))
 	if err != nil {
 		return err

@@ -31,7 +31,8 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d", p.File, p.Pos)
 }
 
-// IsBefore reports whether p comes before o. The zero position comes before all others.
+// IsBefore reports whether p comes before o. The zero position comes before all others. For positions that a
+// restart of the server may lie between, use an [Order].
 func (p Position) IsBefore(o Position) bool {
 	return p.Compare(o) < 0
 }

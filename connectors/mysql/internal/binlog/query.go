@@ -15,6 +15,7 @@ type Query struct {
 	*schema.Statement
 	Thread    uint32
 	TimeZone  string // of the session, if the statement has used it
+	Charset   string // of the client
 	HasFailed bool   // it ended with an error, after it had some effect
 
 	UsesTemporaryTable bool
@@ -24,6 +25,9 @@ type Query struct {
 type QueryParser struct {
 	Dialect  schema.Dialect
 	Charsets map[uint64]string // by the ids of their collations
+
+	// ReadsBegin gives a BEGIN the settings of its session, too. That takes time in each transaction.
+	ReadsBegin bool
 }
 
 var beginStatement = &schema.Statement{Kind: schema.Begin}
@@ -56,13 +60,13 @@ func (p *QueryParser) Parse(e *Event) (Query, error) {
 	if err != nil {
 		return query, err
 	}
-	if string(text) == "BEGIN" {
+	if string(text) == "BEGIN" && !p.ReadsBegin {
 		query.Statement = beginStatement
 		return query, nil
 	}
 
 	session, clientCharset := p.parseSession(variables)
-	query.TimeZone = session.TimeZone
+	query.TimeZone, query.Charset = session.TimeZone, clientCharset
 	session.Database = string(database)
 	if needsDecoding(text, clientCharset) {
 		if text, err = charset.AppendUTF8(nil, clientCharset, text); err != nil {

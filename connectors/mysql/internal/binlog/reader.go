@@ -22,6 +22,9 @@ const (
 // ErrMalformed means that an event is damaged.
 var ErrMalformed = errors.New("the event is malformed")
 
+// ErrChecksum means that an event was changed on the disk or on its way.
+var ErrChecksum = fmt.Errorf("%w: its checksum is wrong", ErrMalformed)
+
 // Event is an event of the log.
 type Event struct {
 	Type     replication.EventType
@@ -39,9 +42,11 @@ type Reader struct {
 	conn      *client.Conn
 	packets   *packetReader
 	payload   payloadReader
+	order     Order
 	isReplica bool
 
 	hasChecksums bool        // the events of the current file end with one
+	isAfterGap   bool        // a file seems to be missing before the current one
 	position     Position    // after the last event
 	fingerprint  Fingerprint // of the last event that is not artificial
 	event        Event
@@ -54,7 +59,12 @@ func NewReader(conn *client.Conn, request Request) (*Reader, error) {
 		return nil, fmt.Errorf("asking for the log: %w", err)
 	}
 
-	r := &Reader{conn: conn, packets: newPacketReader(conn.Conn.Conn, request.Timeout), isReplica: request.ServerID != 0}
+	r := &Reader{
+		conn:      conn,
+		packets:   newPacketReader(conn.Conn.Conn, request.Timeout),
+		order:     request.Order,
+		isReplica: request.ServerID != 0,
+	}
 	for request.isBeyondProtocol() && r.position.IsBefore(request.From) {
 		if err := r.readEvent(); err != nil {
 			return nil, err
@@ -160,8 +170,10 @@ func (r *Reader) accept(data []byte) error {
 
 	if e.Type == replication.ROTATE_EVENT {
 		body := cursor{data: e.Body}
-		r.position.Pos = body.uint(8)
-		r.position.File = string(body.data)
+		pos := body.uint(8)
+		file := string(body.data)
+		r.isAfterGap = e.isArtificial && skipsFile(r.position, file)
+		r.position = Position{file, pos}
 		return body.err
 	}
 	return nil
@@ -197,7 +209,7 @@ func (r *Reader) removeChecksum(data []byte) (uint32, error) {
 	if len(content) >= headerSize && checksum == littleEndian.Uint32(data[len(content):]) {
 		e.Body = content[headerSize:]
 	} else if !e.isArtificial && e.Type != replication.MARIADB_START_ENCRYPTION_EVENT {
-		return 0, fmt.Errorf("%w: its checksum is wrong", ErrMalformed)
+		return 0, ErrChecksum
 	}
 	return checksum, nil
 }

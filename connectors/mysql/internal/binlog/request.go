@@ -15,6 +15,7 @@ import (
 // Request describes how a Reader reads the log.
 type Request struct {
 	IsMariaDB bool
+	Order     Order
 	From      Position
 	After     mysql.GTIDSet // if it is not nil, From is ignored, and the server sends all other transactions
 	Timeout   time.Duration // of silence, after which the connection counts as broken

@@ -2,9 +2,11 @@ package binlog
 
 import (
 	"bytes"
+	"unicode/utf8"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
@@ -89,11 +91,17 @@ func (e *Event) IsAnnotation() bool {
 	return e.Type == replication.ROWS_QUERY_EVENT || e.Type == replication.MARIADB_ANNOTATE_ROWS_EVENT
 }
 
-// Annotation returns the statement of an annotation.
-func (e *Event) Annotation() string {
+// Annotation returns the statement of an annotation. Unless it is valid UTF-8, it is read in the client's character set.
+func (e *Event) Annotation(clientCharset string) string {
 	c := cursor{data: e.Body}
 	if e.Type == replication.ROWS_QUERY_EVENT {
 		c.skip(1) // a length that is wrong above 255
+	}
+
+	if !utf8.Valid(c.data) && needsDecoding(c.data, clientCharset) {
+		if text, err := charset.AppendUTF8(nil, clientCharset, c.data); err == nil {
+			return string(text)
+		}
 	}
 	return string(bytes.ToValidUTF8(c.data, []byte("\uFFFD")))
 }

@@ -37,6 +37,9 @@ type Step struct {
 	// Domains are those of the GTIDs in all earlier files. They are nil, except at the start of a file of MariaDB.
 	Domains []uint32
 
+	// FileAfterGap has just begun, although the server has not sent the file before it.
+	FileAfterGap string
+
 	// IsHeartbeat means that the server has had nothing to send for a while.
 	IsHeartbeat bool
 }
@@ -48,7 +51,7 @@ func NewScanner(r *Reader, parser *QueryParser) *Scanner {
 
 // HasReached reports whether all transactions before a position were returned, or skipped by the server.
 func (s *Scanner) HasReached(p Position) bool {
-	return !s.reached.IsBefore(p)
+	return !s.reader.order.IsBefore(s.reached, p)
 }
 
 // Next reads up to the end of a transaction, or one event that belongs to none. It also returns now and then during a
@@ -98,6 +101,10 @@ func (s *Scanner) stepOver(e *Event) (step Step, err error) {
 	s.reached = s.reader.position
 
 	switch e.Type {
+	case replication.ROTATE_EVENT:
+		if s.reader.isAfterGap {
+			step.FileAfterGap = s.reached.File
+		}
 	case replication.HEARTBEAT_EVENT:
 		step.IsHeartbeat = true
 	case replication.PREVIOUS_GTIDS_EVENT:
@@ -175,7 +182,7 @@ func (e *Event) isKnown() bool {
 func (t *Transaction) collectQuery(q Query) (hasEnded bool) {
 	switch q.Kind {
 	case schema.Begin, schema.XAStart:
-		t.hasBegin, t.Thread = true, q.Thread
+		t.hasBegin, t.Thread, t.Charset = true, q.Thread, q.Charset
 	case schema.Definition:
 		t.Definitions = append(t.Definitions, q)
 	case schema.Commit:

@@ -34,6 +34,7 @@ type Transaction struct {
 	Outcome      Outcome
 	XID          string // of an XA transaction
 	Thread       uint32 // 0: not known
+	Charset      string // of the client; MariaDB does not log it
 	ServerID     uint32
 	Seconds      uint32 // of its first event
 	CommitMicros int64  // 0: not known

@@ -25,6 +25,7 @@ const (
 	faultNone fault = iota
 	faultCut
 	faultStall
+	faultFlip
 )
 
 // StartProxy starts a proxy that lives until the test ends.
@@ -70,13 +71,18 @@ func (p *Proxy) StallAfter(n int) {
 	p.setFault(faultStall, n)
 }
 
+// FlipAfter is like CutAfter, but only inverts the next byte.
+func (p *Proxy) FlipAfter(n int) {
+	p.setFault(faultFlip, n)
+}
+
 func (p *Proxy) setFault(f fault, afterBytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fault, p.bytesUntilFault = f, afterBytes
 }
 
-// HasPendingFault reports whether the server has yet to send the bytes of CutAfter or StallAfter.
+// HasPendingFault reports whether the server has yet to send the bytes before a fault.
 func (p *Proxy) HasPendingFault() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -120,8 +126,12 @@ func (p *Proxy) forward(client, server net.Conn) fault {
 		if err != nil {
 			return faultNone
 		}
-		n, due := p.admit(n)
-		if _, err := client.Write(buffer[:n]); err != nil || due != faultNone {
+		admitted, due := p.admit(n)
+		if due == faultFlip {
+			buffer[admitted] ^= 0xff
+			admitted, due = n, faultNone
+		}
+		if _, err := client.Write(buffer[:admitted]); err != nil || due != faultNone {
 			return due
 		}
 	}

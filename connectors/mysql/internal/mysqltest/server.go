@@ -25,6 +25,7 @@ var Flavors = []Flavor{MySQL, MariaDB}
 // Process controls a server's process. After Stop or Kill, Start starts it with the same port and data.
 type Process interface {
 	Start() error
+	StartWith(args ...string) error
 	Stop()
 	Kill()
 }
@@ -171,8 +172,9 @@ func (s *Server) PurgeLog(t testing.TB) {
 	})
 }
 
-// StartReplica starts a server with the id 2 that replicates the whole binary log of s by GTID.
-func (s *Server) StartReplica(t testing.TB) *Server {
+// StartReplica starts a server with the id 2 that replicates the whole binary log of s by GTID. args are added to
+// its command line.
+func (s *Server) StartReplica(t testing.TB, args ...string) *Server {
 	t.Helper()
 	logUpdates := "--log-replica-updates"
 	connect := "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=%d, SOURCE_USER='root', SOURCE_AUTO_POSITION=1"
@@ -181,7 +183,7 @@ func (s *Server) StartReplica(t testing.TB) *Server {
 		connect = "CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d, MASTER_USER='root', MASTER_USE_GTID=slave_pos"
 	}
 
-	replica := StartServer(t, s.Flavor, "--server-id=2", logUpdates)
+	replica := StartServer(t, s.Flavor, append([]string{"--server-id=2", logUpdates}, args...)...)
 	replica.Exec(t, fmt.Sprintf(connect, s.Port), "START REPLICA")
 	return replica
 }

@@ -26,7 +26,7 @@ type Boundary struct {
 
 // BoundaryAt returns the last boundary at or before a position of the log. It reads the file up to there.
 func (c *Conn) BoundaryAt(ctx context.Context, p binlog.Position) (Boundary, error) {
-	return c.findBoundary(ctx, p.File, func(step binlog.Step) bool { return p.IsBefore(step.Resume) })
+	return c.findBoundary(ctx, p.File, func(step binlog.Step) bool { return c.Order.IsBefore(p, step.Resume) })
 }
 
 // BoundaryAtTime returns the boundary before the first transaction at or after a time, or else the end of the log.

@@ -14,6 +14,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/protocol"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -23,6 +24,9 @@ type Conn struct {
 	Client   *client.Conn
 	Dialect  schema.Dialect
 	Identity string // tells the server from its replicas: MySQL's server_uuid, MariaDB's server_id
+
+	// Order compares positions of the log. LogFiles sets it, so call that before going back to an older position.
+	Order binlog.Order
 
 	cfg          *Config
 	socket       *limitedConn
@@ -51,6 +55,9 @@ func Connect(ctx context.Context, cfg *Config) (*Conn, error) {
 
 	if err := c.prepareSession(); err != nil {
 		c.Close()
+		if hasPasswordExpired(err) { // MariaDB lets the user log in
+			return nil, cfg.explain(err)
+		}
 		return nil, fmt.Errorf("preparing a session on %s: %w", cfg.Address(), err)
 	}
 	return c, nil

@@ -3,15 +3,18 @@ package server
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 )
 
 // These are error codes for which go-mysql has no names.
 const (
+	codeFileNotFound      = 29   // MariaDB
 	codeConnectionKilled  = 1927 // MariaDB
 	codeOfflineMode       = 3032 // MySQL
 	codeTLSRequired       = 3159
@@ -40,6 +43,27 @@ func IsDenied(err error) bool {
 
 func isLoginRefused(err error) bool {
 	return Code(err) == mysql.ER_ACCESS_DENIED_ERROR || Code(err) == mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR
+}
+
+func hasPasswordExpired(err error) bool {
+	return Code(err) == mysql.ER_MUST_CHANGE_PASSWORD || Code(err) == mysql.ER_MUST_CHANGE_PASSWORD_LOGIN
+}
+
+// unknownPlugin matches the errors of go-mysql for a way of logging in that it does not have.
+var unknownPlugin = regexp.MustCompile(`auth plugin '.*' is not supported|unknown auth plugin name`)
+
+// damagedFile matches the reasons for not sending the log that are about the state of a file.
+var damagedFile = regexp.MustCompile(`(?i)truncated in the middle|could not open log file|bogus data|crc check|` +
+	`bad magic number|exceeded max_allowed_packet`)
+
+// IsDamage reports whether the log could not be read because an event or a file is damaged, or a file is gone.
+func IsDamage(err error) bool {
+	if err == nil {
+		return false
+	}
+
+	isAboutFile := Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG && damagedFile.MatchString(err.Error())
+	return isAboutFile || Code(err) == codeFileNotFound || errors.Is(err, binlog.ErrChecksum)
 }
 
 // IsMissing reports whether a table or its database does not exist.
@@ -90,6 +114,12 @@ func (c *Config) explain(err error) error {
 	}
 
 	switch {
+	case unknownPlugin.MatchString(err.Error()):
+		return keyError("database.user", "%s: %s. Set database.user to an account with caching_sha2_password, "+
+			"mysql_native_password or ed25519", attempt, err.Error())
+	case hasPasswordExpired(err):
+		return connectapi.ConfigError("database.password", fmt.Errorf(
+			"%s: the password has expired: %w. Set a new one with ALTER USER, and put it into database.password", attempt, err))
 	case Code(err) == 0:
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf(
 			"%s: %w: %w. Check database.hostname, database.port and that the server is running",

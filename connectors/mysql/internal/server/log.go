@@ -70,6 +70,7 @@ func (c *Conn) LogFiles() ([]binlog.Position, error) {
 	for i, row := range rows {
 		files[i] = binlog.Position{File: row[0], Pos: toNumber(row[1])}
 	}
+	c.Order = files
 	return files, nil
 }
 
@@ -233,7 +234,7 @@ func (c *Conn) ReadLog(ctx context.Context, request binlog.Request, read func(*b
 	}
 	defer conn.Abort()
 
-	request.IsMariaDB = c.Dialect.IsMariaDB
+	request.IsMariaDB, request.Order = c.Dialect.IsMariaDB, c.Order
 	if request.Timeout == 0 {
 		request.Timeout = time.Minute
 	}
@@ -254,7 +255,7 @@ func (c *Conn) ScanLog(ctx context.Context, from, to binlog.Position, each func(
 
 // scanLogWhile is like ScanLog, but stops when each returns false.
 func (c *Conn) scanLogWhile(ctx context.Context, from, to binlog.Position, each func(*binlog.Transaction) bool) error {
-	if !from.IsBefore(to) {
+	if !c.Order.IsBefore(from, to) {
 		return nil
 	}
 	parser, err := c.QueryParser()

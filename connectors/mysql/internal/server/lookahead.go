@@ -54,7 +54,7 @@ func (l *Lookahead) effectOn(ctx context.Context, scopes []schema.Scope, at binl
 	if l.has(scopes, Changed, at) {
 		return Changed, nil
 	}
-	if at.IsBefore(l.from) || l.to.IsBefore(at) || l.isFull() {
+	if l.conn.Order.IsBefore(at, l.from) || l.conn.Order.IsBefore(l.to, at) || l.isFull() {
 		l.from, l.to = at, at
 		clear(l.last)
 	}
@@ -99,7 +99,7 @@ func (l *Lookahead) note(t *binlog.Transaction, wanted []schema.Scope) {
 
 func (l *Lookahead) has(scopes []schema.Scope, effect Effect, after binlog.Position) bool {
 	return slices.ContainsFunc(scopes, func(scope schema.Scope) bool {
-		return after.IsBefore(l.last[scopedEffect{scope, effect}])
+		return l.conn.Order.IsBefore(after, l.last[scopedEffect{scope, effect}])
 	})
 }
 

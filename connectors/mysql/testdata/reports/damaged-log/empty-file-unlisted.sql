@@ -1,0 +1,14 @@
+-- A file without transactions is gone from the middle of the log, and the server goes on with the next one.
+-- Derived from: https://github.com/github/gh-ost/issues/629
+
+-- @own-server
+CREATE TABLE t (id INT PRIMARY KEY, v INT);
+-- @start
+INSERT INTO t VALUES (1, 1);
+-- @expect c t id=1 v=1
+-- @stop
+FLUSH BINARY LOGS;
+-- @damage-log unlisted
+INSERT INTO t VALUES (3, 3);
+-- @start
+-- @expect c t id=3 v=3
