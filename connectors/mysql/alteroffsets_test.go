@@ -51,6 +51,7 @@ func runOffsetCases(t *testing.T, server *mysqltest.Server) {
 		"after a purge":                 testAfterPurge,
 		"after a reset of the log":      testAfterLogReset,
 		"during a snapshot":             testDuringSnapshot,
+		"over renames of a secret":      testOverRenamesOfSecret,
 		"to a time":                     testToTime,
 		"in the form of Debezium":       testFormOfDebezium,
 		"mistakes are refused":          testMistakesAreRefused,
@@ -161,6 +162,39 @@ func testDuringSnapshot(f *fixture) {
 	f.wantError(f.AlterOffset(testPartition, f.edit(unfinished, "pos", pos, "gtids", nil)), "middle of a snapshot")
 	f.wantRowsFrom(unfinished, "r2 r3")
 	f.wantRowsFrom("", "r1 r2 r3")
+}
+
+func testOverRenamesOfSecret(f *fixture) {
+	const key = "column.mask.with.3.chars"
+	f.session.Exec("CREATE TABLE u (id INT PRIMARY KEY, pin TEXT)")
+	f.run(key, "$db.u.pin")
+	f.Stop()
+
+	for id, c := range []struct {
+		rename, table, column string
+		isPurged              bool
+	}{
+		{"ALTER TABLE u RENAME COLUMN pin TO code", "u", "code", false},
+		{"RENAME TABLE u TO v", "v", "code", false},
+		{"ALTER TABLE v RENAME COLUMN code TO word", "v", "word", true},
+		{"RENAME TABLE v TO w", "w", "word", true},
+	} {
+		f.session.Exec(c.rename)
+		if c.isPurged {
+			f.Server.PurgeLog(f.t)
+		}
+		to := f.endAfter()
+		f.session.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, 'secret')", c.table, id))
+
+		got, err := f.readFrom(to)
+		if got != "" {
+			f.t.Errorf("after %s: got the events %q", c.rename, got)
+		}
+		f.wantError(err, "would be sent in clear")
+
+		f.Config[key] += f.expand(",$db." + c.table + "." + c.column)
+		f.wantRowsFrom(f.committed(), fmt.Sprintf("c%d %s='***'", id, c.column))
+	}
 }
 
 // The connector has never run, so there is no history.

@@ -29,13 +29,19 @@ func (t *task) rebuildCatalog(ctx context.Context, anchors []anchor) error {
 	if err != nil {
 		return err
 	}
-	if anchors, err = t.chooseAnchors(ctx, anchors, present); err != nil {
+	chosen, err := t.chooseAnchors(ctx, slices.Clone(anchors), present)
+	if err != nil {
 		return err
 	}
 
 	catalog := present.catalog(t.conn.Dialect)
-	for _, a := range anchors {
+	for _, a := range chosen {
 		if err := t.copyUnchanged(ctx, a, catalog); err != nil {
+			return err
+		}
+	}
+	if len(anchors) > 0 {
+		if err := t.checkSkippedRenames(ctx, anchors[len(anchors)-1], catalog); err != nil {
 			return err
 		}
 	}
