@@ -61,8 +61,20 @@ func sourceEffect(change Change) string {
 		return "the partition is read as at the connector's first start"
 	case change.Old == "":
 		return "the partition had no offset so far; if the connector reads it, it begins at the new one"
+	case isInSnapshot(change.Old) && !isInSnapshot(change.New):
+		return "an unfinished snapshot is given up, so its remaining rows are not sent; reading goes on at the new offset"
 	}
 	return "reading goes on at the new offset"
+}
+
+// isInSnapshot reports whether an offset has the fields by which Debezium, and our connectors for change data capture,
+// note an unfinished snapshot.
+func isInSnapshot(offset connectapi.Offset) bool {
+	fields, _ := offset.Fields() // an offset that can't be read has none
+	isSet := func(name string) bool { return fields[name] != nil && fmt.Sprint(fields[name]) != "false" }
+
+	hasJobs := isSet("penstock_snapshot") || isSet("penstock_incremental") || isSet("incremental_snapshot_collections")
+	return hasJobs || isSet("snapshot") && !isSet("snapshot_completed")
 }
 
 // Announce sends changes to the connector, which may refuse them. Unless this is a dry run, it also changes offsets that it
