@@ -3,8 +3,9 @@
 //
 // One goroutine does the work (task.go). After each connect it checks that the log is still the one that the offset
 // belongs to (resume.go, failover.go). It finishes the snapshots that are due (snapshot.go, view.go), and follows the
-// log (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, or from a topic
-// (signals.go). Between two transactions it reads the next chunk of an incremental snapshot (incremental.go).
+// log (stream.go), whose transactions become events (transaction.go). Signals come as rows in the log, from a topic
+// or from a file (signals.go). Between two transactions it reads the next chunk of an incremental snapshot
+// (incremental.go).
 //
 // A damaged or missing part of the log is skipped only if GTIDs show that it has no transaction (damage.go).
 //
@@ -16,7 +17,8 @@
 // when an unlogged change was made, so there is a warning whenever both definitions fit the rows.
 //
 // An offset that a user gives is checked against the log (alteroffsets.go). It names no record of the schema history, so
-// the task first finds out which definitions are valid there (movedoffset.go).
+// the task first finds out which definitions are valid there (movedoffset.go), and whether a rename in between
+// uncovers a masked column (skippedrenames.go).
 //
 // The packages under internal are these:
 //

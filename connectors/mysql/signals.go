@@ -108,6 +108,23 @@ func (s *stream) handleTopicSignals() error {
 	}
 }
 
+// handleFileSignals handles the signals in signal.file.
+func (s *stream) handleFileSignals() error {
+	if len(s.fileSignals) == 0 {
+		var err error
+		if s.fileSignals, err = s.settings.TakeFileSignals(); err != nil {
+			s.status.warn(warning{"no signals are taken from signal.file", s.settings.SignalFile}, "error", err)
+		}
+	}
+
+	for ; len(s.fileSignals) > 0; s.fileSignals = s.fileSignals[1:] {
+		if err := s.handleSignal(s.fileSignals[0], nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // handleSignal does what a signal asks for, unless there is a problem with it. A bad signal never fails the task.
 func (s *stream) handleSignal(signal cdc.Signal, problem error) error {
 	if isWatermark := strings.HasPrefix(signal.Type, "snapshot-window-"); isWatermark {
@@ -119,6 +136,7 @@ func (s *stream) handleSignal(signal cdc.Signal, problem error) error {
 
 	switch {
 	case problem == nil:
+		s.status.signalAccepted(signal.ID)
 		s.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
 			"message", signal.Data.Message)
 	case server.IsTransient(problem):

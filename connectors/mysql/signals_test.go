@@ -2,6 +2,8 @@ package mysql_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +41,30 @@ func TestSignalThatWouldOverfillTheOffsetIsRefused(t *testing.T) {
 	f.signal("execute-snapshot", `{"data-collections":["$db.t"],"additional-condition":"1 #`+strings.Repeat("<", 5<<20)+`"}`)
 
 	f.awaitLog(1, "conditions are too long")
+}
+
+func TestSignalFileIsEmptiedOnlyIfItHasSignals(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	path := filepath.Join(t.TempDir(), "signals.txt")
+	wantContent := func(want string) {
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Errorf("the file has %q, %v; want %q", got, err, want)
+		}
+	}
+
+	const other = `{"type":"service_account"}`
+	f.must(os.WriteFile(path, []byte(other), 0o600))
+	f.run("snapshot.mode", "no_data", "signal.enabled.channels", "file", "signal.file", path)
+	f.awaitLog(1, "line 1 is not a signal")
+	wantContent(other)
+
+	signal := f.expand(`{"id":"1","type":"execute-snapshot","data":{"data-collections":["$db.t"]}}`)
+	f.must(os.WriteFile(path, []byte(signal+"\n"), 0o600))
+	f.awaitLog(1, "incremental snapshot of a table is done")
+	f.wantEvents("r id=1")
+	wantContent("")
 }
 
 func TestHugeResultOfAUsersStatementIsRefused(t *testing.T) {

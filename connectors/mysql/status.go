@@ -3,6 +3,7 @@ package mysql
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,11 +29,12 @@ var streamMetrics = []connectapi.Metric{
 type status struct {
 	host connectapi.SourceContext
 
-	mu            sync.Mutex
-	counters      map[string]float64
-	warnedAt      map[warning]time.Time
-	failedSignal  string    // the last one, as a part of the activity
-	capturedUntil time.Time // at first, the start of the task
+	mu              sync.Mutex
+	counters        map[string]float64
+	warnedAt        map[warning]time.Time
+	acceptedSignals []string  // the last few, as parts of the activity
+	failedSignal    string    // the last one, as a part of the activity
+	capturedUntil   time.Time // at first, the start of the task
 }
 
 // warning is a kind of problem with a table or a column.
@@ -72,7 +74,7 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 		metrics["seconds_behind_source"] = time.Since(s.capturedUntil).Seconds()
 	}
 	maps.Copy(metrics, s.counters)
-	activity += s.failedSignal
+	activity += strings.Join(s.acceptedSignals, "") + s.failedSignal
 	s.mu.Unlock()
 	s.host.Report("", metrics)
 
@@ -116,6 +118,20 @@ func (s *status) admit(w warning) bool {
 	}
 	s.warnedAt[w] = time.Now()
 	return true
+}
+
+// signalAccepted shows that a signal is obeyed. `penstock connector snapshot` waits for these words, or for those of
+// signalFailed.
+func (s *status) signalAccepted(id string) {
+	const maxShown = 3
+	if id == "" {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.acceptedSignals = append(s.acceptedSignals, fmt.Sprintf("; signal %.50s was accepted", id))
+	s.acceptedSignals = s.acceptedSignals[max(len(s.acceptedSignals)-maxShown, 0):]
 }
 
 // signalFailed logs why a signal had no effect, and shows that until forgetFailedSignal is called.

@@ -237,6 +237,9 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 	}
 
 	s.reportedAt = now
+	if err := s.handleFileSignals(); err != nil {
+		return err
+	}
 	if err := s.reportLag(); err != nil {
 		return err
 	}

@@ -46,6 +46,7 @@ type task struct {
 	damagedAt binlog.Position // where the offset stood when the log last could not be read
 
 	nextSignal     *cdc.TopicSignal            // taken from signals, and not handled yet
+	fileSignals    []cdc.Signal                // taken from signal.file, and not handled yet
 	interruptible  atomic.Pointer[server.Conn] // see allowInterruption
 	wasInterrupted atomic.Bool
 

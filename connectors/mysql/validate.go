@@ -210,7 +210,7 @@ func (c *checker) checkOperation() {
 		}
 	}
 	for _, channel := range c.SignalChannels {
-		if channel != "source" && channel != "kafka" {
+		if channel != "source" && channel != "kafka" && channel != "file" {
 			c.warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/{name}/signals", channel)
 		}
 	}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 		t.Errorf("the missing topic or the activity is in the log:\n%s", log)
 	}
 
-	if id := newShell(t, s.REST, s.Broker).expect(0, "connector snapshot shop again.t -o name"); id == "-\n" {
+	if id := newShell(t, s.REST, s.Broker).expect(0, "connector snapshot shop again.t --wait 0 -o name"); id == "-\n" {
 		t.Fatal("the signal has no id")
 	}
 
@@ -45,4 +46,23 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 			t.Errorf("a signal to %s: got %d %s, want %d", name, a.code, a.body, want)
 		}
 	}
+}
+
+func TestSnapshotCommandTellsWhetherTablesAreCaptured(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("waits for several reports of the status; set PENSTOCK_SLOW=1 to run it")
+	}
+	t.Parallel()
+	db := testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE asked; CREATE TABLE asked.t (id INT PRIMARY KEY)")
+	s := server(t, "mysql")
+	s.Create(t, "asked", mysqlSource(db, "asked", "asked", nil))
+	sh := newShell(t, s.REST, s.Broker)
+
+	sh.expect(4, "connector snapshot asked mysql.db", "matches no captured table")
+	sh.expect(4, "connector snapshot asked asked.t asked.typo", `["asked.typo"] matches no`)
+	sh.expect(0, "connector snapshot asked asked.t --blocking")
+
+	sh.expect(0, "connector stop asked --wait 1m")
+	sh.expect(6, "connector snapshot asked asked.t --wait 1ms", "is stored")
 }

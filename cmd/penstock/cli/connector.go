@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -215,6 +216,7 @@ func (s *session) snapshotCommand() *cobra.Command {
 	condition := command.Flags().String("where", "", "load only the rows that meet this SQL condition")
 	isBlocking := command.Flags().Bool("blocking", false, "read no changes while the tables are loaded")
 	cancels := command.Flags().Bool("cancel", false, "stop loading the tables")
+	limit := command.Flags().Duration("wait", time.Minute, "wait up to this long for the connector to accept it; 0: not at all")
 	command.MarkFlagsMutuallyExclusive("cancel", "where")
 	command.MarkFlagsMutuallyExclusive("cancel", "blocking")
 
@@ -233,6 +235,9 @@ func (s *session) snapshotCommand() *cobra.Command {
 		}
 		info, err := s.worker.Signal(ctx, name, signal)
 		if err != nil {
+			return err
+		}
+		if err := s.awaitSignal(ctx, name, info.ID, *limit); err != nil {
 			return err
 		}
 

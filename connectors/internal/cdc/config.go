@@ -45,7 +45,8 @@ type Config struct {
 	ChunkRows       int           `connect:"incremental.snapshot.chunk.size,default=1024,min=1,importance=low" doc:"Rows that an incremental snapshot reads at once."`
 
 	SignalTable          string   `connect:"signal.data.collection,default=,importance=low" doc:"database.table whose new rows (id, type, data) are signals."`
-	SignalChannels       []string `connect:"signal.enabled.channels,default=source,importance=low" doc:"Where signals come from besides REST: source (the table) and kafka (the topic)."`
+	SignalChannels       []string `connect:"signal.enabled.channels,default=source,importance=low" doc:"Where signals come from besides REST: source (the table), kafka (the topic) and file."`
+	SignalFile           string   `connect:"signal.file,default=file-signals.txt,importance=low" doc:"File on the task's worker with one signal in each line. It is emptied when it is read."`
 	SignalTopic          string   `connect:"signal.kafka.topic,default=,importance=low" doc:"Topic for signals; default: <prefix>-signal."`
 	NotificationChannels []string `connect:"notification.enabled.channels,default=,importance=low" doc:"With sink, the progress of snapshots is sent to a topic. It is always logged."`
 	NotificationTopic    string   `connect:"notification.sink.topic.name,default=,importance=low" doc:"Topic for notifications."`
@@ -82,7 +83,6 @@ var OtherKeys = []connectapi.OtherKey{
 	},
 	{Pattern: `incremental\.snapshot\.allow\.schema\.changes`, Ignored: "schema changes are always allowed"},
 	{Pattern: `signal\.(kafka|consumer)\..*`, Ignored: "the signal topic is read from the worker's own cluster"},
-	{Pattern: `signal\.file`, Ignored: "use POST /connectors/{name}/signals"},
 	{Pattern: `sourceinfo\.struct\.maker|transaction\.metadata\.factory`, Ignored: "events have Debezium's default form"},
 	{
 		Pattern: `custom\..*|openlineage\..*|guardrail\..*|internal\..*|statistics\.metrics\.enabled|signal\.emit\..*|` +

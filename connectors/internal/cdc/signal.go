@@ -61,12 +61,9 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 	}
 
 	deadline := time.Now().Add(matchTimeout)
-	named, err := matchTables(s.Data.Tables, tables, deadline)
+	named, err := s.namedTables(tables, deadline)
 	if err != nil {
 		return nil, err
-	}
-	if len(named) == 0 {
-		return nil, fmt.Errorf("data-collections %q matches no captured table; names are database.table", s.Data.Tables)
 	}
 
 	filters := map[TableID]string{}
@@ -94,6 +91,30 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 		})
 	}
 	return jobs, nil
+}
+
+// namedTables returns the tables of data-collections. In a signal from REST each name must match one. On Debezium's
+// channels it is enough that any does.
+func (s *Signal) namedTables(tables []TableID, deadline time.Time) ([]TableID, error) {
+	require := func(names ...string) ([]TableID, error) {
+		matched, err := matchTables(names, tables, deadline)
+		if err == nil && len(matched) == 0 {
+			err = fmt.Errorf("data-collections %q matches no captured table; names are database.table", names)
+		}
+		return matched, err
+	}
+
+	named, err := require(s.Data.Tables...)
+	if err != nil || s.Channel != "rest" {
+		return named, err
+	}
+	tables = named // the others need not be tried again
+	for _, name := range s.Data.Tables {
+		if _, err := require(name); err != nil {
+			return nil, err
+		}
+	}
+	return named, nil
 }
 
 // Stop returns the jobs that are left after a signal to stop. A signal that names no tables stops all.

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// awaitSignal waits until the activity of a task tells what has become of a signal. It returns an error if the signal
+// has failed, or if there is no answer within the limit. With a limit of 0 it does nothing.
+func (s *session) awaitSignal(ctx context.Context, connector, id string, limit time.Duration) error {
+	if limit == 0 {
+		return nil
+	}
+
+	for deadline := time.Now().Add(limit); wait.Sleep(ctx, awaitInterval); {
+		status, err := s.readStatus(ctx, connector)
+		if err != nil {
+			return err
+		}
+		if isAnswered, err := answerToSignal(status, id); isAnswered {
+			return err
+		}
+
+		if time.Now().After(deadline) {
+			return exitErrorf(exitTimedOut, "signal %s is stored, but %s has not answered within %v. It takes signals while "+
+				"it streams, so do not send this one again; see penstock connector status %[2]s --watch", id, connector, limit)
+		}
+	}
+	return ctx.Err()
+}
+
+func answerToSignal(status api.StateInfo, id string) (isAnswered bool, err error) {
+	for _, task := range status.Tasks {
+		if _, rest, ok := strings.Cut(task.Activity, "signal "+id+" has failed: "); ok {
+			reason, _, _ := strings.Cut(rest, "; at ") // the position follows
+			return true, exitErrorf(exitRefused, "signal %s has failed: %s", id, reason)
+		}
+		if strings.Contains(task.Activity, "signal "+id+" was accepted") {
+			return true, nil
+		}
+	}
+	return false, nil
+}
