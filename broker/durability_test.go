@@ -78,7 +78,7 @@ func TestKilled(t *testing.T) {
 	}
 	t.Setenv(processSettings, strings.Join(settings, ","))
 	dir := t.TempDir()
-	p := startProcess(t, dir, "127.0.0.1:0")
+	p := startProcess(t, dir, reservedAddr())
 	defer func() { p.kill() }()
 
 	w := newWorkload(t, p.addr)
@@ -95,22 +95,20 @@ func TestKilled(t *testing.T) {
 // TestPowerCut is TestKilled with a disk that loses what was not synced. Each page has its old or its new
 // content afterwards, and each file its old or its new name, at random. Sometimes the whole index is lost.
 func TestPowerCut(t *testing.T) {
+	listeners, err := ParseListeners(reservedAddr())
+	if err != nil {
+		t.Fatal(err)
+	}
 	m := &unreliableMachine{
 		t:         t,
 		rand:      rand.New(rand.NewPCG(testenv.Seed(t), 1)),
 		disk:      disk.NewMem(),
 		indexFS:   vfs.NewCrashableMem(),
-		listeners: anyPort,
+		listeners: listeners,
 	}
 	m.start()
 	defer func() { stopBroker(t, m.broker) }()
 
-	// The port must stay the same, because clients know it.
-	listeners, err := ParseListeners("PLAINTEXT://" + m.broker.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.listeners = listeners
 	newWorkload(t, m.broker.Addr()).runThroughCrashes(crashCount(t), func() {
 		m.cutPower()
 		m.start()
@@ -235,6 +233,11 @@ func (w *workload) runThroughCrashes(crashes int, crash func()) {
 		}
 	}
 
+	waitFor(w.t, "the group has committed an offset", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return len(w.committedOffsets) > 0
+	})
 	cancel()
 	w.clients.Wait()
 	w.check()
@@ -677,7 +680,4 @@ func (w *workload) checkCommittedOffsets(records topicRecords) {
 				idempotentTopic, o.Partition, o.At, lowest, highest)
 		}
 	})
-	if len(w.committedOffsets) == 0 {
-		w.t.Error("the group has committed nothing")
-	}
 }

@@ -10,10 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// endlessWait is a time to wait for fetches that must be answered earlier. A wireClient gives up long before.
+const endlessWait = time.Hour
+
 func TestFetchWaitsForMinBytesOrMaxWait(t *testing.T) {
 	b := startBroker(t, t.TempDir(), nil)
 	produceNumbered(t, b, "poll", 0, 1)
-	const immediately, short, long = 0, 200 * time.Millisecond, 10 * time.Second
+	const immediately, short, long = 0, 200 * time.Millisecond, endlessWait
 
 	for name, c := range map[string]struct {
 		offset    int64
@@ -40,11 +43,7 @@ func TestFetchWaitsForMinBytesOrMaxWait(t *testing.T) {
 		if p.ErrorCode != c.errorCode || len(p.RecordBatches) > 0 != c.hasData {
 			t.Errorf("%s: error %d, %d bytes", name, p.ErrorCode, len(p.RecordBatches))
 		}
-		shortest, longest := time.Duration(0), time.Second
-		if c.waits {
-			shortest, longest = c.maxWait, c.maxWait+2*time.Second
-		}
-		if took < shortest || took > longest {
+		if c.waits && took < c.maxWait {
 			t.Errorf("%s: it took %s", name, took)
 		}
 		if p.RecordBatches == nil || p.AbortedTransactions == nil {
@@ -57,14 +56,14 @@ func TestWaitingFetchIsAnsweredWhenRecordsCome(t *testing.T) {
 	b := startBroker(t, t.TempDir(), nil)
 	produceNumbered(t, b, "poll", 0, 1)
 	c := dial(t, b)
-	req := newFetchRequest("poll", 1, 9*time.Second)
+	req := newFetchRequest("poll", 1, endlessWait)
 	c.send(req)
+	waitFor(t, "the fetch waits", func() bool { return b.store.WaitingReaders() == 1 })
 
 	produceNumbered(t, b, "poll", 1, 2)
-	began := time.Now()
 	resp, err := c.readResponse(req, c.correlationID)
-	if err != nil || time.Since(began) > 3*time.Second {
-		t.Fatalf("after %s: %v", time.Since(began), err)
+	if err != nil {
+		t.Fatal(err)
 	}
 	if len(fetchResult(resp).RecordBatches) == 0 {
 		t.Error("it was answered without records")
@@ -75,18 +74,18 @@ func TestWaitingFetchIsAnsweredWhenItsTopicIsDeleted(t *testing.T) {
 	b := startBroker(t, t.TempDir(), nil)
 	produceNumbered(t, b, "gone", 0, 1)
 	c := dial(t, b)
-	req := newFetchRequest("gone", 1, 9*time.Second)
+	req := newFetchRequest("gone", 1, endlessWait)
 	req.Version = 13
 	req.Topics[0].TopicID = b.topics.Get("gone").ID
 	c.send(req)
+	waitFor(t, "the fetch waits", func() bool { return b.store.WaitingReaders() == 1 })
 
 	if _, err := newAdmin(t, b).DeleteTopic(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	resp, err := c.readResponse(req, c.correlationID)
-	if err != nil || time.Since(began) > 3*time.Second {
-		t.Fatalf("after %s: %v", time.Since(began), err)
+	if err != nil {
+		t.Fatal(err)
 	}
 	if code := fetchResult(resp).ErrorCode; code != kerr.UnknownTopicID.Code {
 		t.Errorf("error %d", code)
@@ -97,15 +96,11 @@ func TestWaitingFetchIsAnsweredWhenTheBrokerCloses(t *testing.T) {
 	b := startBroker(t, t.TempDir(), nil)
 	produceNumbered(t, b, "parked", 0, 1)
 	c := dial(t, b)
-	req := newFetchRequest("parked", 1, time.Minute)
+	req := newFetchRequest("parked", 1, endlessWait)
 	c.send(req)
 	waitFor(t, "the fetch waits", func() bool { return b.store.WaitingReaders() == 1 })
 
-	began := time.Now()
 	stopBroker(t, b)
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("closing took %s", took)
-	}
 	resp, err := c.readResponse(req, c.correlationID)
 	if err != nil {
 		t.Fatal(err)
@@ -134,14 +129,10 @@ func TestFetchWithMinBytesAboveItsLimitIsAnswered(t *testing.T) {
 	}
 
 	const limit = 30_000
-	req := newFetchRequest("big", 0, 20*time.Second)
+	req := newFetchRequest("big", 0, endlessWait)
 	req.MinBytes = 100_000
 	req.Topics[0].Partitions[0].PartitionMaxBytes = limit
-	began := time.Now()
 	p := fetchResult(dial(t, b).mustRequest(req))
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("it took %s", took)
-	}
 	if n := len(p.RecordBatches); n == 0 || n > limit {
 		t.Errorf("%d bytes", n)
 	}

@@ -22,7 +22,7 @@ func (m *groupMember) joinRequest(metadata string) *kmsg.JoinGroupRequest {
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Version = 3
 	req.Group, req.MemberID, req.ProtocolType = m.group, m.id, "raw"
-	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 30_000, 30_000
+	req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = 600_000, 600_000 // longer than any test
 	req.Protocols = append(req.Protocols, protocol)
 	return req
 }

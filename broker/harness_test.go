@@ -37,6 +37,10 @@ var testSettings = map[string]string{
 // anyPort is a listener on a free port.
 var anyPort = []Listener{{Name: "PLAINTEXT", Host: "127.0.0.1"}}
 
+// reservedAddr returns an address for a broker that is restarted. A port that the system has chosen could be given to
+// another process in between.
+func reservedAddr() string { return fmt.Sprint("127.0.0.1:", testenv.FreePort()) }
+
 func discardLogs() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // startBroker runs a broker on a free port until the test ends. The settings are added to testSettings.

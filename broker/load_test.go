@@ -66,6 +66,7 @@ func TestTenThousandWaitingFetchesUseNoCPU(t *testing.T) {
 	}
 	waitFor(t, "all fetches wait", func() bool { return b.store.WaitingReaders() == fetches })
 
+	runtime.GC() // so that the garbage of connecting is not collected during the measurement
 	cpuBefore, began := cpuTime(t), time.Now()
 	time.Sleep(3 * time.Second)
 	cpu, took := cpuTime(t)-cpuBefore, time.Since(began)

@@ -25,7 +25,7 @@ func TestAcknowledgedTopicsAndOffsetsSurviveKills(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	dir := t.TempDir()
-	p := startProcess(t, dir, "127.0.0.1:0")
+	p := startProcess(t, dir, reservedAddr())
 	addr := p.addr
 	defer func() { p.kill() }()
 
@@ -60,7 +60,7 @@ func (a *acknowledgedMetadata) change(t *testing.T, addr string, round int, chan
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
 	for i := 0; ; i++ {

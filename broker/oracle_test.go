@@ -150,16 +150,36 @@ func (c *comparedBroker) requestSettled(req kmsg.Request) kmsg.Response {
 
 	switch kmsg.Key(req.Key()) {
 	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions:
-		time.Sleep(100 * time.Millisecond)
+		c.awaitMetadataChanges()
 	}
-	for range 50 {
-		if !isNotLeaderYet(resp) {
-			break
+	waitFor(c.t, "Kafka leads the partition", func() bool {
+		if isNotLeaderYet(resp) {
+			resp = c.mustRequest(req)
 		}
-		time.Sleep(20 * time.Millisecond)
-		resp = c.mustRequest(req)
-	}
+		return !isNotLeaderYet(resp)
+	})
 	return resp
+}
+
+// awaitMetadataChanges waits until Kafka's broker has applied all that its controller has decided. The broker applies
+// changes in order, so it makes one more, to the quota of a user who does not exist, and waits until that shows. A change
+// shows when the broker begins to apply it, possibly together with earlier ones. So it takes two.
+func (c *comparedBroker) awaitMetadataChanges() {
+	c.t.Helper()
+	for range 2 {
+		quota := float64(time.Now().UnixMicro())
+		alter := kmsg.NewPtrAlterClientQuotasRequest()
+		alter.Entries = []kmsg.AlterClientQuotasRequestEntry{{
+			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("nobody")}},
+			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "request_percentage", Value: quota}},
+		}}
+		c.mustRequest(alter)
+
+		waitFor(c.t, "Kafka's broker knows the new quota", func() bool {
+			known := c.mustRequest(kmsg.NewPtrDescribeClientQuotasRequest()).(*kmsg.DescribeClientQuotasResponse)
+			return len(known.Entries) == 1 && known.Entries[0].Values[0].Value == quota
+		})
+	}
 }
 
 func isNotLeaderYet(resp kmsg.Response) bool {

@@ -24,7 +24,7 @@ func TestExactlyOnceThroughKills(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	dir := t.TempDir()
-	p := startProcess(t, dir, "127.0.0.1:0")
+	p := startProcess(t, dir, reservedAddr())
 	defer func() { p.kill() }()
 	c := &transactionalCopier{addr: p.addr, records: records}
 	c.createTopics(t)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
@@ -140,12 +141,14 @@ func TestTheAnswerOfALeaderThatDiedIsFound(t *testing.T) {
 // TestALostWriteIsNotCalledUndone has a leader that takes a call and dies, and no other one follows. The
 // write may have been made, so the user must not be told that the group was rebalancing and nothing was done.
 func TestALostWriteIsNotCalledUndone(t *testing.T) {
-	leaderURL := startWorker(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	follower := &fakeWorker{isReady: true, leaderURL: leaderURL}
-
 	for _, method := range []string{"PUT", "PATCH"} {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*forwardRetryWait)
+		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
+		leaderURL := startWorker(t, func(http.ResponseWriter, *http.Request) {
+			time.AfterFunc(2*forwardRetryWait, cancel) // not before the call has reached the leader
+			panic(http.ErrAbortHandler)
+		})
+		follower := &fakeWorker{isReady: true, leaderURL: leaderURL}
 		request := httptest.NewRequestWithContext(ctx, method, "http://localhost:8083"+existingPath+"/config", strings.NewReader(`{}`))
 		answer := httptest.NewRecorder()
 

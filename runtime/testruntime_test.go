@@ -104,12 +104,9 @@ func newTestRuntime(t *testing.T) *testRuntime {
 // registryWith returns a registry with one plugin, which is built from a package of this repository.
 func registryWith(t *testing.T, pkg string) *plugins.Registry {
 	t.Helper()
-	binary, err := os.ReadFile(plugintest.Build(t, pkg))
-	if err != nil {
-		t.Fatal(err)
-	}
+	// A new copy could not be run while a process that another test has just forked holds it open for writing.
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "plugin"), binary, 0o700); err != nil {
+	if err := os.Link(plugintest.Build(t, pkg), filepath.Join(dir, "plugin")); err != nil {
 		t.Fatal(err)
 	}
 

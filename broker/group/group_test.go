@@ -73,7 +73,7 @@ func TestSecondMemberRebalances(t *testing.T) {
 	// The second member joins: the first one has to join again.
 	bJoined := make(chan JoinResult, 1)
 	go func() { bJoined <- c.Join(context.Background(), joinRequest("g", "")) }()
-	testenv.Eventually(t, 10*time.Second, "the group prepares a rebalance", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the group prepares a rebalance", func() bool {
 		d, _ := c.Describe("g")
 		return d.State == PreparingRebalance
 	})

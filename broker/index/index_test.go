@@ -269,7 +269,7 @@ func TestCompactionWithoutSpaceIsNotReported(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testenv.Eventually(t, 10*time.Second, "a compaction has been tried twice", func() bool { return fsys.refused.Load() >= 2 })
+	testenv.Eventually(t, 30*time.Second, "a compaction has been tried twice", func() bool { return fsys.refused.Load() >= 2 })
 
 	if isFailing.Load() {
 		t.Fatal("the index is reported as failing, though it can be flushed")

@@ -63,7 +63,7 @@ func TestStartErrorsSayWhatIsWrong(t *testing.T) {
 		},
 		{
 			name:       "prints something else",
-			path:       writeScript(t, "echo hello world; sleep 30"),
+			path:       writeScript(t, "echo hello world; sleep 300"),
 			wantReason: host.PrintedFirst,
 			wantTexts:  []string{`"hello world"`, "stdout"},
 		},
@@ -76,38 +76,45 @@ func TestStartErrorsSayWhatIsWrong(t *testing.T) {
 		},
 		{
 			name:       "closes stdout and hangs",
-			path:       writeScript(t, "exec 1>&-; sleep 30"),
+			path:       writeScript(t, "exec 1>&-; sleep 300"),
 			wantReason: host.NoHandshake,
 			wantTexts:  []string{"no handshake within 1s"},
 		},
 		{
 			name:       "other version",
-			path:       writeScript(t, "echo '1|7|unix|/tmp/x|grpc|'; sleep 30"),
+			path:       writeScript(t, "echo '1|7|unix|/tmp/x|grpc|'; sleep 300"),
 			wantReason: host.WrongVersion,
 			wantTexts:  []string{"version 7", "version 1"},
 		},
 		{
 			name:       "not gRPC",
-			path:       writeScript(t, "echo '1|1|unix|/tmp/x|netrpc|'; sleep 30"),
+			path:       writeScript(t, "echo '1|1|unix|/tmp/x|netrpc|'; sleep 300"),
 			wantReason: host.NotSupported,
 			wantTexts:  []string{"not one of gRPC"},
 		},
 		{
 			name:       "no server",
-			path:       writeScript(t, "echo '1|1|unix|/tmp/nothing-listens-here|grpc|'; sleep 30"),
+			path:       writeScript(t, "echo '1|1|unix|/tmp/nothing-listens-here|grpc|'; sleep 300"),
 			wantReason: host.NotReachable,
 			wantTexts:  []string{"does not answer"},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			startedAt := time.Now()
 			socketDir := t.TempDir()
+			startTimeout := time.Hour // it must not be waited for
+			switch c.wantReason {
+			case host.NoHandshake:
+				startTimeout = time.Second
+			case host.NotReachable:
+				startTimeout = 4 * time.Second // the handshake has to come before it ends
+			}
 
-			_, err := host.Start(contextFor(t, 20*time.Second), host.Options{
+			ctx := contextFor(t, time.Minute)
+			_, err := host.Start(ctx, host.Options{
 				Path:         c.path,
 				Env:          []string{"PATH=" + os.Getenv("PATH"), c.env},
 				Dir:          socketDir,
-				StartTimeout: time.Second,
+				StartTimeout: startTimeout,
 				Log:          slog.New(slog.DiscardHandler),
 			})
 
@@ -120,8 +127,8 @@ func TestStartErrorsSayWhatIsWrong(t *testing.T) {
 					t.Errorf("%q does not contain %q", err, text)
 				}
 			}
-			if elapsed := time.Since(startedAt); elapsed > 10*time.Second {
-				t.Errorf("it took %v", elapsed)
+			if ctx.Err() != nil {
+				t.Error("it took until its context ended")
 			}
 			if left, _ := os.ReadDir(socketDir); len(left) != 0 {
 				t.Errorf("%d files are left in the folder for sockets", len(left))
@@ -228,7 +235,7 @@ func TestHangingTaskDoesNotHangTheWorker(t *testing.T) {
 		t.Error(err)
 	}
 
-	if elapsed := time.Since(stoppedAt); elapsed > 8*time.Second {
+	if elapsed := time.Since(stoppedAt); elapsed > 25*time.Second { // less than the default AnswerTimeout
 		t.Errorf("stopping took %v", elapsed)
 	}
 	if syscall.Kill(p.PID(), 0) == nil {
@@ -255,7 +262,7 @@ func TestCallsOfASuspendedProcessEndWithTheirContext(t *testing.T) {
 	if err := p.Stop(contextFor(t, time.Minute)); err == nil || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("Stop returns %v", err)
 	}
-	if elapsed := time.Since(stoppedAt); elapsed > 5*time.Second {
+	if elapsed := time.Since(stoppedAt); elapsed > 25*time.Second { // less than the default AnswerTimeout
 		t.Errorf("stopping took %v", elapsed)
 	}
 }

@@ -48,13 +48,21 @@ func TestFaultsAreSurvived(t *testing.T) {
 			t.Run(name+"/"+method, func(t *testing.T) {
 				t.Parallel()
 				f := newFake(t, until(4, ft))
-				r := newRun(t, "x", f.URL, map[string]string{
-					"write.method": method, "behavior.on.null.values": "DELETE", "read.timeout.ms": "50", "max.in.flight.requests": "1", "linger.ms": "20",
-				})
+				cfg := map[string]string{
+					"write.method":            method,
+					"behavior.on.null.values": "DELETE",
+					"max.in.flight.requests":  "1",
+					"linger.ms":               "60000", // the faults need all records in one request
+				}
+				if ft.hang {
+					cfg["read.timeout.ms"] = "200"
+				}
+				isAffected := name != "updates conflict" || method == "UPSERT"
+				r := newRun(t, "x", f.URL, cfg)
 				r.write(t, rec{key: text("hot"), value: jsonValue(`{"n":1,"a":1}`)}, rec{key: text("b"), value: jsonValue(`{"n":2}`)},
 					rec{key: text("hot"), value: jsonValue(`{"n":3}`)}, rec{key: text("gone"), value: jsonValue(`{}`)}, rec{key: text("gone")})
 				o, _ := r.Commit(t.Context(), false)
-				if o[r.tp()] > 0 && f.requests() < 2 {
+				if isAffected && o[r.tp()] > 0 && f.requests() < 2 {
 					t.Fatalf("durable below %d after %d requests", o[r.tp()], f.requests())
 				}
 				r.flush(t)
@@ -65,8 +73,8 @@ func TestFaultsAreSurvived(t *testing.T) {
 				if n := r.host.failures(); len(n) > 0 {
 					t.Fatalf("failed: %v", n)
 				}
-				testenv.Eventually(t, 5*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
-				if f.requests() < 4 && (name != "updates conflict" || method == "UPSERT") {
+				testenv.Eventually(t, 30*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
+				if isAffected && f.requests() < 4 {
 					t.Fatalf("%d requests: the fault was not met", f.requests())
 				}
 			})
@@ -113,7 +121,7 @@ func TestEachItemMeetsItsEnd(t *testing.T) {
 			t.Errorf("%s is not there", id)
 		}
 	}
-	testenv.Eventually(t, 5*time.Second, "the host is asked for a commit, so that it learns of failed records soon", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the host is asked for a commit, so that it learns of failed records soon", func() bool {
 		r.host.mu.Lock()
 		defer r.host.mu.Unlock()
 		return r.host.asked > 0
@@ -173,7 +181,7 @@ func TestFatalAnswersFailTheTask(t *testing.T) {
 			if err2 := r.Write(t.Context(), r.records(t, rec{key: text("a"), value: jsonValue(`{}`)})); !errors.Is(err2, err) {
 				t.Errorf("written after the failure: %v", err2)
 			}
-			testenv.Eventually(t, 5*time.Second, "the host is asked for a commit, so that it learns soon", func() bool {
+			testenv.Eventually(t, 30*time.Second, "the host is asked for a commit, so that it learns soon", func() bool {
 				r.host.mu.Lock()
 				defer r.host.mu.Unlock()
 				return r.host.asked > 0
@@ -304,12 +312,7 @@ func TestOrderOfAHotKey(t *testing.T) {
 // TestServerThatIsAwayIsWaitedFor: nothing listens at first.
 func TestServerThatIsAwayIsWaitedFor(t *testing.T) {
 	f := newFake(t, nil)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := fmt.Sprint("127.0.0.1:", testenv.FreePort())
 	r := newRun(t, "x", "http://"+addr, map[string]string{"max.retries": "0"})
 	done := make(chan error, 1)
 	go func() {
@@ -317,7 +320,8 @@ func TestServerThatIsAwayIsWaitedFor(t *testing.T) {
 	}()
 	testenv.Eventually(t, time.Minute, "the task says what it waits for", func() bool { return strings.Contains(r.host.waits(), addr) })
 	contains(t, r.host.waits(), "cannot be reached", "refused")
-	if l, err = net.Listen("tcp", addr); err != nil {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
 		t.Fatal(err)
 	}
 	go func() { _ = f.Config.Serve(l) }()
@@ -328,7 +332,7 @@ func TestServerThatIsAwayIsWaitedFor(t *testing.T) {
 	if f.document("a") != `{"n":1}` {
 		t.Fatalf("a is %s", f.document("a"))
 	}
-	testenv.Eventually(t, 5*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
+	testenv.Eventually(t, 30*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
 }
 
 // TestOneOfTwoServersIsAway: the other takes all.

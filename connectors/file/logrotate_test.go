@@ -61,7 +61,9 @@ func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
 				}
 			}
 			for i := range rotations {
-				readBatch()
+				if nextLine <= lines { // on a busy machine the program may be done before logrotate
+					readBatch()
+				}
 				held.Lock()
 				output, err := exec.Command(logrotate, "-f", "-s", config+".state", config).CombinedOutput()
 				held.Unlock()

@@ -269,7 +269,7 @@ func TestLinesThatComeLateToARenamedFileAreRead(t *testing.T) {
 	w := newLogWriter(t)
 	w.writeLine(10)
 	f := newFollower(t, w.path)
-	f.reader.rotateWait = 50 * time.Millisecond
+	f.reader.rotateWait = time.Hour
 	f.read(10)
 	w.rotateByRename()
 	if err := os.WriteFile(w.path, []byte("of another process\n"), 0o600); err != nil {
@@ -284,6 +284,7 @@ func TestLinesThatComeLateToARenamedFileAreRead(t *testing.T) {
 		t.Fatalf("before the file is quiet the lines are %q", f.lines)
 	}
 
+	f.reader.rotateWait = 50 * time.Millisecond
 	f.readUntil(4)
 	f.check(append(slices.Clone(w.completeLines()), "of another process"))
 }

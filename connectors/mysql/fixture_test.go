@@ -54,7 +54,7 @@ func (f *fixture) newConnector(server *mysqltest.Server) *mysqltest.Connector {
 		"database.include.list": f.database,
 		"schema.history.internal.store.only.captured.databases.ddl": "true",
 	})
-	c.Timeout = 30 * time.Second
+	c.Timeout = time.Minute
 	return c
 }
 

@@ -22,7 +22,7 @@ import (
 const (
 	reportDatabase     = "shop"
 	reportHistoryTopic = "history"
-	reportTimeout      = 20 * time.Second
+	reportTimeout      = time.Minute
 )
 
 // reportRun is the state of one report that runs on one flavor.

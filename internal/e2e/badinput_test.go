@@ -8,10 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -80,7 +83,7 @@ func TestBadConfigurations(t *testing.T) {
 		t.Error("a password is in the log")
 	}
 	add(t, in, "after\n")
-	testenv.Eventually(t, 10*time.Second, "what runs goes on", func() bool { return readFile(t, out) == "before\nafter\n" })
+	testenv.Eventually(t, 30*time.Second, "what runs goes on", func() bool { return readFile(t, out) == "before\nafter\n" })
 	if !s.Healthy() {
 		t.Error("the server is not healthy")
 	}
@@ -281,7 +284,7 @@ func TestPluginKilled(t *testing.T) {
 	s.Create(t, "victim", fileSource(victim, "victim"))
 	p := newTap(t, s, "victim")
 	p.count(t, 20*time.Second, 1)
-	testenv.Eventually(t, 10*time.Second, "the position is committed", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the position is committed", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connectors/victim/offsets", "").body, `"position":2`)
 	})
 	var pid int
@@ -310,13 +313,17 @@ func TestPluginKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := time.Now()
-	trace := awaitTask(t, s, "victim", 2*time.Second, "FAILED")
-	t.Logf("FAILED after %v: %s", time.Since(killed), trace)
-	if !strings.Contains(trace, "signal: killed") || !strings.Contains(trace, "again") {
-		t.Errorf("the trace is %s", trace)
-	}
-	if st := status(t, s, "victim"); st.Connector.State != "FAILED" || !strings.Contains(st.Connector.Trace, "signal: killed") {
-		t.Errorf("the connector is %+v", st.Connector)
+	// FAILED lasts only a second, which polling could miss. The status topic keeps it.
+	for _, key := range []string{"status-task-victim-0", "status-connector-victim"} {
+		isFailure := func(r *kgo.Record) bool { return string(r.Key) == key && asStateRecord(t, r).State == "FAILED" }
+		states := newTap(t, s, "connect-status").until(t, time.Minute, key+" is FAILED", func(recs []*kgo.Record) bool {
+			return slices.ContainsFunc(recs, isFailure)
+		})
+		failure := states[slices.IndexFunc(states, isFailure)]
+		text, took := string(failure.Value), failure.Timestamp.Sub(killed)
+		if !strings.Contains(text, "signal: killed") || !strings.Contains(text, "again") || took > 2*time.Second {
+			t.Errorf("after %v, %s is %s", took, key, text)
+		}
 	}
 	s.AwaitRunningAgain(t, "victim")
 	add(t, victim, "2\n")

@@ -33,6 +33,21 @@ type writer struct {
 
 func writerOf(r *kgo.Record) writer { return writer{r.ProducerID, r.ProducerEpoch} }
 
+// awaitNewOffsets waits until each source has committed a line that is not in its file yet.
+func awaitNewOffsets(t *testing.T, s *testenv.Penstock, dir string, sources int) {
+	t.Helper()
+	for i := range sources {
+		size := len(readFile(t, filepath.Join(dir, fmt.Sprintf("in%d", i))))
+		testenv.Eventually(t, time.Minute, fmt.Sprintf("src%d commits a new line", i), func() bool {
+			var got struct {
+				Offsets []struct{ Offset struct{ Position int } }
+			}
+			call(t, s, "GET", fmt.Sprintf("/connectors/src%d/offsets", i), "").into(t, &got)
+			return len(got.Offsets) == 1 && got.Offsets[0].Offset.Position > size
+		})
+	}
+}
+
 // TestStoppedWorkerIsFenced stops the leader with SIGSTOP for longer than its session, so that others take its work, and lets
 // it go on. No position, state or configuration of its earlier life may be accepted from then on.
 func TestStoppedWorkerIsFenced(t *testing.T) { stoppedWorkerIsFenced(t, workers(t, 3)) }
@@ -103,7 +118,7 @@ func stoppedWorkerIsFenced(t *testing.T, ws []*testenv.Penstock) {
 	for i := range sources {
 		data = append(data, fmt.Sprintf("lines%d", i))
 	}
-	time.Sleep(2 * time.Second) // positions are written
+	awaitNewOffsets(t, others[0], dir, sources)
 	zombie.Signal(syscall.SIGSTOP)
 	stopped := time.Now()
 	defer zombie.Signal(syscall.SIGCONT)
@@ -130,7 +145,7 @@ func stoppedWorkerIsFenced(t *testing.T, ws []*testenv.Penstock) {
 		return true
 	})
 	t.Logf("the work of %s, stopped, runs elsewhere after %v", workerID(zombie), time.Since(stopped).Round(time.Millisecond))
-	time.Sleep(2 * time.Second) // the new owners write positions
+	awaitNewOffsets(t, others[0], dir, sources)
 
 	all := append(topics, data...)
 	before := &tap{cl: client(t, others[0], kgo.ConsumeTopics(all...), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
@@ -186,7 +201,7 @@ func stoppedWorkerIsFenced(t *testing.T, ws []*testenv.Penstock) {
 	if a.code != 201 && a.code != 409 {
 		t.Errorf("the call it met when it woke: %d %s", a.code, a.body)
 	}
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // long enough for late records to show
 	recs = before.toEnd(t, all...)
 	late := 0
 	for _, r := range recs[mark:] {

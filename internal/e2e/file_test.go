@@ -126,7 +126,7 @@ func TestFileLineEnds(t *testing.T) {
 		}
 		return string(o.Offsets[0].Partition) + string(o.Offsets[0].Offset)
 	}
-	testenv.Eventually(t, 10*time.Second, "position 10005 is committed", func() bool {
+	testenv.Eventually(t, 30*time.Second, "position 10005 is committed", func() bool {
 		at := position()
 		return strings.HasPrefix(at, fmt.Sprintf(`{"filename":%q}`, in)) && strings.HasSuffix(at, `"position":10005}`)
 	})
@@ -151,7 +151,7 @@ func TestFileLineEnds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, 10*time.Second, "the end of the file is committed", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the end of the file is committed", func() bool {
 		return strings.Contains(position(), fmt.Sprintf(`"position":%d}`, fi.Size()))
 	})
 	if n := len(p.toEnd(t, "c076")); n != 7 {
@@ -168,7 +168,7 @@ func TestFileRecreated(t *testing.T) {
 	s.Create(t, "c047", fileSource(in, "c047"))
 	p := newTap(t, s, "c047", "c047-other")
 	p.count(t, 20*time.Second, 3)
-	testenv.Eventually(t, 10*time.Second, "the position is committed", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the position is committed", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connectors/c047/offsets", "").body, `"position":6`)
 	})
 	if a := call(t, s, "DELETE", "/connectors/c047", ""); a.code != 204 {

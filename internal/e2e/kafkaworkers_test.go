@@ -91,11 +91,13 @@ func TestTakeOverFromJava(t *testing.T) {
 		}
 		add(t, in, text.String())
 	}
-	arrive := func(step string) {
+	arrive := func(step, workerURL string) {
 		t.Helper()
 		last := fmt.Sprintf("line %d\n", n-1)
 		testenv.Eventually(t, 2*time.Minute, step+": all lines arrive", func() bool { return strings.HasSuffix(readFile(t, out), last) })
-		time.Sleep(2 * time.Second) // offsets are committed
+		worker := &testenv.Penstock{REST: workerURL}
+		awaitAnswer(t, worker, "/connectors/lines-in/offsets", fmt.Sprintf(`"position":%d`, len(readFile(t, in))))
+		awaitAnswer(t, worker, "/connectors/lines-out/offsets", fmt.Sprintf(`"kafka_offset":%d`, n))
 	}
 	text := "org.apache.kafka.connect.storage.StringConverter"
 	more()
@@ -105,8 +107,8 @@ func TestTakeOverFromJava(t *testing.T) {
 	j.Create(t, "lines-out", map[string]string{
 		"connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector", "file": out, "topics": "lines", "value.converter": text,
 	})
-	arrive("Java")
-	for round := range 2 {
+	arrive("Java", j.REST)
+	for round := range testenv.Rounds(1, 2) {
 		j.Stop()
 		more()
 		w := workersOn(t, addr, 1)[0]
@@ -114,18 +116,14 @@ func TestTakeOverFromJava(t *testing.T) {
 			running(t, w, name, 1)
 		}
 		more()
-		arrive(fmt.Sprintf("ours, round %d", round))
-		offsets := call(t, w, "GET", "/connectors/lines-in/offsets", "").body
-		if !strings.Contains(offsets, fmt.Sprintf(`"position":%d`, len(readFile(t, in)))) {
-			t.Errorf("our source's position is %s, the file has %d bytes", offsets, len(readFile(t, in)))
-		}
+		arrive(fmt.Sprintf("ours, round %d", round), w.REST)
 		if err := w.Stop(); err != nil {
 			t.Error(err)
 		}
 		more()
 		j.Start(t)
 		more()
-		arrive(fmt.Sprintf("Java again, round %d", round))
+		arrive(fmt.Sprintf("Java again, round %d", round), j.REST)
 	}
 	// Every stop was clean, so each line stands once, in order.
 	if got := strings.Count(readFile(t, out), "\n"); got != n {

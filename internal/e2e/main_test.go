@@ -241,9 +241,11 @@ func (p *tap) toEnd(t testing.TB, topics ...string) []*kgo.Record {
 // committed gives a sink's offset of partition 0.
 func committed(t testing.TB, s *testenv.Penstock, group, topic string) int64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	o, err := kadm.NewClient(client(t, s)).FetchOffsets(ctx, group)
+	cl := client(t, s)
+	defer cl.Close() // tests call this in a loop
+	o, err := kadm.NewClient(cl).FetchOffsets(ctx, group)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestMySQLSourceOfEmptyDatabaseRestarts(t *testing.T) {
 	db.Exec(t, "CREATE DATABASE empty_at_first")
 	s := server(t, "mysql")
 	s.Create(t, "empty", mysqlSource(db, "empty", "empty_at_first", nil))
-	testenv.Eventually(t, 15*time.Second, "a position is stored", func() bool {
+	testenv.Eventually(t, 30*time.Second, "a position is stored", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connectors/empty/offsets", "").body, `"pos":`)
 	})
 

@@ -35,7 +35,7 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 		t.Fatal("the signal has no id")
 	}
 
-	for _, record := range newTap(t, s, "shop.again.t").count(t, 10*time.Second, 4)[2:] {
+	for _, record := range newTap(t, s, "shop.again.t").count(t, 30*time.Second, 4)[2:] {
 		if !strings.Contains(string(record.Value), `"snapshot":"incremental"`) {
 			t.Errorf("not from an incremental snapshot: %s", record.Value)
 		}

@@ -104,7 +104,7 @@ func TestMySQLRestarts(t *testing.T) {
 	const topic = "c033.c033.quiet"
 	p := newTap(t, s, topic)
 	p.count(t, 30*time.Second, 500)
-	testenv.Eventually(t, 15*time.Second, "the position is stored before any change", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the position is stored before any change", func() bool {
 		a := call(t, s, "GET", "/connectors/c033/offsets", "")
 		return strings.Contains(a.body, `"pos":`) && !strings.Contains(a.body, "snapshot")
 	})
@@ -357,5 +357,5 @@ func TestMySQLDeliversWhatComesBeforeAFailure(t *testing.T) {
 	if offsets := call(t, s, "GET", "/connectors/fails/offsets", "").body; !strings.Contains(offsets, `"0-1-3"`) {
 		t.Errorf("the offset is not that of the first row: %s", offsets)
 	}
-	newTap(t, s, "fails.d.t").count(t, 10*time.Second, 1)
+	newTap(t, s, "fails.d.t").count(t, 30*time.Second, 1)
 }

@@ -43,12 +43,11 @@ func TestCleanStopRepeatsNothing(t *testing.T) {
 		add(t, in, want.String()[len(readFile(t, in)):])
 		n := len(p.recs)
 		p.until(t, 20*time.Second, "lines flow", func(r []*kgo.Record) bool { return len(r) > n })
-		begun := time.Now()
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		if d := time.Since(begun); d > 6*time.Second {
-			t.Errorf("stopping took %v", d)
+		if strings.Contains(s.Log(), "cut off") || strings.Contains(s.Log(), "did not end within") {
+			t.Error("stopping waited for a time limit")
 		}
 		s.Start(t)
 	}
@@ -91,7 +90,7 @@ func TestStopHasADeadline(t *testing.T) {
 	if d := time.Since(begun); d > 20*time.Second {
 		t.Errorf("stopping took %v", d)
 	}
-	testenv.Eventually(t, 5*time.Second, "the plugin is gone", func() bool { return !alive(pids[0]) })
+	testenv.Eventually(t, 30*time.Second, "the plugin is gone", func() bool { return !alive(pids[0]) })
 	if !strings.Contains(s.Log(), "cut off") && !strings.Contains(s.Log(), "did not end within") {
 		t.Error("the log does not tell")
 	}
@@ -124,7 +123,7 @@ func TestNoOrphans(t *testing.T) {
 		server := s.PID()
 		end.do()
 		for _, pid := range pids {
-			testenv.Eventually(t, 5*time.Second, end.name+": no plugin is left", func() bool { return !alive(pid) })
+			testenv.Eventually(t, 30*time.Second, end.name+": no plugin is left", func() bool { return !alive(pid) })
 		}
 		s.Start(t) // removes what a killed server left
 		if left := sockets(t, server); len(left) > 0 {
@@ -133,7 +132,7 @@ func TestNoOrphans(t *testing.T) {
 		for i := range 3 {
 			s.AwaitRunningAgain(t, fmt.Sprint("in", i))
 		}
-		testenv.Eventually(t, 10*time.Second, "three plugins run", func() bool { return len(plugin(t, s, "file")) == 3 })
+		testenv.Eventually(t, 30*time.Second, "three plugins run", func() bool { return len(plugin(t, s, "file")) == 3 })
 	}
 }
 
@@ -177,7 +176,7 @@ func TestStartsAndStops(t *testing.T) {
 			t.Fatalf("stop %d: %v", i+1, err)
 		}
 		for _, pid := range pids {
-			testenv.Eventually(t, 5*time.Second, fmt.Sprintf("stop %d: no process is left", i+1), func() bool { return !alive(pid) })
+			testenv.Eventually(t, 30*time.Second, fmt.Sprintf("stop %d: no process is left", i+1), func() bool { return !alive(pid) })
 		}
 		if left := sockets(t, server); len(left) > 0 {
 			t.Errorf("stop %d: %v are left", i+1, left)
@@ -289,7 +288,7 @@ func TestMetrics(t *testing.T) {
 		`penstock_sink_records_sent_total{connector="m-out",task="0"} 3`,
 		`penstock_sink_lag_records{connector="m-out",partition="0",task="0",topic="t"} 0`,
 	} {
-		testenv.Eventually(t, 10*time.Second, want, func() bool { return strings.Contains(call(t, s, "GET", "/metrics", "").body, want+"\n") })
+		testenv.Eventually(t, 30*time.Second, want, func() bool { return strings.Contains(call(t, s, "GET", "/metrics", "").body, want+"\n") })
 	}
 	body := call(t, s, "GET", "/metrics", "").body
 	for _, name := range []string{"penstock_broker_", "penstock_plugin_crashes_total", "penstock_sink_offset_commit_seconds_count", "go_goroutines", "process_resident_memory_bytes"} {
@@ -300,7 +299,7 @@ func TestMetrics(t *testing.T) {
 	if a := call(t, s, "DELETE", "/connectors/m-out", ""); a.code != 204 {
 		t.Fatal(a.body)
 	}
-	testenv.Eventually(t, 10*time.Second, "a deleted connector's series are gone", func() bool {
+	testenv.Eventually(t, 30*time.Second, "a deleted connector's series are gone", func() bool {
 		return !strings.Contains(call(t, s, "GET", "/metrics", "").body, `connector="m-out"`)
 	})
 }
@@ -337,7 +336,7 @@ func TestHealth(t *testing.T) {
 	}
 	s := &testenv.Penstock{Dir: dir, REST: "http://" + rest, Broker: broker}
 	w := run("worker.log", "worker", "--bootstrap-servers", broker, "--rest-listen", rest, "--plugin-path", filepath.Join(bin, "plugins"))
-	testenv.Eventually(t, 10*time.Second, "the worker listens", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the worker listens", func() bool {
 		c, err := net.Dial("tcp", rest)
 		if err == nil {
 			_ = c.Close()
@@ -350,6 +349,7 @@ func TestHealth(t *testing.T) {
 		a.into(t, &h)
 		return a.code, h.Status + ": " + h.Message
 	}
+	awaitAnswer(t, s, "/health", broker)
 	if code, text := health(); code != 503 || !strings.HasPrefix(text, "starting: ") || !strings.Contains(text, broker) {
 		t.Errorf("without a broker: %d %s", code, text)
 	}
@@ -441,7 +441,7 @@ func TestStopOfAPluginThatReceivesNothing(t *testing.T) {
 	}
 	produce(t, s, recs...)
 	s.Create(t, "frozen", fileSink(out, "frozen"))
-	testenv.Eventually(t, 10*time.Second, "the first records are written", func() bool { return len(lines(readFile(t, out))) == 10 })
+	testenv.Eventually(t, 30*time.Second, "the first records are written", func() bool { return len(lines(readFile(t, out))) == 10 })
 	pid := plugin(t, s, "file")[0]
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,8 @@ func TestConnectorChoosesAmongVersionsOfItsPlugin(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Start(t)
-	awaitAnswer(t, s, "/connector-plugins", "2.1.0")
+	awaitAnswer(t, s, "/connector-plugins", `"version":"2.1.0"`)
+	awaitAnswer(t, s, "/connector-plugins", `"version":"1.0.0"`)
 
 	s.Create(t, "in", fileSource(filepath.Join(s.Dir, "in"), "t"))
 	expect(t, s, "GET /connectors/in/tasks/0/status", 200, `"version":"2.1.0"`)
@@ -32,9 +33,7 @@ func TestConnectorChoosesAmongVersionsOfItsPlugin(t *testing.T) {
 	expect(t, s, `PATCH /connectors/in/config {"connector.plugin.version":"[1,2)"}`, 200)
 
 	awaitAnswer(t, s, "/connectors/in/tasks/0/status", `"version":"1.0.0"`)
-	if pids := plugin(t, s, "file-2.1.0"); len(pids) > 0 {
-		t.Errorf("the newer plugin still runs as %v", pids)
-	}
+	testenv.Eventually(t, time.Minute, "the newer plugin has ended", func() bool { return len(plugin(t, s, "file-2.1.0")) == 0 })
 }
 
 func TestPluginMustMatchItsChecksumFile(t *testing.T) {

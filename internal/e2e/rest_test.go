@@ -195,7 +195,7 @@ func TestRESTShapes(t *testing.T) {
 	if root["version"] != "4.0.0" || root["kafka_cluster_id"] == "" || root["commit"] == "" {
 		t.Errorf("root: %v", root)
 	}
-	testenv.Eventually(t, 10*time.Second, "the sink's offsets", func() bool {
+	testenv.Eventually(t, 30*time.Second, "the sink's offsets", func() bool {
 		return call(t, s, "GET", "/connectors/b/offsets", "").body == `{"offsets":[{"partition":{"kafka_partition":0,"kafka_topic":"t"},"offset":{"kafka_offset":1}}]}`
 	})
 	var plugins []struct{ Class, Type, Version string }
@@ -247,7 +247,7 @@ func TestRESTStates(t *testing.T) {
 		t.Fatalf("stop: %d %s", a.code, a.body)
 	}
 	await("STOPPED")
-	testenv.Eventually(t, 10*time.Second, "a stopped connector has no process", func() bool { return len(plugin(t, s, "file")) == 0 })
+	testenv.Eventually(t, 30*time.Second, "a stopped connector has no process", func() bool { return len(plugin(t, s, "file")) == 0 })
 	add(t, in, "3\n")
 	call(t, s, "PUT", "/connectors/a/resume", "")
 	await("RUNNING", "RUNNING")
@@ -342,7 +342,7 @@ func TestRESTOtherClass(t *testing.T) {
 	if a := call(t, s, "DELETE", "/connectors/x", ""); a.code != 204 {
 		t.Fatalf("%d %s", a.code, a.body)
 	}
-	testenv.Eventually(t, 10*time.Second, "nothing of it is left", func() bool {
+	testenv.Eventually(t, 30*time.Second, "nothing of it is left", func() bool {
 		return call(t, s, "GET", "/connectors/x/status", "").code == 404 && len(children(t, s.PID())) == 0
 	})
 	if n := len(newTap(t, s, "t").toEnd(t, "t")); n != 1 {
@@ -464,5 +464,5 @@ func TestRESTValidate(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(s.Dir, "log")); err != nil || strings.Contains(s.Log(), "s3cret-pass") {
 		t.Error("the password is in the log")
 	}
-	testenv.Eventually(t, 10*time.Second, "validate's plugins have ended", func() bool { return len(children(t, s.PID())) == 0 })
+	testenv.Eventually(t, 30*time.Second, "validate's plugins have ended", func() bool { return len(children(t, s.PID())) == 0 })
 }

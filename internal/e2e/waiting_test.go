@@ -65,9 +65,7 @@ func TestAHangingSinkIsSeen(t *testing.T) {
 	if !strings.Contains(s.Log(), `msg="the task waits"`) {
 		t.Error("the log does not say that the task waits")
 	}
-	if health := call(t, s, "GET", "/health", "").body; !strings.Contains(health, "that wait for something: 1") {
-		t.Errorf("health says %s", health)
-	}
+	awaitAnswer(t, s, "/health", "that wait for something: 1")
 
 	reader, err := os.Open(pipe)
 	if err != nil {

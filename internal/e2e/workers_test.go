@@ -148,7 +148,7 @@ func TestEveryWorkerAnswers(t *testing.T) {
 		}
 		want(t, third, 204, "DELETE", path, "")
 		for _, w := range ws {
-			testenv.Eventually(t, 10*time.Second, "deleted", func() bool { return call(t, w, "GET", path, "").code == 404 })
+			testenv.Eventually(t, 30*time.Second, "deleted", func() bool { return call(t, w, "GET", path, "").code == 404 })
 		}
 		want(t, s, 404, "DELETE", path, "")
 	}

@@ -196,8 +196,12 @@ const startTimeout = 5 * time.Minute
 func Eventually(t testing.TB, d time.Duration, what string, ok func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(d)
-	for !ok() {
-		if time.Now().After(deadline) {
+	for {
+		isLastLook := time.Now().After(deadline) // before ok, whose answer is out of date if the machine stalls
+		if ok() {
+			return
+		}
+		if isLastLook {
 			t.Fatalf("not within %v: %s", d, what)
 		}
 		time.Sleep(20 * time.Millisecond)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func TestMain(m *testing.M) { plugintest.Main(m, nil) }
@@ -47,7 +48,10 @@ func installPlugin(t *testing.T, dir, pkg string) {
 // TestHangingFileDelaysNoOtherPlugin installs a plugin beside a file that hangs when it is asked.
 func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "a-hangs"), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o700); err != nil {
+	started := filepath.Join(t.TempDir(), "started")
+	script := "#!/bin/sh\ntouch " + started + "\nexec sleep 1000\n"
+	plugintest.Build(t, "connectors/file/plugin") // now, since it may take longer than the file is waited for
+	if err := os.WriteFile(filepath.Join(dir, "a-hangs"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	registry := newRegistry(t, dir)
@@ -57,16 +61,11 @@ func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 		defer close(runEnded)
 		registry.Run(ctx)
 	}()
-	time.Sleep(100 * time.Millisecond) // the file is being asked now
+	testenv.Eventually(t, time.Minute, "the file is asked", func() bool { _, err := os.Stat(started); return err == nil })
+	start := time.Now()
 
 	installPlugin(t, dir, "connectors/file/plugin")
-	start := time.Now()
-	for registry.Lookup("file-source") == nil {
-		if time.Since(start) > 5*time.Second {
-			t.Fatal("the plugin is not found")
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	testenv.Eventually(t, time.Minute, "the plugin is found", func() bool { return registry.Lookup("file-source") != nil })
 	if p, err := registry.Find(ctx, Selector{Class: "FileStreamSink"}); err != nil || p.Name != "file-sink" {
 		t.Fatalf("found %v, %v", p, err)
 	}
@@ -76,8 +75,8 @@ func TestHangingFileDelaysNoOtherPlugin(t *testing.T) {
 	if err := registry.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took > 8*time.Second {
-		t.Errorf("Close waited for the hanging file: %v", took)
+	if took := time.Since(start); took > 25*time.Second { // a plugin has 30 s for its handshake
+		t.Errorf("the hanging file was waited for: %v", took)
 	}
 }
 

@@ -16,17 +16,6 @@ import (
 // TestAFinalRefusalNamesTheKey: a member that the broker will always refuse ends with an error that says what
 // to change. After a refusal that may pass, or that meets a worker which was a member before, it tries again.
 func TestAFinalRefusalNamesTheKey(t *testing.T) {
-	cluster, clients := kafkatest.NewCluster(t)
-	var answer int16
-	attempts := make(chan struct{}, 100)
-	cluster.ControlKey(int16(kmsg.JoinGroup), func(request kmsg.Request) (kmsg.Response, error, bool) {
-		cluster.KeepControl()
-		response := request.ResponseKind().(*kmsg.JoinGroupResponse)
-		response.ErrorCode = answer
-		attempts <- struct{}{}
-		return response, nil, true
-	})
-
 	for _, test := range []struct {
 		err       *kerr.Error
 		wasMember bool
@@ -39,7 +28,16 @@ func TestAFinalRefusalNamesTheKey(t *testing.T) {
 		{kerr.InconsistentGroupProtocol, false, ""},
 		{kerr.UnknownServerError, false, ""},
 	} {
-		answer = test.err.Code
+		cluster, clients := kafkatest.NewCluster(t) // of its own, since a stopped member's request may still arrive
+		attempts := make(chan struct{}, 100)
+		cluster.ControlKey(int16(kmsg.JoinGroup), func(request kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.KeepControl()
+			response := request.ResponseKind().(*kmsg.JoinGroupResponse)
+			response.ErrorCode = test.err.Code
+			attempts <- struct{}{}
+			return response, nil, true
+		})
+
 		member, err := New(Config{
 			Group:             "workers",
 			URL:               "http://w/",
@@ -71,9 +69,6 @@ func TestAFinalRefusalNamesTheKey(t *testing.T) {
 			t.Errorf("%v: %v, want another attempt", test.err, err)
 		case test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)):
 			t.Errorf("%v: %v, want %q in it", test.err, err, test.want)
-		}
-		for len(attempts) > 0 {
-			<-attempts
 		}
 	}
 }
