@@ -36,9 +36,12 @@ compile: tools/bin/gotestsum ## compile what the tests need, which takes some mi
 	@CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $(PACKAGES))
 	@CGO_ENABLED=0 $(GO) build -trimpath $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./internal/e2e/... ./cmd/... ./connectors/...)
 
+# By default the race detector maps its own memory anew for each allocation above 32 KiB, which costs many page faults.
+unit: export GORACE = atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432
+
 # go vet is part of make lint.
 unit: tools/bin/gotestsum ## unit tests with the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m $(PACKAGES)
+	CGO_ENABLED=1 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m $(PACKAGES)
 
 # They are built with the flags of the binaries that they start, so that each package is compiled only once.
 integration: tools/bin/gotestsum ## suites against real servers and killed processes
@@ -49,8 +52,8 @@ chaos clients: export PENSTOCK_TEST_SEED = $(shell date +%s%N)
 
 chaos: ## the suites that kill, at full length: the broker 200 times, and its power, under all kinds of clients, the server under 100,000 rows and their changes, three workers for 10 minutes, then exactly once
 	for i in $$(seq 20); do PENSTOCK_TEST_SEED=$$(date +%s%N) $(GO) test -timeout 15m -count 1 -run 'TestRebuil|TestPowerCuts|TestCrashAtEveryStep|AgainstModel' ./broker/store ./broker/txn ./broker/compact || exit 1; done
-	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut' ./broker
-	$(GO) test -timeout 15m -count 1 -v -run TestChangesKilled ./internal/e2e
+	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut|WaitingFetches' ./broker
+	$(GO) test -timeout 15m -count 1 -v -run 'TestChangesKilled|TestBursts|TestManySchemas' ./internal/e2e
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e

@@ -43,11 +43,11 @@ func dialInProcess(t *testing.T, b *Broker) *wireClient {
 	return &wireClient{t: t, conn: conn}
 }
 
-func TestTenThousandWaitingFetchesUseNoCPU(t *testing.T) {
+func TestThousandsOfWaitingFetchesUseNoCPU(t *testing.T) {
 	if testing.Short() {
 		t.Skip("go test -short leaves out what takes long")
 	}
-	const fetches = 10_000
+	fetches := testenv.Rounds(2000, 10_000)
 	b := startBroker(t, t.TempDir(), map[string]string{"max.connections": "11000"})
 	produceNumbered(t, b, "quiet", 0, 1)
 	var answered atomic.Int64
@@ -71,12 +71,12 @@ func TestTenThousandWaitingFetchesUseNoCPU(t *testing.T) {
 	time.Sleep(3 * time.Second)
 	cpu, took := cpuTime(t)-cpuBefore, time.Since(began)
 	t.Logf("%d waiting fetches used %v of CPU in %v", fetches, cpu, took)
-	if cpu > took/5 { // it includes what the test itself uses; polling would need everything there is
+	if cpu > took*time.Duration(fetches)/50_000 { // it includes what the test itself uses; polling would need everything there is
 		t.Errorf("%d waiting fetches used %v of CPU in %v", fetches, cpu, took)
 	}
 
 	produceNumbered(t, b, "quiet", 1, 2)
-	testenv.Eventually(t, 5*time.Minute, "all fetches are answered", func() bool { return answered.Load() == fetches })
+	testenv.Eventually(t, 5*time.Minute, "all fetches are answered", func() bool { return int(answered.Load()) == fetches })
 }
 
 // readSlowly asks for 50 MB and reads 10 KB a second of the response, until stop is closed.

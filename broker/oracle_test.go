@@ -30,7 +30,7 @@ func TestAgainstKfake(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer kfakeCluster.Close()
-	compareWithOracle(t, kfakeCluster.ListenAddrs()[0], &requestGenerator{oracle: kfakeOracle}, 4000)
+	compareWithOracle(t, kfakeCluster.ListenAddrs()[0], &requestGenerator{oracle: kfakeOracle}, testenv.Rounds(1500, 4000))
 }
 
 // TestAgainstKafka compares with Apache Kafka.

@@ -16,7 +16,7 @@ func TestBursts(t *testing.T) {
 	ws := workers(t, 3)
 	seed := testenv.Seed(t)
 	names := []string{"one", "two", "three"}
-	for round := range 10 {
+	for round := range testenv.Rounds(4, 10) {
 		var wg sync.WaitGroup
 		tasks := map[string]int{}
 		for i, name := range names {

@@ -50,7 +50,10 @@ func awaitNewOffsets(t *testing.T, s *testenv.Penstock, dir string, sources int)
 
 // TestStoppedWorkerIsFenced stops the leader with SIGSTOP for longer than its session, so that others take its work, and lets
 // it go on. No position, state or configuration of its earlier life may be accepted from then on.
-func TestStoppedWorkerIsFenced(t *testing.T) { stoppedWorkerIsFenced(t, workers(t, 3)) }
+func TestStoppedWorkerIsFenced(t *testing.T) {
+	t.Parallel()
+	stoppedWorkerIsFenced(t, workers(t, 3))
+}
 
 func stoppedWorkerIsFenced(t *testing.T, ws []*testenv.Penstock) {
 	const sources = 6

@@ -109,7 +109,7 @@ func TestSchemasSurviveKills(t *testing.T) {
 	t.Logf("%d schemas were registered during %d kills", len(answers), kills)
 }
 
-// TestManySchemas starts a registry with 100,000 schemas in its topic, as Confluent's registry has written them.
+// TestManySchemas starts a registry with up to 100,000 schemas in its topic, as Confluent's registry has written them.
 func TestManySchemas(t *testing.T) {
 	t.Parallel()
 	s := testenv.NewPenstock(t, nil)
@@ -118,7 +118,7 @@ func TestManySchemas(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const count = 100_000
+	count := testenv.Rounds(20_000, 100_000)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(s.Broker))
 	if err != nil {
 		t.Fatal(err)

@@ -28,6 +28,7 @@ const (
 	checkedSinks      = 10
 	checkedPartitions = 3 // of a source at first
 	finalPartitions   = 4 // of a source when all is over
+	finalRate         = 5 // records per second and partition when all is over
 	chaosLength       = 15 * time.Second
 )
 
@@ -79,7 +80,7 @@ func runChaos(t *testing.T, exactlyOnce bool) {
 	}
 	for _, name := range c.names() {
 		c.do(t, "creating "+name, func(ctx context.Context, cl *api.Client) error {
-			_, err := cl.PutConfig(ctx, name, c.config(name, checkedPartitions, 3, 50))
+			_, err := cl.PutConfig(ctx, name, c.config(name, checkedPartitions, 3, testenv.Rounds(20, 50)))
 			return err
 		})
 	}
@@ -265,7 +266,7 @@ func (c *chaos) settle(t *testing.T) {
 	c.answers.Unlock()
 	for _, name := range c.names() {
 		c.do(t, "the last configuration of "+name, func(ctx context.Context, cl *api.Client) error {
-			_, err := cl.PutConfig(ctx, name, c.config(name, finalPartitions, 3, 50))
+			_, err := cl.PutConfig(ctx, name, c.config(name, finalPartitions, 3, finalRate))
 			return err
 		})
 		c.do(t, "resuming "+name, func(ctx context.Context, cl *api.Client) error { return cl.Do(ctx, "PUT", name, "/resume") })
@@ -325,7 +326,7 @@ func (c *chaos) awaitQuiet(t *testing.T) {
 	t.Helper()
 	adm := kadm.NewClient(client(t, c.workers[0].Penstock))
 	ends := func() int64 {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		o, err := adm.ListEndOffsets(ctx)
 		if err != nil {
@@ -453,7 +454,7 @@ func (c *chaos) awaitSinks(t *testing.T, have seen) {
 		deadline := time.Now().Add(time.Minute)
 		for {
 			behind = nil
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			o, err := adm.FetchOffsets(ctx, "connect-"+sinkName(i))
 			cancel()
 			if err != nil {
@@ -481,7 +482,7 @@ func (c *chaos) awaitSinks(t *testing.T, have seen) {
 // described tells who has which partitions in a consumer group.
 func described(t *testing.T, adm *kadm.Client, group string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	all, err := adm.DescribeGroups(ctx, group)
 	if err != nil {

@@ -94,5 +94,7 @@ func StartKafka(t testing.TB, settings ...string) string {
 	return addr
 }
 
-// shortLivedJava is an environment variable for Java servers of tests. They end before the optimizing compiler pays off.
-const shortLivedJava = "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+// shortLivedJava is an environment variable for Java servers of tests. They end before the optimizing compiler pays off,
+// and they start faster if their classes are not verified.
+const shortLivedJava = "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC " +
+	"-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"

@@ -93,7 +93,13 @@ func (s *MariaDB) StartWith(more ...string) error {
 
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
-	err = p.await(ctx, "MariaDB", func() bool { _, err := s.Query("select 1"); return err == nil })
+	err = p.await(ctx, "MariaDB", func() bool {
+		if !fileExists(s.Socket) { // each query starts a process, which takes time from the server
+			return false
+		}
+		_, err := s.Query("select 1")
+		return err == nil
+	})
 	if err != nil {
 		p.kill()
 	}

@@ -58,7 +58,8 @@ if [ -n "${ES_USER:-}" ]; then
     cp "${ES_TLS%,*}" "$DIR/config/http.crt"; cp "${ES_TLS#*,}" "$DIR/config/http.key"
     printf 'xpack.security.http.ssl.%s\n' 'enabled: true' 'certificate: http.crt' 'key: http.key' >> "$DIR/config/elasticsearch.yml"
   fi
-  env -u JAVA_HOME ES_JAVA_HOME="$JH" ES_PATH_CONF="$DIR/config" "$H/bin/elasticsearch-users" useradd "${ES_USER%%:*}" -p "${ES_USER#*:}" -r superuser
+  env -u JAVA_HOME ES_JAVA_HOME="$JH" ES_PATH_CONF="$DIR/config" CLI_JAVA_OPTS=-XX:TieredStopAtLevel=1 \
+    "$H/bin/elasticsearch-users" useradd "${ES_USER%%:*}" -p "${ES_USER#*:}" -r superuser
 else
   echo "xpack.security.enabled: false" >> "$DIR/config/elasticsearch.yml"
 fi
@@ -71,5 +72,5 @@ fi
 cd "$DIR"
 exec "${RUN[@]}" env -i PATH=/usr/bin:/bin HOME="$DIR/tmp" HOSTNAME=localhost \
   ES_JAVA_HOME="$JH" ES_PATH_CONF="$DIR/config" ES_TMPDIR="$DIR/tmp" CLI_JAVA_OPTS=-XX:TieredStopAtLevel=1 \
-  ES_JAVA_OPTS="${ES_JAVA_OPTS:--Xms512m -Xmx512m -XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-AlwaysPreTouch}" \
+  ES_JAVA_OPTS="${ES_JAVA_OPTS:--Xms512m -Xmx512m -XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-AlwaysPreTouch -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote}" \
   "$H/bin/elasticsearch"
