@@ -200,6 +200,9 @@ func (o *observer) reportActivity(text string, now time.Time) {
 		warning, text, _ = strings.Cut(warning, connectapi.ActivitySeparator)
 		warnings = []string{warning}
 	}
+	if task, canWarn := o.task.(interface{ Warning() string }); canWarn && task.Warning() != "" {
+		warnings = append(warnings, task.Warning())
+	}
 	if o.errorPolicy != nil && o.errorPolicy.Skipped() != "" {
 		warnings = append(warnings, o.errorPolicy.Skipped())
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -36,13 +37,17 @@ func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string) 
 	if patternOf(cfg) == "" {
 		return slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return !existing.Has(topic) }), nil
 	}
+	return matchingTopics(patternOf(cfg), existing.Names())
+}
 
-	pattern, err := javaregexp.Compile(patternOf(cfg))
+func matchingTopics(regex string, existing []string) ([]string, error) {
+	pattern, err := javaregexp.Compile(regex)
 	if err != nil {
 		return nil, fmt.Errorf("topics.regex: %w", err)
 	}
+
 	var topics []string
-	for _, topic := range existing.Names() {
+	for _, topic := range existing {
 		isMatch, err := pattern.Matches(topic)
 		if err != nil {
 			return nil, fmt.Errorf("topics.regex: %w", err)
@@ -81,6 +86,9 @@ const (
 	discoveryInterval      = 5 * time.Second
 )
 
+// missingTopicsDelay is how long after the start a missing topic becomes a warning.
+const missingTopicsDelay = 10 * time.Second
+
 // discoverTopics looks for new topics, as far as the client does not do that by itself.
 func (t *Task) discoverTopics(ctx context.Context) {
 	isLeftToClient := len(t.subscription()) > 0
@@ -112,21 +120,50 @@ func (t *Task) subscribeToMatches(ctx context.Context) {
 	t.client.AddConsumeTopics(topics...)
 }
 
-// reportMissingTopics warns if topics still don't exist some time after the start. Their names may be misspelled.
+// reportMissingTopics warns of topics that still don't exist some time after the start, until they do. Their names may
+// be misspelled.
 func (t *Task) reportMissingTopics(ctx context.Context) {
-	if !wait.Sleep(ctx, eagerDiscoveryTime) {
-		return
+	for delay := missingTopicsDelay; wait.Sleep(ctx, delay); delay = discoveryInterval {
+		existing, err := kadm.NewClient(t.client).ListTopics(ctx)
+		if err != nil {
+			continue // a broker that is away shows elsewhere
+		}
+
+		warning := describeMissingTopics(t.cfg.TaskConfig, existing.Names())
+		if t.missingTopics.Swap(&warning) == nil && warning != "" {
+			t.cfg.Log.Warn(warning)
+		}
+		if warning == "" {
+			return
+		}
 	}
-	cfg := t.cfg.TaskConfig
-	existing, err := ListTopics(ctx, kadm.NewClient(t.client), cfg)
-	if err != nil {
-		return // a broker that is away shows elsewhere
+}
+
+// describeMissingTopics returns a warning if a sink's configuration names topics that do not exist, and otherwise "".
+func describeMissingTopics(cfg map[string]string, existing []string) string {
+	if pattern := patternOf(cfg); pattern != "" {
+		if matches, err := matchingTopics(pattern, existing); err != nil || len(matches) > 0 {
+			return ""
+		}
+		return fmt.Sprintf("no topic matches topics.regex=%s so far; it must match a whole name", pattern)
 	}
 
 	missing := slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return slices.Contains(existing, topic) })
-	if len(missing) > 0 {
-		t.cfg.Log.Warn("some of the connector's topics do not exist; they are read when they do", "topics", missing)
-	} else if len(existing) == 0 {
-		t.cfg.Log.Warn("no topic matches topics.regex so far", "topics.regex", patternOf(cfg))
+	if len(missing) == 0 {
+		return ""
 	}
+
+	warning := "these topics do not exist, and are read when they do: " + strings.Join(missing, ", ")
+	if nearest, edits := connectapi.Nearest(missing[0], existing); nearest != "" && edits <= 2 && !Reads(cfg, nearest) {
+		warning += fmt.Sprintf(" (did you mean %s?)", nearest)
+	}
+	return warning
+}
+
+// Warning returns what the task itself warns of, or "".
+func (t *Task) Warning() string {
+	if warning := t.missingTopics.Load(); warning != nil {
+		return *warning
+	}
+	return ""
 }
