@@ -50,6 +50,7 @@ type extension struct {
 	Signals     cdc.SignalCursor   `json:"signals"`
 	IsPaused    bool               `json:"paused,omitzero"` // the incremental snapshot
 	Reloads     []reloadCount      `json:"reloads,omitempty"`
+	TableLists  uint32             `json:"lists,omitzero"` // see settings.tableListsChecksum
 }
 
 // partialTransaction says how much of the transaction after the position was sent.
@@ -180,7 +181,7 @@ func (o *offset) decodeExtension(fields offsetFields) (err error) {
 	}
 	if o.At != o.position.String() {
 		o.movedFrom = anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
-		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused}
+		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused, TableLists: o.TableLists}
 	}
 
 	if o.snapshotJobs, err = cdc.DecodeJobs(fields.text("penstock_snapshot")); err != nil {

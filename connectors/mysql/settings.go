@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -194,4 +195,10 @@ func toCDC(id schema.TableID) cdc.TableID {
 
 func fromCDC(id cdc.TableID) schema.TableID {
 	return schema.TableID{Database: id.Namespace, Name: id.Name}
+}
+
+// tableListsChecksum returns a number that changes with the keys that select tables.
+func (s *settings) tableListsChecksum() uint32 {
+	lists := strings.Join([]string{s.DatabaseInclude, s.DatabaseExclude, s.TableInclude, s.TableExclude}, "\n")
+	return crc32.ChecksumIEEE([]byte(lists))
 }

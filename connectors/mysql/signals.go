@@ -153,7 +153,9 @@ func (s *stream) obey(signal *cdc.Signal) (err error) {
 	case cdc.LogMessage:
 		return nil
 	case cdc.ExecuteSnapshot:
-		err = s.addJobs(signal)
+		if err = s.addJobs(signal); err == nil {
+			s.status.clearHint(tableListsChanged)
+		}
 	case cdc.StopSnapshot:
 		err = s.stopJobs(signal)
 	case cdc.PauseSnapshot:

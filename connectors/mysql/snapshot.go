@@ -101,7 +101,7 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		position:  v.position,
 		gtids:     v.gtids,
 		seconds:   time.Now().Unix(),
-		extension: extension{Server: t.conn.Identity, Signals: t.offset.Signals},
+		extension: extension{Server: t.conn.Identity, Signals: t.offset.Signals, TableLists: t.settings.tableListsChecksum()},
 	}
 	if t.conn.Dialect.IsMariaDB {
 		if o.gtids, err = t.conn.MariaDBGTIDsAt(v.position); err != nil {

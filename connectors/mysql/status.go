@@ -33,10 +33,11 @@ type status struct {
 	mu              sync.Mutex
 	counters        map[string]float64
 	warnedAt        map[warning]time.Time
-	shownWarnings   []warning // the last few of those that the task's status shows
-	acceptedSignals []string  // the last few, as parts of the activity
-	failedSignal    string    // the last one, as a part of the activity
-	capturedUntil   time.Time // at first, the start of the task
+	shownWarnings   []warning       // the last few of those that the task's status shows
+	hints           map[hint]string // warnings that stay in the status until their cause is gone
+	acceptedSignals []string        // the last few, as parts of the activity
+	failedSignal    string          // the last one, as a part of the activity
+	capturedUntil   time.Time       // at first, the start of the task
 }
 
 // warning is a kind of problem with a table or a column.
@@ -44,12 +45,21 @@ type warning struct {
 	message, subject string
 }
 
+// hint is a kind of warning about the connector as a whole.
+type hint int
+
+const (
+	tableListsChanged hint = iota
+	heartbeatQueryFails
+)
+
 func newStatus(host connectapi.SourceContext) *status {
 	return &status{
 		capturedUntil: time.Now(),
 		host:          host,
 		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
 		warnedAt:      map[warning]time.Time{},
+		hints:         map[hint]string{},
 	}
 }
 
@@ -127,16 +137,38 @@ func (s *status) warnAndShow(w warning) {
 
 // warningText returns what goes before an activity to show the warnings, or "" if there are none. The caller holds mu.
 func (s *status) warningText() string {
-	if len(s.shownWarnings) == 0 {
-		return ""
+	var sentences []string
+	for _, kind := range slices.Sorted(maps.Keys(s.hints)) {
+		sentences = append(sentences, s.hints[kind])
+	}
+	for _, w := range s.shownWarnings {
+		sentences = append(sentences, w.subject+": "+w.message)
+	}
+	if len(s.shownWarnings) > 0 {
+		sentences = append(sentences, staleRowsAdvice)
 	}
 
-	text := connectapi.WarningPrefix
-	for _, w := range s.shownWarnings {
-		text += w.subject + ": " + w.message + ". "
+	if len(sentences) == 0 {
+		return ""
 	}
-	return text + "Consumers may have rows that they should not have: check them, and rebuild them if they do. " +
-		"A restart of the task clears this warning" + connectapi.ActivitySeparator
+	return connectapi.WarningPrefix + strings.Join(sentences, ". ") + connectapi.ActivitySeparator
+}
+
+const staleRowsAdvice = "Consumers may have rows that they should not have. If rows are missing or old, load the table " +
+	"again (penstock connector snapshot); if there are too many, rebuild the target (penstock connector reload " +
+	"--from-snapshot). A restart of the task clears this warning"
+
+// showHint puts a warning into the task's status, until clearHint is called.
+func (s *status) showHint(kind hint, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hints[kind] = text
+}
+
+func (s *status) clearHint(kind hint) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.hints, kind)
 }
 
 // admit reports whether a warning is to be logged now, and notes that it was. The caller holds mu.

@@ -1,6 +1,7 @@
 package mysql_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -46,4 +47,38 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitActivity waits until the task's activity has a text, or no longer has it.
+func (f *fixture) awaitActivity(t *testing.T, text string, isShown bool) {
+	t.Helper()
+	testenv.Eventually(t, time.Minute, fmt.Sprintf("%q is shown: %v", text, isShown), func() bool {
+		return strings.Contains(f.Activity(), text) == isShown
+	})
+}
+
+func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE u (id INT PRIMARY KEY)", "INSERT INTO u VALUES (1)")
+	f.run("table.include.list", "$db.t")
+	f.Stop()
+
+	f.run("table.include.list", "$db.t,$db.u")
+	f.awaitActivity(t, "lists of tables and databases have changed", true)
+
+	f.signal("execute-snapshot", `{"data-collections":["$db.u"]}`)
+	f.awaitActivity(t, "lists of tables and databases have changed", false)
+}
+
+func TestStatusShowsAFailingHeartbeatQueryUntilItWorks(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
+
+	f.run("heartbeat.interval.ms", "100", "heartbeat.action.query", "SELECT 1 FROM $db.beats")
+	f.awaitActivity(t, "heartbeat.action.query has failed", true)
+
+	f.session.Exec("CREATE TABLE beats (id INT PRIMARY KEY)")
+	f.awaitActivity(t, "heartbeat.action.query has failed", false)
 }

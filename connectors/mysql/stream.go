@@ -269,8 +269,11 @@ func (s *stream) sendHeartbeat() error {
 	}
 	if err != nil && !errors.Is(err, mysql.ErrBadConn) {
 		s.status.warn(warning{"a statement has failed", "heartbeat.action.query"}, "error", err)
+		s.status.showHint(heartbeatQueryFails, fmt.Sprintf("heartbeat.action.query has failed: %.300s", err))
 		return nil
 	}
+
+	s.status.clearHint(heartbeatQueryFails)
 	return err
 }
 

@@ -123,7 +123,23 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 	case t.offset.hasUnfinishedIncremental:
 		t.log.Warn("a snapshot that a signal has started in Debezium is not continued; send the signal again")
 	}
+
+	t.noteTableLists()
 	return nil
+}
+
+// noteTableLists stores in the offset which tables are captured, and warns if it was written for others.
+func (t *task) noteTableLists() {
+	const text = "the lists of tables and databases have changed. Of a table that was added only new changes are sent; " +
+		"for the rows that it already has, run penstock connector snapshot CONNECTOR TABLE. " +
+		"That, or a restart of the task, clears this warning"
+
+	checksum := t.settings.tableListsChecksum()
+	if before := t.offset.TableLists; before != 0 && before != checksum && t.settings.ReadsRows {
+		t.log.Warn(text)
+		t.status.showHint(tableListsChanged, text)
+	}
+	t.offset.TableLists = checksum
 }
 
 // forgetOffset makes the task begin with a first snapshot.
