@@ -202,6 +202,12 @@ func (s configSections) check(name string, class *plugins.ConnectorClass) (key U
 		}
 	}
 
+	if client, isOverride := strings.CutSuffix(section.prefix, ".override."); isOverride {
+		if slices.Contains(javaOnlySettings[client], nameInSection) {
+			return UnusedKey{Name: name, Text: name + " has no effect: Penstock sizes batches itself"}, true
+		}
+	}
+
 	key = section.unknownKey(nameInSection)
 	if section.hasConnectorKeys() {
 		key.Text += overrideAdvice(name, class)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -92,10 +94,13 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 			break
 		}
 		producer.Produce(ctx, record, func(_ *kgo.Record, err error) {
-			if err != nil {
-				fail(fmt.Errorf("writing line %d: %w", number, err))
-			} else {
+			switch {
+			case err == nil:
 				written.Add(1)
+			case errors.Is(err, kerr.InvalidRecord) && p.keySeparator == "":
+				fail(fmt.Errorf("writing line %d: %w A compacted topic needs keys: see --key-separator", number, err))
+			default:
+				fail(fmt.Errorf("writing line %d: %w", number, err))
 			}
 		})
 	}
