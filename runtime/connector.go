@@ -158,7 +158,8 @@ func (r *Runner) handleTaskConfigs(config map[string]string, tasks []map[string]
 
 // ensureWatch lets the plugin watch for changes outside, unless it does so already with this configuration. After a
 // change the task configurations are made again. The watch goes on meanwhile, so that it misses nothing, and so that
-// host.Process.Watch, which waits between two changes, bounds how often they are made.
+// host.Process.Watch, which waits between two changes, bounds how often they are made. The warnings about the
+// configuration are kept up to date for as long as the watch lasts.
 func (r *Runner) ensureWatch(config map[string]string) {
 	c := &r.connector
 	if c.stopWatching != nil && maps.Equal(c.watchedConfig, config) {
@@ -169,6 +170,9 @@ func (r *Runner) ensureWatch(config map[string]string) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	c.watchedConfig, c.stopWatching = config, cancel
 	go r.watch(ctx, r.process.running, r.process.class, config)
+
+	r.statuses.setConfigWarnings(nil)
+	go r.showConfigWarnings(ctx, r.process.running, r.process.class, config)
 }
 
 // watch returns when ctx ends, or when the connector has nothing to watch any more. If watching fails, it is tried

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"os"
 	"testing"
 	"time"
 )
@@ -53,4 +54,25 @@ func TestChangeOutsideMakesNewTaskConfigs(t *testing.T) {
 	if made := r.timesTaskConfigsMade(); made != 2 {
 		t.Errorf("after one change the task configurations were made %d times, want 2", made)
 	}
+}
+
+func TestStatusShowsTheWarningsOfThePluginUntilTheyAreMended(t *testing.T) {
+	t.Parallel()
+	r := newTestRuntime(t)
+	r.plugins = registryWith(t, "connect-api/internal/testplugin")
+	runner := r.NewRunner("numbers", r.callbacks())
+	defer runner.Close()
+	cause := newSourceFile(t, "a line")
+	cfg := map[string]string{"name": "numbers", connectorClassKey: "numbers", "every.ms": "3600000", "warn.if": cause}
+
+	r.startAndWait(runner, cfg)
+	r.waitUntil("the status has the warning", func() bool {
+		status := r.status(ConnectorUnit)
+		return status.State == Running && status.Warning == "warn.if: "+cause+" exists"
+	})
+
+	if err := os.Remove(cause); err != nil {
+		t.Fatal(err)
+	}
+	r.waitUntil("the warning is gone", func() bool { return r.status(ConnectorUnit).Warning == "" })
 }

@@ -13,7 +13,7 @@
 //   - task.go, taskphase.go and taskbuilder.go: the tasks, whose work packages source and sink do
 //   - taskrestarts.go: automatic restarts of failed tasks; restarts.go: restarts that users ask for
 //   - drain.go: waiting until tasks have stopped
-//   - status.go, observe.go and metrics.go: what users see of all this
+//   - status.go, observe.go, configwarnings.go and metrics.go: what users see of all this
 //
 // The package does not take part in the worker group; the caller tells it when this worker has lost its place there. It
 // also validates connectors' configurations (validate.go, unusedkeys.go, conflicts.go), and creates and reads topics for

@@ -25,7 +25,7 @@ type Status struct {
 	State     State
 	Version   string // of the plugin; empty until that has started
 	Activity  string // what a running task is doing
-	Warning   string // what went wrong in a task without making it fail
+	Warning   string // what went wrong in a task without making it fail; of the connector: its warnings, one in each line
 
 	IsOutdated bool // the task is stopping, and a new one will take its place
 
@@ -44,6 +44,7 @@ type Status struct {
 type statusReporter struct {
 	connector string
 	version   string         // of the plugin that was started last
+	warnings  string         // about the configuration
 	reported  map[int]Status // the last one of each unit
 	callback  func(Status)
 	metrics   *metrics
@@ -81,8 +82,20 @@ func (s *statusReporter) setFailed(unit int, trace string, retry retrySchedule) 
 	s.report(status)
 }
 
+// setConfigWarnings reports the warnings about the configuration, with this and all later states of the connector.
+func (s *statusReporter) setConfigWarnings(warnings []string) {
+	s.warnings = joinWarnings(warnings)
+	if status := s.reported[ConnectorUnit]; status.State == Running {
+		s.report(status)
+	}
+}
+
 func (s *statusReporter) report(status Status) {
 	status.Connector, status.Version = s.connector, s.version
+	if status.Task == ConnectorUnit {
+		status.Warning = s.warnings
+	}
+
 	last := s.reported[status.Task]
 	if status == last {
 		return

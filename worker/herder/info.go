@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/rest/api"
@@ -80,6 +81,9 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	}
 	for _, unused := range h.cfg.Runtime.UnusedKeys(connector.Config) {
 		info.Warnings = append(info.Warnings, unused.Text)
+	}
+	if status.Warning != "" {
+		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
 	}
 
 	awaitsNewTasks := connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)

@@ -46,7 +46,8 @@ type Status struct {
 	// For a running task: what it is doing.
 	Activity string `json:"activity,omitempty"`
 
-	// For a task: what went wrong without making it fail.
+	// For a task: what went wrong without making it fail. For a connector: the warnings about its configuration, one in
+	// each line.
 	Warning string `json:"warning,omitempty"`
 
 	// For a running task: it is stopping, and a new one will take its place.

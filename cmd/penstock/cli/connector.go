@@ -94,6 +94,9 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 		problem := c.Problem
 		if len(c.Warnings) > 0 {
 			problem = cmp.Or(problem, "warning: "+c.Warnings[0])
+		}
+		if len(c.Warnings)+len(status.Warnings) > 0 {
+			problem = cmp.Or(problem, "its configuration has warnings")
 			t.footer = "\nTo see the warnings in full, with what to do: penstock connector status\n"
 		}
 		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]

@@ -26,6 +26,7 @@ type numbersConfig struct {
 	History  string              `connect:"history" doc:"Topic that is read first. Its records are returned before the numbers."`
 	Password connectapi.Password `connect:"password" doc:"Has no effect."`
 	Bad      bool                `connect:"bad,default=false" doc:"Let the validation fail."`
+	WarnIf   string              `connect:"warn.if" doc:"Let the validation warn while this file exists."`
 	EOF      bool                `connect:"eof,default=false" doc:"Return the end of input after the last record."`
 }
 
@@ -40,6 +41,9 @@ var numbers = connectapi.Source[numbersConfig]{
 	Open: openNumbers,
 
 	Validate: func(_ context.Context, cfg numbersConfig) error {
+		if _, err := os.Stat(cfg.WarnIf); err == nil {
+			return &connectapi.ConfigWarning{Key: "warn.if", Text: cfg.WarnIf + " exists"}
+		}
 		if !cfg.Bad {
 			return nil
 		}
