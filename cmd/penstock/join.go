@@ -2,9 +2,12 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/broker"
 )
 
 // join changes the settings of a server to those of a worker that uses the broker at an address. If the address has no
@@ -39,4 +42,28 @@ func (s *settings) join(address string) error {
 	s.values["bootstrap.servers"], s.origins["bootstrap.servers"] = address, s.origins["join"]
 	s.hasJoined = true
 	return nil
+}
+
+// checkBootstrapServers returns an error if a server is told to use another broker than its own. Its worker would write to the
+// local disk, while the user believes that it writes to that cluster.
+func (s *settings) checkBootstrapServers(p parts, log *slog.Logger) error {
+	servers := s.get("bootstrap.servers", "")
+	if p != serverParts || servers == "" {
+		return nil
+	}
+
+	own, _ := broker.ParseListeners(s.get("broker.listeners", defaultBrokerListeners)) // the broker reports a mistake
+	named, err := broker.ParseListeners(servers)
+	isOwn := func(l broker.Listener) bool {
+		isSamePort := l.Port == named[0].Port
+		return isSamePort && slices.Contains([]string{l.Host, "localhost", "127.0.0.1"}, named[0].Host)
+	}
+	if err == nil && len(named) == 1 && slices.ContainsFunc(own, isOwn) {
+		log.Warn("bootstrap.servers has no effect: penstock server uses the broker inside it. For a Kafka cluster, " +
+			"run penstock worker")
+		return nil
+	}
+
+	return fmt.Errorf("bootstrap.servers=%s (from %s): penstock server uses the broker inside it, and would write nothing "+
+		"to that cluster. Run penstock worker with this configuration, or remove the key", servers, s.origins["bootstrap.servers"])
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,26 @@ func TestJoinRefusesWhatDoesNotFit(t *testing.T) {
 		s := &settings{values: test.values, origins: map[string]string{}}
 		if err := s.join(test.values["join"]); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v: %v, want %q", test.values, err, test.want)
+		}
+	}
+}
+
+func TestServerRefusesToIgnoreAnotherCluster(t *testing.T) {
+	for servers, isRefused := range map[string]bool{
+		"":                              false,
+		"localhost:9092":                false,
+		"localhost:9093":                true,
+		"kafka1:9092":                   true,
+		"localhost:9092,localhost:9093": true,
+	} {
+		s := &settings{values: map[string]string{"bootstrap.servers": servers}}
+		log := slog.New(slog.DiscardHandler)
+
+		if err := s.checkBootstrapServers(serverParts, log); (err != nil) != isRefused {
+			t.Errorf("a server with bootstrap.servers=%s: %v", servers, err)
+		}
+		if err := s.checkBootstrapServers(workerParts, log); err != nil {
+			t.Errorf("a worker with bootstrap.servers=%s: %v", servers, err)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	for _, problem := range worker.IgnoredKeys(s.values) {
 		log.Warn("a key of Kafka Connect's that changes nothing here", "key", problem)
 	}
-	if err := s.checkProtections(p); err != nil {
+	if err := errors.Join(s.checkProtections(p), s.checkBootstrapServers(p, log)); err != nil {
 		return err
 	}
 
