@@ -3,6 +3,7 @@ package transform
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
@@ -39,6 +40,19 @@ func (c *Chain) SetLogger(log *slog.Logger) {
 			t.SetLogger(log.With("transform", s.alias))
 		}
 	}
+}
+
+// Warning says which transforms do not find their fields, and is "" if all do. It is safe for concurrent use.
+func (c *Chain) Warning() string {
+	var warnings []string
+	for _, s := range c.steps {
+		if t, canWarn := s.transform.(interface{ Warning() string }); canWarn {
+			if warning := t.Warning(); warning != "" {
+				warnings = append(warnings, "transforms."+s.alias+"."+warning)
+			}
+		}
+	}
+	return strings.Join(warnings, "; ")
 }
 
 // Apply changes a record. keep is false if a transform has dropped it.

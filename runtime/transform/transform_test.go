@@ -229,3 +229,44 @@ func TestSmallConfigurationsCannotGrowWithoutLimit(t *testing.T) {
 	expect(t, filter+strings.Repeat(".map(a,{a:a})", 28)+".size()>0", "order", "the limit is 3 loops")
 	expect(t, filter+strings.Repeat(".map(a,["+strings.Repeat("a,", 999)+"a])", 2)+".all(a,a==a)", "order", "computed elements")
 }
+
+func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {
+	row := func(schemaName, field string) *Record {
+		schema := connectapi.NewStruct(schemaName).Field(field, connectapi.StringSchema).MustBuild()
+		return &Record{Value: valueOf(schema, fmt.Sprintf(`{%q:"1"}`, field))}
+	}
+	object := func(text string) *Record { return &Record{Value: connectapi.NewValue(nil, []byte(text))} }
+
+	for class, setting := range map[string][2]string{
+		"MaskField$Value":    {"fields", "email"},
+		"ReplaceField$Value": {"exclude", "email"},
+		"Cast$Value":         {"spec", "email:string"},
+	} {
+		for name, c := range map[string]struct {
+			records []*Record
+			want    string
+		}{
+			"no records":         {nil, ""},
+			"never there":        {[]*Record{row("users", "after")}, "transforms.t." + setting[0] + " has had no effect on email"},
+			"never in JSON":      {[]*Record{object(`{"mail":"1"}`)}, "has had no effect on email"},
+			"later in JSON":      {[]*Record{object(`{}`), object(`{"email":"1"}`)}, ""},
+			"only in some table": {[]*Record{row("orders", "id"), row("users", "email"), row("items", "id")}, ""},
+			"renamed":            {[]*Record{row("users", "email"), row("users", "mail")}, "the records of users no longer have"},
+		} {
+			chain, err := New(map[string]string{"transforms": "t", "transforms.t.type": class, "transforms.t." + setting[0]: setting[1]})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			for _, r := range c.records {
+				if _, err := chain.Apply(r); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			if got := chain.Warning(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+				t.Errorf("%s, %s: the warning is %q, want %q", class, name, got, c.want)
+			}
+		}
+	}
+}

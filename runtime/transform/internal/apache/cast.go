@@ -45,7 +45,7 @@ func newCast(part smt.Part, cfg castConfig) (smt.Transform, error) {
 		}
 		t.targets[name] = connectapi.NewSchema(typ).MustBuild()
 	}
-	return smt.NewEditor(part, cfg.NullConfig, t), nil
+	return smt.NewEditor(part, cfg.NullConfig, t).Watch("spec", t.names), nil
 }
 
 func (t *castFields) PlanStruct(p *smt.Planner) error {

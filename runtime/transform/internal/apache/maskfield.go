@@ -27,9 +27,12 @@ type maskField struct {
 
 func newMaskField(part smt.Part, cfg maskFieldConfig) (smt.Transform, error) {
 	t := &maskField{part: part, cfg: cfg}
-	t.editor = smt.NewEditor(part, cfg.NullConfig, t)
+	t.editor = smt.NewEditor(part, cfg.NullConfig, t).Watch("fields", cfg.Fields)
 	return t, nil
 }
+
+// Warning says which fields are not masked, because they are missing.
+func (t *maskField) Warning() string { return t.editor.Warning() }
 
 func (t *maskField) Apply(r *smt.Record) (keep bool, err error) {
 	v := t.part.Of(r)

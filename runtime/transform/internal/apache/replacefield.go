@@ -39,7 +39,7 @@ func newReplaceField(part smt.Part, cfg replaceFieldConfig) (smt.Transform, erro
 		}
 		t.renames[names[0]] = names[1]
 	}
-	return smt.NewEditor(part, cfg.NullConfig, t), nil
+	return smt.NewEditor(part, cfg.NullConfig, t).Watch("exclude", t.exclude), nil
 }
 
 func (t *replaceField) keeps(name string) bool {

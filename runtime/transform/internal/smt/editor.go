@@ -16,18 +16,21 @@ type Editor struct {
 	part  Part
 	edit  Edit
 	plans *Cache[*connectapi.Schema, *Plan]
+	watch *fieldWatch // may be nil
 }
 
 // NewEditor returns the editor for an edit.
 func NewEditor(part Part, nulls NullConfig, edit Edit) *Editor {
-	plans := NewCache(func(s *connectapi.Schema) (*Plan, error) {
+	e := &Editor{part: part, edit: edit}
+	e.plans = NewCache(func(s *connectapi.Schema) (*Plan, error) {
+		e.watch.seeStruct(s)
 		p := NewPlanner(s, nulls)
 		if err := edit.PlanStruct(p); err != nil {
 			return nil, err
 		}
 		return p.Build()
 	})
-	return &Editor{part: part, edit: edit, plans: plans}
+	return e
 }
 
 // Apply implements [Transform].
@@ -55,6 +58,7 @@ func (e *Editor) Change(v connectapi.Value) (connectapi.Value, error) {
 	if err != nil {
 		return v, err
 	}
+	e.watch.seeObject(object)
 	if err := e.edit.EditObject(&object); err != nil {
 		return v, err
 	}
