@@ -166,6 +166,10 @@ type TaskContext interface {
 // system. The rest of the text becomes the warning in the task's status, and should say what to do.
 const WarningPrefix = "warning: "
 
+// LastingPrefix begins a line of a warning that says that data is missing or wrong. The worker keeps such a line in the
+// connector's status, also after restarts, until a user acknowledges it. A warning may have several lines.
+const LastingPrefix = "lasting: "
+
 // ActivitySeparator may end a warning that begins with [WarningPrefix]. The text after it is shown as the task's activity.
 const ActivitySeparator = "\nactivity: "
 

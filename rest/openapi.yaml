@@ -449,6 +449,17 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
 
+  /api/v1/connectors/{name}/warnings:
+    delete:
+      operationId: acknowledgeWarnings
+      summary: Remove the warnings about missing or wrong data from the status; tasks that still show some are restarted
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "204":
+          description: Removed
+
   /api/v1/connectors/{name}/reload:
     post:
       operationId: startReload
@@ -756,6 +767,7 @@ components:
         tasks: {type: array, items: {$ref: "#/components/schemas/TaskState"}}
         type: {$ref: "#/components/schemas/ConnectorType"}
         warnings: {type: array, items: {type: string}}
+        earlier_warnings: {type: array, items: {type: string}}
 
     ConnectorState:
       type: object

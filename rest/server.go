@@ -169,6 +169,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	ours.GET("/dlq", respond(s.listDeadLetters))
 	ours.GET("/dlq/records/:id", respond(s.getDeadLetter))
 	ours.POST("/dlq/replay", leader(s.replayDeadLetters))
+	ours.DELETE("/warnings", leader(change(http.StatusNoContent, s.worker.AcknowledgeWarnings)))
 	ours.POST("/reload", leader(s.startReload))
 	ours.GET("/reload", leader(s.getReload))
 	ours.DELETE("/reload", leader(s.cancelReload))

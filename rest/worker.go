@@ -48,6 +48,7 @@ type Worker interface {
 	Pause(ctx context.Context, name string) error
 	Resume(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
+	AcknowledgeWarnings(ctx context.Context, name string) error
 	Signal(ctx context.Context, name string, signal api.Signal) (api.SignalInfo, error)
 
 	DeadLetters(ctx context.Context, name string, from deadletter.ID, limit int) (api.DeadLetters, error)

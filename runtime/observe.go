@@ -50,7 +50,8 @@ type observer struct {
 	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
 	onWait          func(waiting.Reason) // called when what the task waits for changes
 	onActivity      func(activity)       // called when what the task is doing changes
-	errorPolicy     *policy.Policy       // may be nil
+	onLasting       func(warning string) // called with each new warning that is to outlast the task
+	otherWarnings   []func() string      // besides those of the plugin; each returns "" if it has none
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
@@ -62,6 +63,7 @@ type observer struct {
 	reportedWait       waiting.Reason
 	reportedAt         time.Time
 	reportedActivity   activity
+	reportedLasting    []string
 	activityReportedAt time.Time
 }
 
@@ -79,6 +81,7 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 		for {
 			select {
 			case <-ctx.Done():
+				o.reportLasting(o.warningsOf(o.task.Report().Activity)) // those of its last second
 				return
 			case now := <-tick.C:
 				o.update(now)
@@ -191,27 +194,52 @@ func (o *observer) reportWait(reason waiting.Reason, now time.Time) {
 // reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by
 // a later update.
 func (o *observer) reportActivity(text string, now time.Time) {
-	if now.Sub(o.activityReportedAt) < activityInterval {
-		return
-	}
-
-	var warnings []string
-	if warning, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
-		warning, text, _ = strings.Cut(warning, connectapi.ActivitySeparator)
-		warnings = []string{warning}
-	}
-	if task, canWarn := o.task.(interface{ Warning() string }); canWarn && task.Warning() != "" {
-		warnings = append(warnings, task.Warning())
-	}
-	if o.errorPolicy != nil && o.errorPolicy.Skipped() != "" {
-		warnings = append(warnings, o.errorPolicy.Skipped())
+	warnings := o.warningsOf(text)
+	o.reportLasting(warnings)
+	if strings.HasPrefix(text, connectapi.WarningPrefix) {
+		_, text, _ = strings.Cut(text, connectapi.ActivitySeparator)
 	}
 
 	current := activity{text: o.forStatus(text), warning: o.forStatus(strings.Join(warnings, "; "))}
-	if current != o.reportedActivity {
+	if current != o.reportedActivity && now.Sub(o.activityReportedAt) >= activityInterval {
 		o.reportedActivity, o.activityReportedAt = current, now
 		o.onActivity(current)
 	}
+}
+
+// warningsOf returns the warnings in a plugin's activity, and then all others.
+func (o *observer) warningsOf(text string) (warnings []string) {
+	if lines, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
+		lines, _, _ = strings.Cut(lines, connectapi.ActivitySeparator)
+		warnings = strings.Split(lines, "\n")
+	}
+
+	for _, warn := range o.otherWarnings {
+		if warning := warn(); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
+
+// reportLasting passes on the warnings that are to last, unless it did so before, and removes their prefix.
+func (o *observer) reportLasting(warnings []string) {
+	const maxLasting = 20 // at a time
+
+	var lasting []string
+	for i := range warnings {
+		var isLasting bool
+		if warnings[i], isLasting = strings.CutPrefix(warnings[i], connectapi.LastingPrefix); isLasting && len(lasting) < maxLasting {
+			lasting = append(lasting, o.forStatus(warnings[i]))
+		}
+	}
+
+	for _, warning := range lasting {
+		if !slices.Contains(o.reportedLasting, warning) {
+			o.onLasting(warning)
+		}
+	}
+	o.reportedLasting = lasting
 }
 
 // forStatus returns a text without secrets, and cut to the size that a status takes.

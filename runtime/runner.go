@@ -15,6 +15,9 @@ type Callbacks struct {
 	// Status is called when the state of a work unit changes, or what is known about it.
 	Status func(Status)
 
+	// LastingWarning is called with a warning that has to outlast the task; see connectapi.LastingPrefix.
+	LastingWarning func(connector string, task int, warning string)
+
 	// TaskConfigs is called with the task configurations that the connector has made from its configuration.
 	TaskConfigs func(connector string, from map[string]string, tasks []map[string]string)
 }

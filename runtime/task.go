@@ -176,13 +176,18 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	o := &observer{
 		task:            running,
 		declaredMetrics: t.class.Metrics,
-		errorPolicy:     builder.errorPolicy,
+		otherWarnings:   []func() string{builder.errorPolicy.Skipped, builder.errorPolicy.Lost, builder.transforms.Warning},
+		onLasting:       func(warning string) { r.schedule(func() { r.callbacks.LastingWarning(r.name, t.id, warning) }) },
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
 		onActivity:      func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
 		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
 	}
+	if sink, canWarn := running.(interface{ Warning() string }); canWarn {
+		o.otherWarnings = append(o.otherWarnings, sink.Warning)
+	}
+
 	stopObserving := o.start(ctx)
 	defer stopObserving()
 	return running.Run(ctx)

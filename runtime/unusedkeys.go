@@ -84,12 +84,24 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 	switch {
 	case isForTopics && class.Sink:
 		return "a sink creates no topics"
+	case isForTopics && rest == "enable":
+		return "it is a key of the worker, where it is true by default"
 	case isForTopics && rest != "groups" && !slices.ContainsFunc(groups, isInGroup):
 		return "its group is not in the list topic.creation.groups"
+	case strings.HasPrefix(name, "errors.deadletterqueue.") && policy.Is(cfg[policy.DeadLetterTopicKey], "") && name != policy.DeadLetterTopicKey:
+		return "there is no " + policy.DeadLetterTopicKey
+	case name == "predicates" && !usesPredicates(cfg):
+		return "no transform names one with its key predicate"
 	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:
 		return "a source has no consumer, and reads its own topics with the settings of producer.override"
 	}
 	return ""
+}
+
+// usesPredicates reports whether a transform has a predicate, or none is listed.
+func usesPredicates(cfg map[string]string) bool {
+	hasPredicate := func(alias string) bool { return cfg["transforms."+alias+".predicate"] != "" }
+	return len(kafka.SplitList(cfg["predicates"])) == 0 || slices.ContainsFunc(kafka.SplitList(cfg["transforms"]), hasPredicate)
 }
 
 // overriddenOldKey describes the old name of a key that has another value under its current name.

@@ -50,6 +50,9 @@ func (v *Validation) Errors() []string {
 	var all []string
 	for _, item := range v.Items {
 		for _, text := range item.Value.Errors {
+			if slices.Contains(item.Value.Warnings, item.Value.Name+unresolvedWarning) { // it is probably the cause
+				text += " (" + item.Value.Name + unresolvedWarning + ")"
+			}
 			all = append(all, withKey(item.Value.Name, text))
 		}
 	}
@@ -189,6 +192,8 @@ func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
 	}
 }
 
+const unresolvedWarning = " looks like a reference, but is not resolved: see config.providers in the worker's configuration"
+
 var wholeReference = regexp.MustCompile(`^\$\{\w+:.+\}$`)
 
 // warnOfUnknownProviders warns of the references that are left in a resolved configuration.
@@ -196,8 +201,7 @@ func (v *Validation) warnOfUnknownProviders(cfg map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(cfg)) {
 		if wholeReference.MatchString(cfg[key]) {
 			item := v.item(key)
-			item.Value.Warnings = append(item.Value.Warnings,
-				key+" looks like a reference, but is not resolved: see config.providers in the worker's configuration")
+			item.Value.Warnings = append(item.Value.Warnings, key+unresolvedWarning)
 		}
 	}
 }

@@ -153,9 +153,7 @@ func (s *stream) obey(signal *cdc.Signal) (err error) {
 	case cdc.LogMessage:
 		return nil
 	case cdc.ExecuteSnapshot:
-		if err = s.addJobs(signal); err == nil {
-			s.status.clearHint(tableListsChanged)
-		}
+		err = s.addJobs(signal)
 	case cdc.StopSnapshot:
 		err = s.stopJobs(signal)
 	case cdc.PauseSnapshot:

@@ -118,7 +118,7 @@ func (s *status) warn(w warning, details ...any) {
 	}
 }
 
-// show puts a warning into the task's status, from the next report until the task ends. It is for problems that leave
+// show puts a warning into the task's status, from the next report until a user acknowledges it. It is for problems that leave
 // consumers with wrong rows.
 func (s *status) show(w warning) {
 	const maxShown = 3
@@ -137,26 +137,22 @@ func (s *status) warnAndShow(w warning) {
 
 // warningText returns what goes before an activity to show the warnings, or "" if there are none. The caller holds mu.
 func (s *status) warningText() string {
-	var sentences []string
+	var lines []string
 	for _, kind := range slices.Sorted(maps.Keys(s.hints)) {
-		sentences = append(sentences, s.hints[kind])
+		lines = append(lines, s.hints[kind])
 	}
 	for _, w := range s.shownWarnings {
-		sentences = append(sentences, w.subject+": "+w.message)
-	}
-	if len(s.shownWarnings) > 0 {
-		sentences = append(sentences, staleRowsAdvice)
+		lines = append(lines, connectapi.LastingPrefix+w.subject+": "+w.message+". "+staleRowsAdvice)
 	}
 
-	if len(sentences) == 0 {
+	if len(lines) == 0 {
 		return ""
 	}
-	return connectapi.WarningPrefix + strings.Join(sentences, ". ") + connectapi.ActivitySeparator
+	return connectapi.WarningPrefix + strings.Join(lines, "\n") + connectapi.ActivitySeparator
 }
 
-const staleRowsAdvice = "Consumers may have rows that they should not have. If rows are missing or old, load the table " +
-	"again (penstock connector snapshot); if there are too many, rebuild the target (penstock connector reload " +
-	"--from-snapshot). A restart of the task clears this warning"
+const staleRowsAdvice = "Consumers may have wrong rows. If some are missing or old, load the table again (penstock " +
+	"connector snapshot); if there are too many, rebuild the target (penstock connector reload --from-snapshot)"
 
 // showHint puts a warning into the task's status, until clearHint is called.
 func (s *status) showHint(kind hint, text string) {

@@ -62,13 +62,14 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
 	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE u (id INT PRIMARY KEY)", "INSERT INTO u VALUES (1)")
 	f.run("table.include.list", "$db.t")
+	f.Restart()
+	f.MustCatchUp()
+	f.awaitActivity(t, "; at ", true)
+	f.awaitActivity(t, "have changed", false)
 	f.Stop()
 
 	f.run("table.include.list", "$db.t,$db.u")
 	f.awaitActivity(t, "lists of tables and databases have changed", true)
-
-	f.signal("execute-snapshot", `{"data-collections":["$db.u"]}`)
-	f.awaitActivity(t, "lists of tables and databases have changed", false)
 }
 
 func TestStatusShowsAFailingHeartbeatQueryUntilItWorks(t *testing.T) {

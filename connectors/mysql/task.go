@@ -131,13 +131,12 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 // noteTableLists stores in the offset which tables are captured, and warns if it was written for others.
 func (t *task) noteTableLists() {
 	const text = "the lists of tables and databases have changed. Of a table that was added only new changes are sent; " +
-		"for the rows that it already has, run penstock connector snapshot CONNECTOR TABLE. " +
-		"That, or a restart of the task, clears this warning"
+		"for the rows that it already has, run penstock connector snapshot CONNECTOR TABLE"
 
 	checksum := t.settings.tableListsChecksum()
 	if before := t.offset.TableLists; before != 0 && before != checksum && t.settings.ReadsRows {
 		t.log.Warn(text)
-		t.status.showHint(tableListsChanged, text)
+		t.status.showHint(tableListsChanged, connectapi.LastingPrefix+text)
 	}
 	t.offset.TableLists = checksum
 }

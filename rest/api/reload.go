@@ -54,4 +54,9 @@ func (c *Client) CancelReload(ctx context.Context, name string) (info ReloadInfo
 	return info, err
 }
 
+// AcknowledgeWarnings removes the warnings about missing or wrong data from a connector's status.
+func (c *Client) AcknowledgeWarnings(ctx context.Context, name string) error {
+	return c.do(ctx, http.MethodDelete, "/api/v1"+connectorPath(name)+"/warnings", nil, nil)
+}
+
 func reloadPath(connector string) string { return "/api/v1" + connectorPath(connector) + "/reload" }

@@ -103,6 +103,10 @@ type StateInfo struct {
 
 	// Not in Kafka Connect: warnings about the configuration.
 	Warnings []string `json:"warnings,omitempty"`
+
+	// Not in Kafka Connect: what tasks have said about missing or wrong data before they were restarted. It stays until it
+	// is acknowledged.
+	EarlierWarnings []string `json:"earlier_warnings,omitempty"`
 }
 
 // Expanded is a connector in the answer to GET /connectors?expand=….

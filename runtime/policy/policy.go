@@ -40,6 +40,7 @@ type Policy struct {
 	logsFailures  bool   // errors.log.enable, or no dead letter says why they failed
 	logsContent   bool   // errors.log.include.messages
 	advice        string // where to find the skipped records
+	hasQueue      bool   // for dead letters
 	log           *slog.Logger
 
 	failures prometheus.Counter
@@ -63,6 +64,7 @@ func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task st
 		logsFailures:  Is(cfg["errors.log.enable"], "true") || !hasReasons,
 		logsContent:   Is(cfg["errors.log.include.messages"], "true"),
 		advice:        advice,
+		hasQueue:      !Is(cfg[DeadLetterTopicKey], ""),
 		log:           log,
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
@@ -119,6 +121,14 @@ func (p *Policy) Skipped() string {
 		return ""
 	}
 	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s. %s", p.skippedCount.Load(), *reason, p.advice)
+}
+
+// Lost returns a lasting warning if records were skipped that no dead letter queue has, and otherwise "".
+func (p *Policy) Lost() string {
+	if p.hasQueue || p.lastReason.Load() == nil {
+		return ""
+	}
+	return connectapi.LastingPrefix + "the skipped records are in no dead letter queue, so only the log names them"
 }
 
 // maxReasonBytes limits the error of a skipped record in the task's status.

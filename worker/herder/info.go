@@ -106,6 +106,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			IsOutdated:      task.IsOutdated || awaitsNewTasks,
 		})
 	}
+	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
 	return info, nil
 }
 

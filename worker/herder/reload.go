@@ -167,7 +167,8 @@ func (h *Herder) snapshotSignal(r reload) (*api.Signal, error) {
 		table, hasPrefix := strings.CutPrefix(topic, prefix)
 		if !hasPrefix {
 			return nil, errs.Errorf(errs.Invalid, "the table of topic %s is not known, since its name does not begin "+
-				"with the topic.prefix of %s", topic, r.source())
+				"with the topic.prefix of %s. Instead stop the sink, delete its index, set its offsets to latest, resume it, and "+
+				"run penstock connector snapshot; the index is incomplete meanwhile", topic, r.source())
 		}
 		signal.Data.Tables = append(signal.Data.Tables, regexp.QuoteMeta(table))
 	}

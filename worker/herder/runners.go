@@ -83,7 +83,11 @@ func (h *Herder) updateRunner(name string) {
 		if !hasWork || h.loop.isStopping() || h.runners.isClosing(name) {
 			return // if a runner is closing, runnerClosed calls updateRunner again
 		}
-		runner = h.cfg.Runtime.NewRunner(name, runtime.Callbacks{Status: h.statusWriter.put, TaskConfigs: h.tasksGenerated})
+		runner = h.cfg.Runtime.NewRunner(name, runtime.Callbacks{
+			Status:         h.statusWriter.put,
+			LastingWarning: h.statusWriter.putWarning,
+			TaskConfigs:    h.tasksGenerated,
+		})
 		h.runners.active[name] = runner
 	}
 	runner.Set(desired)

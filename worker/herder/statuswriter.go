@@ -50,6 +50,7 @@ type statusWrite struct {
 	connector string
 	task      int    // or runtime.ConnectorUnit
 	topic     string // of writeActiveTopic
+	warningID string // of writeWarning
 }
 
 type statusWriteKind int
@@ -58,6 +59,7 @@ const (
 	writeState      statusWriteKind = iota // writes or deletes the state of a connector or a task
 	deleteConnector                        // deletes everything about a connector
 	writeActiveTopic
+	writeWarning
 )
 
 // Times of writes.
@@ -133,6 +135,20 @@ func (w *statusWriter) putActiveTopic(connector string, task int, topic string) 
 	defer w.mu.Unlock()
 	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
 }
+
+// putWarning has a lasting warning written.
+func (w *statusWriter) putWarning(connector string, task int, text string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	write := statusWrite{kind: writeWarning, connector: connector, task: task, warningID: topics.WarningID(text)}
+	if len(w.queue) < maxQueuedWrites {
+		w.enqueueLocked(write, &topics.Status{Warning: text})
+	}
+}
+
+// maxQueuedWrites keeps a plugin that makes up warnings from filling the queue while the broker is away.
+const maxQueuedWrites = 10_000
 
 // deleteTask deletes the state of a task.
 func (w *statusWriter) deleteTask(connector string, task int) {
@@ -255,6 +271,8 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 	switch {
 	case write.kind == writeActiveTopic:
 		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
+	case write.kind == writeWarning:
+		return w.store.PutWarning(ctx, write.connector, write.task, status.Warning)
 	case write.kind == deleteConnector:
 		return w.store.DeleteConnector(ctx, write.connector)
 	case status == nil:

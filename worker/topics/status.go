@@ -71,6 +71,7 @@ type Statuses struct {
 	connectors   map[string]Status
 	tasks        map[string]map[int]Status
 	activeTopics map[string]map[string]struct{} // by connector
+	warnings     map[string]map[string]Warning  // by connector and id
 
 	topicResets atomic.Uint64
 }
@@ -84,6 +85,7 @@ func OpenStatuses(
 		connectors:   map[string]Status{},
 		tasks:        map[string]map[int]Status{},
 		activeTopics: map[string]map[string]struct{}{},
+		warnings:     map[string]map[string]Warning{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
 	if err != nil {
@@ -146,6 +148,9 @@ func (s *Statuses) Names() []string {
 	for name := range s.activeTopics {
 		names[name] = true
 	}
+	for name := range s.warnings {
+		names[name] = true
+	}
 	return slices.Collect(maps.Keys(names))
 }
 
@@ -176,10 +181,11 @@ func (s *Statuses) PutTask(ctx context.Context, connector string, id int, status
 	return s.table.WriteApplied(ctx, table.Record{Key: taskStatusKey(connector, id), Value: encodeJSON(status)})
 }
 
-// DeleteConnector deletes the status of a connector, those of its tasks, and its active topics.
+// DeleteConnector deletes the status of a connector, those of its tasks, its active topics and its warnings.
 func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	records := []table.Record{{Key: []byte(connectorStatusPrefix + name)}}
 	records = append(records, s.activeTopicTombstones(name)...)
+	records = append(records, s.warningTombstones(name)...)
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}
@@ -199,6 +205,10 @@ func (s *Statuses) apply(r *kgo.Record) {
 	key := string(r.Key)
 	if rest, ok := strings.CutPrefix(key, activeTopicPrefix); ok {
 		s.applyActiveTopic(rest, r.Value)
+		return
+	}
+	if rest, ok := strings.CutPrefix(key, warningPrefix); ok {
+		s.applyWarning(rest, r.Value)
 		return
 	}
 

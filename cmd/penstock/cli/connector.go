@@ -30,6 +30,7 @@ func (s *session) connectorCommand() *cobra.Command {
 		s.targetStateCommand("stop", "Stop connectors; their tasks end", api.Stopped),
 		s.restartCommand(),
 		s.statusCommand(),
+		s.acknowledgeCommand(),
 		s.logsCommand(),
 		s.offsetsCommand(),
 		s.snapshotCommand(),
@@ -96,8 +97,7 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 			problem = cmp.Or(problem, "warning: "+c.Warnings[0])
 		}
 		if len(c.Warnings)+len(status.Warnings) > 0 {
-			problem = cmp.Or(problem, "its configuration has warnings")
-			t.footer = "\nTo see the warnings in full, with what to do: penstock connector status\n"
+			t.footer = "\nThere are warnings. To see them in full, with what to do: penstock connector status\n"
 		}
 		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]
 		t.add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), summary(problem))
@@ -172,6 +172,15 @@ func (s *session) deleteConnectorCommand() *cobra.Command {
 			return err
 		}
 		return s.changeEach(names, "deleted", func(name string) error { return s.worker.Delete(ctx, name) })
+	})
+}
+
+func (s *session) acknowledgeCommand() *cobra.Command {
+	command := s.commandForConnectors("acknowledge CONNECTOR...",
+		"Remove the warnings about missing or wrong data; tasks that still show some are restarted", cobra.MinimumNArgs(1))
+
+	return s.remote(command, func(ctx context.Context, names []string) error {
+		return s.changeEach(names, "acknowledged", func(name string) error { return s.worker.AcknowledgeWarnings(ctx, name) })
 	})
 }
 

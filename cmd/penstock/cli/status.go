@@ -153,7 +153,7 @@ func taskWarnings(status api.StateInfo) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("task %d: %s", task.ID, task.Warning))
 		}
 	}
-	return warnings
+	return append(warnings, status.EarlierWarnings...)
 }
 
 func describeRestart(at string) string {

@@ -168,7 +168,8 @@ func (s *session) alterTopicCommand() *cobra.Command {
 
 		deed := "alter " + strings.Join(names, ", ") + " at " + s.target.Brokers
 		if *partitions > 0 {
-			deed += " (with more partitions, a new record can overtake an old one with the same key)"
+			s.notef("warning: more partitions move keys. A new record can overtake an old one with the same key, and an " +
+				"Elasticsearch sink then needs penstock connector reload --from-snapshot")
 		}
 		if err := s.confirm(ctx, deed); err != nil {
 			return err

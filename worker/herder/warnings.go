@@ -1,0 +1,49 @@
+package herder
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// earlierWarnings returns the lasting warnings of a connector that none of its tasks shows now.
+func (h *Herder) earlierWarnings(name string, tasks []api.TaskState) (texts []string) {
+	for _, warning := range h.cfg.Statuses.Warnings(name) {
+		if !isShown(warning, tasks) {
+			texts = append(texts, fmt.Sprintf("task %d, at %s: %s. When that is dealt with, run penstock connector acknowledge %s",
+				warning.Task, formatTime(warning.At), warning.Text, name))
+		}
+	}
+	return texts
+}
+
+func isShown(warning topics.Warning, tasks []api.TaskState) bool {
+	return slices.ContainsFunc(tasks, func(task api.TaskState) bool { return warning.IsPartOf(task.Warning) })
+}
+
+// AcknowledgeWarnings deletes the lasting warnings of a connector. If its tasks still show some, they are restarted, which
+// makes them forget. Only the leader can do that.
+func (h *Herder) AcknowledgeWarnings(ctx context.Context, name string) error {
+	status, err := h.Status(name)
+	if err != nil {
+		return err
+	}
+	needsRestart := slices.ContainsFunc(h.cfg.Statuses.Warnings(name), func(w topics.Warning) bool {
+		return isShown(w, status.Tasks)
+	})
+
+	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if needsRestart {
+			const includeTasks, onlyFailed = true, false
+			if err := w.PutRestart(ctx, name, includeTasks, onlyFailed); err != nil {
+				return err
+			}
+		}
+
+		h.log.Info("warnings acknowledged", "connector", name)
+		return h.cfg.Statuses.DeleteWarnings(ctx, name)
+	})
+}
