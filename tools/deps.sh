@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -17,6 +17,15 @@ fi
 
 if [ "$what" = opensearch ]; then
   OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" exec bash "$here/internal/testenv/parts/opensearch/start.sh" "$cache/opensearch" 0
+fi
+
+if [ "$what" = minio ]; then # Debian has no MinIO
+  [ ! -x "$cache/minio/bin/minio" ] || exit 0
+  if ! command -v micromamba > /dev/null; then
+    echo "please install micromamba, which gets MinIO from conda-forge, or put the program at $cache/minio/bin/minio" >&2; exit 1
+  fi
+  echo "installing MinIO into $cache/minio"
+  exec micromamba create -q -y -p "$cache/minio" -c conda-forge minio-server=2025.01.20.14.49.07
 fi
 
 packages=()

@@ -1,0 +1,96 @@
+package testenv
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+)
+
+// MinIO is a running S3 server. It takes requests in path style, for any region.
+type MinIO struct {
+	URL       string
+	AccessKey string
+	SecretKey string
+
+	process *process
+}
+
+// StartMinIO starts a MinIO that has these buckets. It is stopped when the test ends.
+func StartMinIO(t testing.TB, buckets ...string) *MinIO {
+	t.Helper()
+	NeedServers(t)
+	program := filepath.Join(Cache(), "minio", "bin", "minio")
+	if !fileExists(program) {
+		t.Fatalf("there is no %s: run tools/deps.sh minio", program)
+	}
+
+	dir := TempDir("psminio")
+	data := filepath.Join(dir, "data")
+	for _, bucket := range buckets { // a server with one drive takes its folders for buckets
+		if err := os.MkdirAll(filepath.Join(data, bucket), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	address := "127.0.0.1:" + strconv.Itoa(FreePort())
+	s := &MinIO{URL: "http://" + address, AccessKey: "penstock", SecretKey: "penstock-secret"}
+	cmd := exec.Command(program, "server", "--address", address, "--certs-dir", filepath.Join(dir, "certs"), data)
+	cmd.Env = append(os.Environ(),
+		"MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
+
+	s.start(t, filepath.Join(dir, "log"), cmd)
+	return s
+}
+
+// start starts the server's process, and waits until it takes writes.
+func (s *MinIO) start(t testing.TB, log string, cmd *exec.Cmd) {
+	t.Helper()
+	p, err := start(log, cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.process = p
+	t.Cleanup(func() {
+		select {
+		case <-p.done:
+		default:
+			p.kill()
+		}
+	})
+
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	if err := p.await(ctx, "MinIO", func() bool { return s.isReady(ctx) }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s *MinIO) isReady(ctx context.Context) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL+"/minio/health/cluster", nil)
+	if err != nil {
+		return false
+	}
+	request.Close = true
+
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}
+
+// Kill ends the server with SIGKILL.
+func (s *MinIO) Kill() { s.process.kill() }
+
+// Restart starts a killed server again, with its address and its data.
+func (s *MinIO) Restart(t testing.TB) {
+	t.Helper()
+	again := exec.Command(s.process.cmd.Path, s.process.cmd.Args[1:]...)
+	again.Env = s.process.cmd.Environ()
+	s.start(t, s.process.log, again)
+}
