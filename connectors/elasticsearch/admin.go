@@ -25,6 +25,9 @@ type admin struct {
 
 	// reportWait is called with the reason while a request waits for the server, and with "" when it is answered.
 	reportWait func(reason string)
+
+	// watchAnswer is called before each attempt, and its result afterwards. It may be nil.
+	watchAnswer func(doing string) (stop func())
 }
 
 // statusError is the server's refusal of a request.
@@ -47,7 +50,7 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 	pause := a.newPause()
 	failures := int32(0)
 	for {
-		status, reply, err := a.client.do(ctx, a.set.ReadTimeout, newRequest())
+		status, reply, err := a.attempt(ctx, doing, newRequest())
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -75,6 +78,14 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 			return err
 		}
 	}
+}
+
+func (a *admin) attempt(ctx context.Context, doing string, request esapi.Request) (status int, reply []byte, err error) {
+	if a.watchAnswer != nil {
+		stop := a.watchAnswer(doing)
+		defer stop()
+	}
+	return a.client.do(ctx, a.set.ReadTimeout, request)
 }
 
 // decode reads an answer into result, or returns the error that it stands for.

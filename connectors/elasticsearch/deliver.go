@@ -181,7 +181,9 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 	if err := l.t.limit.acquire(ctx); err != nil {
 		return outcome{}, err
 	}
+	stopWatching := l.t.watchAnswer(l.number, "sending documents")
 	status, reply, err := l.t.client.bulk(ctx, timeout, body)
+	stopWatching()
 	l.t.counters.requests.Add(1)
 
 	var out outcome

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -336,6 +337,35 @@ func TestServerThatIsAwayIsWaitedFor(t *testing.T) {
 		t.Fatalf("a is %s", f.document("a"))
 	}
 	testenv.Eventually(t, 30*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
+}
+
+func TestStatusNamesAServerThatDoesNotAnswer(t *testing.T) {
+	for path, doing := range map[string]string{"/x/_mapping": "reading the mapping of index x", "/_bulk": "sending documents"} {
+		f := newFake(t, nil)
+		silence, answer := context.WithCancel(t.Context())
+		defer answer()
+		f.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == path {
+				<-silence.Done()
+			}
+			f.serve(w, r)
+		})
+		r := newRun(t, "x", f.URL, map[string]string{"read.timeout.ms": "3600000"})
+		r.slowAfter = 10 * time.Millisecond
+		records, written := r.records(t, rec{key: text("a"), value: jsonValue(`{}`)}), make(chan error, 1)
+
+		go func() { written <- r.Write(t.Context(), records) }()
+
+		testenv.Eventually(t, 30*time.Second, "the status has "+doing, func() bool { return strings.Contains(r.host.waits(), doing) })
+		contains(t, r.host.waits(), f.Listener.Addr().String(), "has not answered")
+
+		answer()
+		if err := <-written; err != nil {
+			t.Fatal(err)
+		}
+		r.flush(t)
+		testenv.Eventually(t, 30*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
+	}
 }
 
 // TestOneOfTwoServersIsAway: the other takes all.

@@ -3,6 +3,7 @@ package elasticsearch
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"hash/maphash"
 	"log/slog"
 	"sync"
@@ -41,6 +42,7 @@ type task struct {
 
 	longPause  time.Duration // the first pause if the server needs an operator
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
+	slowAfter  time.Duration // how long a request may take before the status shows it
 
 	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	hurry            atomic.Int32 // while it is above 0, lanes do not linger
@@ -94,10 +96,17 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		indexCounts: newIndexCounts(),
 		longPause:   longPause,
 		stuckAfter:  stuckAfter,
+		slowAfter:   slowAfter,
 		failed:      make(chan struct{}),
 		waitOf:      map[int]string{},
 	}
-	t.admin = &admin{set: set, client: client, newPause: t.pause, reportWait: func(why string) { t.waits(adminWaiter, why) }}
+	t.admin = &admin{
+		set:         set,
+		client:      client,
+		newPause:    t.pause,
+		reportWait:  func(why string) { t.waits(adminWaiter, why) },
+		watchAnswer: func(doing string) func() { return t.watchAnswer(adminWaiter, doing) },
+	}
 	t.index = &indices{t: t, states: map[string]*indexState{}}
 	t.past = &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}}
 	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
@@ -314,6 +323,8 @@ const (
 	// stuckAfter is how long a Commit of all waits for a server that takes nothing. Then it returns what is durable, and
 	// the next task reads the rest again.
 	stuckAfter = 5 * time.Second
+
+	slowAfter = 5 * time.Second
 )
 
 func (t *task) pause() pause { return pause{first: t.set.Backoff, long: t.longPause} }
@@ -449,6 +460,22 @@ func (t *task) waits(lane int, why string) {
 		t.log.Warn("waiting: nothing is lost", "for", why)
 	}
 	t.report()
+}
+
+// watchAnswer reports a wait if a request takes long, since read.timeout.ms may be minutes. The caller calls stop when
+// the request has ended, and later ends the wait like any other.
+func (t *task) watchAnswer(lane int, doing string) (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(t.slowAfter, func() {
+		defer close(reported)
+		t.waits(lane, fmt.Sprintf("Elasticsearch at %s has not answered for more than %v (%s)", t.set.hosts(), t.slowAfter, doing))
+	})
+
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
 }
 
 // waiting returns what the task waits for. If several lanes wait, it returns the reason of the first.
