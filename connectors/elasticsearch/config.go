@@ -83,6 +83,7 @@ type Config struct {
 	TimestampFields []string `connect:"data.stream.timestamp.field,default=,importance=low" doc:"Fields for the @timestamp of a document that has none. The first that has a value counts, or else the record's timestamp."`
 	ResourceUsage   string   `connect:"external.resource.usage,default=DISABLED,suggest=DISABLED|INDEX|DATASTREAM|ALIAS_INDEX|ALIAS_DATASTREAM,importance=low" doc:"Unless it is DISABLED, records go to indices, data streams or aliases that exist already."`
 	ResourceMap     []string `connect:"topic.to.external.resource.mapping,default=,importance=low" doc:"Pairs topic:name for external.resource.usage, one for each topic."`
+	LossAccepted    string   `connect:"index.loss.accepted.until,default=,importance=low" doc:"A time such as 2026-01-31T10:00:00Z. Tasks do not warn of indices that were found deleted or replaced until then. Penstock's own key."`
 
 	// The worker sets these in the connector that does a reload.
 	ReloadID    string `connect:"reload.id,default=,importance=low" doc:"Set by penstock connector reload: it ends the names of the new indices. Penstock's own key."`

@@ -11,10 +11,12 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// indices creates indices and extends their mappings before the first document that needs it. It is for one goroutine.
+// indices creates indices and extends their mappings before the first document that needs it. It is for one goroutine
+// at a time.
 type indices struct {
-	t      *task
-	states map[string]*indexState
+	t       *task
+	states  map[string]*indexState
+	watched map[string]watchedIndex // by topic
 
 	last indexNeed // the last one that was met; most records have the same as the one before
 
@@ -43,7 +45,8 @@ type indexState struct {
 	// schemas has the schemas that were compared with the mapping. The value is nil, or the error for their records.
 	schemas  map[schemaUse]*recordError
 	identity identity
-	round    int // of the last check
+	round    int   // of the last check
+	loss     *loss // what the index must note; nil if this task has seen none
 }
 
 // These limits bound a task's memory. What it has forgotten is looked up again.
@@ -82,6 +85,7 @@ func (x *indices) ensure(ctx context.Context, need indexNeed) error {
 		return nil
 	}
 
+	x.watched[need.topic] = watchedIndex{name: index}
 	state := x.stateOf(index)
 	if state.round != x.round {
 		x.recheck(ctx, index, state)
@@ -101,6 +105,7 @@ func (x *indices) ensure(ctx context.Context, need indexNeed) error {
 		if !state.identity.exists() {
 			state.identity = x.identify(ctx, index)
 		}
+		x.noteLoss(ctx, index, state)
 		makeRoom(state.schemas, maxSchemasOfIndex)
 		state.schemas[use] = refusal
 	}
@@ -136,6 +141,9 @@ func (x *indices) prepare(ctx context.Context, need indexNeed) error {
 		}
 	}
 
+	for _, m := range current.byIndex {
+		x.t.warnOfLoss(lossIn(m))
+	}
 	if err == nil && need.hasDocument {
 		err = x.followSchema(ctx, need, chosen, current)
 	}

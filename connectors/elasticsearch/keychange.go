@@ -8,11 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/elastic/go-elasticsearch/v8/esapi"
 )
 
 // When a table gets another primary key, its rows get other ids, and nothing replaces or deletes the documents with the
@@ -149,39 +146,6 @@ func (t *task) warnOfKeyChange(key indexTopic, note keyNote) {
 		"deleted ones, under their old ids. To rebuild it, run `penstock connector reload %s --from-snapshot SOURCE`",
 		key.topic, strings.Join(lists, " to "), servedNameOf(key.index), cmp.Or(t.set.sinkName(), "CONNECTOR"))
 	t.warnings.set(key.warningSubject(), text, "index", key.index, "topic", key.topic)
-}
-
-// recallKeyChanges warns of the changes that earlier tasks have noted, since no record may come for a long time. If the
-// configuration does not tell the indices, it looks for the connector's name in the notes of all.
-func (t *task) recallKeyChanges() {
-	request := esapi.IndicesGetMappingRequest{
-		IgnoreUnavailable: esapi.BoolPtr(true),
-		FilterPath:        []string{"**._meta.penstock." + keysNote},
-	}
-	const maxNamed = 10 // their names must fit into a URL
-	known := t.set.knownIndices()
-	request.Index = []string{"*"}
-	if len(known) > 0 && len(known) <= maxNamed {
-		request.Index = nil
-		for _, index := range known {
-			request.Index = append(request.Index, url.PathEscape(index))
-		}
-	}
-
-	var byIndex map[string]indexDefinition
-	quiet := &admin{set: t.set, client: t.client, newPause: t.pause, reportWait: func(string) {}}
-	err := quiet.call(t.ctx, "reading the notes of indices", func() esapi.Request { return request }, &byIndex)
-	if err != nil && t.ctx.Err() == nil {
-		t.log.Info("an earlier change of key fields is only shown after the next record", "error", err.Error())
-	}
-
-	for index, definition := range byIndex {
-		for topic, note := range keyNotesIn(definition.Mappings) {
-			if note.Connector != "" && note.Connector == t.set.sinkName() {
-				t.warnOfKeyChange(indexTopic{index, topic}, note)
-			}
-		}
-	}
 }
 
 // sinkName returns the name of the connector. In a reload, it returns that of the connector that is reloaded.

@@ -71,7 +71,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	mustFinishReload(t, reload)
 
 	rebuilt := start("second", nil)
-	rebuilt.recallKeyChanges()
+	rebuilt.recallWarnings()
 	rebuilt.writeWithKey(t, "id", "r")
 	rebuilt.checkNoWarning(t)
 }

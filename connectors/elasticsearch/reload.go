@@ -94,9 +94,10 @@ func (a *admin) successorOf(ctx context.Context, served string, chosen chosenTyp
 		}
 	}
 
-	// The new index has no documents with the ids of earlier keys.
+	// The new index has no documents with the ids of earlier keys, and lacks none.
 	meta, _ := old.Mappings["_meta"].(map[string]any)
 	delete(ownMeta(meta), keysNote)
+	delete(ownMeta(meta), lossNote)
 
 	chosen.apply(served, "", propertiesOf(old.Mappings))
 	return indexDefinition{Mappings: old.Mappings, Settings: settings}, nil

@@ -73,15 +73,16 @@ func (x *indices) recheck(ctx context.Context, index string, state *indexState) 
 	}
 
 	clear(state.schemas)
+	x.last = indexNeed{}
 	x.t.past.forget(index)
 	x.t.keys.forget(index)
 
 	switch {
 	case current.isAlias(): // a rollover or a reload is no loss
 	case current == identityMissing:
-		x.warnOfLoss(index, "was deleted: earlier documents are missing")
+		x.recordLoss(index, "was deleted: earlier documents are missing")
 	default:
-		x.warnOfLoss(index, "was replaced: earlier documents are missing unless they were restored, "+
+		x.recordLoss(index, "was replaced: earlier documents are missing unless they were restored, "+
 			"and Elasticsearch may have guessed the types of its fields")
 	}
 }
@@ -94,12 +95,19 @@ func (x *indices) checkResumed(ctx context.Context, index string, origin connect
 	}
 
 	_, err := x.t.admin.readMapping(ctx, index)
-	switch {
-	case hasStatus(err, http.StatusNotFound):
-		x.warnOfLoss(index, fmt.Sprintf("did not exist when the task resumed topic %s at offset %d: "+
-			"earlier documents are missing, unless they belong to another index", origin.Topic, origin.Offset))
-	case !hasStatus(err, http.StatusForbidden):
+	if hasStatus(err, http.StatusForbidden) {
+		return nil
+	}
+	if !hasStatus(err, http.StatusNotFound) {
 		return err
+	}
+
+	what := fmt.Sprintf("did not exist when the task resumed topic %s at offset %d: earlier documents are missing",
+		origin.Topic, origin.Offset)
+	if x.t.set.maySpreadTopics() { // too doubtful to be noted in the index
+		x.t.warnOfLoss(x.newLoss(index, what+", unless they belong to another index"))
+	} else {
+		x.recordLoss(index, what)
 	}
 	return nil
 }
@@ -134,21 +142,4 @@ func (x *indices) identify(ctx context.Context, index string) identity {
 	}
 	newest := slices.Max(slices.Collect(maps.Keys(byName)))
 	return aliasPrefix + byName[newest].Settings["index.uuid"]
-}
-
-// rebuildAdvice tells users how to get a complete index again.
-const rebuildAdvice = "To rebuild it from the topic, run `penstock connector reload`. " +
-	"If retention has removed records from the topic, add --from-snapshot, which loads the table again"
-
-// warnOfLoss writes to the log and to the task's status, which shows the last warning until the task ends.
-func (x *indices) warnOfLoss(index, what string) {
-	advice := rebuildAdvice
-	if x.t.set.writeOp == opCreate {
-		advice = "To write what is left in the topic again, reset the connector's offsets"
-	}
-	text := fmt.Sprintf("index %s %s. %s", index, what, advice)
-
-	const subject = "lost index"
-	x.t.warnings.remove(subject) // the same loss may happen again, and is logged again
-	x.t.warnings.set(subject, text, "index", index)
 }

@@ -72,8 +72,9 @@ func TestRolloverOfAnAliasIsNoLoss(t *testing.T) {
 
 func TestIndexThatIsMissingAfterARestartIsReported(t *testing.T) {
 	es, ix := realServer(t), index(t)
-	resume := func(committed int64) (warning string) {
+	warningAt := func(committed int64) (warning string) {
 		r := newRun(t, ix, es.URL, map[string]string{"behavior.on.null.values": "IGNORE"})
+		defer r.close()
 		r.offset = max(committed, 0)
 		if _, err := r.Assigned(t.Context(), connectapi.Offsets{r.tp(): committed}); err != nil {
 			t.Fatal(err)
@@ -83,10 +84,10 @@ func TestIndexThatIsMissingAfterARestartIsReported(t *testing.T) {
 		return r.host.activity.String()
 	}
 
-	if warning := resume(-1) + resume(2); warning != "" {
+	if warning := warningAt(-1) + warningAt(2); warning != "" {
 		t.Errorf("false alarm: %s", warning)
 	}
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
-	contains(t, resume(4), ix+" did not exist", "earlier documents are missing", "retention", "snapshot")
+	contains(t, warningAt(4), ix+" did not exist", "earlier documents are missing", "retention", "snapshot")
 }

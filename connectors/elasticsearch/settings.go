@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -22,6 +23,8 @@ type settings struct {
 
 	indexByTopic    map[string]string
 	resourceByTopic map[string]string // nil unless the targets must exist already
+
+	lossAcceptedUntil time.Time // zero if no loss is accepted
 
 	writeOp      op     // for a record with a value
 	generatesIDs bool   // Elasticsearch makes the ids
@@ -65,6 +68,7 @@ func check(cfg Config) (*settings, error) {
 	s.checkDocuments(&p)
 	s.checkTargets(&p)
 	s.checkVersions(&p)
+	s.checkAcceptedLoss(&p)
 
 	if inFlight := int64(s.BatchSize) * int64(s.InFlight); int64(s.Buffered) < inFlight {
 		p.add("max.buffered.records", "%d is less than batch.size x max.in.flight.requests = %d", s.Buffered, inFlight)
@@ -73,6 +77,17 @@ func check(cfg Config) (*settings, error) {
 		return nil, errors.Join(p...)
 	}
 	return s, nil
+}
+
+func (s *settings) checkAcceptedLoss(p *problems) {
+	if s.LossAccepted == "" {
+		return
+	}
+
+	var err error
+	if s.lossAcceptedUntil, err = time.Parse(time.RFC3339, s.LossAccepted); err != nil {
+		p.add(acceptedLossKey, "%q is no time; take the one in the task's warning, such as 2026-01-31T10:00:00Z", s.LossAccepted)
+	}
 }
 
 func (s *settings) checkURLs(p *problems) {

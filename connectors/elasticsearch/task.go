@@ -20,16 +20,19 @@ type task struct {
 	log    *slog.Logger
 	client *client
 	admin  *admin
+	quiet  *admin // for requests that no document waits for; the status does not show them
 
-	warnings   *warnings
-	recallOnce sync.Once // for recallKeyChanges
+	warnings  *warnings
+	startOnce sync.Once // for what begins with the first assignment
 
-	// These belong to the goroutine of the SDK.
+	// These belong to whoever holds writeMu: the goroutine of the SDK, or the one that watches idle indices.
+	writeMu   sync.Mutex
 	trans     *transcoder
 	index     *indices
 	past      *histories
 	keys      *keyChanges
 	unmatched *unmatchedEntries
+	assigned  map[connectapi.TopicPartition]bool
 	resumed   map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
 	seed      maphash.Seed                       // for choosing a lane
 	lines     []byte                             // of the last record
@@ -43,6 +46,7 @@ type task struct {
 	longPause  time.Duration // the first pause if the server needs an operator
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
 	slowAfter  time.Duration // how long a request may take before the status shows it
+	watchPause time.Duration // between two rounds of watchIndices
 
 	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	hurry            atomic.Int32 // while it is above 0, lanes do not linger
@@ -88,6 +92,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		log:         host.Log(),
 		client:      client,
 		trans:       newTranscoder(set),
+		assigned:    map[connectapi.TopicPartition]bool{},
 		resumed:     map[connectapi.TopicPartition]bool{},
 		seed:        maphash.MakeSeed(),
 		track:       newTracker(),
@@ -97,6 +102,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		longPause:   longPause,
 		stuckAfter:  stuckAfter,
 		slowAfter:   slowAfter,
+		watchPause:  watchPause,
 		failed:      make(chan struct{}),
 		waitOf:      map[int]string{},
 	}
@@ -107,7 +113,8 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		reportWait:  func(why string) { t.waits(adminWaiter, why) },
 		watchAnswer: func(doing string) func() { return t.watchAnswer(adminWaiter, doing) },
 	}
-	t.index = &indices{t: t, states: map[string]*indexState{}}
+	t.quiet = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}}
+	t.index = &indices{t: t, states: map[string]*indexState{}, watched: map[string]watchedIndex{}}
 	t.past = &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}}
 	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
 	t.warnings = &warnings{host: host, bySubject: map[string]string{}}
@@ -136,6 +143,8 @@ func (t *task) Write(ctx context.Context, rs *connectapi.Records) error {
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)() // if a lane fails, Write stops waiting
 
+	t.writeMu.Lock()
+	defer t.writeMu.Unlock()
 	t.index.beginWrite()
 	defer t.index.endWrite()
 
@@ -365,24 +374,38 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 
 // Assigned notes which partitions were read before. All begin at their committed offsets.
 func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
-	if t.set.ReloadID == "" && t.set.writeOp != opCreate {
-		t.recallOnce.Do(func() { t.workers.Go(t.recallKeyChanges) })
+	if t.set.ReloadID != "" { // a reload from a snapshot begins at the end, and without an index
+		return nil, nil
 	}
 
+	t.writeMu.Lock()
+	defer t.writeMu.Unlock()
+
 	for tp, offset := range committed {
-		if offset > 0 && t.set.ReloadID == "" { // a reload from a snapshot begins at the end, and without an index
+		t.assigned[tp] = true
+		if offset > 0 {
 			t.resumed[tp] = true
+			t.index.expectIndexOf(tp.Topic)
 		}
 	}
+
+	t.startOnce.Do(func() {
+		t.workers.Go(t.recallWarnings)
+		t.workers.Go(t.watchIndices)
+	})
 	return nil, nil
 }
 
 // Revoked drops the queued records of partitions that another task has now.
 func (t *task) Revoked(_ context.Context, gone []connectapi.TopicPartition, _ bool) error {
+	t.track.revoke(gone)
+
+	t.writeMu.Lock()
+	defer t.writeMu.Unlock()
 	for _, tp := range gone {
+		delete(t.assigned, tp)
 		delete(t.resumed, tp)
 	}
-	t.track.revoke(gone)
 	return nil
 }
 

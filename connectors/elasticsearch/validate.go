@@ -221,16 +221,28 @@ func (s *settings) topics() []string {
 	return strings.FieldsFunc(s.Raw["topics"], func(r rune) bool { return r == ',' || r <= ' ' })
 }
 
-// mayRenameTopics reports whether a transform may give records another topic. It goes by the names of types and keys,
-// such as RegexRouter, ExtractTopic and route.by.field.
-func (s *settings) mayRenameTopics() bool {
+// transformsThatMention returns the types of the transforms that have one of some words in a key or a value.
+func (s *settings) transformsThatMention(words ...string) (types []string) {
 	for key, value := range s.Raw {
+		rest, isOfTransform := strings.CutPrefix(key, "transforms.")
 		text := strings.ToLower(key + "=" + value)
-		if strings.HasPrefix(key, "transforms.") && (strings.Contains(text, "route") || strings.Contains(text, "topic")) {
-			return true
+		if isOfTransform && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) }) {
+			name, _, _ := strings.Cut(rest, ".")
+			types = append(types, s.Raw["transforms."+name+".type"])
 		}
 	}
-	return false
+	return types
+}
+
+// renamingTransforms returns the types of the transforms that may give records another topic. It goes by the names of
+// types and keys, such as RegexRouter, ExtractTopic and route.by.field.
+func (s *settings) renamingTransforms() []string { return s.transformsThatMention("route", "topic") }
+
+func (s *settings) mayRenameTopics() bool { return len(s.renamingTransforms()) > 0 }
+
+// maySpreadTopics reports whether the records of one topic may go to several indices, such as one for each day.
+func (s *settings) maySpreadTopics() bool {
+	return slices.ContainsFunc(s.renamingTransforms(), func(kind string) bool { return !strings.HasSuffix(kind, "RegexRouter") })
 }
 
 // warnOfDuplicatesAndLoss warns of settings with which the index does not get each record exactly once.

@@ -2,9 +2,12 @@ package elasticsearch
 
 import (
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -55,4 +58,39 @@ func (w *warnings) report() {
 		return
 	}
 	w.host.ReportActivity(connectapi.WarningPrefix + strings.Join(slices.Sorted(maps.Values(w.bySubject)), "; "))
+}
+
+// recallWarnings warns of the losses and changes of keys that earlier tasks have noted, since no record may come for a
+// long time. If the configuration does not tell the indices, it looks for the connector's name in the notes of all.
+func (t *task) recallWarnings() {
+	request := esapi.IndicesGetMappingRequest{
+		IgnoreUnavailable: esapi.BoolPtr(true),
+		FilterPath:        []string{"**._meta.penstock." + keysNote, "**._meta.penstock." + lossNote},
+	}
+	const maxNamed = 10 // their names must fit into a URL
+	known := t.set.knownIndices()
+	request.Index = []string{"*"}
+	if len(known) > 0 && len(known) <= maxNamed {
+		request.Index = nil
+		for _, index := range known {
+			request.Index = append(request.Index, url.PathEscape(index))
+		}
+	}
+
+	var byIndex map[string]indexDefinition
+	err := t.quiet.call(t.ctx, "reading the notes of indices", func() esapi.Request { return request }, &byIndex)
+	if err != nil && t.ctx.Err() == nil {
+		t.log.Info("an earlier loss of an index or change of key fields is only shown after the next record", "error", err.Error())
+	}
+
+	for index, definition := range byIndex {
+		if l := lossIn(definition.Mappings); l != nil && l.Connector != "" && l.Connector == t.set.sinkName() {
+			t.warnOfLoss(l)
+		}
+		for topic, note := range keyNotesIn(definition.Mappings) {
+			if note.Connector != "" && note.Connector == t.set.sinkName() {
+				t.warnOfKeyChange(indexTopic{index, topic}, note)
+			}
+		}
+	}
 }

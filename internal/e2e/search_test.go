@@ -174,3 +174,29 @@ func TestSearchSinkReportsDroppedRecordsAndADeletedIndex(t *testing.T) {
 	})
 	awaitAnswer(t, s, "/connectors/out/status", "earlier documents are missing")
 }
+
+func TestSearchSinkReportsAnIndexThatWasDeletedWhileTheWorkerWasDown(t *testing.T) {
+	t.Parallel()
+	es := testenv.SharedElasticsearch(t)
+	s := server(t, "elasticsearch")
+	produce(t, s, value("vanishes", "{}"))
+	s.Create(t, "out", map[string]string{
+		"connector.class":                "elasticsearch",
+		"connection.url":                 es.URL,
+		"topics":                         "vanishes",
+		"key.ignore":                     "true",
+		"value.converter":                jsonConverter,
+		"value.converter.schemas.enable": "false",
+	})
+	testenv.Eventually(t, time.Minute, "the record is committed", func() bool { return committed(t, s, "connect-out", "vanishes") == 1 })
+	if err := s.Stop(); err != nil {
+		t.Fatal(err)
+	}
+
+	if status, _, err := es.Do("DELETE", "/vanishes", ""); status != 200 {
+		t.Fatalf("deleting the index: %d, %v", status, err)
+	}
+	s.Start(t)
+
+	awaitAnswer(t, s, "/connectors/out/status", "earlier documents are missing")
+}

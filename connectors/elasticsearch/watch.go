@@ -1,0 +1,84 @@
+package elasticsearch
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A task checks an index before it writes to it (replaced.go). But no record may come for days, so it also watches the
+// latest index of each of its topics. Earlier ones, such as that of last month, may well be deleted on purpose.
+const (
+	watchPause     = 10 * time.Second       // between two rounds
+	watchStepPause = 100 * time.Millisecond // between two indices, of which there may be thousands
+)
+
+// watchedIndex is the index of a topic's latest record.
+type watchedIndex struct {
+	name       string
+	isExpected bool // that record came before this task, which has not looked for the index yet
+}
+
+// expectIndexOf watches the index of a topic that was read before, if the configuration tells that there must be one.
+func (x *indices) expectIndexOf(topic string) {
+	set := x.t.set
+	if _, isWatched := x.watched[topic]; isWatched {
+		return
+	}
+
+	mayDropAllRecords := len(set.transformsThatMention("filter")) > 0
+	if index, err := set.index(topic); err == nil && !set.mayRenameTopics() && !mayDropAllRecords {
+		x.watched[topic] = watchedIndex{name: index, isExpected: true}
+	}
+}
+
+// watchIndices checks the watched indices in turn until the task ends.
+func (t *task) watchIndices() {
+	for {
+		for _, topic := range t.watchedTopics() {
+			t.checkWatched(topic)
+			if sleep(t.ctx, watchStepPause) != nil {
+				return
+			}
+		}
+
+		if sleep(t.ctx, t.watchPause) != nil {
+			return
+		}
+	}
+}
+
+// watchedTopics returns the topics that have a watched index. It first drops those of which the task has no partition.
+func (t *task) watchedTopics() []string {
+	t.writeMu.Lock()
+	defer t.writeMu.Unlock()
+
+	isAssigned := map[string]bool{}
+	for tp := range t.assigned {
+		isAssigned[tp.Topic] = true
+	}
+	maps.DeleteFunc(t.index.watched, func(topic string, _ watchedIndex) bool { return !isAssigned[topic] })
+	return slices.Sorted(maps.Keys(t.index.watched))
+}
+
+// checkWatched warns if the watched index of a topic is lost. It does not create the index.
+func (t *task) checkWatched(topic string) {
+	t.writeMu.Lock()
+	defer t.writeMu.Unlock()
+
+	x := t.index
+	watched := x.watched[topic]
+	state := x.stateOf(watched.name)
+	x.recheck(t.ctx, watched.name, state)
+	state.round = x.round - 1 // the next record has its own check
+
+	if watched.isExpected && state.identity != identityUnknown {
+		x.watched[topic] = watchedIndex{name: watched.name}
+		if state.identity == identityMissing {
+			x.recordLoss(watched.name, "did not exist when the task resumed topic "+topic+": earlier documents are missing")
+		}
+	}
+
+	// This also mends a note that another task has overwritten: Elasticsearch replaces _meta as a whole.
+	x.noteLoss(t.ctx, watched.name, state)
+}
