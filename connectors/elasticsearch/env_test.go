@@ -99,14 +99,15 @@ type rec struct {
 // run drives a task.
 type run struct {
 	*task
-	host    *testHost
-	catalog *connectapi.Catalog
-	dir     *connectapi.Directory
-	batch   *connectapi.Batch
-	topic   string
-	routed  string // the topic after the transforms, if they rename it
-	history string // of the topic
-	offset  int64
+	host      *testHost
+	catalog   *connectapi.Catalog
+	dir       *connectapi.Directory
+	batch     *connectapi.Batch
+	topic     string
+	routed    string // the topic after the transforms, if they rename it
+	history   string // of the topic
+	offset    int64
+	partition int32
 }
 
 // configOf is a configuration as a user's, with defaults.
@@ -141,7 +142,9 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 
 func (r *run) close() { _ = r.Close(context.Background()) }
 
-func (r *run) tp() connectapi.TopicPartition { return connectapi.TopicPartition{Topic: r.topic} }
+func (r *run) tp() connectapi.TopicPartition {
+	return connectapi.TopicPartition{Topic: r.topic, Partition: r.partition}
+}
 
 // records makes a batch of records.
 func (r *run) records(t testing.TB, recs ...rec) *connectapi.Records {
@@ -153,7 +156,7 @@ func (r *run) records(t testing.TB, recs ...rec) *connectapi.Records {
 			h = h.AppendHeader(r.catalog, k, connectapi.NewValue(connectapi.StringSchema, []byte(v)))
 		}
 		route := connectapi.NewRoute(r.topic, x.key.Schema(), x.value.Schema())
-		route.Partition, route.History = 0, r.history
+		route.Partition, route.History = r.partition, r.history
 		if r.routed != "" {
 			route.Topic, route.ReadFrom = r.routed, r.topic
 		}

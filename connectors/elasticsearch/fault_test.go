@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,11 +64,10 @@ func TestFaultsAreSurvived(t *testing.T) {
 				r := newRun(t, "x", f.URL, cfg)
 				r.write(t, rec{key: text("hot"), value: jsonValue(`{"n":1,"a":1}`)}, rec{key: text("b"), value: jsonValue(`{"n":2}`)},
 					rec{key: text("hot"), value: jsonValue(`{"n":3}`)}, rec{key: text("gone"), value: jsonValue(`{}`)}, rec{key: text("gone")})
-				o, _ := r.Commit(t.Context(), false)
-				if isAffected && o[r.tp()] > 0 && f.requests() < 2 {
-					t.Fatalf("durable below %d after %d requests", o[r.tp()], f.requests())
-				}
 				r.flush(t)
+				if isAffected && f.requests() < 5 {
+					t.Fatalf("all is durable after %d requests, and the first 4 meet the fault", f.requests())
+				}
 				want := map[string]string{"INSERT": `{"n":3}`, "UPSERT": `{"a":1,"n":3}`}[method]
 				if f.document("hot") != want || f.document("b") != `{"n":2}` || f.document("gone") != "null" {
 					t.Fatalf("hot %s, b %s, gone %s", f.document("hot"), f.document("b"), f.document("gone"))
@@ -75,9 +76,6 @@ func TestFaultsAreSurvived(t *testing.T) {
 					t.Fatalf("failed: %v", n)
 				}
 				testenv.Eventually(t, 30*time.Second, "the task waits for nothing", func() bool { return r.host.waits() == "" })
-				if isAffected && f.requests() < 4 {
-					t.Fatalf("%d requests: the fault was not met", f.requests())
-				}
 			})
 		}
 	}
@@ -196,14 +194,13 @@ func TestFatalAnswersFailTheTask(t *testing.T) {
 
 func TestRequestsThatAreTooLargeAreSplit(t *testing.T) {
 	f := newFake(t, nil)
-	limit := 2000
-	f.Config.Handler = limited(f, limit)
-	r := newRun(t, "x", f.URL, map[string]string{"max.in.flight.requests": "1", "linger.ms": "100"})
+	f.Config.Handler = limited(f, 1<<20)
+	r := newRun(t, "x", f.URL, map[string]string{"max.in.flight.requests": "1", "linger.ms": "3600000"})
 	var recs []rec
 	for i := range 50 {
-		size := 50
+		size := 60 << 10 // with the large one, they nearly fill a request of 5 MB
 		if i == 20 {
-			size = 5000
+			size = 2 << 20
 		}
 		recs = append(recs, rec{key: text(fmt.Sprint(i)), value: jsonValue(`{"v":%q}`, strings.Repeat("x", size))})
 	}
@@ -248,9 +245,10 @@ func TestRequestRefusedAsAWholeIsSplit(t *testing.T) {
 
 // TestOrderOfAHotKey: versions or not, the last value wins, whatever is refused and delayed on the way.
 func TestOrderOfAHotKey(t *testing.T) {
-	for _, method := range []string{"INSERT", "UPSERT"} {
-		t.Run(method, func(t *testing.T) {
+	for _, mode := range []string{"INSERT/EXTERNAL", "INSERT/NONE", "UPSERT/EXTERNAL"} {
+		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
+			method, versions, _ := strings.Cut(mode, "/")
 			rng := rand.New(rand.NewPCG(1, 2))
 			f := newFake(t, func(int) fault { // called under the fake's lock
 				ft := fault{delay: time.Duration(rng.IntN(3)) * time.Millisecond}
@@ -271,7 +269,7 @@ func TestOrderOfAHotKey(t *testing.T) {
 			})
 			r := newRun(t, "x", f.URL, map[string]string{
 				"write.method": method, "behavior.on.null.values": "DELETE", "batch.size": "20", "retry.backoff.ms": "1",
-				"max.retries": "1000", "max.buffered.records": "200",
+				"max.retries": "1000", "max.buffered.records": "200", "external.version.type": versions,
 			})
 			oracle := map[string]map[string]any{}
 			for i := range 3000 {
@@ -412,32 +410,171 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// TestOverloadLowersRequestsAtOnce: 429 halves, success grows back.
-func TestOverloadLowersRequestsAtOnce(t *testing.T) {
-	f := newFake(t, until(12, fault{status: 429}))
-	r := newRun(t, "x", f.URL, map[string]string{"max.in.flight.requests": "8", "batch.size": "5"})
-	for i := range 40 {
-		r.write(t, rec{key: text(fmt.Sprint(i)), value: jsonValue(`{}`)})
+// TestStormOf429IsWaitedOut rejects all requests: until the task sends one at a time, and with PENSTOCK_SLOW=1 for 30 seconds.
+func TestStormOf429IsWaitedOut(t *testing.T) {
+	isOver, earliestEnd := atomic.Bool{}, time.Now()
+	if isSlow() {
+		earliestEnd = earliestEnd.Add(30 * time.Second)
 	}
-	testenv.Eventually(t, time.Minute, "the limit falls", func() bool { return r.limit.current() == 1 || f.requests() > 12 })
+	f := newFake(t, func(int) fault {
+		if isOver.Load() {
+			return fault{}
+		}
+		return fault{status: 429, body: errorBody("es_rejected_execution_exception")}
+	})
+	r := newRun(t, "x", f.URL, map[string]string{"max.in.flight.requests": "8", "batch.size": "5", "max.retries": "0"})
+
+	const ids, records = 100, 600
+	for i := range records {
+		r.write(t, rec{key: text(fmt.Sprint(i % ids)), value: jsonValue(`{"n":%d}`, i)})
+	}
+	testenv.Eventually(t, time.Minute, "one request at a time is allowed", func() bool {
+		return r.host.value("requests_allowed") == 1 && time.Now().After(earliestEnd)
+	})
+	if offsets, err := r.Commit(t.Context(), false); err != nil || offsets[r.tp()] > 0 {
+		t.Fatalf("in the storm, a commit returns %v, %v", offsets, err)
+	}
+	isOver.Store(true)
 	r.flush(t)
-	for i := range 400 {
-		r.write(t, rec{key: text(fmt.Sprint(i)), value: jsonValue(`{}`)})
-		if i%20 == 0 {
-			r.flush(t)
+
+	for i := records - ids; i < records; i++ {
+		if got := f.document(fmt.Sprint(i % ids)); got != fmt.Sprintf(`{"n":%d}`, i) {
+			t.Errorf("document %d is %s", i%ids, got)
 		}
 	}
-	r.flush(t)
-	if n := r.limit.current(); n != 8 {
-		t.Fatalf("%d requests at once are allowed after all went well", n)
+	if allowed, failed := r.limit.current(), r.host.failures(); allowed != 8 || len(failed) > 0 {
+		t.Errorf("%d requests at once are allowed; failed: %v", allowed, failed)
 	}
+}
+
+func TestEachOverloadHalvesTheRequestsAtOnce(t *testing.T) {
 	l := newLimiter(8)
-	for range 3 {
-		_ = l.acquire(t.Context())
+	for _, want := range []int{4, 2, 1, 1} {
+		if err := l.acquire(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		l.release(true)
+
+		if got := l.current(); got != want {
+			t.Fatalf("the limit is %d, want %d", got, want)
+		}
 	}
-	if l.current() != 1 {
-		t.Fatalf("limit %d after three overloads", l.current())
+}
+
+// TestOffsetsStopAtARecordThatWaits has later records written while an earlier one is rejected (I1).
+func TestOffsetsStopAtARecordThatWaits(t *testing.T) {
+	var isFree atomic.Bool
+	isHeld := func(_, id string, _ int) bool { return id == "held" && !isFree.Load() }
+	f := newFake(t, func(int) fault { return fault{item: refuse(503, "unavailable_shards_exception", isHeld)} })
+	r := newRun(t, "x", f.URL, nil)
+	r.write(t, rec{key: text("first"), value: jsonValue(`{}`)})
+	r.flush(t)
+
+	r.write(t, rec{key: text("held"), value: jsonValue(`{}`)})
+	for i := range 50 { // some get into other lanes
+		r.write(t, rec{key: text(fmt.Sprint(i)), value: jsonValue(`{}`)})
+	}
+	testenv.Eventually(t, time.Minute, "later documents are written", func() bool { return r.host.value("documents") > 10 })
+
+	if offsets, err := r.Commit(t.Context(), false); err != nil || offsets[r.tp()] > 1 {
+		t.Fatalf("a commit returns %v, %v", offsets, err)
+	}
+	isFree.Store(true)
+	r.flush(t)
+}
+
+// TestTaskThatLostItsPartitionChangesNothing has two tasks alive. The request of the first is under way when it loses its
+// partition, and arrives after the second task has written newer records.
+func TestTaskThatLostItsPartitionChangesNothing(t *testing.T) {
+	f := newFake(t, nil)
+	var isHeld atomic.Bool
+	hold, release := context.WithCancel(t.Context())
+	defer release()
+	f.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/_bulk" && isHeld.CompareAndSwap(false, true) {
+			<-hold.Done()
+		}
+		f.serve(w, r)
+	})
+	config := map[string]string{"behavior.on.null.values": "DELETE", "max.in.flight.requests": "1", "batch.size": "2", "linger.ms": "3600000"}
+	old, next := newRun(t, "x", f.URL, config), newRun(t, "x", f.URL, config)
+	records := []rec{
+		{key: text("kept"), value: jsonValue(`{"n":1}`)},
+		{key: text("gone"), value: jsonValue(`{"n":1}`)},
+		{key: text("kept"), value: jsonValue(`{"n":2}`)},
+		{key: text("gone")},
+	}
+
+	old.write(t, records[:2]...)
+	testenv.Eventually(t, time.Minute, "the request is under way", isHeld.Load)
+	if err := old.Revoked(t.Context(), []connectapi.TopicPartition{old.tp()}, true); err != nil {
+		t.Fatal(err)
+	}
+	next.write(t, records...)
+	next.flush(t)
+	release()
+	offsets, err := old.Commit(t.Context(), true)
+
+	if err != nil || len(offsets) > 0 || old.counters.conflicts.Load() != 2 {
+		t.Errorf("the old task commits %v, %v after %d conflicts", offsets, err, old.counters.conflicts.Load())
+	}
+	if kept, gone := f.document("kept"), f.document("gone"); kept != `{"n":2}` || gone != "null" {
+		t.Errorf("the documents are %s and %s", kept, gone)
+	}
+}
+
+// TestStalledServerKeepsTheHeapSmall offers 20,000 records of 50 KB to a task with the default budget.
+func TestStalledServerKeepsTheHeapSmall(t *testing.T) {
+	skipUnlessSlow(t)
+	f := newFake(t, nil)
+	f.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/_bulk" {
+			<-f.stop
+			return
+		}
+		f.serve(w, r)
+	})
+	r := newRun(t, "x", f.URL, nil)
+	value, before := jsonValue(`{"v":%q}`, strings.Repeat("x", 50_000)), heap()
+
+	var taken atomic.Int64
+	go func() {
+		for range 20_000 {
+			if r.Write(t.Context(), r.records(t, rec{key: text(fmt.Sprint(r.offset)), value: value})) != nil {
+				return
+			}
+			taken.Add(1)
+		}
+	}()
+	testenv.Eventually(t, time.Minute, "the task waits", func() bool { return strings.Contains(r.host.waits(), "has not answered") })
+
+	grown := heap() - before
+	t.Logf("%d records were taken, and the heap grew by %d MB", taken.Load(), grown>>20)
+	if taken.Load()*50_000 > r.set.BufferBytes || grown > 2*r.set.BufferBytes {
+		t.Errorf("that is too much for a budget of %d MB", r.set.BufferBytes>>20)
+	}
+}
+
+func TestBodiesAreCompressedIfAskedFor(t *testing.T) {
+	f := newFake(t, nil)
+	f.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/_bulk" {
+			body, err := gzip.NewReader(r.Body)
+			if err != nil || r.Header.Get("Content-Encoding") != "gzip" {
+				w.WriteHeader(http.StatusUnsupportedMediaType)
+				return
+			}
+			r.Body = body
+		}
+		f.serve(w, r)
+	})
+	r := newRun(t, "x", f.URL, map[string]string{"connection.compression": "true"})
+
+	r.write(t, rec{key: text("a"), value: jsonValue(`{"n":1}`)})
+	r.flush(t)
+
+	if got := f.document("a"); got != `{"n":1}` {
+		t.Errorf("the document is %s", got)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestRecordsOfARecreatedTopicAreNewer(t *testing.T) {
 	write("first", 600, "the first topic")
 	expect("the first topic")
 
-	write("second", 3, "the second topic")
+	contains(t, write("second", 3, "the second topic").host.text.String(), "the topic was created again", "topic="+ix)
 	expect("the second topic")
 
 	write("second", 2, "a record that comes again")

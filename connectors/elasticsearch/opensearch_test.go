@@ -10,9 +10,11 @@ import (
 // realServer returns the server for a test. It is an Elasticsearch, except during TestOpenSearch.
 var realServer = testenv.SharedElasticsearch
 
+func isSlow() bool { return os.Getenv("PENSTOCK_SLOW") == "1" }
+
 func skipUnlessSlow(t *testing.T) {
 	t.Helper()
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
+	if !isSlow() {
 		t.Skip("set PENSTOCK_SLOW=1 to run it")
 	}
 }
@@ -39,7 +41,13 @@ func TestOpenSearch(t *testing.T) {
 	t.Run("blocks", TestBlocksAreWaitedFor)
 	t.Run("histories", TestRecordsOfARecreatedTopicAreNewer)
 	t.Run("lost-index", TestDeletedIndexIsMadeAgainWithAWarning)
+	t.Run("noted-loss", TestLossIsShownUntilTheIndexIsRebuilt)
 	t.Run("versions", TestVersionsDecideWhichRecordStays)
+	t.Run("conflicts", TestVersionConflictsAreNeverSilent)
+	t.Run("tombstones", TestTombstones)
+	t.Run("late-insert", TestOlderRecordAfterADelete)
+	t.Run("names", TestTopicsWhoseNamesNoIndexMayHave)
+	t.Run("closed-index", TestClosedIndexIsWaitedFor)
 	t.Run("routing", TestRoutingByAFieldOfTheKey)
 	t.Run("data-stream", TestDataStreamTakesEachRecordOnce)
 	t.Run("alias", TestExternalResourcesAreNeverCreated)

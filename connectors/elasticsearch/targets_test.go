@@ -181,16 +181,18 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 	}
 }
 
+// heap returns the bytes that are in use after a collection.
+func heap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
 // A real server takes minutes and gigabytes for so many indices.
 func TestMemoryIsBoundedWithManyIndices(t *testing.T) {
 	skipUnlessSlow(t)
 	r := newRun(t, "", newFake(t, nil).URL, nil)
-	heap := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
 	before := heap()
 
 	for i := range 10_000 {
