@@ -74,6 +74,7 @@ type Config struct {
 	FolderDelimiter string `connect:"directory.delim,default=/,importance=low,group=Format" doc:"What stands between the folders of a path."`
 	OffsetDigits    int    `connect:"filename.offset.zero.pad.width,default=10,min=0,max=20,group=Format" doc:"Digits of the offset in file names."`
 
+	RoleConfig
 	AivenConfig
 }
 

@@ -6,7 +6,11 @@ import connectapi "github.com/penstockio/penstock/connect-api"
 var otherKeys = []connectapi.OtherKey{
 	{
 		Pattern: `s3\.credentials\.provider\.sts\..+|aws\.sts\..+`,
-		Refused: "no role is assumed; set aws.access.key.id, or give the role to the machine",
+		Refused: "only one role is assumed, as aws.sts.role.arn and the keys beside it describe",
+	},
+	{
+		Pattern: `s3\.credentials\.provider\.class|aws\.credentials\.provider`,
+		Ignored: "it names a Java class; aws.access.key.id and aws.sts.role.arn say where credentials come from",
 	},
 	{
 		Pattern: `s3\.part\.size|s3\.elastic\.buffer\..+|aws\.s3\.part\.size\.bytes`,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -31,10 +32,11 @@ const (
 // s3Store keeps the lake in a bucket. A file is written on the local disk, and then put with one conditional request. So
 // an object is there whole or not at all (I1), and is never replaced (I2).
 type s3Store struct {
-	cfg        *Config
-	client     *minio.Client
-	location   location
-	encryption encrypt.ServerSide // may be nil
+	cfg         *Config
+	client      *minio.Client
+	credentials *credentials.Credentials
+	location    location
+	encryption  encrypt.ServerSide // may be nil
 }
 
 // objectName returns the name of the object for a path.
@@ -75,7 +77,7 @@ func (s *s3Store) checkRightToWrite(ctx context.Context) error {
 
 	id, err := client.NewMultipartUpload(ctx, s.location.bucket, name, s.putOptions(checkObject, contents{}))
 	if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
-		return nil // the files are not uploaded in parts
+		return s.checkHeadersAreImplemented(ctx, err)
 	}
 	if err != nil {
 		return keyErrorf(s.keyAtFault(err), "writing %s into bucket %s: %w; the connector needs s3:PutObject, "+
@@ -86,10 +88,41 @@ func (s *s3Store) checkRightToWrite(ctx context.Context) error {
 	return nil
 }
 
+// checkHeadersAreImplemented finds out what a store has refused as not implemented. If that is the upload in parts, it
+// does not matter: the files are not uploaded in parts.
+func (s *s3Store) checkHeadersAreImplemented(ctx context.Context, refusal error) error {
+	client, name := minio.Core{Client: s.client}, s.objectName(checkObject)
+
+	id, err := client.NewMultipartUpload(ctx, s.location.bucket, name, minio.PutObjectOptions{})
+	if err != nil {
+		return nil //nolint:nilerr // it says nothing about the headers
+	}
+	_ = client.AbortMultipartUpload(ctx, s.location.bucket, name, id)
+
+	key := s.location.key
+	switch {
+	case s.encryption != nil:
+		key = "s3.ssea.name"
+	case s.cfg.ACL != "":
+		key = "s3.acl.canned"
+	case s.cfg.TagsObjects:
+		key = "s3.object.tagging"
+	}
+	return keyErrorf(key, "bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their keys",
+		s.location.bucket, refusal)
+}
+
 // keyAtFault returns the key of the configuration that most likely has caused an error of a request.
 func (s *s3Store) keyAtFault(err error) string {
+	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole {
+		return refused.key
+	}
+
 	switch minio.ToErrorResponse(err).StatusCode {
 	case http.StatusForbidden, http.StatusUnauthorized:
+		if key, arn := s.cfg.roleARN(); arn != "" {
+			return key
+		}
 		return "aws.access.key.id"
 	case http.StatusBadRequest, http.StatusMovedPermanently:
 		return s.location.key
@@ -99,9 +132,12 @@ func (s *s3Store) keyAtFault(err error) string {
 }
 
 // classify turns the error of a request into fs.ErrExist or fs.ErrNotExist, or marks it as retriable if it may go away.
-func classify(err error) error {
+func (s *s3Store) classify(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
+	}
+	if refused, isOfRole := errors.AsType[*roleError](err); isOfRole && refused.isFinal {
+		return connectapi.ConfigError(refused.key, err)
 	}
 
 	answer, _ := errors.AsType[minio.ErrorResponse](err)
@@ -115,10 +151,16 @@ func classify(err error) error {
 	case status == 0, // no answer came
 		status == http.StatusTooManyRequests,
 		status == http.StatusRequestTimeout,
+		answer.Code == "RequestTimeout", // S3 gives it the status 400
 		status == http.StatusConflict,
-		status >= http.StatusInternalServerError,
-		answer.Code == "ExpiredToken": // the client gets new credentials
+		status >= http.StatusInternalServerError:
 		return connectapi.Retry(err, 0)
+	case answer.Code == "ExpiredToken":
+		s.credentials.Expire() // by our clock, the session may not be over yet
+		return connectapi.Retry(err, 0)
+	case status == http.StatusForbidden, status == http.StatusUnauthorized:
+		key := s.keyAtFault(answer)
+		return keyErrorf(key, "%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", err, key)
 	}
 	return err
 }
@@ -141,14 +183,14 @@ func (s *s3Store) open(ctx context.Context, path string) (storedFile, error) {
 	options := minio.GetObjectOptions{ServerSideEncryption: s.encryption} // only a customer's key is sent
 	object, err := s.client.GetObject(ctx, s.location.bucket, s.objectName(path), options)
 	if err != nil {
-		return nil, classify(err)
+		return nil, s.classify(err)
 	}
 
 	info, err := object.Stat()
 	if err != nil {
-		return nil, errors.Join(classify(err), object.Close())
+		return nil, errors.Join(s.classify(err), object.Close())
 	}
-	return &s3Object{Object: object, info: info}, nil
+	return &s3Object{Object: object, store: s, info: info}, nil
 }
 
 func (s *s3Store) list(ctx context.Context, prefix, after string, each func(path string)) error {
@@ -159,7 +201,7 @@ func (s *s3Store) list(ctx context.Context, prefix, after string, each func(path
 
 	for object := range s.client.ListObjectsIter(ctx, s.location.bucket, options) {
 		if object.Err != nil {
-			return classify(object.Err)
+			return s.classify(object.Err)
 		}
 		each(strings.TrimPrefix(object.Key, s.objectName("")))
 	}
@@ -192,7 +234,8 @@ func (s *s3Store) putOptions(path string, c contents) minio.PutObjectOptions {
 
 type s3Object struct {
 	*minio.Object
-	info minio.ObjectInfo
+	store *s3Store
+	info  minio.ObjectInfo
 }
 
 func (o *s3Object) Size() int64   { return o.info.Size }
@@ -201,7 +244,7 @@ func (o *s3Object) Label() string { return o.info.Metadata.Get(labelHeader) }
 func (o *s3Object) ReadAt(b []byte, offset int64) (int, error) {
 	n, err := o.Object.ReadAt(b, offset)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = classify(err)
+		err = o.store.classify(err)
 	}
 	return n, err
 }
@@ -229,7 +272,7 @@ func (u *s3Upload) publish(ctx context.Context, path string, c contents) error {
 
 	body := io.NewSectionReader(u.file, 0, u.size)
 	if _, err := s.client.PutObject(ctx, s.location.bucket, s.objectName(path), body, u.size, options); err != nil {
-		return fmt.Errorf("putting object %s into bucket %s: %w", s.objectName(path), s.location.bucket, classify(err))
+		return fmt.Errorf("putting object %s into bucket %s: %w", s.objectName(path), s.location.bucket, s.classify(err))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package lake
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
@@ -305,4 +306,100 @@ func TestValidationChecksTheRightToWrite(t *testing.T) {
 		t.Errorf("got the error %v", deniedErr)
 	}
 	wantNames(t, b.download(t, b.harness(t)))
+}
+
+// withoutClientRetries leaves all retries to the worker during a test. The client's own take seconds.
+func withoutClientRetries(t *testing.T) {
+	before := minio.MaxRetry
+	minio.MaxRetry = 1
+	t.Cleanup(func() { minio.MaxRetry = before })
+}
+
+// refuseInMidUpload reads a part of a request's body, and answers with an error.
+func refuseInMidUpload(w http.ResponseWriter, r *http.Request, status int, code string) {
+	_, _ = io.CopyN(io.Discard, r.Body, 100)
+	w.WriteHeader(status)
+	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+}
+
+// wantRetry checks that a commit is to be tried again, and that the bucket is still empty.
+func (b *bucket) wantRetry(t *testing.T, h *harness) {
+	t.Helper()
+	if offsets, err := h.task.Commit(t.Context(), true); connectapi.KindOf(err) != connectapi.Transient || offsets != nil {
+		t.Fatalf("the commit returns %v, %v", offsets, err)
+	}
+	wantNames(t, b.download(t, h))
+}
+
+func TestBusyStoreIsTriedAgain(t *testing.T) {
+	withoutClientRetries(t)
+
+	for name, refuse := range map[string]http.HandlerFunc{
+		"SlowDown": func(w http.ResponseWriter, r *http.Request) { refuseInMidUpload(w, r, 503, "SlowDown") },
+		"bare 503": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
+		"conflict": func(w http.ResponseWriter, r *http.Request) {
+			refuseInMidUpload(w, r, 409, "ConditionalRequestConflict")
+		},
+		"timeout": func(w http.ResponseWriter, r *http.Request) { refuseInMidUpload(w, r, 400, "RequestTimeout") },
+		"cut":     func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBucket(t)
+			h := b.harness(t)
+			h.write(strs(0, 5)...)
+			b.set(func(w http.ResponseWriter, r *http.Request) bool {
+				if r.Method == http.MethodPut {
+					refuse(w, r)
+				}
+				return r.Method == http.MethodPut
+			})
+
+			b.wantRetry(t, h)
+			b.set(nil)
+			h.commit(true)
+
+			checkStrs(t, b.download(t, h), 5)
+		})
+	}
+}
+
+// TestSessionThatExpiresInAnUploadIsRenewed has a store for which a session is over, although it is not by the task's clock.
+func TestSessionThatExpiresInAnUploadIsRenewed(t *testing.T) {
+	withoutClientRetries(t)
+	b := newBucket(t)
+	h := b.harness(t, "aws.sts.role.arn", testRole, "aws.sts.config.endpoint", newFakeSTS(t).url)
+	h.write(strs(0, 5)...)
+	b.set(func(w http.ResponseWriter, r *http.Request) bool {
+		isExpired := r.Method == http.MethodPut && signerIn(r.Header) == "session1"
+		if isExpired {
+			refuseInMidUpload(w, r, http.StatusBadRequest, "ExpiredToken")
+		}
+		return isExpired
+	})
+
+	b.wantRetry(t, h)
+	h.commit(true)
+
+	checkStrs(t, b.download(t, h), 5)
+}
+
+func TestValidationTellsWhatAStoreHasNotImplemented(t *testing.T) {
+	b := newBucket(t)
+	validateIfRefusing := func(isRefused func(r *http.Request) bool) error {
+		b.set(func(w http.ResponseWriter, r *http.Request) bool {
+			if isRefused(r) {
+				w.WriteHeader(http.StatusNotImplemented)
+			}
+			return isRefused(r)
+		})
+		return validate(t.Context(), config(t, b.config("s3.object.tagging", "true")...))
+	}
+
+	partsErr := validateIfRefusing(func(r *http.Request) bool { return r.URL.Query().Has("uploads") })
+	tagsErr := validateIfRefusing(func(r *http.Request) bool { return r.Header.Get("X-Amz-Tagging") != "" })
+
+	if partsErr != nil {
+		t.Errorf("a store without uploads in parts is refused: %v", partsErr)
+	}
+	wantKeyError(t, tagsErr, "s3.object.tagging", "remove their keys")
 }

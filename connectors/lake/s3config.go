@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"net/http"
@@ -19,7 +20,8 @@ var cannedACLs = []string{
 }
 
 func newS3Store(c *Config, l location) (*s3Store, error) {
-	client, clientErr := newS3Client(c, l)
+	creds, credsErr := c.credentials()
+	client, clientErr := newS3Client(c, l, creds)
 	encryption, encryptionErr := c.serverSideEncryption()
 
 	var aclErr error
@@ -27,8 +29,8 @@ func newS3Store(c *Config, l location) (*s3Store, error) {
 		aclErr = keyErrorf("s3.acl.canned", "%q is none of %s", c.ACL, strings.Join(cannedACLs, ", "))
 	}
 
-	s := &s3Store{cfg: c, client: client, location: l, encryption: encryption}
-	return s, errors.Join(clientErr, encryptionErr, aclErr)
+	s := &s3Store{cfg: c, client: client, credentials: creds, location: l, encryption: encryption}
+	return s, errors.Join(credsErr, clientErr, encryptionErr, aclErr)
 }
 
 // endpoint returns the address of the store, which is empty for Amazon S3, and the key that has it.
@@ -39,12 +41,14 @@ func (c *Config) endpoint() (key, address string) {
 	return "store.url", c.StoreURL
 }
 
-func newS3Client(c *Config, l location) (*minio.Client, error) {
+// region returns the region of the bucket, or "" if it has to be asked for.
+func (c *Config) region() string {
+	return cmp.Or(c.Region, c.AivenRegion)
+}
+
+func newS3Client(c *Config, l location, creds *credentials.Credentials) (*minio.Client, error) {
 	host := "s3.amazonaws.com"
-	options := &minio.Options{Creds: c.credentials(), Secure: true, Region: c.Region, BucketLookup: minio.BucketLookupAuto}
-	if c.Region == "" {
-		options.Region = c.AivenRegion
-	}
+	options := &minio.Options{Creds: creds, Secure: true, Region: c.region(), BucketLookup: minio.BucketLookupAuto}
 
 	if key, address := c.endpoint(); address != "" {
 		u, err := url.Parse(address)
@@ -82,7 +86,21 @@ func (c *Config) checkCredentials() error {
 	return nil
 }
 
-func (c *Config) credentials() *credentials.Credentials {
+// credentials returns what requests to the store are signed with.
+func (c *Config) credentials() (*credentials.Credentials, error) {
+	if _, arn := c.roleARN(); arn == "" {
+		return c.ownCredentials(), nil
+	}
+
+	r, err := newRole(c)
+	if err != nil {
+		return nil, err
+	}
+	return credentials.New(r), nil
+}
+
+// ownCredentials returns the credentials that the connector has without assuming a role.
+func (c *Config) ownCredentials() *credentials.Credentials {
 	switch {
 	case c.AccessKey != "":
 		return credentials.NewStaticV4(c.AccessKey, string(c.SecretKey), "")

@@ -43,7 +43,8 @@ func parseTemplate(text string) (*template, error) {
 				t.offsetDigits = 20
 			}
 		case "key":
-			return nil, errors.New("{{key}} would replace files, and no file is ever replaced")
+			return nil, errors.New("{{key}} would replace files, and no file is ever replaced: name files by " +
+				"{{topic}}, {{partition}} and {{start_offset}}, and keep the keys with format.output.fields=key,value")
 		default:
 			if timeUnitOf(variable) < 0 {
 				return nil, fmt.Errorf("{{%s}} is not known: use topic, partition, start_offset or timestamp:unit=…", variable)

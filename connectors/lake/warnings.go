@@ -19,7 +19,7 @@ type dependentKey struct {
 // warnings returns a [connectapi.ConfigWarning] for each key that the user has changed, but that has no effect.
 func (c *Config) warnings(formats []*format) error {
 	var warnings []error
-	for _, key := range slices.Concat(c.partitioningKeys(), c.formatKeys(formats), c.storeKeys(), c.aivenKeys()) {
+	for _, key := range slices.Concat(c.partitioningKeys(), c.formatKeys(formats), c.storeKeys(), c.roleKeys(), c.aivenKeys()) {
 		if key.isChanged && !key.hasEffect {
 			text := fmt.Sprintf("%s has no effect: it needs %s", key.name, key.needs)
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: key.name, Text: text})
@@ -105,6 +105,23 @@ func (c *Config) storeKeys() []dependentKey {
 			"s3.credentials.provider.access_key_id", c.AivenAccessKey != "", isS3 && c.AccessKey == "",
 			"a bucket, and that aws.access.key.id is not set",
 		},
+	}
+}
+
+func (c *Config) roleKeys() []dependentKey {
+	l, _ := c.location()
+	key, arn := c.roleARN()
+	hasRole := arn != ""
+
+	const role = "aws.sts.role.arn or s3.credentials.provider.sts.role.arn"
+	return []dependentKey{
+		{key, hasRole, l.bucket != "", "a bucket, but location is a local folder"},
+		{"aws.sts.role.external.id", c.RoleExternalID != "", hasRole, role},
+		{"aws.sts.role.session.name", c.RoleSession != "", hasRole, role},
+		{"aws.sts.role.session.duration", c.RoleSeconds != 3600, hasRole, role},
+		{"aws.sts.config.endpoint", c.STSEndpoint != "", hasRole, role},
+		{"s3.credentials.provider.sts.role.external.id", c.ConfluentExternalID != "", hasRole, role},
+		{"s3.credentials.provider.sts.role.session.name", c.ConfluentSession != "", hasRole, role},
 	}
 }
 

@@ -1,0 +1,141 @@
+package lake
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// RoleConfig has the keys with which Aiven's and Confluent's S3 sinks assume a role.
+type RoleConfig struct {
+	RoleARN        string              `connect:"aws.sts.role.arn,importance=low,group=Role" doc:"Role to assume for the bucket. Empty: none."`
+	RoleExternalID connectapi.Password `connect:"aws.sts.role.external.id,importance=low,group=Role" doc:"External id, if the role demands one."`
+	RoleSession    string              `connect:"aws.sts.role.session.name,importance=low,group=Role" doc:"Name of the role's session. Empty: penstock."`
+	RoleSeconds    int                 `connect:"aws.sts.role.session.duration,default=3600,min=900,max=43200,importance=low,group=Role" doc:"Seconds that a session lasts. It is renewed in time."`
+	STSEndpoint    string              `connect:"aws.sts.config.endpoint,importance=low,group=Role" doc:"Address of the STS. Empty: store.url, or else that of AWS in the bucket's region."`
+
+	ConfluentRoleARN    string              `connect:"s3.credentials.provider.sts.role.arn,importance=low,group=Role" doc:"Another name of aws.sts.role.arn."`
+	ConfluentExternalID connectapi.Password `connect:"s3.credentials.provider.sts.role.external.id,importance=low,group=Role" doc:"Another name of aws.sts.role.external.id."`
+	ConfluentSession    string              `connect:"s3.credentials.provider.sts.role.session.name,importance=low,group=Role" doc:"Another name of aws.sts.role.session.name."`
+}
+
+// roleARN returns the role to assume, which may be empty, and the key that has it.
+func (c *RoleConfig) roleARN() (key, arn string) {
+	if c.RoleARN == "" && c.ConfluentRoleARN != "" {
+		return "s3.credentials.provider.sts.role.arn", c.ConfluentRoleARN
+	}
+	return "aws.sts.role.arn", c.RoleARN
+}
+
+// sts returns the address of the STS, and the region for which its requests are signed.
+func (c *Config) sts() (address, region string) {
+	const globalAddress, globalRegion = "https://sts.amazonaws.com", "us-east-1"
+
+	_, store := c.endpoint()
+	if strings.Contains(store, ".amazonaws.com") {
+		store = "" // other stores are their own STS
+	}
+
+	address, region = strings.TrimSuffix(cmp.Or(c.STSEndpoint, store), "/"), c.region()
+	switch {
+	case address == globalAddress, region == "":
+		return cmp.Or(address, globalAddress), globalRegion
+	case address == "" && strings.HasPrefix(region, "cn-"):
+		return "https://sts." + region + ".amazonaws.com.cn", region
+	case address == "":
+		return "https://sts." + region + ".amazonaws.com", region
+	}
+	return address, region
+}
+
+// role provides the credentials of an assumed role. The library can only ask for them with fixed credentials, but those
+// of a machine change. So role looks them up before each request.
+type role struct {
+	sts *credentials.STSAssumeRole
+	own *credentials.Credentials
+	key string // that names the role
+}
+
+func newRole(c *Config) (*role, error) {
+	key, arn := c.roleARN()
+	if c.ConfluentRoleARN != "" && c.ConfluentRoleARN != arn {
+		return nil, keyErrorf(key, "and s3.credentials.provider.sts.role.arn name different roles: take one away")
+	}
+	if u, err := url.Parse(c.STSEndpoint); c.STSEndpoint != "" && (err != nil || !isBareHTTPAddress(u)) {
+		return nil, keyErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", c.STSEndpoint)
+	}
+
+	address, region := c.sts()
+	sts := &credentials.STSAssumeRole{
+		Client:      &http.Client{Timeout: s3CheckTimeout},
+		STSEndpoint: address,
+		Options: credentials.STSAssumeRoleOptions{
+			RoleARN:         arn,
+			RoleSessionName: cmp.Or(c.RoleSession, c.ConfluentSession, "penstock"),
+			ExternalID:      string(cmp.Or(c.RoleExternalID, c.ConfluentExternalID)),
+			DurationSeconds: c.RoleSeconds,
+			Location:        region,
+		},
+	}
+	return &role{sts: sts, own: c.ownCredentials(), key: key}, nil
+}
+
+// IsExpired reports whether the session is near its end.
+func (r *role) IsExpired() bool { return r.sts.IsExpired() }
+
+// Retrieve begins a session.
+func (r *role) Retrieve() (credentials.Value, error) { return r.RetrieveWithCredContext(nil) }
+
+// RetrieveWithCredContext begins a session. It returns a [roleError] if that fails.
+func (r *role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	r.own.Expire() // the STS may have refused them as expired
+	own, err := r.own.GetWithContext(cc)
+	if err == nil && own.AccessKeyID == "" {
+		err = errors.New("there are no credentials to ask with: set aws.access.key.id, or give the machine a role")
+	}
+	if err != nil {
+		return credentials.Value{}, r.errorOf(err)
+	}
+
+	options := &r.sts.Options
+	options.AccessKey, options.SecretKey, options.SessionToken = own.AccessKeyID, own.SecretAccessKey, own.SessionToken
+	session, err := r.sts.RetrieveWithCredContext(cc)
+	if err != nil {
+		return credentials.Value{}, r.errorOf(err)
+	}
+	return session, nil
+}
+
+// roleError says why a role was not assumed.
+type roleError struct {
+	error
+	key     string // that names the role
+	isFinal bool   // the STS has refused, so that asking again does not help
+}
+
+func (e *roleError) Unwrap() error { return e.error }
+
+// passingSTSErrors are the codes of the refusals that may go away by themselves.
+var passingSTSErrors = []string{
+	"Throttling", "ThrottlingException", "RequestLimitExceeded", "ExpiredToken", "ServiceUnavailable", "InternalFailure",
+	"InternalError", "STSNotInitialized", "XMinioServerNotInitialized",
+}
+
+func (r *role) errorOf(err error) error {
+	answer, isAnswer := errors.AsType[credentials.ErrorResponse](err)
+	isFinal := isAnswer && !slices.Contains(passingSTSErrors, answer.STSError.Code)
+
+	err = fmt.Errorf("assuming role %s at %s: %w", r.sts.Options.RoleARN, r.sts.STSEndpoint, err)
+	if isFinal {
+		err = fmt.Errorf("%w; check the connector's own credentials, that the role trusts them, and its external id", err)
+	}
+	return &roleError{error: err, key: r.key, isFinal: isFinal}
+}
