@@ -87,7 +87,9 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh postgres
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand' -timeout 30m .
 	@tools/deps.sh opensearch
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestMemoryIsBoundedWithManyIndices' ./connectors/elasticsearch
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
+	@tools/deps.sh minio
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours' ./connectors/lake
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestReload ./internal/e2e
 	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
 

@@ -8,6 +8,8 @@ CGO_ENABLED=0 go run ./bench/idle
 echo; echo "== whole path: MySQL through the broker into Parquet files and into Elasticsearch"
 CGO_ENABLED=0 go build -trimpath -o bin/bench-path ./bench/path
 bin/bench-path
+echo; echo "== the lake's Parquet writer, against pyarrow on the same rows (x-arrow: our time divided by its)"
+CGO_ENABLED=0 go test -run '^$' -bench AgainstArrow -benchtime 3x ./connectors/lake | grep '^Benchmark'
 echo; echo "== start of the schema registry"
 CGO_ENABLED=0 go run -trimpath ./bench/registry
 echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"

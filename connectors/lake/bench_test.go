@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api"
 )
@@ -112,6 +113,33 @@ func BenchmarkWrite(b *testing.B) {
 			})
 		}
 	}
+}
+
+// BenchmarkAgainstArrow writes a million flat rows. pyarrow counts them, and writes them again from its own memory, where
+// they already are columns. The metric x-arrow is the sink's time divided by that of pyarrow.
+func BenchmarkAgainstArrow(b *testing.B) {
+	const rows = 1_000_000
+	data, dir, _ := batches(b, order, anOrder, rows, benchBatch)
+
+	var sinkSeconds, arrowSeconds float64
+	for b.Loop() {
+		folder, began := b.TempDir(), time.Now()
+		h := newHarness(b, "location", folder, "flush.size", fmt.Sprint(rows))
+		h.writeEncoded(data, dir)
+		h.commit(true)
+		sinkSeconds += time.Since(began).Seconds()
+
+		var counted, seconds float64
+		answer := runPython(b, "testdata/rewrite.py", filepath.Join(folder, "t/partition=0/t+0+0000000000.parquet"))
+		if _, err := fmt.Sscan(answer, &counted, &seconds); err != nil || counted != rows {
+			b.Fatalf("pyarrow says %q", answer)
+		}
+		arrowSeconds += seconds
+	}
+
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(b.N*rows)/sinkSeconds, "rows/s")
+	b.ReportMetric(sinkSeconds/arrowSeconds, "x-arrow")
 }
 
 // BenchmarkOtherFormats writes the same flat rows as BenchmarkWrite.

@@ -79,10 +79,71 @@ func TestDuckDBReadsEveryTypeInEveryFormat(t *testing.T) {
 			}
 			golden(t, "duckdb_"+format+".golden", got.String())
 
+			if format == "csv" || format == "json" {
+				wantPythonAgrees(t, dir, format)
+			}
 			if format == "avro" { // DuckDB reads its decimals as bytes
 				golden(t, "fastavro.golden", runPython(t, "testdata/read_avro.py", dir+"/t/partition=0/t+0+0000000000.avro"))
 			}
 		})
+	}
+}
+
+// wantPythonAgrees has a second reader for the formats of text. Its golden files have each column with both values.
+func wantPythonAgrees(t *testing.T, dir, format string) {
+	t.Helper()
+	golden(t, "python_"+format+".golden", runPython(t, "testdata/read_text.py", dir+"/t/partition=0/t+0+0000000000."+format))
+}
+
+// TestNullStaysNullWhereAFieldHasADefault has a null in an optional field with a default, which is no absent value.
+func TestNullStaysNullWhereAFieldHasADefault(t *testing.T) {
+	seven := connectapi.NewSchema(connectapi.TypeInt32).Optional().Default(int32(7)).MustBuild()
+	schema := connectapi.NewStruct("v").Field("id", connectapi.Int32Schema).Field("n", seven).MustBuild()
+
+	for _, format := range []string{"parquet", "avro", "csv", "json"} {
+		dir := t.TempDir()
+		h := newHarness(t, "location", dir, "format.class", format)
+
+		h.write(
+			rec{topic: "t", offset: 0, schema: schema, value: structOf(schema, int32(0), nil)},
+			rec{topic: "t", offset: 1, schema: schema, value: structOf(schema, int32(1), int32(7))},
+		)
+		h.commit(true)
+
+		wantRows(t, dir, "SELECT id, n FROM read_"+format+"('DIR/t/*/*')", "0|NULL", "1|7")
+	}
+}
+
+// TestAbsentFieldsGetTheirDefaultOrNull projects a record that has none of the fields of every type.
+func TestAbsentFieldsGetTheirDefaultOrNull(t *testing.T) {
+	all, values := everyType()
+	older := connectapi.NewStruct(all.Name()).Version(1).Field("required", connectapi.Int32Schema).MustBuild()
+	nulls := make([]any, len(values))
+	nulls[len(nulls)-1] = values[len(values)-1]
+
+	withDefaults := connectapi.NewStruct(all.Name()).Version(2)
+	for i, field := range all.Fields() {
+		withDefaults.Field(field.Name, field.Schema.Builder().Default(structOf(all, values...).At(i)).MustBuild())
+	}
+
+	for _, format := range []string{"parquet", "avro", "csv"} { // JSON has no columns that a record could lack
+		for newer, want := range map[*connectapi.Schema][]any{all.Builder().Version(2).MustBuild(): nulls, withDefaults.MustBuild(): values} {
+			dir := t.TempDir()
+			h := newHarness(t, "location", dir, "format.class", format, "schema.compatibility", "BACKWARD")
+
+			h.write(
+				rec{topic: "t", offset: 0, schema: newer, value: structOf(newer, want...)},
+				rec{topic: "t", offset: 1, schema: older, value: structOf(older, want[len(want)-1])},
+			)
+			h.commit(true)
+
+			h.wantFailures()
+			wantNames(t, dir, "t/partition=0/t+0+0000000000."+format)
+			rows := duckDB(t, dir, "SELECT COLUMNS(c -> c != '__offset')::VARCHAR FROM read_"+format+"('DIR/t/*/*')").Rows
+			if d := cmp.Diff(rows[0], rows[1]); d != "" {
+				t.Errorf("%s (-written +absent):\n%s", format, d)
+			}
+		}
 	}
 }
 

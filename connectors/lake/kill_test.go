@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,7 +85,7 @@ func (r *killRun) events(s *host.Sink, stop func(host.SinkEvent) bool) {
 func TestKilledAnywhere(t *testing.T) {
 	dir := t.TempDir()
 	r := &killRun{t: t, binary: plugintest.Build(t, "connectors/lake/plugin"), config: map[string]string{
-		"location": dir, "flush.size": "97", "partitioner.class": "DefaultPartitioner",
+		"location": dir, "flush.size": "97", "partitioner.class": "DefaultPartitioner", "rotate.schedule.interval.ms": "-1",
 	}}
 	for life := range 12 {
 		p, s := r.open()
@@ -133,6 +135,14 @@ func TestKilledAnywhere(t *testing.T) {
 	all, err := testenv.ReadLakeAll(dir)
 	if err != nil || len(all) != 6000 {
 		t.Fatalf("%d rows in files, %v: rotation by count alone writes no record twice", len(all), err)
+	}
+
+	var want []string // as without any kill
+	for first := 0; first < 6000; first += 97 {
+		want = append(want, fmt.Sprintf("%s/t/partition=0/t+0+%010d.parquet", dir, first))
+	}
+	if got, _ := filepath.Glob(dir + "/t/*/*"); !slices.Equal(got, want) {
+		t.Errorf("the files are %q", got)
 	}
 }
 

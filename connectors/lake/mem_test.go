@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/connect-api"
 )
@@ -83,4 +84,34 @@ func TestTenThousandTopicsStayWithinTheBudget(t *testing.T) {
 			t.Errorf("%s: %d offsets, %d rows, %d bytes of open files", format, len(offsets), counter.rows, h.task.memory)
 		}
 	}
+}
+
+// TestEightHoursOfTwoHundredPartitionsStayWithinTheBudget writes to 1,600 folders by turns, with no limit on open files.
+func TestEightHoursOfTwoHundredPartitionsStayWithinTheBudget(t *testing.T) {
+	skipUnlessSlow(t)
+	const partitions, hours, rounds, budget = 200, 8, 3, 32 << 20
+	dir := t.TempDir()
+	h := newHarness(t, "location", dir, "partitioner.class", "HourlyPartitioner", "timestamp.extractor", "Record",
+		"partitioner.max.open.files", "-1", "buffer.bytes", fmt.Sprint(budget))
+	before := heap()
+
+	var mostUsed int64
+	for offset := range int64(hours * rounds) {
+		at := start.Add(time.Duration(offset%hours) * time.Hour)
+		for p := range int32(partitions) {
+			h.write(rec{topic: "t", partition: p, offset: offset, at: at, schema: order, value: anOrder(int(offset))})
+			if h.task.memory > budget {
+				t.Fatalf("%d bytes are accounted for", h.task.memory)
+			}
+		}
+		mostUsed = max(mostUsed, heap()-before)
+	}
+	h.commit(true)
+
+	t.Logf("the heap grew by %d MB at most, with a budget of %d MB", mostUsed>>20, budget>>20)
+	if mostUsed > 2*budget {
+		t.Error("that is too much")
+	}
+	wantRows(t, dir, `SELECT count(*), count(DISTINCT (__partition, __offset)), count(DISTINCT hour)
+		FROM read_parquet('DIR/t/**/*.parquet', hive_partitioning=true)`, "4800|4800|8")
 }

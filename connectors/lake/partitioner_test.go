@@ -26,6 +26,8 @@ func TestTimeFolders(t *testing.T) {
 		{daily, "America/Los_Angeles", "", "", "2025-01-01T07:59:59Z", "year=2024/month=12/day=31"},
 		{daily, "UTC", "", "", "1969-12-31T23:59:59Z", "year=1969/month=12/day=31"},
 		{daily, "UTC", "", "", "0002-01-01T00:00:00Z", "year=0002/month=01/day=01"},
+		{daily, "UTC", "", "", "9999-12-31T23:59:59Z", "year=9999/month=12/day=31"},
+		{daily, "Asia/Tokyo", "", "", "9999-12-31T23:59:59Z", "year=10000/month=01/day=01"},
 		{"io.confluent.connect.storage.partitioner.HourlyPartitioner", "Europe/Berlin", "", "", "2024-03-31T00:59:59Z", "year=2024/month=03/day=31/hour=01"},
 		{"HourlyPartitioner", "Europe/Berlin", "", "", "2024-03-31T01:00:00Z", "year=2024/month=03/day=31/hour=03"}, // 02 is left out
 		{"HourlyPartitioner", "Europe/Berlin", "", "", "2024-10-27T00:30:00Z", "year=2024/month=10/day=27/hour=02"},

@@ -293,7 +293,7 @@ func (u *fullUpload) Write(b []byte) (int, error) {
 	return u.upload.Write(b)
 }
 
-// A full disk fails the task for good: no file appears, no offset is reported; a new task with room writes all.
+// A full disk fails the task: no file appears, no offset is reported. The worker starts a new one, which with room writes all.
 func TestDiskFull(t *testing.T) {
 	dir := t.TempDir()
 	h := newHarness(t, "location", dir)
@@ -303,6 +303,8 @@ func TestDiskFull(t *testing.T) {
 	for range 2 {
 		if o, err := h.task.Commit(context.Background(), true); !errors.Is(err, errFull) || o != nil {
 			t.Fatal(o, err)
+		} else if kind := connectapi.KindOf(err); kind != connectapi.System {
+			t.Fatalf("the error is of kind %v, after which the worker starts no new task", kind)
 		}
 	}
 	if err := h.tryWrite(strs(100, 101)...); !errors.Is(err, errFull) {

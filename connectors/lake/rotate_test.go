@@ -3,6 +3,8 @@ package lake
 import (
 	"context"
 	"fmt"
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -232,4 +234,61 @@ func TestSpillsRowGroups(t *testing.T) {
 	if err != nil || len(rows) != 2000 {
 		t.Fatalf("%d rows, %v", len(rows), err)
 	}
+}
+
+// TestEachRotationEndsFilesAtTheSameRecordsInAReplay writes the same records into two folders, and once more over the
+// files of the first. The schedule and the idle time go by the clock, which the replay over the files does not have.
+func TestEachRotationEndsFilesAtTheSameRecordsInAReplay(t *testing.T) {
+	seconds := []time.Duration{0, 30, 61, 5, 62, 130, 129, 3, 200, 201, 400, 401} // some records are late
+	records := numbered(0, int64(len(seconds)))
+	for i := range records {
+		records[i].at = start.Add(seconds[i] * time.Second)
+	}
+	inferred := slices.Clone(records)
+	for i := range inferred {
+		inferred[i].schema, inferred[i].value = nil, []string{`{"n":1}`, `{"n":"text"}`}[i/4%2]
+	}
+
+	for name, c := range map[string]struct {
+		records  []rec
+		settings []string
+	}{
+		"bytes":       {records, []string{"rotate.bytes", "30"}},
+		"record time": {records, []string{"rotate.interval.ms", "60000", "timestamp.extractor", "Record"}},
+		"schedule":    {records, []string{"rotate.schedule.interval.ms", "60000"}},
+		"idle":        {records, []string{"rotate.idle.ms", "60000"}},
+		"columns":     {inferred, nil},
+	} {
+		write := func(dir string, hasClock bool) map[string]string {
+			h := newHarness(t, append([]string{"location", dir, "rotate.schedule.interval.ms", "-1"}, c.settings...)...)
+			for _, r := range c.records {
+				if hasClock && r.at.After(h.clock) {
+					h.clock = r.at
+				}
+				h.write(r)
+			}
+			h.commit(true)
+			return contentsByName(t, dir)
+		}
+
+		dir := t.TempDir()
+		first, second, replayed := write(dir, true), write(t.TempDir(), true), write(dir, false)
+
+		if len(first) < 3 || !maps.Equal(first, second) || !maps.Equal(first, replayed) {
+			t.Errorf("%s: the runs made %d, %d and %d files, which are too few or differ", name, len(first), len(second), len(replayed))
+		}
+	}
+}
+
+func contentsByName(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	for _, name := range names(t, dir) {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = string(content)
+	}
+	return files
 }

@@ -130,6 +130,52 @@ func TestTypes(t *testing.T) {
 	golden(t, "types_readlake.golden", string(text)+"\n")
 }
 
+// TestLogicalTypesOfMySQLColumns holds case C061 for files, with values of the cases C010 and C015.
+func TestLogicalTypesOfMySQLColumns(t *testing.T) {
+	schema := connectapi.NewStruct("v").
+		Field("d3", debezium(connectapi.TypeInt64, "time.Timestamp").MustBuild()).
+		Field("dt", debezium(connectapi.TypeInt64, "time.MicroTimestamp").MustBuild()).
+		Field("ts", debezium(connectapi.TypeString, "time.ZonedTimestamp").MustBuild()).
+		Field("d", debezium(connectapi.TypeInt32, "time.Date").MustBuild()).
+		Field("a", decimal(6, "18").MustBuild()).
+		Field("wide", decimal(30, "65").MustBuild()).
+		Field("never", connectapi.OptionalStringSchema).
+		MustBuild()
+	const wide, zero = "-12345678901234567890123456789012345.123456789012345678901234567890", "0.000000000000000000000000000000"
+	dir := t.TempDir()
+	h := newHarness(t, "location", dir)
+
+	for i, values := range [][]any{
+		{int64(1709208000005), int64(1709208000000500), "2024-02-29T12:00:00.0005Z", int32(11512), big10("-0.000001"), big10(wide)},
+		{int64(-1), int64(253402300799999999), "1970-01-01T00:00:01Z", int32(2932896), big10("888888888888.777776"), big10(zero)},
+		{int64(-62135596800000), int64(-30610223999999999), "2038-01-19T03:14:07Z", int32(-719162), big10("0.000000"), big10(zero)},
+	} {
+		h.write(rec{topic: "t", offset: int64(i), schema: schema, value: structOf(schema, values...)})
+	}
+	h.commit(true)
+
+	h.wantFailures()
+	read := pyarrow(t, filepath.Join(dir, "t/partition=0/t+0+0000000000.parquet"))
+	for _, want := range []string{
+		"leaf d3 INT64 Timestamp(isAdjustedToUTC=false, timeUnit=microseconds",
+		"leaf dt INT64 Timestamp(isAdjustedToUTC=false, timeUnit=microseconds",
+		"leaf ts INT64 Timestamp(isAdjustedToUTC=true, timeUnit=microseconds",
+		"leaf d INT32 Date",
+		"leaf a INT64 Decimal(precision=18, scale=6)",
+		"leaf wide BYTE_ARRAY String",
+		"leaf never BYTE_ARRAY String",
+	} {
+		if !strings.Contains(read, want) {
+			t.Errorf("pyarrow does not say %q:\n%s", want, read)
+		}
+	}
+	wantRows(t, dir, `SELECT __offset, epoch_ms(d3), epoch_us(dt), epoch_us(ts), d - DATE '1970-01-01', a::VARCHAR, wide, never
+		FROM 'DIR/t/*/*.parquet'`,
+		"0|1709208000005|1709208000000500|1709208000000500|11512|-0.000001|"+wide+"|NULL",
+		"1|-1|253402300799999999|1000000|2932896|888888888888.777776|"+zero+"|NULL",
+		"2|-62135596800000|-30610223999999999|2147483647000000|-719162|0.000000|"+zero+"|NULL")
+}
+
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
@@ -157,7 +203,7 @@ func pyarrow(t *testing.T, file string) string {
 }
 
 // runPython returns what a script prints about a file.
-func runPython(t *testing.T, script, file string) string {
+func runPython(t testing.TB, script, file string) string {
 	t.Helper()
 	cmd := exec.Command(python(t), script, file)
 	var stderr strings.Builder
@@ -170,7 +216,7 @@ func runPython(t *testing.T, script, file string) string {
 }
 
 // python is the interpreter that tools/deps.sh tests installs with pyarrow.
-func python(t *testing.T) string {
+func python(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(testenv.Cache(), "venv/bin/python")
 	if _, err := os.Stat(path); err != nil {
