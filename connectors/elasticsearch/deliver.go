@@ -268,7 +268,6 @@ type itemRetry struct {
 // settle ends the items that need no other attempt, and returns the rest. If an item is sent again, so are all later ones
 // of its document, so that the last record is also applied last (I2).
 func (l *lane) settle(ctx context.Context, c *chunk, pending []int, replies []itemReply) (retry itemRetry, err error) {
-	type document struct{ index, id string }
 	isHeldBack := map[document]bool{}
 
 	for k, i := range pending {
@@ -307,6 +306,7 @@ func (l *lane) settle(ctx context.Context, c *chunk, pending []int, replies []it
 // endIndexed counts items as written. Those of one batch stand side by side, and are counted together.
 func (l *lane) endIndexed(items []item) {
 	l.t.indexCounts.addWritten(items...)
+	l.t.conflicts.noteWritten(items...)
 
 	first := 0
 	for i := range items {
@@ -322,8 +322,12 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 	switch v {
 	case done:
 		l.t.indexCounts.addWritten(*it)
+		l.t.conflicts.noteWritten(*it)
 	case conflict:
 		l.t.noteConflict(it)
+		if it.versioned && l.t.set.versionsByOffset() {
+			l.t.conflicts.noteConflict(it, r)
+		}
 	case refused:
 		l.t.malformed(it, fmt.Errorf("Elasticsearch refuses document %.100q of index %s: %s", it.id, it.index, itemText(r))) //nolint:staticcheck // a name
 	case failRecord:

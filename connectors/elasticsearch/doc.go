@@ -19,6 +19,9 @@
 // replaces a newer one: the conflict counts as success. Offsets begin anew when a topic is created again or restored.
 // Therefore the mapping of an index notes the histories of its topics, and later ones count as newer (history.go).
 //
+// Offsets of different partitions say nothing about each other. If a document gets records from several, the status
+// warns (overtaken.go).
+//
 // UPSERT takes no version, so its order rests on I2 alone. After a timeout, the first request may still be applied after
 // the second.
 //

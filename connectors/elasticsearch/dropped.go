@@ -2,6 +2,7 @@ package elasticsearch
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"time"
@@ -44,6 +45,9 @@ func (t *task) malformed(it *item, err error) {
 func (t *task) logDropped(level slog.Level, key string, origin connectapi.Origin, err error) {
 	t.log.Log(context.Background(), level, "dropped a record ("+key+")",
 		"topic", origin.Topic, "partition", origin.Partition, "offset", origin.Offset, "error", err.Error())
+
+	t.warnings.setQuietly("dropped from "+origin.Topic, fmt.Sprintf("%srecords of topic %s were dropped (%s), so documents are "+
+		"missing or old. To see which: penstock connector logs %s", connectapi.LastingPrefix, origin.Topic, key, t.set.sinkName()))
 }
 
 // workerSkipsFailures reports whether the task goes on after a failed record, which the worker then queues or logs.

@@ -18,6 +18,7 @@ func TestDroppedRecordsAreLoggedWithTheirOrigin(t *testing.T) {
 		contains(t, r.host.text.String(),
 			level+` msg="dropped a record (behavior.on.malformed.documents)" topic=`+ix+" partition=0 offset=0",
 			`WARN msg="dropped a record (drop.invalid.message)" topic=`+ix+" partition=0 offset=1")
+		contains(t, r.host.activity.String(), "lasting: records of topic "+ix+" were dropped")
 		if failed := r.host.failures(); len(failed) > 0 {
 			t.Errorf("%s: failed: %v", mode, failed)
 		}

@@ -53,7 +53,9 @@ type testHost struct {
 
 func (h *testHost) Log() *slog.Logger { return slog.New(slog.NewTextHandler(&h.text, nil)) }
 
-func (h *testHost) ReportActivity(text string) { fmt.Fprintln(&h.activity, text) }
+func (h *testHost) ReportActivity(text string) {
+	fmt.Fprintln(&h.activity, strings.ReplaceAll(text, "\n", "; ")) // as the worker shows it
+}
 
 func (h *testHost) Report(waiting string, values map[string]float64) {
 	h.mu.Lock()
@@ -108,6 +110,7 @@ type run struct {
 	history   string // of the topic
 	offset    int64
 	partition int32
+	millis    int64 // is added to the time of records
 }
 
 // configOf is a configuration as a user's, with defaults.
@@ -160,7 +163,7 @@ func (r *run) records(t testing.TB, recs ...rec) *connectapi.Records {
 		if r.routed != "" {
 			route.Topic, route.ReadFrom = r.routed, r.topic
 		}
-		r.batch.AppendConsumed(route, 1_700_000_000_000, r.offset, x.key.Encoded(), x.value.Encoded(), h)
+		r.batch.AppendConsumed(route, 1_700_000_000_000+r.millis, r.offset, x.key.Encoded(), x.value.Encoded(), h)
 		r.offset++
 	}
 	schemas, routes := r.catalog.Announce()

@@ -32,6 +32,7 @@ type task struct {
 	past      *histories
 	keys      *keyChanges
 	unmatched *unmatchedEntries
+	origins   *originSample
 	assigned  map[connectapi.TopicPartition]bool
 	resumed   map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
 	seed      maphash.Seed                       // for choosing a lane
@@ -47,10 +48,12 @@ type task struct {
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
 	slowAfter  time.Duration // how long a request may take before the status shows it
 	watchPause time.Duration // between two rounds of watchIndices
+	quietTime  time.Duration // see the constant
 
 	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	hurry            atomic.Int32 // while it is above 0, lanes do not linger
 	conflictLoggedAt atomic.Int64 // in Unix nanoseconds
+	conflicts        conflicts
 	counters         counters
 	indexCounts      *indexCounts
 	reportMu         sync.Mutex
@@ -103,6 +106,8 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		stuckAfter:  stuckAfter,
 		slowAfter:   slowAfter,
 		watchPause:  watchPause,
+		quietTime:   quietTime,
+		origins:     new(originSample),
 		failed:      make(chan struct{}),
 		waitOf:      map[int]string{},
 	}
@@ -237,6 +242,9 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		return err
 	}
 	a.setHistory(history)
+	if err := t.checkOrigin(r, &a); err != nil {
+		return err
+	}
 
 	if err := t.keys.check(ctx, indexTopic{a.index, r.Original.Topic}, t.trans.idFields); err != nil {
 		return err

@@ -25,20 +25,27 @@ type warnings struct {
 
 // set shows a warning in the place of the last one about the subject. It logs the warning if it is new.
 func (w *warnings) set(subject, text string, logArgs ...any) {
+	if w.setQuietly(subject, text) {
+		w.host.Log().Warn(strings.TrimPrefix(text, connectapi.LastingPrefix), logArgs...)
+	}
+}
+
+// setQuietly is set without the log. It reports whether the warning is new.
+func (w *warnings) setQuietly(subject, text string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	before, exists := w.bySubject[subject]
 	if before == text {
-		return
+		return false
 	}
 	if !exists {
 		makeRoom(w.bySubject, maxWarnings)
 	}
 
 	w.bySubject[subject] = text
-	w.host.Log().Warn(text, logArgs...)
 	w.report()
+	return true
 }
 
 // remove takes back the warning about a subject, if there is one.
@@ -57,7 +64,7 @@ func (w *warnings) report() {
 		w.host.ReportActivity("")
 		return
 	}
-	w.host.ReportActivity(connectapi.WarningPrefix + strings.Join(slices.Sorted(maps.Values(w.bySubject)), "; "))
+	w.host.ReportActivity(connectapi.WarningPrefix + strings.Join(slices.Sorted(maps.Values(w.bySubject)), "\n"))
 }
 
 // recallWarnings warns of the losses and changes of keys that earlier tasks have noted, since no record may come for a

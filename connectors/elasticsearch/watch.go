@@ -42,6 +42,7 @@ func (t *task) watchIndices() {
 			}
 		}
 
+		t.checkConflicts()
 		if sleep(t.ctx, t.watchPause) != nil {
 			return
 		}

@@ -1,0 +1,61 @@
+package elasticsearch
+
+import (
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// delivery is a record of the document k. With isNewTask, another task gets it than the record before.
+type delivery struct {
+	partition      int32
+	offset, millis int64
+	isNewTask      bool
+}
+
+func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
+	es := testenv.SharedElasticsearch(t)
+	for name, c := range map[string]struct {
+		method  string
+		changes []delivery
+		warns   bool
+	}{
+		"newer record has a lower offset":  {"INSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, false}}, true},
+		"the same after a restart":         {"INSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, true}}, true},
+		"older record is read last":        {"INSERT", []delivery{{1, 0, 2, false}, {0, 9, 1, false}}, true},
+		"the same without versions":        {"UPSERT", []delivery{{1, 0, 2, false}, {0, 9, 1, false}}, true},
+		"newer record has a higher offset": {"INSERT", []delivery{{0, 3, 1, false}, {1, 9, 2, false}}, false},
+		"newer record is written last":     {"UPSERT", []delivery{{0, 9, 1, false}, {1, 0, 2, false}}, false},
+		"records are sent again": {
+			"INSERT", []delivery{{0, 1, 1, false}, {0, 2, 2, false}, {0, 1, 1, true}, {0, 2, 2, false}}, false,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			topic := index(t)
+			var r *run
+			for _, change := range c.changes {
+				if r == nil || change.isNewTask {
+					r = newRun(t, topic, es.URL, map[string]string{"write.method": c.method})
+					r.quietTime = 0
+				}
+				r.partition, r.offset, r.millis = change.partition, change.offset, change.millis
+				r.assigned[r.tp()] = true
+				r.write(t, rec{key: text("k"), value: jsonValue(`{"at":%d}`, change.millis)})
+				r.flush(t)
+			}
+
+			testenv.Eventually(t, quietTime, "the task holds nothing", func() bool {
+				held, _ := r.budget.held()
+				return held == 0
+			})
+			r.checkConflicts()
+
+			activity := r.host.activity.String()
+			if warns := strings.Contains(activity, connectapi.LastingPrefix+"index "+topic+" keeps old"); warns != c.warns {
+				t.Errorf("the task reports %q", activity)
+			}
+		})
+	}
+}
