@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -30,26 +31,32 @@ type buffer struct {
 	keyOfTopic     map[string]string // see describeKey; a topic whose records have no key is missing
 	lastShape      *shape            // of the last record
 
+	doubt string // why the order of some changes is not known; see overtaking.go
 	size  int64
 	since time.Time
 }
 
 // entry is a row that is added, or the last change to a key.
 type entry struct {
-	key       string   // empty if the row is appended
-	row       rows.Row // nil: the key is deleted
-	span      *span
-	offset    int64
-	isPartial bool // the row has placeholders for values of the table's row
+	key    string   // empty if the row is appended
+	row    rows.Row // nil: the key is deleted
+	span   *span
+	offset int64
+	time   int64 // of the record, in milliseconds
+
+	isPartial  bool // the row has placeholders for values of the table's row
+	wasPartial bool // the record had placeholders
 }
 
 // span is the offsets of a topic partition that a buffer has.
 type span struct {
-	first int64
+	partition connectapi.TopicPartition
+	first     int64
 	position
 
-	firstTime int64 // of the first record, in milliseconds
-	isRouted  bool  // a transform has given the records another topic
+	firstTime        int64 // of the first record, in milliseconds
+	earliest, latest int64 // of the records that have a time; 0: none has
+	isRouted         bool  // a transform has given the records another topic
 }
 
 func newBuffer(s *shape) *buffer {
@@ -88,12 +95,22 @@ func (b *buffer) noteKey(s *shape, e *event) {
 func (b *buffer) newEntry(e *event) entry {
 	s := b.spans[e.partition()]
 	if s == nil {
-		s = &span{first: e.origin.Offset, position: position{History: e.origin.History}, firstTime: e.time, isRouted: e.isRouted}
+		s = &span{
+			partition: e.partition(),
+			first:     e.origin.Offset,
+			position:  position{History: e.origin.History},
+			firstTime: e.time,
+			isRouted:  e.isRouted,
+		}
 		b.spans[e.partition()] = s
 	}
 
 	s.Next = e.origin.Offset + 1
-	return entry{span: s, offset: e.origin.Offset}
+	added := entry{span: s, offset: e.origin.Offset, time: e.time}
+	if added.hasTime() {
+		s.earliest, s.latest = min(cmp.Or(s.earliest, e.time), e.time), max(s.latest, e.time)
+	}
+	return added
 }
 
 // append adds a copy of a row that has no key.
@@ -104,10 +121,11 @@ func (b *buffer) append(e *event, row rows.Row) {
 	b.size += int64(len(row) + entryOverhead)
 }
 
-// put makes a copy of a row the last change to its key. A nil row deletes the key.
+// put makes a copy of a row the last change to its key, unless the buffer has a newer one. A nil row deletes the key.
 func (b *buffer) put(e *event, key, row rows.Row, placeholder []byte) {
 	changed := b.newEntry(e)
 	changed.row, changed.isPartial = bytes.Clone(row), hasPlaceholder(row, placeholder)
+	changed.wasPartial = changed.isPartial
 
 	i, isThere := b.byKey[string(key)]
 	if !isThere {
@@ -119,6 +137,10 @@ func (b *buffer) put(e *event, key, row rows.Row, placeholder []byte) {
 	}
 
 	earlier := &b.entries[i]
+	if b.isOvertaken(&changed, earlier.change()) {
+		return
+	}
+
 	if changed.isPartial && earlier.row != nil {
 		changed.row = fillIn(changed.row, earlier.row, placeholder)
 		changed.isPartial = hasPlaceholder(changed.row, placeholder)
@@ -148,17 +170,22 @@ func (b *buffer) dropBelow(tp connectapi.TopicPartition, offset int64) bool {
 		b.truncation = nil
 	}
 
+	b.indexKeys()
+
+	if s.first = offset; s.first >= s.Next {
+		delete(b.spans, tp)
+	}
+	return true
+}
+
+// indexKeys fills byKey again after entries were dropped.
+func (b *buffer) indexKeys() {
 	clear(b.byKey)
 	for i, e := range b.entries {
 		if e.key != "" {
 			b.byKey[e.key] = i
 		}
 	}
-
-	if s.first = offset; s.first >= s.Next {
-		delete(b.spans, tp)
-	}
-	return true
 }
 
 // hasPlaceholder reports whether a column of a row stands for a value that the source has left out.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/penstockio/penstock/connectors/iceberg/internal/journal"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -47,6 +48,8 @@ type commit struct {
 	tx   *tables.Transaction
 	next *progress // of the table after the last attempt
 
+	compared journal.Link // the head of the journal with which an earlier attempt has compared the buffer
+
 	// files have the rows of the buffer. They serve all attempts, unless the buffer loses entries.
 	files       []iceberg.DataFile
 	fileEntries int
@@ -60,6 +63,10 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 
 	next, err := c.nextProgress(t)
 	if err != nil {
+		return nil, err
+	}
+
+	if err := c.dropOvertaken(t, next.Journal); err != nil {
 		return nil, err
 	}
 
@@ -77,6 +84,9 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 	}
 	change.Added = append(change.Added, c.files...)
 
+	if next.Journal, err = c.writeJournal(t, next.Journal); err != nil {
+		return nil, err
+	}
 	next.Snapshot, c.next = change.SnapshotID, next
 	change.Properties = map[string]string{propertyName("offsets", c.task.settings.connector, t.Branch): next.encode()}
 	return change, nil

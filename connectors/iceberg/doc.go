@@ -21,6 +21,7 @@
 //	rows      rows in memory, their types, and Parquet
 //	tables    catalogs, files and snapshots
 //	keyindex  where the row with a key is
+//	journal   which keys the last commits have changed, and when
 //	upkeep    compaction, expiry of snapshots, and orphans
 //
 // # Invariants
@@ -32,4 +33,5 @@
 //	    database's log (order.go).
 //	I5. Buffers take at most iceberg.buffer.bytes, and one batch more.
 //	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
+//	I7. Of two changes to a key in different partitions of a topic, the one with the later time counts (overtaking.go).
 package iceberg

@@ -174,6 +174,12 @@ func isPresentStruct(v connectapi.Value) bool {
 	return !v.IsNull() && v.Schema().Type() == connectapi.TypeStruct
 }
 
+// canCreateTable reports whether an event says which columns its table needs.
+func (e *event) canCreateTable() bool {
+	isWholeDelete := e.operation == deleteRow && e.isWholeSchema && !e.row.IsNull()
+	return e.operation == upsertRow || e.operation == appendRow || isWholeDelete
+}
+
 func (e *event) partition() connectapi.TopicPartition {
 	return connectapi.TopicPartition{Topic: e.origin.Topic, Partition: e.origin.Partition}
 }

@@ -145,6 +145,7 @@ func TestPropertiesKeepTheirFormat(t *testing.T) {
 		lines = append(lines, name+"="+table.Properties()[name]+"\n")
 	}
 	got := regexp.MustCompile(`("snapshot"|"position"):\d+`).ReplaceAllString(strings.Join(lines, ""), `$1:1`)
+	got = regexp.MustCompile(`"[^"]*/metadata/penstock-[^"]*\.journal"`).ReplaceAllString(got, `"TABLE/metadata/penstock-ID.journal"`)
 	golden.Compare(t, "properties.txt", []byte(got))
 	if name := "penstock.offsets.lake"; table.Head().Summary.Properties[name] != table.Properties()[name] {
 		t.Fatal("the summary of the snapshot lacks the offsets")

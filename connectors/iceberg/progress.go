@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/journal"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
@@ -39,6 +40,8 @@ type progress struct {
 	// These are by topic:
 	Keys        map[string]turningPoint `json:"keys,omitempty"`
 	Truncations map[string]turningPoint `json:"truncations,omitempty"`
+
+	Journal journal.Link `json:"journal,omitzero"`
 }
 
 const progressVersion = 1
@@ -124,9 +127,10 @@ func readProgress(t *tables.Table, s *settings) (*progress, error) {
 }
 
 func rollbackError(table string, lost *progress) error {
+	offsets, _ := json.Marshal(lost.Topics) // can't fail for this type
 	return configError("iceberg.tables.on-rollback", "table %s was rolled back or restored, and has lost the records up to %s. "+
 		"To go on, set iceberg.tables.on-rollback=continue. To get the lost records back, first stop the connector and "+
-		"reset its offsets; records that the table still has are left out", table, lost.encode())
+		"reset its offsets; records that the table still has are left out", table, offsets)
 }
 
 func parseProgress(t *tables.Table, name, text string) (*progress, error) {

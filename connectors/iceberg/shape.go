@@ -98,7 +98,7 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case w.has(e), t == nil && e.operation != upsertRow && e.operation != appendRow:
+		case w.has(e), t == nil && !e.canCreateTable():
 			return &shape{isIgnored: true}, nil
 		case t == nil:
 			if err := w.create(ctx, e); err != nil {
@@ -163,12 +163,17 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	return s, nil
 }
 
+// isPlainTombstone reports whether a record is a tombstone of which neither its key nor the configuration says that it deletes a row.
+func (w *writer) isPlainTombstone(e *event) bool {
+	hasKeyOfDebezium := e.key.Schema() != nil && strings.HasSuffix(e.key.Schema().Name(), ".Key")
+	return e.row.IsNull() && w.task.settings.Mode == autoMode && !hasKeyOfDebezium
+}
+
 // shapeOfDelete returns the shape of a tombstone, or of a delete that says nothing of the source's columns.
 func (w *writer) shapeOfDelete(t *tables.Table, e *event) (_ *shape, err error) {
-	isTombstone, isAuto := e.row.IsNull(), w.task.settings.Mode == autoMode
+	isTombstone := e.row.IsNull()
 	followsEnvelope := isTombstone && w.source.Topic != "" // the event before it has deleted the row, if the topic still has that
-	hasKeyOfDebezium := e.key.Schema() != nil && strings.HasSuffix(e.key.Schema().Name(), ".Key")
-	if isTombstone && isAuto && !followsEnvelope && !hasKeyOfDebezium && w.lastKeyOf(e.origin.Topic) == "" {
+	if !followsEnvelope && w.isPlainTombstone(e) && w.lastKeyOf(e.origin.Topic) == "" {
 		return &shape{isIgnored: true}, nil
 	}
 

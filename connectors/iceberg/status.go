@@ -182,4 +182,7 @@ func (s *status) committed(w *writer, c *commit) {
 		s.warn("table %s has the value %s in rows for which it had no earlier value to keep. Have the source load the table again",
 			w.name, s.task.placeholder)
 	}
+	if w.buffer.doubt != "" {
+		s.warn("table %s may have old values or deleted rows: %s. To be sure of its rows: %s", w.name, w.buffer.doubt, startAgain)
+	}
 }

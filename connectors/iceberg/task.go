@@ -60,6 +60,7 @@ type task struct {
 	partitions    map[connectapi.TopicPartition]*partition
 	writers       map[string]*writer
 	bufferedBytes int64
+	earlyDeletes  int                                      // the number in all writers
 	contents      *simplelru.LRU[string, *tables.Contents] // by the name of the table
 	indexes       *keyindex.Store                          // nil until it is needed
 	timer         *time.Timer                              // asks for a commit when the oldest buffer is due
@@ -226,15 +227,19 @@ func (t *task) relieveMemory(ctx context.Context) error {
 // Commit commits the buffers that are due, or all, and returns what is durable (I1).
 func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error) {
 	due := time.Now().Add(-t.settings.CommitInterval)
+	isDue := func(since time.Time) bool { return all || !since.After(due) }
+
 	for name, w := range t.writers {
-		if w.buffer != nil && (all || !w.buffer.since.After(due)) {
-			if err := w.commit(ctx); err != nil {
-				t.status.report()
-				return nil, classify(err)
-			}
+		err := w.settleEarlyDeletes(ctx, isDue)
+		if err == nil && w.buffer != nil && isDue(w.buffer.since) {
+			err = w.commit(ctx)
+		}
+		if err != nil {
+			t.status.report()
+			return nil, classify(err)
 		}
 
-		if w.buffer == nil && time.Since(w.lastUse) > maxIdleTime {
+		if w.buffer == nil && len(w.earlyDeletes) == 0 && time.Since(w.lastUse) > maxIdleTime {
 			t.status.retire(w)
 			delete(t.writers, name)
 		}
@@ -256,6 +261,11 @@ func (t *task) durableOffsets() connectapi.Offsets {
 	for _, w := range t.waiting() {
 		for tp, span := range w.buffer.spans {
 			offsets[tp] = min(offsets[tp], span.first)
+		}
+	}
+	for _, w := range t.writers {
+		for _, d := range w.earlyDeletes {
+			offsets[d.partition()] = min(offsets[d.partition()], d.origin.Offset)
 		}
 	}
 	return offsets
@@ -294,6 +304,9 @@ func (t *task) Revoked(_ context.Context, partitions []connectapi.TopicPartition
 
 func (t *task) forget(tp connectapi.TopicPartition) {
 	delete(t.partitions, tp)
+	for _, w := range t.writers {
+		w.forgetEarlyDeletes(tp)
+	}
 	for _, w := range t.waiting() {
 		if w.buffer.dropBelow(tp, math.MaxInt64); len(w.buffer.spans) == 0 {
 			w.dropBuffer()

@@ -30,6 +30,8 @@ type writer struct {
 	shapes map[shapeID]*shape
 	buffer *buffer // nil: nothing waits
 
+	earlyDeletes []earlyDelete
+
 	lastUse    time.Time
 	statistics statistics
 }
@@ -46,10 +48,20 @@ func (w *writer) write(ctx context.Context, e *event) error {
 	}
 
 	s, err := w.shapeOf(ctx, e)
-	if err != nil || s.isIgnored {
+	switch {
+	case err != nil:
 		return err
-	}
-	if s.err != nil {
+	case w.uuid != uuid.Nil && len(w.earlyDeletes) > 0:
+		if err := w.writeEarlyDeletes(ctx); err != nil {
+			return err
+		}
+		return w.write(ctx, e)
+	case s.isIgnored && w.uuid == uuid.Nil && e.operation == deleteRow && !w.isPlainTombstone(e):
+		w.keepEarlyDelete(e)
+		return nil
+	case s.isIgnored:
+		return nil
+	case s.err != nil:
 		return blame(s.err)
 	}
 

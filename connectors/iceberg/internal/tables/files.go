@@ -78,6 +78,19 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 	return table.DataFileFromMetadata(args)
 }
 
+// WriteOwnFile writes a file beside the table's metadata that no snapshot will have, and returns its path. It is removed
+// as an orphan when it is old.
+func (t *Table) WriteOwnFile(extension string, write func(io.Writer) error) (path string, err error) {
+	path = t.locations.NewMetadataLocation(t.newFileName(extension))
+	_, err = t.create(path, write)
+	return path, err
+}
+
+// OpenOwnFile opens a file of [Table.WriteOwnFile].
+func (t *Table) OpenOwnFile(path string) (io.ReadCloser, error) {
+	return t.fs.Open(path)
+}
+
 // create writes a new file, and returns its size.
 func (t *Table) create(path string, write func(io.Writer) error) (size int64, err error) {
 	file, err := t.fs.Create(path)

@@ -1,0 +1,84 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// A tombstone does not say which columns a table has, so it can't create one. But it can't be left out either: the row that
+// it deletes may still come from another partition (I7). So it waits for its table, for one commit interval at most.
+
+// maxEarlyDeletes is how many deletes of a task may wait for their tables.
+const maxEarlyDeletes = 100_000
+
+// earlyDelete is a delete whose table did not exist when it came.
+type earlyDelete struct {
+	event
+	since time.Time
+}
+
+// keepEarlyDelete lets a delete wait for its table.
+func (w *writer) keepEarlyDelete(e *event) {
+	if w.task.earlyDeletes >= maxEarlyDeletes {
+		w.giveUpEarlyDeletes()
+	}
+
+	kept := earlyDelete{*e, time.Now()}
+	kept.key, kept.row, kept.envelope = e.key.Clone(), e.row.Clone(), e.envelope.Clone()
+	w.setEarlyDeletes(append(w.earlyDeletes, kept))
+}
+
+func (w *writer) setEarlyDeletes(deletes []earlyDelete) {
+	w.task.earlyDeletes += len(deletes) - len(w.earlyDeletes)
+	w.earlyDeletes = deletes
+}
+
+// writeEarlyDeletes puts the deletes into the buffer, now that the table exists.
+func (w *writer) writeEarlyDeletes(ctx context.Context) error {
+	deletes := w.earlyDeletes
+	w.setEarlyDeletes(nil)
+
+	for i := range deletes {
+		// A key that does not fit the table deletes none of its rows.
+		if err := w.write(ctx, &deletes[i].event); err != nil && !errors.As(err, new(recordError)) {
+			w.setEarlyDeletes(deletes[i:])
+			return err
+		}
+	}
+	return nil
+}
+
+// settleEarlyDeletes writes the deletes if another task has created the table. Otherwise it gives them up when they are due.
+func (w *writer) settleEarlyDeletes(ctx context.Context, isDue func(since time.Time) bool) error {
+	if len(w.earlyDeletes) == 0 {
+		return nil
+	}
+	if _, err := w.load(ctx); err != nil {
+		return err
+	}
+
+	if w.uuid != uuid.Nil {
+		return w.writeEarlyDeletes(ctx)
+	}
+	if isDue(w.earlyDeletes[0].since) {
+		w.giveUpEarlyDeletes()
+	}
+	return nil
+}
+
+func (w *writer) giveUpEarlyDeletes() {
+	w.task.status.warn("deletes for table %s were left out, since it does not exist yet. That matters only if partitions "+
+		"were added to the topic, and the deleted rows still come from another one. In that case: %s", w.name, startAgain)
+	w.setEarlyDeletes(nil)
+}
+
+// forgetEarlyDeletes drops the deletes of a partition that the task has lost.
+func (w *writer) forgetEarlyDeletes(tp connectapi.TopicPartition) {
+	w.setEarlyDeletes(slices.DeleteFunc(w.earlyDeletes, func(d earlyDelete) bool { return d.partition() == tp }))
+}
