@@ -25,11 +25,11 @@ type TableInfo struct {
 	Upkeep      string `json:"upkeep,omitempty"` // what was done
 }
 
-// RunCommand does the work of penstock lake. args are "tables" or "upkeep", and perhaps the names of tables. It reads a
-// connector's configuration as JSON, and writes a list of [TableInfo].
+// RunCommand does the work of penstock lake. args are "tables", "upkeep" or "drop", and perhaps the names of tables. It reads a
+// connector's configuration as JSON, and writes a list of [TableInfo], which is empty for "drop".
 func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
 	command, names := args[0], args[1:]
-	if command != "tables" && command != "upkeep" {
+	if command != "tables" && command != "upkeep" && command != "drop" {
 		return fmt.Errorf("%q is not a command. This program is a plugin, and is started by a worker or by penstock lake", command)
 	}
 
@@ -42,6 +42,15 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 		return err
 	}
 	defer func() { _ = catalog.Close() }()
+
+	if command == "drop" {
+		for _, name := range names {
+			if err := dropTable(ctx, catalog, s, name); err != nil {
+				return err
+			}
+		}
+		return json.NewEncoder(out).Encode([]TableInfo{})
+	}
 
 	if len(names) == 0 {
 		if names, err = writtenTables(ctx, catalog, s); err != nil {
@@ -67,6 +76,26 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 		}
 	}
 	return json.NewEncoder(out).Encode(infos)
+}
+
+// dropTable drops a table that the connector has written, or that is still empty.
+func dropTable(ctx context.Context, catalog *tables.Catalog, s *settings, name string) error {
+	if err := tables.CheckName(name); err != nil {
+		return err
+	}
+	t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case t.Branch != "main":
+		return fmt.Errorf("connector %s writes only the branch %s of table %s. Drop the branch or the table with a query engine",
+			s.connector, t.Branch, name)
+	case len(t.Metadata().Snapshots()) > 0 && t.Properties()[propertyName("offsets", s.connector, t.Branch)] == "":
+		return fmt.Errorf("connector %s has not written table %s. penstock lake tables %[1]s lists its tables", s.connector, name)
+	}
+	return catalog.Drop(ctx, name)
 }
 
 func readSettings(in io.Reader) (*settings, error) {

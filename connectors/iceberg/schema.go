@@ -200,7 +200,7 @@ func (w *writer) evolvedSchema(
 	if i := slices.IndexFunc(key, func(id int) bool { return id > t.Metadata().LastColumnID() }); i >= 0 && hasRows {
 		name, _ := schema.FindColumnName(key[i])
 		return nil, fmt.Errorf("the key has the new column %s, by which the rows in the table can't be found. "+
-			"Drop the table, and load it again", name)
+			"Drop the table (penstock lake drop), and load it again", name)
 	}
 
 	isSameKey := slices.Equal(key, slices.Sorted(slices.Values(identifiers)))
@@ -249,7 +249,7 @@ func withRemedy(err error, e *event) error {
 		return err
 	case e.isWholeSchema && !e.envelope.IsNull():
 		return fmt.Errorf("%w. Set iceberg.tables.on-type-change=replace; for a column of the key or of the partitions, "+
-			"drop the table. Then have the source load the table again", err)
+			"drop the table (penstock lake drop). Then have the source load the table again", err)
 	case e.isWholeSchema:
 		return fmt.Errorf("%w. After ExtractNewRecordState, iceberg.tables.on-type-change can't replace a column. %s", err, startAgain)
 	}

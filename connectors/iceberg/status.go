@@ -130,7 +130,7 @@ func (s *status) retire(w *writer) {
 // skip counts a record that a table has already. That is usual after a crash, but not what a reset of offsets is meant for.
 func (s *status) skip(w *writer, e *event) {
 	if s.skipped++; s.skipped == 1 {
-		s.task.host.Log().Info("records that a table has already are left out; to write them again, drop the table",
+		s.task.host.Log().Info("records that a table has already are left out; to write them again, drop the table (penstock lake drop)",
 			"table", w.name, "topic", e.origin.Topic, "partition", e.origin.Partition,
 			"from", e.origin.Offset, "until", w.progress.of(e.partition()).Next)
 	}
@@ -143,7 +143,8 @@ func (s *status) created(table string, e *event, start int64) {
 	hasOwnTopic := s.task.settings.RouteField == ""
 	if start > 0 && hasOwnTopic {
 		s.warn("table %s was created at offset %d of topic %s, and lacks what came before. To get it, drop the table "+
-			"and reset the offsets of the connector, or have the source load the table again", table, e.origin.Offset, e.origin.Topic)
+			"(penstock lake drop) and reset the offsets of the connector, or have the source load the table again",
+			table, e.origin.Offset, e.origin.Topic)
 	}
 }
 
@@ -155,7 +156,7 @@ func (s *status) resumed(table string, tp connectapi.TopicPartition, stored posi
 	// A single offset may be a tombstone, or the end of a transaction.
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History && !mayLeaveOut {
 		s.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. That is right if they were skipped on "+
-			"purpose. If the table was restored from a backup, drop it and reset the offsets of the connector; "+
+			"purpose. If the table was restored from a backup, drop it (penstock lake drop) and reset the offsets of the connector; "+
 			"a reset alone does not bring them back", table, stored.Next, p.start-1, tp.Topic, tp.Partition)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -174,4 +176,27 @@ func TestRollbackIsNoticedAfterTheLostSnapshotsHaveExpired(t *testing.T) {
 	})
 
 	l.start().failCommit("was rolled back", numbers(3, 4)...)
+}
+
+// drop does the work of penstock lake drop.
+func (l *lake) drop(name string, more config) error {
+	values := maps.Clone(l.config)
+	maps.Copy(values, more)
+	return RunCommand(l.Context(), []string{"drop", name}, bytes.NewReader(must1(json.Marshal(values))), io.Discard)
+}
+
+func TestCommandDropsOnlyTablesOfItsConnector(t *testing.T) {
+	l := newLake(t, config{"iceberg.catalog.type": "sql"})
+	l.start().commit(fruit.insert(1, "kiwi"))
+	file := l.dataFiles()[0]
+
+	wantError(t, l.drop(tableName, config{"name": "other"}), "connector other has not written table shop.fruit")
+	wantError(t, l.drop(tableName, config{"iceberg.tables.default-commit-branch": "staging"}), "only the branch staging")
+	wantError(t, l.drop("shop.nuts", nil), "shop.nuts")
+	l.wantRows("1|kiwi")
+
+	must(t, l.drop(tableName, nil))
+	if _, err := os.Stat(file); err == nil {
+		t.Fatalf("the file %s is still there", file)
+	}
 }

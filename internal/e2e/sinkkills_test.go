@@ -45,6 +45,27 @@ func lakeTable(sh shell, command, connector string) icebergTable {
 	return append(tables, icebergTable{})[0]
 }
 
+// icebergSnapshot is a snapshot in the metadata of a table.
+type icebergSnapshot struct {
+	Millis  int64 `json:"timestamp-ms"`
+	Summary map[string]string
+}
+
+// snapshotsOf returns the snapshots of a table, the oldest first.
+func snapshotsOf(t *testing.T, table icebergTable) []icebergSnapshot {
+	t.Helper()
+	var metadata struct{ Snapshots []icebergSnapshot }
+	text, err := os.ReadFile(strings.TrimPrefix(table.Metadata, "file://"))
+	if err == nil {
+		err = json.Unmarshal(text, &metadata)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return metadata.Snapshots
+}
+
+// It holds case C063. Then the table is dropped and filled again, as the remedies of the sink say.
 func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	t.Parallel()
 	s := server(t, "iceberg")
@@ -57,6 +78,8 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 
 	sink := icebergSink(s, "clicks")
 	sink["value.converter"], sink["value.converter.schemas.enable"] = jsonConverter, "false"
+	sink["iceberg.control.commit.interval-ms"] = "2000"
+	created := time.Now()
 	s.Create(t, "clicks", sink)
 	produce()
 
@@ -65,10 +88,28 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 		return regexp.MustCompile(`metric="rows".*target="default.clicks".* 200\n`).MatchString(call(t, s, "GET", "/metrics", "").body)
 	})
 	before := lakeTable(sh, "tables", "clicks")
+	snapshots := snapshotsOf(t, before)
+	if took := time.UnixMilli(snapshots[0].Millis).Sub(created); took > 10*time.Second {
+		t.Errorf("the first snapshot has taken %s, want 10 seconds at most", took)
+	}
+	if offsets := snapshots[len(snapshots)-1].Summary["penstock.offsets.clicks"]; !strings.Contains(offsets, `"next":200`) {
+		t.Errorf("the last snapshot has the offsets %q, want 200", offsets)
+	}
+
+	sh.expect(4, "lake drop clicks default.clicks --yes", "RUNNING", "penstock connector stop clicks")
 	sh.expect(0, "connector stop clicks --wait 1m")
+	sh.expect(2, "lake drop clicks default.clicks", "--yes")
 	if after := lakeTable(sh, "tables", "clicks"); before.Rows != 200 || after != before {
 		t.Fatalf("the table is %+v, and after a stop %+v; want 200 rows and no further snapshot", before, after)
 	}
+
+	sh.expect(0, "lake drop clicks default.clicks --yes", "was dropped")
+	if left := lakeTable(sh, "tables", "clicks"); left.Metadata != "" {
+		t.Fatalf("the table is still there: %+v", left)
+	}
+	sh.expect(0, "connector offsets reset clicks --yes")
+	sh.expect(0, "connector resume clicks")
+	testenv.Eventually(t, time.Minute, "the table is filled again", func() bool { return lakeTable(sh, "tables", "clicks").Rows == 200 })
 }
 
 // TestSinksEqualTheSourceAfterKills changes the rows and the columns of a table at random, while plugins, the server and the

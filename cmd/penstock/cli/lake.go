@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // lakeTable is what the Iceberg plugin prints of a table.
@@ -29,37 +31,58 @@ type lakeTable struct {
 }
 
 func (s *session) lakeCommand() *cobra.Command {
-	return parentCommand("lake", "Show and tidy up the tables of an Iceberg connector",
+	return parentCommand("lake", "Show, tidy up and drop the tables of an Iceberg connector",
 		s.onLake("tables", "List the tables that a connector has written, with their files"),
 		s.onLake("upkeep", "Compact tables, expire their snapshots and remove their orphans now"),
+		s.dropLakeTableCommand(),
 	)
 }
 
-// onLake returns a command whose work is done by the Iceberg plugin, since only that has Iceberg's libraries.
+// lakeNeeds is part of the help of all lake commands.
+const lakeNeeds = "It runs on this machine with the connector's configuration, so it needs the plugin, " +
+	"and must reach the catalog and the storage."
+
+// lakeFlags say how the Iceberg plugin is run. It does the work of these commands, since only it has Iceberg's libraries.
+type lakeFlags struct {
+	plugin    string
+	overrides map[string]string
+}
+
+func addLakeFlags(command *cobra.Command) *lakeFlags {
+	f := &lakeFlags{}
+	command.Flags().StringVar(&f.plugin, "plugin", "", "the Iceberg plugin (default: the one in the folder plugins beside this program)")
+	command.Flags().StringToStringVar(&f.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a referenced secret")
+	return f
+}
+
+// lakeConfig returns the configuration with which the plugin is run for a connector.
+func (s *session) lakeConfig(ctx context.Context, name string, flags *lakeFlags) (map[string]string, error) {
+	connector, err := s.worker.Connector(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	maps.Copy(connector.Config, flags.overrides)
+	return connector.Config, checkLakeConfig(name, connector.Config)
+}
+
+// onLake returns a command that prints tables.
 func (s *session) onLake(name, short string) *cobra.Command {
 	command := &cobra.Command{
 		Use:   name + " CONNECTOR [TABLE...]",
 		Short: short,
-		Long: short + ".\n\nIt runs on this machine with the connector's configuration, so it needs the plugin, " +
-			"and must reach the catalog and the storage. The connector can go on meanwhile.",
+		Long: short + ".\n\n" + lakeNeeds + " The connector can go on meanwhile.",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: s.completeConnectors(),
 	}
-	plugin := command.Flags().String("plugin", "", "the Iceberg plugin (default: the one in the folder plugins beside this program)")
-	overrides := command.Flags().StringToString("set", nil, "KEY=VALUE in place of the connector's, such as a referenced secret")
+	flags := addLakeFlags(command)
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
-		connector, err := s.worker.Connector(ctx, args[0])
+		config, err := s.lakeConfig(ctx, args[0], flags)
 		if err != nil {
 			return err
 		}
-		config := connector.Config
-		maps.Copy(config, *overrides)
-		if err := checkLakeConfig(args[0], config); err != nil {
-			return err
-		}
-
-		tables, err := runLakePlugin(ctx, *plugin, config, append([]string{name}, args[1:]...))
+		tables, err := runLakePlugin(ctx, flags.plugin, config, append([]string{name}, args[1:]...))
 		if err != nil {
 			return err
 		}
@@ -73,6 +96,64 @@ func (s *session) onLake(name, short string) *cobra.Command {
 		}
 		return s.print(tables, t)
 	})
+}
+
+func (s *session) dropLakeTableCommand() *cobra.Command {
+	const short = "Drop a table of a stopped connector, with all its files"
+	command := &cobra.Command{
+		Use:   "drop CONNECTOR TABLE",
+		Short: short,
+		Long:  short + ".\n\n" + lakeNeeds + " The offsets of the connector stay as they are.",
+		Example: "  penstock connector stop lake --wait 1m\n" +
+			"  penstock lake drop lake shop_inventory.customers\n" +
+			"  penstock connector offsets reset lake\n" +
+			"  penstock connector resume lake",
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: s.completeConnectors(),
+	}
+	flags := addLakeFlags(command)
+	s.addYesFlag(command)
+
+	return s.remote(command, func(ctx context.Context, args []string) error {
+		return s.dropLakeTable(ctx, args[0], args[1], flags)
+	})
+}
+
+func (s *session) dropLakeTable(ctx context.Context, connector, table string, flags *lakeFlags) error {
+	config, err := s.lakeConfig(ctx, connector, flags)
+	if err != nil {
+		return err
+	}
+
+	if err := s.checkIsStopped(ctx, connector); err != nil {
+		return err
+	}
+	if err := s.confirm(ctx, "drop table "+table+" of connector "+connector+" with all its rows and files"); err != nil {
+		return err
+	}
+	if err := s.checkIsStopped(ctx, connector); err != nil { // the answer may have taken long
+		return err
+	}
+
+	if _, err := runLakePlugin(ctx, flags.plugin, config, []string{"drop", table}); err != nil {
+		return err
+	}
+	s.notef("Table %s was dropped. To fill it again, reset the offsets of the connector, or have the source load the table again.\n", table)
+	return nil
+}
+
+// checkIsStopped returns an error unless a connector is stopped and its tasks have ended. Paused tasks may still commit.
+func (s *session) checkIsStopped(ctx context.Context, connector string) error {
+	status, err := s.worker.Status(ctx, connector)
+	if err != nil {
+		return err
+	}
+
+	if status.Connector.State != api.Stopped || len(status.Tasks) > 0 {
+		return exitErrorf(exitRefused, "nothing was changed: connector %s is %s and has %d tasks. "+
+			"Stop it first: penstock connector stop %[1]s --wait 1m", connector, status.Connector.State, len(status.Tasks))
+	}
+	return nil
 }
 
 func checkLakeConfig(connector string, config map[string]string) error {

@@ -67,7 +67,7 @@ func planTime(column iceberg.Type, logical logicalType) convertFunc {
 		n *= logical.factor
 		if column == types.Time && (n < 0 || n >= microsPerDay) {
 			return nil, fmt.Errorf("%s is not a time of day, which is all that Iceberg's time holds. "+
-				"Set iceberg.tables.time-type=micros, drop the table, and reset the offsets: "+
+				"Set iceberg.tables.time-type=micros, drop the table (penstock lake drop), and reset the offsets: "+
 				"new columns then store it as a number", time.Duration(n)*time.Microsecond)
 		}
 		return appendInt(dst, n), err

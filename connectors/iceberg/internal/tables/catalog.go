@@ -199,6 +199,15 @@ func (c *Catalog) Create(
 	return nil
 }
 
+// Drop removes a table and its files. Data files stay if the table has gc.enabled=false, since other tables may share them.
+func (c *Catalog) Drop(ctx context.Context, name string) error {
+	purger := c.catalog.(catalog.PurgeableTable) // all kinds that Open knows are
+	if err := purger.PurgeTable(ctx, catalog.ToIdentifier(name)); err != nil {
+		return fmt.Errorf("dropping table %s: %w", name, err)
+	}
+	return nil
+}
+
 // Names returns the names of all tables.
 func (c *Catalog) Names(ctx context.Context) (names []string, err error) {
 	namespaces, err := c.catalog.ListNamespaces(ctx, nil)
