@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 
@@ -91,9 +92,12 @@ func (e *evolver) followRemovals(columns []iceberg.NestedField, fields []connect
 		column := columns[i]
 		canDrop := !slices.Contains(e.Kept, column.ID)
 		field := e.indexOfField(fields, name)
+		inOtherCase := indexInOtherCase(columns, column, fields)
 
 		switch {
 		case field < 0 && !e.DropsColumns:
+		case field < 0 && inOtherCase >= 0 && e.Fits(column.Type, fields[inOtherCase].Schema):
+			columns[i].Name = fields[inOtherCase].Name
 		case field < 0 && e.isRenamed(columns, column, fields, place):
 			columns[i].Name = fields[place].Name
 			e.doubt("column %s was taken to be renamed to %s", name, fields[place].Name)
@@ -108,6 +112,13 @@ func (e *evolver) followRemovals(columns []iceberg.NestedField, fields []connect
 	return columns
 }
 
+// indexInOtherCase returns the index of a new field whose name is that of a column except for its case, or -1.
+func indexInOtherCase(columns []iceberg.NestedField, column iceberg.NestedField, fields []connectapi.Field) int {
+	return slices.IndexFunc(fields, func(f connectapi.Field) bool {
+		return strings.EqualFold(f.Name, column.Name) && indexOfName(columns, f.Name, false) < 0
+	})
+}
+
 // isRenamed reports whether the field at a column's place is that column under a new name. Schemas do not say so. But it
 // is likely if the field is new and has the column's type, unless both are the last: there ALTER TABLE adds columns.
 func (e *evolver) isRenamed(
@@ -117,7 +128,7 @@ func (e *evolver) isRenamed(
 		return false
 	}
 
-	isFollowedAsBefore := place+1 < min(len(e.Previous), len(fields)) && e.Previous[place+1] == fields[place+1].Name
+	isFollowedAsBefore := place+1 < min(len(e.Previous), len(fields)) && strings.EqualFold(e.Previous[place+1], fields[place+1].Name)
 	return (isFollowedAsBefore || slices.Contains(e.key, column.ID)) && e.Fits(column.Type, fields[place].Schema)
 }
 
