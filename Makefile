@@ -85,7 +85,9 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestSnapshotCommand|TestTheDocumentedBackup' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./cmd/penstock/scaffold ./runtime/transform/...
 	@tools/deps.sh postgres
-	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand' -timeout 30m .
+	@tools/deps.sh iceberg
+	@tools/deps.sh minio
+	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
 	@tools/deps.sh opensearch
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
 	@tools/deps.sh minio

@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -26,6 +26,13 @@ if [ "$what" = minio ]; then # Debian has no MinIO
   fi
   echo "installing MinIO into $cache/minio"
   exec micromamba create -q -y -p "$cache/minio" -c conda-forge minio-server=2025.01.20.14.49.07
+fi
+
+if [ "$what" = iceberg ]; then # it needs Maven, which "tests" installs
+  [ ! -e "$cache/iceberg/.ok" ] || exit 0
+  echo "fetching Apache Iceberg's libraries into $cache/iceberg"
+  mvn -q -B -f "$here/internal/testenv/parts/iceberg/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/iceberg/lib"
+  exec touch "$cache/iceberg/.ok"
 fi
 
 packages=()

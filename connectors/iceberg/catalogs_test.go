@@ -4,14 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
@@ -21,6 +20,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -38,6 +38,61 @@ func (l *lake) changeAndRead(properties config) {
 	if got := strings.Join(result.Lines(), " "); got != "1|fig|5 2|plum|NULL" {
 		l.Fatalf("pyiceberg reads %s", got)
 	}
+}
+
+func TestLifeOfATableInEachCatalog(t *testing.T) {
+	t.Run("folder", func(t *testing.T) { newLake(t, nil).liveThroughATable() })
+	t.Run("SQLite", func(t *testing.T) { newLake(t, config{"iceberg.catalog.type": "sql"}).liveThroughATable() })
+	t.Run("S3", func(t *testing.T) {
+		l, _ := newFakeS3Lake(t)
+		l.liveThroughATable()
+	})
+}
+
+// liveThroughATable has two tasks create a table with each kind of partition, alter it side by side and change its rows. Then
+// the table gets its upkeep, and is dropped and filled again.
+func (l *lake) liveThroughATable() {
+	neighbor := l.start()
+	neighbor.commit(jsonRecord(`{"n":1}`).in(topic + "2")) // the name of its folder begins with that of the table
+	l.config["iceberg.tables.default-partition-by"] = "name, bucket(id, 2), truncate(id, 10), year(y), month(m), day(d), hour(h)"
+	l.config["iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms"] = "0"
+	l.config["iceberg.tables.drop-columns-enabled"] = "false"
+
+	at := named(connectapi.TypeInt64, "io.debezium.time.MicroTimestamp")
+	with := func(more ...any) source {
+		return newSource(1, append([]any{"id", integer, "name", text, "y", at, "m", at, "d", at, "h", at}, more...)...)
+	}
+	narrow := with("box", structOf("", "n", integer))
+	nested := with("box", structOf("", "n", long, "tag", text))
+	added := with("box", structOf("", "n", integer), "note", text)
+	box, times := map[string]any{"n": 1}, strings.Repeat("|1970-01-01 00:00:00", 4)
+
+	first, second := l.start(), l.start()
+	first.write(narrow.insert(1, "kiwi", 0, 0, 0, 0, box).at(0, 0, 10), narrow.insert(2, "plum", 0, 0, 0, 0, box).at(0, 1, 11))
+	second.commit(nested.insert(3, "fig", 0, 0, 0, 0, map[string]any{"n": 1 << 40, "tag": "t"}).at(1, 0, 30))
+	first.commit()
+	first.commit(added.update(1, "lime", 0, 0, 0, 0, box, "x").at(0, 2, 12), added.tombstone(2).at(0, 3, 13),
+		added.update(3, "overtaken", 0, 0, 0, 0, box, nil).at(0, 4, 14))
+
+	want := []string{"1|lime" + times + "|{n=1 tag=NULL}|x", "3|fig" + times + "|{n=1099511627776 tag=t}|NULL"}
+	l.wantRows(want...)
+	table := l.table(tableName)
+	offsets := table.Properties()["penstock.offsets.lake"]
+	if count := len(table.Metadata().Snapshots()); count != 3 || !strings.Contains(offsets, `{"0":{"next":5},"1":{"next":1}}`) {
+		l.Fatalf("the table has %d snapshots and the offsets %s; want 3 snapshots, and the offsets 5 and 1", count, offsets)
+	}
+
+	testenv.Eventually(l, time.Minute, "all snapshots but the last expire", func() bool {
+		_, err := upkeep.Run(l.Context(), l.table(tableName), upkeep.Options{MaxBytes: 1 << 30, OrphanAge: time.Nanosecond})
+		must(l, err)
+		return len(l.table(tableName).Metadata().Snapshots()) == 1
+	})
+	l.wantRows(want...)
+
+	must(l, l.drop(tableName, nil))
+	l.start().commit(narrow.insert(1, "again", 0, 0, 0, 0, box))
+	l.wantRows("1|again" + times + "|{n=1}")
+	l.wantRowsIn(tableName+"2", "1")
 }
 
 func TestSQLiteIsTheDefaultCatalog(t *testing.T) {
@@ -61,9 +116,7 @@ func TestDuckDBReadsTheFolderOfATable(t *testing.T) {
 }
 
 func TestCatalogInPostgreSQL(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("runs in make oracle")
-	}
+	skipUnlessSlow(t)
 	uri := fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres", testenv.StartPostgres(t))
 	l := newLake(t, config{
 		"iceberg.catalog.type":          "jdbc",
@@ -114,7 +167,8 @@ func answerWith(status int) func(http.ResponseWriter, *http.Request, http.Handle
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { w.WriteHeader(status) }
 }
 
-func TestWarehouseInS3(t *testing.T) {
+// newFakeS3Lake returns a lake in gofakes3.
+func newFakeS3Lake(t *testing.T) (*lake, *faultyServer) {
 	backend := s3mem.New()
 	must(t, backend.CreateBucket("lake"))
 	store := gofakes3.New(backend).Server()
@@ -122,17 +176,16 @@ func TestWarehouseInS3(t *testing.T) {
 		r.Header.Del("X-Amz-Checksum-Crc32") // the store would send it with each part of the object
 		store.ServeHTTP(w, r)
 	}))
-	t.Setenv("AWS_MAX_ATTEMPTS", "1")
-	database := filepath.Join(t.TempDir(), "catalog.db")
-	storage := config{"s3.endpoint": server.URL, "s3.region": "us-east-1", "s3.access-key-id": "id", "s3.secret-access-key": "secret"}
-	values := config{"iceberg.catalog.type": "sql", "iceberg.catalog.uri": "sqlite:" + database, "iceberg.catalog.warehouse": "s3://lake/tables"}
-	for key, value := range storage {
-		values["iceberg.catalog."+key] = value
-	}
-	l := newLake(t, values)
 
-	maps.Copy(storage, config{"type": "sql", "uri": "sqlite:///" + database})
-	l.changeAndRead(storage)
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
+	return newS3Lake(t, server.URL, "id", "secret"), server
+}
+
+func TestWarehouseInS3(t *testing.T) {
+	l, server := newFakeS3Lake(t)
+	properties := l.storage()
+	properties["uri"] = strings.Replace(properties["uri"], "sqlite:", "sqlite:///", 1)
+	l.changeAndRead(properties)
 
 	task := l.start()
 	task.write(newSource(1, "id", integer, "name", text, "n", integer).delete(1, nil, 0).at(0, 3, 0))

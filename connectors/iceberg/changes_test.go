@@ -16,6 +16,7 @@ func forBothDeleteModes(t *testing.T, test func(l *lake)) {
 	}
 }
 
+// It holds case C059.
 func TestLastChangeOfAKeyCounts(t *testing.T) {
 	forBothDeleteModes(t, func(l *lake) {
 		first := numbered(0,
@@ -68,6 +69,60 @@ func TestRowMovesBetweenPartitionsWithoutItsBeforeImage(t *testing.T) {
 	task.commit(numbered(3, fruit.update(1, nil), fruit.update(2, ".."))...)
 
 	l.wantRows("1|NULL", "2|..", "3|a/b")
+}
+
+func TestRowMovesBetweenPartitionsWithItsBeforeImage(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.default-partition-by": "name"})
+	task := l.start()
+	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "kiwi"))...)
+
+	task.commit(fruit.event("u", []any{1, "kiwi"}, []any{1, "plum"}).at(0, 2, 0))
+
+	l.wantRows("1|plum", "2|kiwi")
+}
+
+// The table is read after a compaction, since DuckDB misses a row with a null key behind any equality delete.
+func TestRowsWithANullKeySurviveTheChangesOfOthers(t *testing.T) {
+	forBothDeleteModes(t, func(l *lake) {
+		s := newSource(1, "code", text, "n", integer)
+		task := l.start()
+		task.commit(numbered(0, s.insert(nil, 0), s.insert("a", 0), s.insert("b", 0))...)
+
+		tombstoneWithoutKey := record{}
+		for _, r := range numbered(3, s.update("a", 1), s.delete("b", 0), tombstoneWithoutKey, s.update("a", 2), s.update("a", 3)) {
+			task.commit(r)
+		}
+		if l.compact().RemovedFiles == 0 {
+			l.Fatal("nothing was compacted")
+		}
+
+		l.wantRows("NULL|0", "a|3")
+	})
+}
+
+func TestRowsAreFoundAfterTheirKeyWasWidened(t *testing.T) {
+	forBothDeleteModes(t, func(l *lake) {
+		wide := newSource(1, "id", long, "name", text)
+		task := l.start()
+		task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"), fruit.insert(-3, "fig"))...)
+		if l.config["iceberg.tables.delete-mode"] == "equality" { // some readers would miss the deletes after a widening
+			l.wantColumns("id long!, name string")
+		}
+
+		task.commit(numbered(3, wide.update(1, "lime"), wide.delete(-3, nil), wide.insert(1<<40, "pear"))...)
+
+		l.wantRows("1|lime", "2|plum", "1099511627776|pear")
+	})
+}
+
+func TestPlaceholderIsAValueIfTheKeyIsEmpty(t *testing.T) {
+	l := newLake(t, config{"unavailable.value.placeholder": ""})
+	task := l.start()
+	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"))...)
+
+	task.commit(numbered(2, fruit.update(1, "__debezium_unavailable_value"), fruit.update(2, ""))...)
+
+	l.wantRows("1|__debezium_unavailable_value", "2|")
 }
 
 func TestEqualityDeletesNeedPartitionsOfTheKey(t *testing.T) {

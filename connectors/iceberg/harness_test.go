@@ -27,15 +27,15 @@ const (
 
 // lake is a catalog with the configuration of a connector that writes to it.
 type lake struct {
-	*testing.T
+	testing.TB
 	config  config
 	catalog *tables.Catalog
 }
 
 // newLake returns a lake in a new folder. The upkeep runs only when a test calls it.
-func newLake(t *testing.T, more config) *lake {
+func newLake(t testing.TB, more config) *lake {
 	t.Helper()
-	l := &lake{T: t, config: config{
+	l := &lake{TB: t, config: config{
 		"name":                       "lake",
 		"iceberg.catalog.type":       "folder",
 		"iceberg.catalog.warehouse":  testenv.TempDir("pswarehouse"),
@@ -54,7 +54,7 @@ func (l *lake) reopened() *lake {
 	must(l, err)
 
 	l.Cleanup(func() { catalog.Close() })
-	return &lake{l.T, l.config, catalog}
+	return &lake{l.TB, l.config, catalog}
 }
 
 func must(t testing.TB, err error) {
@@ -116,12 +116,22 @@ func (l *lake) wantRowsIn(name string, want ...string) {
 		}
 	}
 
-	result, err := testenv.DuckDB(fmt.Sprintf("FROM iceberg_scan('%s')", table.MetadataLocation()))
-	compare("DuckDB", result, err)
+	if l.storage() == nil { // for S3, DuckDB would have to download an extension
+		result, err := testenv.DuckDB(fmt.Sprintf("FROM iceberg_scan('%s')", table.MetadataLocation()))
+		compare("DuckDB", result, err)
+	}
 	if table.Total("total-equality-deletes") == 0 { // which pyiceberg refuses
-		result, err = testenv.PyIceberg(table.MetadataLocation(), nil)
+		result, err := testenv.PyIceberg(table.MetadataLocation(), l.storage())
 		compare("pyiceberg", result, err)
 	}
+}
+
+// storage returns the properties with which pyiceberg reaches S3, or nil for a local warehouse.
+func (l *lake) storage() config {
+	if l.config["iceberg.catalog.s3.endpoint"] == "" {
+		return nil
+	}
+	return withPrefix(l.config, "iceberg.catalog.")
 }
 
 func (l *lake) wantColumns(want string) {
@@ -167,7 +177,7 @@ func (l *lake) start(more ...config) *sinkTask {
 	tasks, err := definition.Tasks(l.Context(), values, 1)
 	must(l, err)
 
-	s := &sinkTask{TB: l.T}
+	s := &sinkTask{TB: l.TB}
 	opened, err := definition.OpenSink(l.Context(), tasks[0], &s.worker)
 	must(l, err)
 	s.task = opened.(*task)

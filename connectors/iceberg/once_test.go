@@ -42,6 +42,20 @@ func TestOffsetsAreReportedOnlyAfterTheirCommit(t *testing.T) {
 	l.wantRows("0", "1")
 }
 
+// It holds the last clause of case C063.
+func TestIdleTaskMakesNoSnapshot(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(numbers(0, 2)...)
+
+	must1(task.Commit(t.Context(), false))
+	task.commit()
+
+	if count := len(l.table(tableName).Metadata().Snapshots()); count != 1 {
+		t.Fatalf("the table has %d snapshots, want 1", count)
+	}
+}
+
 func TestTaskThatHasLostItsPartitionAddsNothingTwice(t *testing.T) {
 	l := newLake(t, nil)
 	zombie, successor := l.start(), l.start()
@@ -153,32 +167,35 @@ func TestPropertiesKeepTheirFormat(t *testing.T) {
 }
 
 // Each task has a partition, with keys of its own. Tasks crash, and some go on as if they had not. All the while another
-// goroutine compacts the table.
+// goroutine compacts the table, and lets its snapshots expire.
 func TestTasksZombiesAndCompactionAgainstAModel(t *testing.T) {
-	forBothDeleteModes(t, func(l *lake) {
-		l.config["iceberg.tables.default-partition-by"] = "bucket(id, 2)"
-		seed := testenv.Seed(l)
-		l.start().commit(fruit.insert(-1, "first").at(9, 0, 0))
+	forBothDeleteModes(t, (*lake).compareWithModel)
+}
 
-		var writers, compactor sync.WaitGroup
-		models := make([]map[int]string, 3)
-		for partition := range models {
-			writers.Go(func() { models[partition] = l.writeRandomly(int32(partition), seed) })
-		}
-		commits := make(chan struct{})
-		compactor.Go(func() { l.compactUntil(commits) })
-		writers.Wait()
-		close(commits)
-		compactor.Wait()
+func (l *lake) compareWithModel() {
+	l.config["iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms"] = "200"
+	l.config["iceberg.tables.default-partition-by"] = "bucket(id, 2)"
+	seed := testenv.Seed(l)
+	l.start().commit(fruit.insert(-1, "first").at(9, 0, 0))
 
-		want := []string{"-1|first"}
-		for _, model := range models {
-			for id, name := range model {
-				want = append(want, fmt.Sprintf("%d|%s", id, name))
-			}
+	var writers, compactor sync.WaitGroup
+	models := make([]map[int]string, 4)
+	for partition := range models {
+		writers.Go(func() { models[partition] = l.writeRandomly(int32(partition), seed) })
+	}
+	commits := make(chan struct{})
+	compactor.Go(func() { l.compactUntil(commits) })
+	writers.Wait()
+	close(commits)
+	compactor.Wait()
+
+	want := []string{"-1|first"}
+	for _, model := range models {
+		for id, name := range model {
+			want = append(want, fmt.Sprintf("%d|%s", id, name))
 		}
-		l.wantRows(want...)
-	})
+	}
+	l.wantRows(want...)
 }
 
 func (l *lake) compactUntil(done <-chan struct{}) {
@@ -188,6 +205,7 @@ func (l *lake) compactUntil(done <-chan struct{}) {
 			return
 		default:
 			_, _ = upkeep.Compact(l.Context(), l.table(tableName), 1<<30) // it may lose against the tasks
+			_, _ = upkeep.ExpireSnapshots(l.Context(), l.table(tableName))
 		}
 	}
 }
@@ -197,19 +215,20 @@ func (l *lake) writeRandomly(partition int32, seed uint64) map[int]string {
 	random := rand.New(rand.NewPCG(seed, uint64(partition)))
 	model := map[int]string{}
 	var log []record
-	for offset := range int64(testenv.Rounds(150, 3000)) {
+	for offset := range int64(testenv.Rounds(120, 1500)) {
 		id := 100*int(partition) + random.IntN(30)
 		if random.IntN(4) == 0 {
 			delete(model, id)
-			log = append(log, fruit.delete(id, nil).at(partition, offset, 0))
+			log = append(log, fruit.delete(id, nil).at(partition, offset, 1+offset))
 		} else {
 			model[id] = fmt.Sprint("v", offset)
-			log = append(log, fruit.update(id, model[id]).at(partition, offset, 0))
+			log = append(log, fruit.update(id, model[id]).at(partition, offset, 1+offset))
 		}
 	}
 
 	task, next, committed := l.start(), 0, 0
 	var zombie *sinkTask
+	var stored int64
 	for committed < len(log) {
 		end := min(len(log), next+1+random.IntN(20))
 		task.write(log[next:end]...)
@@ -229,6 +248,12 @@ func (l *lake) writeRandomly(partition int32, seed uint64) map[int]string {
 		default:
 			committed = int(task.commitAtLast()[connectapi.TopicPartition{Topic: topic, Partition: partition}])
 		}
+
+		now := must1(readProgress(l.table(tableName), task.settings)).Topics[topic][partition].Next
+		if now < max(stored, int64(committed)) {
+			l.Errorf("the table has the offset %d of partition %d, after it had %d and %d was reported", now, partition, stored, committed)
+		}
+		stored = now
 	}
 
 	if zombie != nil {
@@ -278,9 +303,7 @@ func (l *lake) dataFiles() []string {
 }
 
 func TestTenThousandTablesTakeLittleMemory(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("runs in make oracle")
-	}
+	skipUnlessSlow(t)
 	const tableCount, limit = 10_000, 128 << 20
 	l := newLake(t, nil)
 	task := l.start()

@@ -1,11 +1,14 @@
 package iceberg
 
 import (
+	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func named(t connectapi.Type, name string) *connectapi.Schema {
@@ -31,6 +34,8 @@ var typeCases = []struct {
 }{
 	{"flag", "boolean", connectapi.OptionalBooleanSchema, true, "true", "flag"},
 	{"tiny", "int", connectapi.OptionalInt8Schema, -128, "-128", "tiny"},
+	{"small", "int", connectapi.OptionalInt16Schema, -32768, "-32768", ""},
+	{"micros", "time", named(connectapi.TypeInt64, "io.debezium.time.MicroTime"), 86_399_999_999, "23:59:59.999999", ""},
 	{"big", "long", connectapi.OptionalInt64Schema, math.MinInt64 + 100, "-9223372036854775708", "truncate(big, 10)"},
 	{"single", "float", connectapi.OptionalFloat32Schema, float32(1.5), "1.5", ""},
 	{"double", "double", connectapi.OptionalFloat64Schema, math.Inf(-1), "-inf", ""},
@@ -55,8 +60,12 @@ var typeCases = []struct {
 	{"point", "struct", structOf("", "x", integer, "label", text).AsOptional(), map[string]any{"x": 3}, "{x=3 label=NULL}", "point.x"},
 }
 
-// The table is partitioned by many of its columns. Rows are read again after updates and a compaction.
 func TestAllTypesKeepTheirValues(t *testing.T) {
+	newLake(t, nil).writeAllTypes()
+}
+
+// writeAllTypes fills a table that is partitioned by many of its columns. Rows are read again after updates and a compaction.
+func (l *lake) writeAllTypes() {
 	fields, values, nulls := []any{"id", integer}, []any{1}, []any{2}
 	var partitions []string
 	shown := ""
@@ -65,7 +74,7 @@ func TestAllTypesKeepTheirValues(t *testing.T) {
 		shown, partitions = shown+"|"+c.shown, append(partitions, c.partitions)
 	}
 	want := []string{"1" + shown, "2" + strings.Repeat("|NULL", len(typeCases))}
-	l := newLake(t, config{"iceberg.tables.default-partition-by": strings.Join(partitions, ",")})
+	l.config["iceberg.tables.default-partition-by"] = strings.Join(partitions, ",")
 	s := newSource(1, fields...)
 	task := l.start()
 
@@ -73,7 +82,7 @@ func TestAllTypesKeepTheirValues(t *testing.T) {
 	l.wantRows(want...)
 	for i, c := range typeCases {
 		if got := l.table(tableName).Schema().Field(i + 1).Type.String(); !strings.HasPrefix(got, c.column) {
-			t.Errorf("column %s has the type %s, want %s", c.name, got, c.column)
+			l.Errorf("column %s has the type %s, want %s", c.name, got, c.column)
 		}
 	}
 
@@ -81,8 +90,61 @@ func TestAllTypesKeepTheirValues(t *testing.T) {
 	l.compact()
 	l.wantRows(want...)
 	if contents := l.contents(); len(contents.Data) != 2 || len(contents.PositionDeletes) != 0 {
-		t.Fatalf("%d data files and %d delete files are left, want 2 and 0", len(contents.Data), len(contents.PositionDeletes))
+		l.Fatalf("%d data files and %d delete files are left, want 2 and 0", len(contents.Data), len(contents.PositionDeletes))
 	}
+}
+
+// It holds case C061, with values of the cases C010 and C015.
+func TestParquetFilesHaveTheTypesOfTheTable(t *testing.T) {
+	const huge = "-12345678901234567890123456789012345.123456789012345678901234567890"
+	l := newLake(t, nil)
+	s := newSource(1, "id", integer,
+		"d3", named(connectapi.TypeInt64, "io.debezium.time.Timestamp"), "dt", named(connectapi.TypeInt64, "io.debezium.time.MicroTimestamp"),
+		"ts", named(connectapi.TypeString, "io.debezium.time.ZonedTimestamp"), "d", named(connectapi.TypeInt32, "io.debezium.time.Date"),
+		"a", decimalSchema("18", 6), "c", decimalSchema("65", 30), "nothing", text)
+
+	l.start().commit(numbered(0,
+		s.insert(1, 1709208000005, 1709208000000500, "2024-02-29T12:00:00.0005Z", 11512, decimal("-0.000001"), decimal(huge), nil),
+		s.insert(2, -62135596800000, 253402300799999999, nil, -719162, decimal("888888888888.777776"), nil, nil))...)
+
+	l.wantColumns("id int!, d3 timestamp, dt timestamp, ts timestamptz, d date, a decimal(18, 6), c string, nothing string")
+	l.wantRows(
+		"1|2024-02-29 12:00:00.005000|2024-02-29 12:00:00.000500|2024-02-29 12:00:00.000500+00:00|2001-07-09|-0.000001|"+huge+"|NULL",
+		"2|0001-01-01 00:00:00|9999-12-31 23:59:59.999999|NULL|0001-01-01|888888888888.777776|NULL|NULL")
+
+	result, err := testenv.DuckDB(fmt.Sprintf("SELECT field_id, name, type, logical_type FROM parquet_schema('%s') "+
+		"WHERE field_id > 1", l.dataFiles()[0]))
+	must(t, err)
+	const micros = "unit=TimeUnit(MILLIS=<null>, MICROS=MicroSeconds(), NANOS=<null>))"
+	want := []string{
+		"2|d3|INT64|TimestampType(isAdjustedToUTC=0, " + micros,
+		"3|dt|INT64|TimestampType(isAdjustedToUTC=0, " + micros,
+		"4|ts|INT64|TimestampType(isAdjustedToUTC=1, " + micros,
+		"5|d|INT32|DateType()",
+		"6|a|INT64|DecimalType(scale=6, precision=18)",
+		"7|c|BYTE_ARRAY|StringType()",
+		"8|nothing|BYTE_ARRAY|StringType()",
+	}
+	if got := result.Lines(); !slices.Equal(got, want) {
+		t.Fatalf("the file has the columns\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestDefaultDoesNotReplaceNull(t *testing.T) {
+	l := newLake(t, nil)
+	s := newSource(1, "id", integer, "n", connectapi.NewSchema(connectapi.TypeInt32).Optional().Default(5).MustBuild())
+
+	l.start().commit(numbered(0, s.insert(1, nil), s.insert(2, 5))...)
+
+	l.wantRows("1|NULL", "2|5")
+}
+
+func TestHalfASurrogatePairBecomesTheReplacementCharacter(t *testing.T) {
+	l := newLake(t, nil)
+
+	l.start().commit(jsonRecord(`{"word":"a\ud800b"}`))
+
+	l.wantRows("a\ufffdb")
 }
 
 func TestValuesThatAColumnCannotHoldFailAlone(t *testing.T) {
@@ -140,6 +202,39 @@ func TestColumnsAreRenamedAndDropped(t *testing.T) {
 	task.commit(newSource(1, "code", integer, "title", text, "origin", text).insert(3, "lime", "IT").at(0, 3, 0))
 	l.wantRows("1|kiwi|NULL", "2|fig|NULL", "3|lime|IT")
 	task.wantWarning("column origin was added, and is null in older rows")
+}
+
+func TestColumnsThatAreRenamedOnlyInCaseKeepTheirValues(t *testing.T) {
+	l := newLake(t, nil)
+	before, after := newSource(1, "id", integer, "name", text, "color", text), newSource(1, "id", integer, "Name", text, "COLOR", text)
+	kiwi, late := before.insert(1, "kiwi", "green"), before.insert(3, "fig", "brown")
+
+	l.start().commit(numbered(0, kiwi, after.insert(2, "plum", "blue"), late)...)
+
+	l.wantColumns("id int!, Name string, COLOR string")
+	l.wantRows("1|kiwi|green", "2|plum|blue", "3|fig|brown")
+}
+
+func TestColumnOfTheKeyIsNotReplaced(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.on-type-change": "replace"})
+	task := l.start()
+	task.commit(fruit.insert(1, "kiwi"))
+
+	task.refuse(newSource(1, "id", text, "name", text).update("1", "plum").at(0, 1, 0), "column id", "type int", "type string")
+
+	l.wantColumns("id int!, name string")
+	l.wantRows("1|kiwi")
+}
+
+func TestStringColumnDoesNotBecomeBinary(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(fruit.insert(1, "kiwi"))
+
+	binary := newSource(1, "id", integer, "name", connectapi.OptionalBytesSchema)
+	task.refuse(binary.update(1, []byte{255}).at(0, 1, 0), "column name", "type string", "type binary")
+
+	l.wantColumns("id int!, name string")
 }
 
 func TestLateRecordsDoNotTakeTheSchemaBack(t *testing.T) {

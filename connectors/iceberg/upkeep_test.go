@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,27 @@ func TestChangesDuringACompactionAreKept(t *testing.T) {
 			l.Fatalf("the compaction has removed %d files, want the 4 data files at least", result.RemovedFiles)
 		}
 	})
+}
+
+func TestRowsAreFoundAfterAnotherProgramHasRewrittenTheTable(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	fill(task, 6)
+	task.commit(numbered(6, fruit.delete(0, nil), fruit.update(1, "new"))...)
+
+	table := l.table(tableName)
+	rows := must1(table.Scan().ToArrowTable(t.Context()))
+	defer rows.Release()
+	must1(table.OverwriteTable(t.Context(), rows, 100, nil))
+	for path := range l.contents().Data {
+		if strings.Contains(path, table.FilePrefix()) {
+			t.Fatalf("the file %s was not rewritten", path)
+		}
+	}
+
+	task.commit(numbered(8, fruit.update(2, "new"), fruit.delete(3, nil))...)
+	l.start().commit(fruit.insert(0, "replayed"))
+	l.wantRows("1|new", "2|new", "4|old", "5|old")
 }
 
 func TestSecondCompactionOfTheSameFilesLeavesNothing(t *testing.T) {

@@ -112,6 +112,39 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "the table is filled again", func() bool { return lakeTable(sh, "tables", "clicks").Rows == 200 })
 }
 
+// Each partition has the older change of one key and the newer one of another, so neither order of reading them is right.
+func TestIcebergKeepsTheNewerChangeOfAnotherPartition(t *testing.T) {
+	t.Parallel()
+	s := server(t, "iceberg")
+	sh := newShell(t, s.REST, s.Broker)
+	produce := func(partition string, id int, name string) {
+		line := fmt.Appendf(nil, `{"id":%d}|{"id":%[1]d,"name":%q}`+"\n", id, name)
+		testenv.Kcat(t, line, "-P", "-b", s.Broker, "-t", "fruit", "-K", "|", "-p", partition)
+	}
+	sh.expect(0, "topic create fruit --partitions 2")
+	produce("0", 1, "old")
+	produce("1", 2, "old")
+	produce("0", 2, "new")
+	produce("1", 1, "new")
+
+	sink := icebergSink(s, "fruit")
+	sink["tasks.max"], sink["iceberg.tables.write-mode"] = "2", "upsert"
+	sink["key.converter"], sink["key.converter.schemas.enable"] = jsonConverter, "false"
+	sink["value.converter"], sink["value.converter.schemas.enable"] = jsonConverter, "false"
+	s.Create(t, "fruit", sink)
+
+	testenv.Eventually(t, time.Minute, "both partitions are committed", func() bool {
+		table := lakeTable(sh, "tables", "fruit")
+		return table.Snapshots > 0 && slices.ContainsFunc(snapshotsOf(t, table), func(s icebergSnapshot) bool {
+			return strings.Count(s.Summary["penstock.offsets.fruit"], `"next":2`) == 2
+		})
+	})
+	result, err := testenv.DuckDB(fmt.Sprintf("FROM iceberg_scan('%s')", lakeTable(sh, "tables", "fruit").Metadata))
+	if err != nil || fmt.Sprint(result.Lines()) != "[1|new 2|new]" {
+		t.Fatalf("the table has %v, %v", result.Lines(), err)
+	}
+}
+
 // TestSinksEqualTheSourceAfterKills changes the rows and the columns of a table at random, while plugins, the server and the
 // databases are killed in turn. PENSTOCK_KILLS is the number of kills. Without it, the databases are shared and not killed.
 func TestSinksEqualTheSourceAfterKills(t *testing.T) {

@@ -69,9 +69,9 @@ func (s *session) lakeConfig(ctx context.Context, name string, flags *lakeFlags)
 // onLake returns a command that prints tables.
 func (s *session) onLake(name, short string) *cobra.Command {
 	command := &cobra.Command{
-		Use:   name + " CONNECTOR [TABLE...]",
-		Short: short,
-		Long: short + ".\n\n" + lakeNeeds + " The connector can go on meanwhile.",
+		Use:               name + " CONNECTOR [TABLE...]",
+		Short:             short,
+		Long:              short + ".\n\n" + lakeNeeds + " The connector can go on meanwhile.",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: s.completeConnectors(),
 	}
@@ -138,7 +138,7 @@ func (s *session) dropLakeTable(ctx context.Context, connector, table string, fl
 	if _, err := runLakePlugin(ctx, flags.plugin, config, []string{"drop", table}); err != nil {
 		return err
 	}
-	s.notef("Table %s was dropped. To fill it again, reset the offsets of the connector, or have the source load the table again.\n", table)
+	s.notef("Table %s was dropped. To fill it again, reset the offsets of the connector, or have the source load the table again.", table)
 	return nil
 }
 

@@ -1,0 +1,109 @@
+package iceberg
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// The tests in this file use the servers and libraries of others.
+
+func skipUnlessSlow(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") == "" {
+		t.Skip("runs in make oracle")
+	}
+}
+
+func TestApacheRESTCatalog(t *testing.T) {
+	skipUnlessSlow(t)
+	start := func(t *testing.T) *lake {
+		return newLake(t, config{"iceberg.catalog.type": "rest", "iceberg.catalog.uri": testenv.StartIcebergCatalog(t)})
+	}
+
+	t.Run("pyiceberg reads through it", func(t *testing.T) {
+		l := start(t)
+		l.changeAndRead(config{"type": "rest", "uri": l.config["iceberg.catalog.uri"]})
+	})
+	t.Run("life of a table", func(t *testing.T) { start(t).liveThroughATable() })
+	t.Run("all types", func(t *testing.T) { start(t).writeAllTypes() })
+	t.Run("tasks and zombies", func(t *testing.T) { start(t).compareWithModel() })
+}
+
+func TestMinIO(t *testing.T) {
+	skipUnlessSlow(t)
+	server := testenv.StartMinIO(t, "lake")
+	start := func(t *testing.T) *lake { return newS3Lake(t, server.URL, server.AccessKey, server.SecretKey) }
+
+	t.Run("life of a table", func(t *testing.T) { start(t).liveThroughATable() })
+	t.Run("tasks and zombies", func(t *testing.T) { start(t).compareWithModel() })
+	t.Run("a wrong secret", func(t *testing.T) {
+		l := start(t)
+		must(t, validate(t.Context(), decode(t, l.config)))
+		l.config["iceberg.catalog.s3.secret-access-key"] = "hunter2"
+		wantFinding(t, l.config, "iceberg.catalog.warehouse", "SignatureDoesNotMatch")
+	})
+	t.Run("it is killed", func(outer *testing.T) {
+		outer.Setenv("AWS_MAX_ATTEMPTS", "1")
+		l := start(outer)
+		task := l.start()
+		task.commit(fruit.insert(1, "kiwi"))
+		task.write(fruit.update(1, "plum").at(0, 1, 0))
+
+		server.Kill()
+		task.wantRetry()
+		server.Restart(t)
+		task.commit()
+
+		l.wantRows("1|plum")
+	})
+}
+
+// newS3Lake returns a lake in the bucket lake, with a catalog in SQLite.
+func newS3Lake(t *testing.T, endpoint, accessKey, secret string) *lake {
+	folder := t.TempDir()
+	storage := config{"s3.endpoint": endpoint, "s3.region": "us-east-1", "s3.access-key-id": accessKey, "s3.secret-access-key": secret}
+	values := config{
+		"iceberg.catalog.type":      "sql",
+		"iceberg.catalog.uri":       "sqlite:" + filepath.Join(folder, "catalog.db"),
+		"iceberg.catalog.warehouse": "s3://lake" + folder,
+	}
+	for key, value := range storage {
+		values["iceberg.catalog."+key] = value
+	}
+	return newLake(t, values)
+}
+
+func TestJavaReadsAnUpsertedAndCompactedTable(t *testing.T) {
+	skipUnlessSlow(t)
+	forBothDeleteModes(t, func(l *lake) {
+		l.config["iceberg.tables.default-partition-by"] = "bucket(id, 2)"
+		wantInJava := func(rows map[int]string) {
+			l.Helper()
+			got, want := testenv.JavaIceberg(l, l.table(tableName).MetadataLocation()), slices.Sorted(maps.Values(rows))
+			if !slices.Equal(got, want) {
+				l.Fatalf("Java reads %q, want %q", got, want)
+			}
+		}
+		task, rows := l.start(), map[int]string{}
+		for id, row := range fill(task, 24) {
+			rows[id] = row + "|NULL"
+		}
+
+		wider := newSource(1, "id", long, "name", text, "price", decimalSchema("9", 2))
+		task.commit(numbered(24, wider.update(1, "new", decimal("1.50")), wider.delete(2, nil, nil))...)
+		rows[1] = "1|new|1.50"
+		delete(rows, 2)
+		wantInJava(rows)
+
+		if l.compact().RemovedFiles == 0 {
+			l.Fatal("nothing was compacted")
+		}
+		task.commit(wider.update(3, "after", nil).at(0, 26, 0))
+		rows[3] = "3|after|NULL"
+		wantInJava(rows)
+	})
+}
