@@ -89,8 +89,8 @@ type document struct{ index, id string }
 type conflicts struct {
 	count atomic.Int32 // of open; mostly 0, and then nothing is locked
 
-	mu         sync.Mutex
-	open       map[document]openConflict
+	mu       sync.Mutex
+	open     map[document]openConflict
 	progress map[connectapi.TopicPartition]partitionProgress
 }
 
@@ -102,7 +102,7 @@ type openConflict struct {
 // partitionProgress is the last item of a partition that was answered.
 type partitionProgress struct {
 	offset int64
-	at time.Time
+	at     time.Time
 }
 
 const (

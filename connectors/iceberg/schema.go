@@ -253,5 +253,7 @@ func withRemedy(err error, e *event) error {
 	case e.isWholeSchema:
 		return fmt.Errorf("%w. After ExtractNewRecordState, iceberg.tables.on-type-change can't replace a column. %s", err, startAgain)
 	}
-	return fmt.Errorf("%w. Convert the field with the transform Cast, or rename it with ReplaceField", err)
+	return fmt.Errorf("%w. Rename the table's column with a query engine, so that the sink adds a new one, or let "+
+		"iceberg.tables name a new table. A field at the top of the value can also be converted with the transform Cast, or "+
+		"renamed with ReplaceField. iceberg.tables.on-type-change applies only to upserts of change events", err)
 }

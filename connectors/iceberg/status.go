@@ -54,7 +54,7 @@ type status struct {
 	retired    statistics // of writers that are gone
 	skipped    int64
 	lastCommit string
-	warning    string
+	warnings   []string
 	warnedAt   time.Time
 }
 
@@ -84,8 +84,8 @@ func (s *status) report() {
 	s.task.host.Report("", values)
 
 	switch upkeepErr := housekeeper.lastError.Load(); {
-	case s.warning != "" && time.Since(s.warnedAt) < warningTime:
-		s.task.host.ReportActivity(connectapi.WarningPrefix + s.warning)
+	case time.Since(s.warnedAt) < warningTime:
+		s.reportWarnings()
 	case upkeepErr != nil:
 		s.task.host.ReportActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
 	case s.lastCommit != "":
@@ -117,10 +117,27 @@ func (s *status) indexing(table string, rowsLeft int64) {
 	}
 }
 
+// warn shows that a table lacks rows or has wrong ones. The worker keeps that until a user acknowledges it.
 func (s *status) warn(format string, args ...any) {
-	s.warning, s.warnedAt = fmt.Sprintf(format, args...), time.Now()
-	s.task.host.Log().Warn(s.warning)
-	s.task.host.ReportActivity(connectapi.WarningPrefix + s.warning)
+	s.show(connectapi.LastingPrefix + fmt.Sprintf(format, args...))
+}
+
+// show adds a warning to the last few.
+func (s *status) show(warning string) {
+	const maxShown = 4
+
+	if time.Since(s.warnedAt) >= warningTime {
+		s.warnings = nil
+	}
+	s.warnings = append(slices.DeleteFunc(s.warnings, func(old string) bool { return old == warning }), warning)
+	s.warnings, s.warnedAt = s.warnings[max(len(s.warnings)-maxShown, 0):], time.Now()
+
+	s.task.host.Log().Warn(strings.TrimPrefix(warning, connectapi.LastingPrefix))
+	s.reportWarnings()
+}
+
+func (s *status) reportWarnings() {
+	s.task.host.ReportActivity(connectapi.WarningPrefix + strings.Join(s.warnings, "\n"))
 }
 
 func (s *status) retire(w *writer) {
@@ -166,8 +183,9 @@ func (s *status) altered(table string, a alteration) {
 		s.task.host.Log().Info("changed the schema of a table", "table", table, "schema", a.schema.String())
 	}
 	if len(a.doubts) > 0 {
-		s.warn("in table %s, %s. Older rows may differ from the source until that loads the table again, "+
-			"as the MySQL source does by itself with reload.after.schema.change=true", table, strings.Join(a.doubts, "; "))
+		// It does not last: the source either loads the table again, or has a lasting warning of its own.
+		s.show(fmt.Sprintf("in table %s, %s. Older rows may differ from the source until that loads the table again, "+
+			"as the MySQL source does by itself with reload.after.schema.change=true", table, strings.Join(a.doubts, "; ")))
 	}
 }
 

@@ -35,6 +35,13 @@ func (s *settings) warnOfIdleKeys() error {
 	}
 
 	var warnings []error
+	for _, key := range []string{"on-type-change", "delete-mode", "drop-columns-enabled"} {
+		if key = "iceberg.tables." + key; s.Mode == appendMode && s.Raw[key] != "" {
+			const text = "this key has no effect, since records are appended; it is for iceberg.tables.write-mode=upsert"
+			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+		}
+	}
+
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		match := keyOfTable.FindStringSubmatch(key)
 		if match != nil && tablesOfTopics != nil && !slices.Contains(tablesOfTopics, match[1]) {
