@@ -37,7 +37,8 @@ func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[stri
 		return nil, err
 	}
 	if _, hasKey := class.Config.Key(ReloadIDKey); !hasKey || !class.Sink {
-		return nil, connectapi.ConfigError(connectorClassKey, fmt.Errorf("connectors of the class %s can't be reloaded", class.Name))
+		return nil, connectapi.ConfigError(connectorClassKey, fmt.Errorf("connectors of the class %s can't be reloaded. "+
+			"For an Iceberg table, see penstock lake drop --help; for other sinks, empty the target and reset the offsets", class.Name))
 	}
 
 	cfg := maps.Clone(sink)

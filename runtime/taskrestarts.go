@@ -27,7 +27,7 @@ func RestartKeys() []connectapi.ConfigKey {
 			Min:     new(0.0),
 			Display: "Most Automatic Restarts",
 			Doc: "How often a failed task is started again by itself, counted anew after a minute of running; 0: never. " +
-				"A record that cannot be handled is not tried again.",
+				"A record that cannot be handled is not tried again, and a server that cannot be reached is tried without limit.",
 		},
 		{
 			Name:    restartDelayKey,
@@ -92,6 +92,10 @@ func isPermanent(err error) bool {
 	return kind == connectapi.Data || kind == connectapi.EndOfInput || errors.As(err, new(*permanentError))
 }
 
+// isUnreachable reports whether the other system could not be reached. An outage may last for any time, and a task that has
+// given up meanwhile would need somebody to start it again.
+func isUnreachable(err error) bool { return connectapi.KindOf(err) == connectapi.NotConnected }
+
 // planRestart plans the automatic restart of a task that has failed, and returns what happens next as a sentence for
 // the user.
 func (r *Runner) planRestart(t *task, err error) string {
@@ -110,6 +114,8 @@ func (r *Runner) planRestart(t *task, err error) string {
 		return "It is not started again by itself: that would end the same way. Mend the cause, then restart the task."
 	case policy.maxAttempts == 0:
 		return "It is not started again by itself (" + restartAttemptsKey + "=0)."
+	case isUnreachable(err):
+		return fmt.Sprintf("It is started again in %v, and so on until it works.", retry.plan(0))
 	case retry.attempts >= policy.maxAttempts:
 		return fmt.Sprintf("It is not started again by itself any more, after %d times (%s).", retry.attempts, restartAttemptsKey)
 	}

@@ -97,3 +97,16 @@ func TestPermanentErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutageDoesNotUseUpTheRestarts(t *testing.T) {
+	runner := &Runner{rt: &Runtime{}, taskRetries: map[int]retrySchedule{}}
+	failed := &task{spec: TaskSpec{Connector: map[string]string{restartAttemptsKey: "2"}}}
+
+	for range 5 {
+		runner.planRestart(failed, fmt.Errorf("starting: %w", connectapi.NotConnectedError(errors.New("refused"))))
+	}
+
+	if runner.taskRetries[0].next.IsZero() {
+		t.Error("no restart is planned")
+	}
+}

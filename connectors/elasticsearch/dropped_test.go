@@ -1,8 +1,11 @@
 package elasticsearch
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -43,4 +46,38 @@ func TestValidationWarnsOfAQueueThatMissesDroppedRecords(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want %d warnings", tolerance, findings, err, want)
 		}
 	}
+}
+
+func TestValidationWarnsOfDeletesThatCanNotHappen(t *testing.T) {
+	const unwrap = "transforms=u transforms.u.type=io.debezium.transforms.ExtractNewRecordState "
+	for more, warns := range map[string]bool{
+		"key.ignore=true": true,
+		unwrap:            false,
+		unwrap + "transforms.u.drop.tombstones=true":                   true,
+		unwrap + "transforms.u.drop.tombstones=false":                  false,
+		unwrap + "transforms.u.delete.handling.mode=rewrite":           true,
+		unwrap + "transforms.u.delete.handling.mode=none":              false,
+		unwrap + "transforms.u.delete.tombstone.handling.mode=rewrite": true,
+	} {
+		values := map[string]string{"connection.url": "http://127.0.0.1:1", "behavior.on.null.values": "DELETE"}
+		for pair := range strings.FieldsSeq(more) {
+			key, value, _ := strings.Cut(pair, "=")
+			values[key] = value
+		}
+
+		set, err := check(configOf(t, values))
+		if err != nil || (set.warnOfMissingDeletes() != nil) != warns {
+			t.Errorf("%s: want a warning: %v (%v)", more, warns, err)
+		}
+	}
+}
+
+func TestAWholeDoubleDoesNotMakeItsFieldALong(t *testing.T) {
+	es, ix := testenv.SharedElasticsearch(t), index(t)
+	r := newRun(t, ix, es.URL, map[string]string{"schema.ignore": "true"})
+
+	r.write(t, rowWith(t, "a", "price", connectapi.Float64Schema, 20.0))
+	r.flush(t)
+
+	contains(t, fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)), "price:map[type:float]")
 }

@@ -234,17 +234,18 @@ func appendSmallDecimal(dst, unscaled []byte, scale int) []byte {
 	return dst
 }
 
-// appendFloat appends a number; NaN and infinities become strings, which Elasticsearch refuses with a reason that names
-// the field.
+// appendFloat appends a number. A whole one gets ".0", since Elasticsearch would otherwise guess that its field is a long, and
+// cut off later fractions. NaN and infinities become strings, which it refuses with a reason that names the field.
 func appendFloat(dst []byte, f float64, bits int) []byte {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
+	switch magnitude := math.Abs(f); {
+	case math.IsNaN(f) || math.IsInf(f, 0):
 		return append(strconv.AppendFloat(append(dst, '"'), f, 'g', -1, bits), '"')
+	case magnitude != 0 && (magnitude < 1e-6 || magnitude >= 1e21):
+		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+	case f == math.Trunc(f):
+		return append(strconv.AppendFloat(dst, f, 'f', -1, bits), ".0"...)
 	}
-	format := byte('f')
-	if a := math.Abs(f); a != 0 && (a < 1e-6 || a >= 1e21) {
-		format = 'e'
-	}
-	return strconv.AppendFloat(dst, f, format, -1, bits)
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
 const hexDigits = "0123456789abcdef"

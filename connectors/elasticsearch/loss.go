@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // An index that was deleted and created again looks complete to the next task. So its mapping notes the loss under _meta:
@@ -57,6 +59,11 @@ func (x *indices) recordLoss(index, what string) {
 	l := x.newLoss(index, what)
 	x.stateOf(index).loss = l
 	x.t.warnOfLoss(l)
+
+	// The next task can't tell the name of an index that is still missing, so the worker has to remember the loss.
+	if _, isKnown := x.t.set.routedTopic(""); !isKnown && l.At.After(x.t.set.lossAcceptedUntil) {
+		x.t.warnings.setQuietly("lasting loss of "+l.Index, connectapi.LastingPrefix+"index "+l.Index+" has lost documents")
+	}
 }
 
 // noteLoss makes sure that an index notes the loss that this task has seen, if the index exists again.

@@ -135,3 +135,16 @@ func TestIndexOfARevokedTopicIsNotWatched(t *testing.T) {
 		t.Errorf("the watched topics were %v, and are %v", before, after)
 	}
 }
+
+func TestAnIndexBehindARegexRouterIsMissedWithoutARecord(t *testing.T) {
+	ix := index(t)
+
+	r := resume(t, "shop."+ix, 5, map[string]string{
+		"transforms":                   "route",
+		"transforms.route.type":        "RegexRouter",
+		"transforms.route.regex":       `shop\.(.*)`,
+		"transforms.route.replacement": "$1",
+	})
+
+	r.awaitWarning(t, "index "+ix+" did not exist")
+}

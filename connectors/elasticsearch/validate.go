@@ -32,7 +32,8 @@ func validate(ctx context.Context, cfg Config) ([]connectapi.Finding, error) {
 	for _, u := range set.urls {
 		findings, err := validateAt(ctx, set, u)
 		if err == nil {
-			return slices.Concat(findings, set.warnOfDuplicatesAndLoss(), set.warnOfUnknownNames(), set.warnOfLoneKeys()), nil
+			return slices.Concat(findings, set.warnOfDuplicatesAndLoss(), set.warnOfMissingDeletes(),
+				set.warnOfUnknownNames(), set.warnOfLoneKeys()), nil
 		}
 		errs = append(errs, err)
 	}
@@ -260,4 +261,44 @@ func (s *settings) warnOfDuplicatesAndLoss() []connectapi.Finding {
 		return warn("key.ignore", "a data stream keeps only the first record of each key; set key.ignore=true to keep all")
 	}
 	return nil
+}
+
+// warnOfMissingDeletes warns if documents are to be deleted, but other settings keep that from ever happening.
+func (s *settings) warnOfMissingDeletes() []connectapi.Finding {
+	const key = "behavior.on.null.values"
+	warn := func(reason string) []connectapi.Finding {
+		return []connectapi.Finding{{Key: key, Warnings: []string{"deleted rows stay in the index, because " + reason}}}
+	}
+	if !isWord(s.Raw[key], "delete") {
+		return nil
+	}
+
+	if s.KeyIgnore || strings.TrimSpace(s.Raw["topic.key.ignore"]) != "" {
+		return warn("with key.ignore or topic.key.ignore a delete does not name the document of its row")
+	}
+	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
+		prefix := "transforms." + strings.TrimSpace(alias) + "."
+		if s.dropsDeletes(prefix) {
+			return warn("the transform " + strings.TrimSpace(alias) + " passes on no null value. Set " + prefix +
+				"delete.tombstone.handling.mode=tombstone")
+		}
+	}
+	return nil
+}
+
+// dropsDeletes reports whether a transform is an ExtractNewRecordState after which no delete has a null value.
+func (s *settings) dropsDeletes(prefix string) bool {
+	get := func(key string) string { return strings.ToLower(strings.TrimSpace(s.Raw[prefix+key])) }
+	oldMode, dropsTombstones := get("delete.handling.mode"), get("drop.tombstones")
+	isOldClass := strings.HasSuffix(get("type"), "unwrapfromenvelope")
+
+	switch mode := get("delete.tombstone.handling.mode"); {
+	case !isOldClass && !strings.HasSuffix(get("type"), "extractnewrecordstate"):
+		return false
+	case mode != "":
+		return mode == "drop" || mode == "rewrite"
+	case isOldClass || oldMode != "" || dropsTombstones != "":
+		return oldMode != "none" && dropsTombstones != "false"
+	}
+	return false
 }

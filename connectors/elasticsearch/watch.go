@@ -3,7 +3,10 @@ package elasticsearch
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
 // A task checks an index before it writes to it (replaced.go). But no record may come for days, so it also watches the
@@ -27,9 +30,50 @@ func (x *indices) expectIndexOf(topic string) {
 	}
 
 	mayDropAllRecords := len(set.transformsThatMention("filter")) > 0
-	if index, err := set.index(topic); err == nil && !set.mayRenameTopics() && !mayDropAllRecords {
+	routed, isKnown := set.routedTopic(topic)
+	if index, err := set.index(routed); err == nil && isKnown && !mayDropAllRecords {
 		x.watched[topic] = watchedIndex{name: index, isExpected: true}
 	}
+}
+
+// routedTopic returns what the transforms make of a topic. That is known only if all that rename are RegexRouters without
+// predicates.
+func (s *settings) routedTopic(topic string) (routed string, isKnown bool) {
+	if s.maySpreadTopics() {
+		return "", false
+	}
+
+	routers := 0
+	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
+		get := func(key string) string { return s.Raw["transforms."+strings.TrimSpace(alias)+"."+key] }
+		if !strings.HasSuffix(strings.TrimSpace(get("type")), "RegexRouter") {
+			continue
+		}
+
+		var err error
+		if topic, err = replaceWhole(topic, get("regex"), get("replacement")); err != nil || get("predicate") != "" {
+			return "", false
+		}
+		routers++
+	}
+	return topic, routers > 0 || !s.mayRenameTopics()
+}
+
+// replaceWhole does what RegexRouter does.
+func replaceWhole(topic, regex, replacement string) (string, error) {
+	pattern, err := javaregexp.Compile(strings.TrimSpace(regex))
+	if err != nil {
+		return "", err
+	}
+	if isMatch, err := pattern.Matches(topic); !isMatch {
+		return topic, err
+	}
+
+	replacer, err := pattern.Replacer(strings.TrimSpace(replacement))
+	if err != nil {
+		return "", err
+	}
+	return replacer.ReplaceFirst(topic)
 }
 
 // watchIndices checks the watched indices in turn until the task ends.

@@ -142,9 +142,10 @@ func TestAcceptance(t *testing.T) {
 
 func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 	for key, values := range map[string]config{
-		"iceberg.table.shop.fruits.partition-by": {"iceberg.table.shop.fruits.partition-by": "name"},
-		"iceberg.tables.delete-mode":             {"iceberg.tables.delete-mode": "equality", "iceberg.tables.write-mode": "append"},
-		"iceberg.tables.on-type-change":          {"iceberg.tables.on-type-change": "replace", "transforms.u.type": "ExtractNewRecordState"},
+		"iceberg.table.shop.fruits.partition-by":                {"iceberg.table.shop.fruits.partition-by": "name"},
+		"iceberg.tables.auto-create-props.write.format.default": {"iceberg.tables.auto-create-props.write.format.default": "orc"},
+		"iceberg.tables.delete-mode":                            {"iceberg.tables.delete-mode": "equality", "iceberg.tables.write-mode": "append"},
+		"iceberg.tables.on-type-change":                         {"iceberg.tables.on-type-change": "replace", "transforms.u.type": "ExtractNewRecordState"},
 	} {
 		maps.Copy(values, config{"topics": topic, "iceberg.table.shop.fruit.id-columns": "id"})
 		maps.Copy(values, config{"iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()})

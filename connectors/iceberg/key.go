@@ -40,7 +40,7 @@ func (w *writer) keyIDs(schema *iceberg.Schema, e *event, fields []connectapi.Fi
 		i := slices.IndexFunc(columns, func(c iceberg.NestedField) bool { return w.isSameName(c.Name, name) })
 		if i < 0 {
 			return nil, fmt.Errorf("the key has the field %s, but rows have no such column. Add it to the value with a transform, "+
-				"or set iceberg.tables.default-id-columns", name)
+				"or name columns that exist in iceberg.tables.default-id-columns", name)
 		}
 		ids = append(ids, columns[i].ID)
 	}

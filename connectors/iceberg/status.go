@@ -159,8 +159,8 @@ func (s *status) created(table string, e *event, start int64) {
 
 	hasOwnTopic := s.task.settings.RouteField == ""
 	if start > 0 && hasOwnTopic {
-		s.warn("table %s was created at offset %d of topic %s, and lacks what came before. To get it, drop the table "+
-			"(penstock lake drop) and reset the offsets of the connector, or have the source load the table again",
+		s.warn("table %s was created at offset %d of topic %s, and lacks the rows from before, unless the source "+
+			"loads the table again (penstock connector snapshot)",
 			table, e.origin.Offset, e.origin.Topic)
 	}
 }

@@ -42,6 +42,11 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 
+	const formatKey = "iceberg.tables.auto-create-props.write.format.default"
+	if format := s.Raw[formatKey]; format != "" && !strings.EqualFold(format, "parquet") {
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: formatKey, Text: "this sink always writes Parquet"})
+	}
+
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		match := keyOfTable.FindStringSubmatch(key)
 		if match != nil && tablesOfTopics != nil && !slices.Contains(tablesOfTopics, match[1]) {

@@ -152,7 +152,8 @@ func (s *status) warningText() string {
 }
 
 const staleRowsAdvice = "Consumers may have wrong rows. If some are missing or old, load the table again (penstock " +
-	"connector snapshot); if there are too many, rebuild the target (penstock connector reload --from-snapshot)"
+	"connector snapshot); if there are too many, rebuild the target (Elasticsearch: penstock connector reload " +
+	"--from-snapshot; Iceberg: penstock lake drop --help)"
 
 // showHint puts a warning into the task's status, until clearHint is called.
 func (s *status) showHint(kind hint, text string) {

@@ -64,6 +64,9 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 		return nil, err
 	}
 	conn, err := server.Connect(ctx, &s.connection)
+	if server.IsTransient(err) && s.Retries < 0 {
+		return nil, connectapi.NotConnectedError(err) // the worker then tries without limit
+	}
 	if err != nil {
 		return nil, err
 	}

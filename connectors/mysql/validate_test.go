@@ -30,9 +30,14 @@ var findingCases = map[string]findingCase{
 	"idle query":   {settings: "heartbeat.action.query=DO(1)", want: "warning heartbeat.action.query.*heartbeat.interval.ms"},
 	"idle topic":   {settings: "notification.sink.topic.name=n", want: "warning notification.sink.topic.name.*channels"},
 	"idle type":    {settings: "boolean.type=TinyIntOneToBooleanConverter", want: "warning boolean.type.*list converters"},
-	"unused CA":    {settings: "database.ssl.ca=ca.pem", want: "warning database.ssl.mode"},
-	"driver key":   {settings: "driver.useSSL=true database.ssl.mode=disabled", want: "error .*contradicts"},
-	"queries":      {only: mysqltest.MySQL, settings: "include.query=true", want: "warning include.query.*SET"},
+	"idle selector": {
+		settings: "converters=b b.type=io.debezium.connector.mysql.converters.TinyIntOneToBooleanConverter b.selector=shop.t.x",
+		want:     "warning b.selector.*matches no captured column",
+	},
+	"truncated number": {settings: "column.truncate.to.1.chars=shop.t.id", want: "warning .*NOT truncated"},
+	"unused CA":        {settings: "database.ssl.ca=ca.pem", want: "warning database.ssl.mode"},
+	"driver key":       {settings: "driver.useSSL=true database.ssl.mode=disabled", want: "error .*contradicts"},
+	"queries":          {only: mysqltest.MySQL, settings: "include.query=true", want: "warning include.query.*SET"},
 	"annotations": {
 		only:     mysqltest.MariaDB,
 		sql:      "SET GLOBAL binlog_annotate_row_events=OFF",

@@ -79,6 +79,10 @@ func (c catalog[T]) explainUnknown(name string) string {
 		return unknown + "; add $Key or $Value, and take care that a shell does not replace it"
 	}
 
+	if shortName(name) == "DebeziumTransform" {
+		return "not needed: the Iceberg sink reads change events as they are. Remove it, and set iceberg.tables.write-mode=upsert"
+	}
+
 	var known []string
 	for _, class := range c.classes {
 		short, _, _ := strings.Cut(shortName(class.Name), "$")

@@ -31,9 +31,7 @@ func (h *Herder) AcknowledgeWarnings(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	needsRestart := slices.ContainsFunc(h.cfg.Statuses.Warnings(name), func(w topics.Warning) bool {
-		return isShown(w, status.Tasks)
-	})
+	needsRestart := slices.ContainsFunc(status.Tasks, func(task api.TaskState) bool { return task.Warning != "" })
 
 	return h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
 		if needsRestart {

@@ -103,7 +103,7 @@ func (s *session) dropLakeTableCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "drop CONNECTOR TABLE",
 		Short: short,
-		Long:  short + ".\n\n" + lakeNeeds + " The offsets of the connector stay as they are.",
+		Long:  short + ".\n\n" + lakeNeeds + " The offsets of the connector stay as they are.\n\n" + fillAgain,
 		Example: "  penstock connector stop lake --wait 1m\n" +
 			"  penstock lake drop lake shop_inventory.customers\n" +
 			"  penstock connector offsets reset lake\n" +
@@ -138,7 +138,7 @@ func (s *session) dropLakeTable(ctx context.Context, connector, table string, fl
 	if _, err := runLakePlugin(ctx, flags.plugin, config, []string{"drop", table}); err != nil {
 		return err
 	}
-	s.notef("Table %s was dropped. To fill it again, reset the offsets of the connector, or have the source load the table again.", table)
+	s.notef("Table %s was dropped. %s", table, fillAgain)
 	return nil
 }
 
@@ -201,3 +201,8 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 	}
 	return tables, nil
 }
+
+const fillAgain = "To fill the table with the rows that its source has now, set the offsets of the connector to the end " +
+	"(penstock connector offsets set --to latest; for a connector with several topics only when it has committed everything), " +
+	"resume it, and run penstock connector snapshot. Resetting the offsets instead fills it from the topic, which also brings " +
+	"back rows that the source has lost without events, as by TRUNCATE."

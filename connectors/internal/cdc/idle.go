@@ -37,7 +37,8 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		isMask := maskKey.MatchString(key) || hashKey.MatchString(key) || truncateKey.MatchString(key)
-		if isMask || key == "column.include.list" || key == "column.exclude.list" {
+		isSelector := strings.HasSuffix(key, ".selector") || strings.Contains(key, ".selector.")
+		if isMask || isSelector || key == "column.include.list" || key == "column.exclude.list" || key == "column.propagate.source.type" {
 			keyWithoutSalt, _, _ := strings.Cut(key, ".with.salt.")
 			check(keyWithoutSalt, s.Raw[key], columns, aColumn)
 		}

@@ -180,7 +180,10 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 
 func (t *Table) warnIfVisible(rule *maskRule, column *Column, inRow int) {
 	name := t.name + "." + column.Name
+	canBeTruncated := column.Schema.Type() == connectapi.TypeString || column.Schema.Type() == connectapi.TypeBytes && column.Schema.Name() == ""
 	switch {
+	case rule.kind == maskByTruncating && !canBeTruncated:
+		t.Warnings = append(t.Warnings, name+" is NOT truncated, since only text and bytes can be")
 	case rule.kind == maskByTruncating:
 	case !column.IsText:
 		t.Warnings = append(t.Warnings, name+" is NOT masked, since only text can be; use column.exclude.list")
