@@ -3,6 +3,7 @@ package elasticsearch
 import (
 	"fmt"
 	"hash/maphash"
+	"math"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -22,8 +23,9 @@ func (t *task) warnOfOvertaking(index string) {
 
 func (t *task) describeOvertaking(index string) string {
 	return fmt.Sprintf("index %s keeps old or deleted documents, because their records are in several partitions or topics, "+
-		"as after partitions were added or topic.prefix was changed. Rebuild it: penstock connector reload %s --from-snapshot "+
-		"SOURCE. If several topics go on writing the same documents, set external.version.field", index, t.set.sinkName())
+		"as after partitions were added, topic.prefix was changed, or the broker went back to the data from before a restore. "+
+		"Rebuild it: penstock connector reload %s --from-snapshot SOURCE. If several topics go on writing the same documents, "+
+		"set external.version.field", index, t.set.sinkName())
 }
 
 // originSample remembers where the newest record of some documents came from. It finds two records of a document that
@@ -112,7 +114,7 @@ const (
 	quietTime = 10 * time.Second
 )
 
-// noteConflict opens a conflict, unless the document has the item's own version or that of another history.
+// noteConflict opens a conflict, unless the document has the item's own version.
 func (c *conflicts) noteConflict(it *item, r *itemReply) {
 	var version int64
 	if r.Error != nil {
@@ -121,7 +123,10 @@ func (c *conflicts) noteConflict(it *item, r *itemReply) {
 		}
 	}
 	offset := version & (1<<historyShift - 1)
-	if version>>historyShift != it.history || offset <= it.origin.Offset {
+	if version>>historyShift > it.history {
+		offset = math.MaxInt64 // the offsets of two histories can't be compared
+	}
+	if offset <= it.origin.Offset {
 		c.noteWritten(*it)
 		return
 	}

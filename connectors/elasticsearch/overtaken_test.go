@@ -15,6 +15,24 @@ type delivery struct {
 	isNewTask      bool
 }
 
+func TestTheStatusWarnsIfTheBrokerGoesBackToAnEarlierHistory(t *testing.T) {
+	es, topic := testenv.SharedElasticsearch(t), index(t)
+
+	var r *run
+	for i, history := range []string{"original", "restored", "original"} {
+		r = newRun(t, topic, es.URL, nil)
+		r.history, r.offset, r.quietTime = history, int64(i), 0
+		r.assigned[r.tp()] = true
+		r.write(t, rec{key: text("k"), value: jsonValue(`{"at":%d}`, i)})
+		r.flush(t)
+	}
+
+	testenv.Eventually(t, quietTime, "the task warns", func() bool {
+		r.checkConflicts()
+		return strings.Contains(r.host.activity.String(), "index "+topic+" keeps old")
+	})
+}
+
 func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
 	es := testenv.SharedElasticsearch(t)
 	for name, c := range map[string]struct {

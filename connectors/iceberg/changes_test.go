@@ -268,7 +268,7 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 			task.commit(numbered(2, fruit.update(1, "fig"))...)
 			task.crash()
 
-			files, _ := filepath.Glob(l.config["iceberg.index.dir"] + "/*/*")
+			files, _ := filepath.Glob(l.config["iceberg.index.dir"] + "/v*/*")
 			for _, file := range files {
 				must(t, damage(file))
 			}

@@ -19,6 +19,7 @@ import (
 func (w *writer) commit(ctx context.Context) error {
 	defer w.task.status.wait("the commit to table " + w.name)()
 
+	w.task.receipts.check(ctx, w.name) // before the commit hides a gap
 	t, err := w.load(ctx)
 	if err != nil {
 		w.statistics.errors++
@@ -34,6 +35,7 @@ func (w *writer) commit(ctx context.Context) error {
 
 	if len(w.buffer.spans) > 0 { // otherwise the table had all records, and nothing was committed
 		w.progress = c.next
+		w.task.receipts.save(w.name, w.progress)
 	}
 	w.task.status.committed(w, c)
 	w.dropBuffer()

@@ -95,6 +95,47 @@ func TestRecordsAreRoutedByAField(t *testing.T) {
 	l.wantRowsIn("x.named", "X.Named")
 }
 
+func TestARoutedRowLeavesItsOldTable(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start(config{
+		"iceberg.tables": "x.k,x.p", "iceberg.tables.route-field": "after.name",
+		"iceberg.table.x.k.route-regex": "k.*", "iceberg.table.x.p.route-regex": "p.*",
+	})
+
+	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "kaki"), fruit.insert(3, "kumquat"))...)
+	task.commit(numbered(3,
+		fruit.event("u", []any{1, "kiwi"}, []any{1, "plum"}), fruit.event("u", []any{3, "kumquat"}, []any{3, "kiwano"}),
+		fruit.delete(2, "kaki"), fruit.tombstone(2),
+	)...)
+
+	l.wantRowsIn("x.k", "3|kiwano")
+	l.wantRowsIn("x.p", "1|plum")
+	task.wantNoWarning()
+}
+
+func TestTheStatusWarnsOfUpsertsThatCannotBeRouted(t *testing.T) {
+	task := newLake(t, nil).start(config{
+		"iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "to",
+		"iceberg.tables.write-mode": "upsert", "iceberg.tables.default-id-columns": "id",
+	})
+
+	task.commit(jsonRecord(`{"id":1,"to":"x.a"}`))
+	task.wantWarning("will also stay in its old table")
+	task.commit(fruit.tombstone(1).at(0, 1, 0))
+	task.wantWarning(connectapi.LastingPrefix + "the tables keep rows that topic shop.fruit has deleted")
+}
+
+func TestANameThatIsAlsoAPathFailsOnlyItsRecord(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+
+	task.refuse(jsonRecord(`{"a.b":1,"a":{"b":2}}`), "ReplaceField")
+	task.commit(jsonRecord(`{"a.b":1}`).at(0, 1, 0))
+	task.refuse(jsonRecord(`{"a":{"b":2}}`).at(0, 2, 0), "ReplaceField")
+	task.commit(jsonRecord(`{"a.b":3}`).at(0, 3, 0))
+	l.wantRows("1", "3")
+}
+
 func TestBranchLeavesMainAlone(t *testing.T) {
 	l := newLake(t, nil)
 	l.start().commit(fruit.insert(1, "kiwi"))

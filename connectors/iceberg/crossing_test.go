@@ -134,11 +134,35 @@ func TestTableThatWasRestoredFromABackupIsNoticed(t *testing.T) {
 
 	task.failCommit("rolled back or restored", numbers(4, 5)...)
 
-	task = l.start()
-	_, err := task.Assigned(t.Context(), connectapi.Offsets{{Topic: topic}: 4})
-	must(t, err)
+	task = l.resumeAt(4)
+	task.commit()
+	task.wantWarning("has lost records, up to offset 3")
+
+	task = l.resumeAt(4, config{"iceberg.index.dir": t.TempDir()}) // on another machine
 	task.commit(numbers(4, 5)...)
 	task.wantWarning("nothing from the offsets 2 to 3")
+}
+
+func TestTableThatWasDroppedWhileNoTaskRanIsNoticedOnce(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "to"})
+	l.start().commit(numbered(0, jsonRecord(`{"to":"x.a"}`), jsonRecord(`{"to":"x.b"}`))...)
+
+	task := l.resumeAt(2)
+	task.commit()
+	task.wantNoWarning()
+
+	must(t, os.RemoveAll(l.table("x.a").Location()))
+	task = l.resumeAt(-1) // after a reset, the records come again
+	task.commit()
+	task.wantNoWarning()
+
+	task = l.resumeAt(2)
+	task.commit()
+	task.wantWarning(connectapi.LastingPrefix + "table x.a has lost records")
+
+	task = l.resumeAt(2)
+	task.commit()
+	task.wantNoWarning()
 }
 
 func TestColumnIsAddedAfterTheClockWasSetBack(t *testing.T) {

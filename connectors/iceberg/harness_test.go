@@ -185,6 +185,15 @@ func (l *lake) start(more ...config) *sinkTask {
 	return s
 }
 
+// resumeAt opens a task whose connector has committed an offset for the usual partition.
+func (l *lake) resumeAt(offset int64, more ...config) *sinkTask {
+	l.Helper()
+	s := l.start(more...)
+	_, err := s.Assigned(l.Context(), connectapi.Offsets{{Topic: topic}: offset})
+	must(l, err)
+	return s
+}
+
 // crash ends the task without a commit.
 func (s *sinkTask) crash() {
 	if !s.isClosed {

@@ -139,9 +139,7 @@ func TestTableThatWasDroppedIsNotReplacedInSilence(t *testing.T) {
 	_, err := task.Commit(t.Context(), true)
 	wantError(t, err, "table shop.fruit was dropped", "reset the offsets")
 
-	task = l.start()
-	_, err = task.Assigned(t.Context(), connectapi.Offsets{{Topic: topic}: 1})
-	must(t, err)
+	task = l.resumeAt(1, config{"iceberg.index.dir": t.TempDir()})
 	task.commit(numbers(1, 2)...)
 	task.wantWarning("created at offset 1")
 }

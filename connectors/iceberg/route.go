@@ -2,9 +2,12 @@ package iceberg
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -72,12 +75,9 @@ func (r *router) addTable(cfg *Config, name string) error {
 	}
 }
 
-// tablesOf returns the names of a record's tables, which are valid until the next call. A tombstone has no field
-// to be routed by, and so no table.
-func (r *router) tablesOf(topic string, value connectapi.Value) ([]string, error) {
+// tablesOf returns the names of a topic's tables, if there is no field to route by. They are valid until the next call.
+func (r *router) tablesOf(topic string) ([]string, error) {
 	switch {
-	case r.field != nil:
-		return r.tablesByField(value)
 	case len(r.tables) > 0:
 		return r.tables, nil
 	case topic == r.lastTopic:
@@ -105,11 +105,9 @@ func (r *router) tableOfTopic(topic string) string {
 	return cmp.Or(r.namespace, namespace) + "." + table
 }
 
-func (r *router) tablesByField(value connectapi.Value) ([]string, error) {
-	if value.IsNull() {
-		return nil, nil
-	}
-	text, err := textAt(value, r.field)
+// tablesByField returns the names of the tables that a field of the value names. They are valid until the next call.
+func (r *router) tablesByField(value connectapi.Value, field []string) ([]string, error) {
+	text, err := textAt(value, field)
 	if err != nil {
 		return nil, fmt.Errorf("reading iceberg.tables.route-field: %w", err)
 	}
@@ -133,6 +131,76 @@ func (r *router) tablesByField(value connectapi.Value) ([]string, error) {
 		return nil, fmt.Errorf("no route-regex matches %.100q. Add a table for it, or drop such records with the transform Filter", text)
 	}
 	return r.found, nil
+}
+
+// writeByField writes an event into the tables that iceberg.tables.route-field names.
+func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Value, now time.Time) error {
+	if value.IsNull() {
+		t.noteTombstone(e)
+		return nil
+	}
+
+	r, field := t.settings.router, t.settings.router.field
+	isInRow := !e.envelope.IsNull() && field[0] == "after"
+	if isInRow && e.operation == deleteRow {
+		value, field = e.row, field[1:]
+	}
+	names, err := r.tablesByField(value, field)
+	if err != nil {
+		return blame(err)
+	}
+
+	if isInRow && isPresentStruct(e.before) {
+		names = slices.Clone(names)
+		if err := t.deleteMovedRow(ctx, e, names, now); err != nil {
+			return err
+		}
+	} else if e.operation == upsertRow && e.envelope.IsNull() {
+		t.noteFlatUpsert(e)
+	}
+	return t.writeTo(ctx, names, e, now)
+}
+
+// deleteMovedRow deletes the row of an update from the tables that it was in before, and does not stay in.
+func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string, now time.Time) error {
+	r := t.settings.router
+	wasIn, err := r.tablesByField(e.before, r.field[1:])
+	if err != nil {
+		return nil //nolint:nilerr // the old row was refused for the same reason, so it is in no table
+	}
+
+	deletion := *e
+	deletion.operation, deletion.row, deletion.before = deleteRow, e.before, connectapi.Value{}
+	left := slices.DeleteFunc(wasIn, func(name string) bool { return slices.Contains(staysIn, name) })
+	return t.writeTo(ctx, left, &deletion, now)
+}
+
+const routeByEnvelope = "Route change events with their envelope (iceberg.tables.route-field=after.FIELD), or by their topic"
+
+// noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
+func (t *task) noteTombstone(e *event) {
+	form := t.events.last
+	isUpsert := t.settings.Mode == upsertMode || form.isFlattened
+	followsDelete := form.envelope != nil || form.deleted >= 0 || t.settings.CDCField != ""
+
+	if isUpsert && !followsDelete && !t.hasWarnedOfTombstones {
+		t.hasWarnedOfTombstones = true
+		t.status.warn("the tables keep rows that topic %s has deleted, because a tombstone has no field %s that names its table. "+
+			"%s. Then: %s", e.origin.Topic, t.settings.RouteField, routeByEnvelope, startAgain)
+	}
+}
+
+// noteFlatUpsert warns that a row can move to another table unseen, unless the field that names its table is part of its key.
+func (t *task) noteFlatUpsert(e *event) {
+	if t.hasSeenFlatUpsert {
+		return
+	}
+	t.hasSeenFlatUpsert = true
+
+	if _, err := e.key.Field(t.settings.router.field...); err != nil || e.key.IsNull() {
+		t.status.show(fmt.Sprintf("a row whose field %s changes will also stay in its old table, because the records do not "+
+			"say what the field was before. If it can change: %s", t.settings.RouteField, routeByEnvelope))
+	}
 }
 
 // textAt returns a field as text. It is empty for null.

@@ -63,6 +63,9 @@ func (w *writer) newSchema(e *event) (*iceberg.Schema, error) {
 	if len(columns) == 0 {
 		return nil, errors.New("the record has no fields, and a table needs a column")
 	}
+	if err := checkPaths(columns); err != nil {
+		return nil, err
+	}
 	key, err := w.keyIDs(iceberg.NewSchema(0, columns...), e, nil)
 	if err != nil {
 		return nil, err
@@ -81,6 +84,14 @@ func (w *writer) newSchema(e *event) (*iceberg.Schema, error) {
 		}
 	}
 	return iceberg.NewSchemaWithIdentifiers(0, identifiersOf(columns, key), columns...), nil
+}
+
+// checkPaths returns an error if two columns have the same path, as a.b and the field b of a have. No catalog takes those.
+func checkPaths(columns []iceberg.NestedField) error {
+	if _, err := iceberg.IndexByName(iceberg.NewSchema(0, columns...)); err != nil {
+		return fmt.Errorf("a name with a dot is also the path of a nested field (%w). Rename one with the transform ReplaceField", err)
+	}
+	return nil
 }
 
 func namesOf(fields []connectapi.Field) []string {
@@ -120,6 +131,9 @@ func (w *writer) planAlteration(t *tables.Table, e *event) (alteration, error) {
 
 	evolution, err := rows.Evolve(t.Schema(), t.Metadata().LastColumnID(), a.fields, rules)
 	if err != nil {
+		return a, err
+	}
+	if err := checkPaths(evolution.Columns); err != nil {
 		return a, err
 	}
 	if a.schema, err = w.evolvedSchema(t, e, evolution.Columns, a.fields); err != nil {

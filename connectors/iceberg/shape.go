@@ -101,6 +101,7 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 		case w.has(e), t == nil && !e.canCreateTable():
 			return &shape{isIgnored: true}, nil
 		case t == nil:
+			w.task.receipts.check(ctx, w.name)
 			if err := w.create(ctx, e); err != nil {
 				return nil, err
 			}

@@ -55,6 +55,7 @@ type status struct {
 	skipped    int64
 	lastCommit string
 	warnings   []string
+	hasMore    bool // than are shown
 	warnedAt   time.Time
 }
 
@@ -127,9 +128,10 @@ func (s *status) show(warning string) {
 	const maxShown = 4
 
 	if time.Since(s.warnedAt) >= warningTime {
-		s.warnings = nil
+		s.warnings, s.hasMore = nil, false
 	}
 	s.warnings = append(slices.DeleteFunc(s.warnings, func(old string) bool { return old == warning }), warning)
+	s.hasMore = s.hasMore || len(s.warnings) > maxShown
 	s.warnings, s.warnedAt = s.warnings[max(len(s.warnings)-maxShown, 0):], time.Now()
 
 	s.task.host.Log().Warn(strings.TrimPrefix(warning, connectapi.LastingPrefix))
@@ -137,7 +139,11 @@ func (s *status) show(warning string) {
 }
 
 func (s *status) reportWarnings() {
-	s.task.host.ReportActivity(connectapi.WarningPrefix + strings.Join(s.warnings, "\n"))
+	text := strings.Join(s.warnings, "\n")
+	if s.hasMore {
+		text += "\nthe log has more warnings"
+	}
+	s.task.host.ReportActivity(connectapi.WarningPrefix + text)
 }
 
 func (s *status) retire(w *writer) {
@@ -158,17 +164,27 @@ func (s *status) created(table string, e *event, start int64) {
 	s.task.host.Log().Info("created a table", "table", table)
 
 	hasOwnTopic := s.task.settings.RouteField == ""
-	if start > 0 && hasOwnTopic {
+	if start > 0 && hasOwnTopic && !s.task.receipts.hasLost[table] {
 		s.warn("table %s was created at offset %d of topic %s, and lacks the rows from before, unless the source "+
 			"loads the table again (penstock connector snapshot)",
 			table, e.origin.Offset, e.origin.Topic)
 	}
 }
 
+// lostRecords warns that a table had the record at an offset, and no longer has it.
+func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset int64) {
+	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was dropped or restored from a backup "+
+		"while the connector was stopped. To get them back, drop it (penstock lake drop) and reset the offsets of the "+
+		"connector; a reset alone does not bring them back", table, offset, tp.Topic, tp.Partition)
+}
+
 // resumed warns if the connector has gone on at a later offset than the one at which a table ends.
 func (s *status) resumed(table string, tp connectapi.TopicPartition, stored position, span *span) {
 	p, settings := s.task.partitions[tp], s.task.settings
 	mayLeaveOut := settings.RouteField != "" || settings.Raw["predicates"] != ""
+	if s.task.receipts.hasLost[table] {
+		return
+	}
 
 	// A single offset may be a tombstone, or the end of a transaction.
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History && !mayLeaveOut {

@@ -55,6 +55,7 @@ type task struct {
 	catalog     *tables.Catalog
 	housekeeper *housekeeper
 	status      *status
+	receipts    *receipts
 	placeholder []byte
 
 	partitions    map[connectapi.TopicPartition]*partition
@@ -65,6 +66,8 @@ type task struct {
 	indexes       *keyindex.Store                          // nil until it is needed
 	timer         *time.Timer                              // asks for a commit when the oldest buffer is due
 	isTimerSet    bool
+
+	hasWarnedOfTombstones, hasSeenFlatUpsert bool // see route.go
 
 	// These are used again for each record:
 	events                 eventReader
@@ -102,7 +105,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		t.events.cdcField = strings.Split(s.CDCField, ".")
 	}
 	t.contents, _ = simplelru.NewLRU[string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
-	t.status = &status{task: t}
+	t.status, t.receipts = &status{task: t}, newReceipts(t)
 	t.housekeeper = startHousekeeper(s, catalog, host.Log())
 	return t, nil
 }
@@ -170,17 +173,24 @@ func (t *task) write(ctx context.Context, record *connectapi.Record, now time.Ti
 	if err != nil || e.operation == nothing {
 		return blame(err)
 	}
-	names, err := t.settings.router.tablesOf(record.Topic, value)
+	if t.settings.RouteField != "" {
+		return t.writeByField(ctx, &e, value, now)
+	}
+
+	names, err := t.settings.router.tablesOf(record.Topic)
 	if err != nil {
 		return blame(err)
 	}
+	return t.writeTo(ctx, names, &e, now)
+}
 
+func (t *task) writeTo(ctx context.Context, names []string, e *event, now time.Time) error {
 	var failures []error
 	for _, name := range names {
 		w := t.writerOf(name)
 		w.lastUse = now
 
-		err := w.write(ctx, &e)
+		err := w.write(ctx, e)
 		if blamed, ok := errors.AsType[recordError](err); ok {
 			w.statistics.errors++
 			failures = append(failures, fmt.Errorf("table %s: %w", name, blamed.error))
@@ -229,6 +239,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 	due := time.Now().Add(-t.settings.CommitInterval)
 	isDue := func(since time.Time) bool { return all || !since.After(due) }
 
+	t.receipts.checkSome(ctx)
 	for name, w := range t.writers {
 		err := w.settleEarlyDeletes(ctx, isDue)
 		if err == nil && w.buffer != nil && isDue(w.buffer.since) {
@@ -291,6 +302,7 @@ func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connec
 		}
 		t.partitions[tp] = &partition{start: offset}
 	}
+	t.receipts.load()
 	return nil, nil
 }
 

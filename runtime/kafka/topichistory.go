@@ -14,7 +14,7 @@ func TopicID(id [16]byte) string {
 }
 
 // minRestoreEpoch divides leader epochs into two kinds. Higher ones come from a bundled broker whose data was restored
-// from a backup or repaired: it uses the time of that, in minutes since 1970. Lower ones are those of a Kafka cluster,
+// from a backup or repaired: it uses the time of that, in seconds since 2025. Lower ones are those of a Kafka cluster,
 // which counts leader elections and never gets that far.
 const minRestoreEpoch = 1_000_000
 

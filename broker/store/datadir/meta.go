@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -151,8 +152,13 @@ func (d *Dir) BeginHistory() {
 	d.BeginLeaderEpoch()
 }
 
-// BeginLeaderEpoch raises the leader epoch of the records to come. It becomes the time in minutes, so that it also
-// differs from the epochs of a history that was given up by restoring a backup. Call SaveMeta afterwards.
+// BeginLeaderEpoch raises the leader epoch of the records to come. It becomes the time in seconds since 2025, so that it
+// also differs from the epochs of a history that was given up by restoring a backup. Call SaveMeta afterwards.
 func (d *Dir) BeginLeaderEpoch() {
-	d.Meta.LeaderEpoch = max(d.Meta.LeaderEpoch+1, int32(d.options.Now().Unix()/60))
+	const (
+		startOf2025 = 1_735_689_600
+		minEpoch    = 1_000_000 // workers take lower ones for those of a Kafka cluster
+	)
+	seconds := min(max(d.options.Now().Unix()-startOf2025, minEpoch), math.MaxInt32/2)
+	d.Meta.LeaderEpoch = max(d.Meta.LeaderEpoch+1, int32(seconds))
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/broker/disk"
 )
@@ -99,6 +100,18 @@ func TestLogWithoutMetaIsRefused(t *testing.T) {
 
 	if err == nil || !strings.Contains(err.Error(), "meta") {
 		t.Fatalf("the error is %v, want it to name the missing file", err)
+	}
+}
+
+func TestTwoRestoresInOneMinuteGetDifferentLeaderEpochs(t *testing.T) {
+	epochAt := func(second int) int32 {
+		d := &Dir{options: Options{Now: func() time.Time { return time.Date(2026, 1, 1, 0, 0, second, 0, time.UTC) }}}
+		d.BeginLeaderEpoch()
+		return d.Meta.LeaderEpoch
+	}
+
+	if first, second := epochAt(1), epochAt(2); first >= second {
+		t.Errorf("the epochs are %d and %d", first, second)
 	}
 }
 
