@@ -18,13 +18,14 @@ const module = "github.com/penstockio/penstock/"
 var allowed = map[string][]string{
 	"connect-api":           {},
 	"connect-api/connectpb": {},
-	"broker":                {},
-	"rest/api":              {},
+	"access":                {},
+	"broker":                {"access"},
+	"rest/api":              {"access"},
 	"connectors":            {"connect-api"},
-	"runtime":               {"connect-api"},
-	"worker":                {"runtime", "rest/api", "connect-api"},
-	"rest":                  {"worker", "runtime", "rest/api", "connect-api", "broker"},
-	"cmd/penstock":          {"rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
+	"runtime":               {"access", "connect-api"},
+	"worker":                {"access", "runtime", "rest/api", "connect-api"},
+	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker"},
+	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
 
 	// A layer of its own, so that only tests can import it.
 	"connectors/mysql/internal/mysqltest": {"connect-api", "internal/testenv"},

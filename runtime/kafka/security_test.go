@@ -9,6 +9,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/keystore"
 )
 
 func TestLoginModuleStringsAreUnescapedAsInJava(t *testing.T) {
@@ -86,7 +88,7 @@ func shakeHands(t *testing.T, host string, settings map[string]string) error {
 		t.Fatal(err)
 	}
 	server := &tls.Config{Certificates: []tls.Certificate{certificate}}
-	if settings[keystoreKey] != "" || settings[privateKeyKey] != "" {
+	if settings[keystore.KeystoreKey] != "" || settings[keystore.PrivateKeyKey] != "" {
 		server.ClientAuth = tls.RequireAnyClientCert
 	}
 
@@ -116,11 +118,11 @@ func shakeHands(t *testing.T, host string, settings map[string]string) error {
 func TestEveryKindOfStoreIsRead(t *testing.T) {
 	certificate := inlinePEM(t, "certificate.pem")
 	for name, settings := range map[string]map[string]string{
-		"JKS":           {truststoreKey: stores + "truststore.jks", keystoreKey: stores + "keystore.jks"},
-		"PKCS12":        {truststoreKey: stores + "truststore.p12", keystoreKey: stores + "keystore.p12"},
-		"PEM file":      {truststoreKey: stores + "certificate.pem"},
-		"PEM":           {authoritiesKey: certificate, chainKey: certificate, privateKeyKey: inlinePEM(t, "key.pem")},
-		"encrypted PEM": {authoritiesKey: certificate, chainKey: certificate, privateKeyKey: inlinePEM(t, "key-aes256.pem")},
+		"JKS":           {keystore.TruststoreKey: stores + "truststore.jks", keystore.KeystoreKey: stores + "keystore.jks"},
+		"PKCS12":        {keystore.TruststoreKey: stores + "truststore.p12", keystore.KeystoreKey: stores + "keystore.p12"},
+		"PEM file":      {keystore.TruststoreKey: stores + "certificate.pem"},
+		"PEM":           {keystore.AuthoritiesKey: certificate, keystore.ChainKey: certificate, keystore.PrivateKeyKey: inlinePEM(t, "key.pem")},
+		"encrypted PEM": {keystore.AuthoritiesKey: certificate, keystore.ChainKey: certificate, keystore.PrivateKeyKey: inlinePEM(t, "key-aes256.pem")},
 	} {
 		maps.Copy(settings, storePasswords)
 
@@ -133,12 +135,12 @@ func TestEveryKindOfStoreIsRead(t *testing.T) {
 var storePasswords = map[string]string{
 	"ssl.truststore.password": "storepass",
 	"ssl.keystore.password":   "storepass",
-	keyPasswordKey:            "keypass",
+	keystore.KeyPasswordKey:   "keypass",
 }
 
 func TestWrongPasswordOfStoreIsNamed(t *testing.T) {
 	for key := range storePasswords {
-		settings := map[string]string{truststoreKey: stores + "truststore.jks", keystoreKey: stores + "keystore.jks"}
+		settings := map[string]string{keystore.TruststoreKey: stores + "truststore.jks", keystore.KeystoreKey: stores + "keystore.jks"}
 		maps.Copy(settings, storePasswords)
 		settings[key] = "s3cret"
 
@@ -156,9 +158,9 @@ func TestEmptyIdentificationAlgorithmSkipsOnlyTheHostName(t *testing.T) {
 		settings   map[string]string
 		isAccepted bool
 	}{
-		{map[string]string{truststoreKey: trusted}, false},
-		{map[string]string{truststoreKey: trusted, hostCheckingKey: "HTTPS"}, false},
-		{map[string]string{truststoreKey: trusted, hostCheckingKey: ""}, true},
+		{map[string]string{keystore.TruststoreKey: trusted}, false},
+		{map[string]string{keystore.TruststoreKey: trusted, hostCheckingKey: "HTTPS"}, false},
+		{map[string]string{keystore.TruststoreKey: trusted, hostCheckingKey: ""}, true},
 		{map[string]string{hostCheckingKey: ""}, false},
 	} {
 		err := shakeHands(t, "other.example", c.settings)
@@ -172,11 +174,11 @@ func TestEmptyIdentificationAlgorithmSkipsOnlyTheHostName(t *testing.T) {
 
 func TestStoresOfARoleReplaceThoseOfTheWorker(t *testing.T) {
 	certificate := inlinePEM(t, "certificate.pem")
-	own := map[string]string{authoritiesKey: certificate, chainKey: certificate, privateKeyKey: inlinePEM(t, "key.pem")}
+	own := map[string]string{keystore.AuthoritiesKey: certificate, keystore.ChainKey: certificate, keystore.PrivateKeyKey: inlinePEM(t, "key.pem")}
 	worker := map[string]string{
-		"security.protocol": "SSL",
-		truststoreKey:       stores + "truststore.jks",
-		keystoreKey:         stores + "keystore.jks",
+		"security.protocol":    "SSL",
+		keystore.TruststoreKey: stores + "truststore.jks",
+		keystore.KeystoreKey:   stores + "keystore.jks",
 	}
 	maps.Copy(worker, storePasswords)
 	clients, err := New(Config{Bootstrap: []string{"127.0.0.1:1"}, Props: worker}, slog.New(slog.DiscardHandler))

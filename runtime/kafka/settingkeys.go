@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+
+	"github.com/penstockio/penstock/internal/keystore"
 )
 
 // securityKeys are the settings that decide who a client is, and who could read what it sends.
@@ -18,17 +20,17 @@ var securityKeys = []string{
 	"sasl.jaas.config",
 	hostCheckingKey,
 
-	truststoreKey,
+	keystore.TruststoreKey,
 	"ssl.truststore.type",
 	"ssl.truststore.password",
-	authoritiesKey,
+	keystore.AuthoritiesKey,
 
-	keystoreKey,
+	keystore.KeystoreKey,
 	"ssl.keystore.type",
 	"ssl.keystore.password",
-	privateKeyKey,
-	chainKey,
-	keyPasswordKey,
+	keystore.PrivateKeyKey,
+	keystore.ChainKey,
+	keystore.KeyPasswordKey,
 }
 
 // Overrides returns the settings that a connector's configuration has for a kind of client: producer, consumer or

@@ -1,0 +1,242 @@
+package audit
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// Kind is a kind of event.
+type Kind string
+
+// The kinds of events.
+const (
+	Login   Kind = "authn"   // a login has failed
+	Check   Kind = "authz"   // an operation was denied, or allowed if Config.RecordsAllows
+	Change  Kind = "admin"   // something is about to be changed, or that has failed
+	Session Kind = "session" // the server has ended a session
+	Secret  Kind = "secret"  // a reference to a secret was resolved
+	Dropped Kind = "dropped" // there were more different events than could be counted
+)
+
+// Event is a line of the log. It must not have a secret.
+type Event struct {
+	Time      time.Time `json:"t"`
+	Number    uint64    `json:"n"`
+	Kind      Kind      `json:"ev"`
+	Interface string    `json:"door,omitempty"`
+	Listener  string    `json:"lis,omitempty"`
+	Source    string    `json:"src,omitempty"`
+	Who       string    `json:"who,omitempty"`
+	Mechanism string    `json:"mech,omitempty"`
+	Request   string    `json:"req,omitempty"`
+	Operation string    `json:"op,omitempty"`
+	Resource  string    `json:"res,omitempty"`
+	OK        bool      `json:"ok"`
+	Count     int       `json:"count,omitempty"` // of equal events since the last line about them
+	Rule      string    `json:"rule,omitempty"`
+	Why       string    `json:"why,omitempty"`
+	Before    any       `json:"before,omitempty"`
+	After     any       `json:"after,omitempty"`
+	Previous  string    `json:"prev"` // the SHA-256 of the line before, without its line feed
+}
+
+// Config is the configuration of a log.
+type Config struct {
+	Dir           string // is created with the first line
+	RecordsAllows bool   // operations that are allowed are noted too
+
+	fileBytes int64 // for tests; 0: maxFileBytes
+}
+
+// How notes become lines.
+const (
+	noteInterval = 100 * time.Millisecond
+	linesAtOnce  = 10               // so there are 100 lines a second at most
+	countingTime = 10 * time.Second // between two lines about equal events
+	maxNotes     = 10_000           // different events that are counted
+
+	// maxNotesPerSource keeps one client from pushing out the events of all others.
+	maxNotesPerSource = 500
+)
+
+// Log is an audit log. It is safe for concurrent use. A nil Log writes nothing.
+type Log struct {
+	cfg Config
+	log *slog.Logger
+
+	writing sync.Mutex
+	files   files
+	problem error // of the last write
+
+	mu       sync.Mutex
+	notes    map[noteKey]*note
+	queue    []*note        // the same notes, the oldest first
+	bySource map[string]int // how many notes each address has
+	dropped  int
+	timer    *time.Timer // nil while there are no notes
+	isClosed bool
+}
+
+// noteKey has what equal events have in common.
+type noteKey struct {
+	kind                                  Kind
+	source, who, operation, resource, why string
+	ok                                    bool
+}
+
+type note struct {
+	key       noteKey
+	event     Event
+	complete  func(*Event)
+	count     int
+	writtenAt time.Time
+}
+
+// New returns a log. It opens no file until there is something to write.
+func New(cfg Config, log *slog.Logger) *Log {
+	return &Log{
+		cfg:      cfg,
+		log:      log,
+		files:    newFiles(cfg),
+		notes:    map[noteKey]*note{},
+		bySource: map[string]int{},
+	}
+}
+
+// RecordsAllows reports whether operations that are allowed are to be noted too.
+func (l *Log) RecordsAllows() bool { return l != nil && l.cfg.RecordsAllows }
+
+// Write writes events, and returns when they are on disk.
+func (l *Log) Write(events ...Event) error {
+	if l == nil {
+		return nil
+	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
+
+	l.problem = l.files.append(events)
+	if l.problem != nil {
+		l.problem = fmt.Errorf("writing the audit log in %s (audit.dir): %w", l.cfg.Dir, l.problem)
+	}
+	return l.problem
+}
+
+// Problem returns the error of the last write.
+func (l *Log) Problem() error {
+	if l == nil {
+		return nil
+	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return l.problem
+}
+
+// Note has an event written soon, or counts it if an equal one was written a moment ago. If complete is not nil, it is
+// called with the event before a line is written.
+func (l *Log) Note(event Event, complete func(*Event)) {
+	if l == nil {
+		return
+	}
+	key := noteKey{event.Kind, event.Source, event.Who, event.Operation, event.Resource, event.Why, event.OK}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch n := l.notes[key]; {
+	case l.isClosed:
+		return
+	case n != nil:
+		n.count++
+	case len(l.notes) >= maxNotes || l.bySource[key.source] >= maxNotesPerSource:
+		l.dropped++
+	default:
+		event.Time = time.Now()
+		n = &note{key: key, event: event, complete: complete, count: 1}
+		l.notes[key], l.queue = n, append(l.queue, n)
+		l.bySource[key.source]++
+	}
+
+	if l.timer == nil {
+		l.timer = time.AfterFunc(noteInterval, l.writeDueNotes)
+	}
+}
+
+func (l *Log) writeDueNotes() {
+	l.writeNotes(linesAtOnce, countingTime)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.notes) == 0 && l.dropped == 0 || l.isClosed {
+		l.timer = nil
+	} else {
+		l.timer.Reset(noteInterval)
+	}
+}
+
+// writeNotes writes some lines about notes that have had none for a while.
+func (l *Log) writeNotes(maxLines int, minAge time.Duration) {
+	due := l.takeNotes(maxLines, minAge)
+	if len(due) == 0 {
+		return
+	}
+
+	events := make([]Event, len(due))
+	for i, n := range due {
+		events[i] = n.event
+		events[i].Count = n.count
+		if n.complete != nil {
+			n.complete(&events[i])
+		}
+	}
+
+	hadProblem := l.Problem() != nil
+	if err := l.Write(events...); err != nil && !hadProblem {
+		l.log.Error("events are missing from the audit log", "error", err)
+	}
+}
+
+// takeNotes returns copies of the notes that are due, and forgets those that have not occurred again.
+func (l *Log) takeNotes(maxLines int, minAge time.Duration) (due []note) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	now := time.Now()
+	if l.dropped > 0 {
+		due = append(due, note{event: Event{Kind: Dropped}, count: l.dropped})
+		l.dropped = 0
+	}
+
+	var kept, written []*note
+	for _, n := range l.queue {
+		switch isOld := now.Sub(n.writtenAt) >= minAge; {
+		case isOld && n.count == 0:
+			delete(l.notes, n.key)
+			if l.bySource[n.key.source]--; l.bySource[n.key.source] == 0 {
+				delete(l.bySource, n.key.source)
+			}
+		case isOld && len(due) < maxLines:
+			due, written = append(due, *n), append(written, n)
+			n.count, n.writtenAt, n.event.Time = 0, now, time.Time{}
+		default:
+			kept = append(kept, n)
+		}
+	}
+	l.queue = append(kept, written...)
+	return due
+}
+
+// Close writes what was noted, and closes the file.
+func (l *Log) Close() error {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	l.isClosed = true
+	l.mu.Unlock()
+	l.writeNotes(maxNotes+1, 0)
+
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return l.files.close()
+}

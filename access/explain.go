@@ -1,0 +1,123 @@
+package access
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Decision says whether an operation is allowed, and why.
+type Decision struct {
+	IsAllowed bool   `json:"allowed"`
+	Reason    string `json:"reason"`
+	Rule      *Rule  `json:"rule,omitempty"` // that decides; nil if none does
+	Matching  []Rule `json:"matching"`       // all rules that apply
+}
+
+// Explain returns what IsAllowed does, with the reason. It looks at each rule of the session.
+func (s *Session) Explain(op Operation, t ResourceType, name string) Decision {
+	d := Decision{IsAllowed: s.IsAllowed(op, t, name), Matching: []Rule{}}
+	var fromElsewhere []Rule
+	for _, rule := range s.ownRules(func(r Rule) bool { return r.Covers(t, name) && r.operations().has(op) }) {
+		if rule.appliesFrom(s.Address) {
+			d.Matching = append(d.Matching, rule)
+		} else if !rule.IsDenial {
+			fromElsewhere = append(fromElsewhere, rule)
+		}
+	}
+	slices.SortFunc(d.Matching, compareRules)
+	denial := slices.IndexFunc(d.Matching, func(r Rule) bool { return r.IsDenial })
+
+	switch r, problem := s.rights(), s.store.Problem(); {
+	case r.ended != nil:
+		d.Reason = r.ended.Error()
+	case t == Topic && name == s.store.cfg.Topic:
+		d.Reason = "this topic holds the users and rules: only super users may use it, and nobody may alter or delete it"
+	case r.isOpen:
+		d.Reason = "the server has no users, so everybody may do everything"
+	case r.isSuper:
+		d.Reason = "a super user may do everything"
+	case problem != nil:
+		d.Reason = problem.Error()
+	case denial >= 0:
+		d.Rule, d.Reason = &d.Matching[denial], "a rule denies it, which wins over any that allows it"
+	case len(d.Matching) > 0:
+		d.Rule, d.Reason = &d.Matching[0], "a rule allows it, and none denies it"
+	case r.allowsByDefault:
+		d.Reason = "a connector that a super user has made may do whatever no rule denies, until a rule allows it something"
+	case len(fromElsewhere) > 0:
+		d.Reason = "no rule allows it from this address, but one does from " + slices.MinFunc(fromElsewhere, compareRules).From
+	default:
+		d.Reason = "no rule allows it"
+	}
+	return d
+}
+
+// Lint returns a sentence for each thing in the store that is probably not meant as it is.
+func (s *Store) Lint() []string {
+	var findings []string
+	users := s.Users()
+	canLogIn := func(u User) bool { return u.IsSuper && !u.IsDisabled && len(u.Credentials) > 0 }
+	if !s.IsOpen() && len(s.cfg.SuperUsers) == 0 && !slices.ContainsFunc(users, canLogIn) {
+		findings = append(findings, "no super user has a password")
+	}
+
+	known := map[string]bool{UserPrefix + Any: true, UserPrefix + Anonymous: true}
+	for _, user := range users {
+		known[UserPrefix+user.Name] = true
+		for _, role := range user.Roles {
+			known[RolePrefix+role] = true
+		}
+	}
+
+	denials := map[string]*ruleIndex{UserPrefix + Any: {}}
+	rules := s.Rules(func(Rule) bool { return true })
+	for _, rule := range rules {
+		if denials[rule.Subject] == nil {
+			denials[rule.Subject] = &ruleIndex{}
+		}
+		if rule.IsDenial && rule.From == Any {
+			denials[rule.Subject].add(rule)
+		}
+	}
+
+	for _, rule := range rules {
+		if finding := lintRule(rule, denials[rule.Subject], denials[UserPrefix+Any]); finding != "" {
+			findings = append(findings, fmt.Sprintf("rule %s (%s) %s", rule.ID(), rule, finding))
+		}
+		if !known[rule.Subject] && !strings.HasPrefix(rule.Subject, ConnectorPrefix) {
+			known[rule.Subject] = true
+			findings = append(findings, rule.Subject+" has rules, but is no stored user or role of one: they apply only to "+
+				"certificates and tokens")
+		}
+	}
+	return findings
+}
+
+func lintRule(rule Rule, ownDenials, denialsForAll *ruleIndex) string {
+	if rule.IsDenial {
+		return ""
+	}
+
+	name := rule.Name
+	if rule.IsPrefix || rule.isForAnyName() {
+		name += "\x00" // see IsAllowedAny
+	}
+	v := ownDenials.lookUp(rule.Type, name, netip.Addr{})
+	if !strings.HasPrefix(rule.Subject, ConnectorPrefix) {
+		v.add(denialsForAll.lookUp(rule.Type, name, netip.Addr{}))
+	}
+
+	switch {
+	case v.denied.has(rule.Operation):
+		return "has no effect, because another rule denies all of it"
+	case rule.Subject == UserPrefix+Any || rule.Subject == UserPrefix+Anonymous:
+		return "also applies to Kafka clients that have not logged in"
+	case rule.Type == Topic && rule.isForAnyName():
+		return "includes the topics of the workers, which hold the configurations and offsets of all connectors"
+	case rule.Type == Cluster && rule.operations().has(Alter):
+		return "allows to change rules, and so to get any other right"
+	}
+	return ""
+}

@@ -1,0 +1,76 @@
+package login
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/penstockio/penstock/access/admission"
+)
+
+// How many wrong passwords an address may send in a minute. The first limit is for one user, so that a script with an old
+// password does not lock out everybody behind the same proxy.
+const (
+	maxFailuresForUser = 10
+	maxFailures        = 100
+)
+
+// failures counts the wrong passwords of the last minute. Each took a check, so there can't be many.
+type failures struct {
+	mu      sync.Mutex
+	counts  map[failureKey]failureCount
+	sweptAt time.Time
+}
+
+type failureKey struct {
+	network netip.Prefix
+	user    string // "": all
+}
+
+type failureCount struct {
+	n     int
+	until time.Time
+}
+
+func keysOf(address netip.Addr, user string) (forUser, forAll failureKey) {
+	const maxNameBytes = 300 // longer ones belong to no user
+	network := admission.NetworkOf(address)
+	return failureKey{network, "/" + user[:min(len(user), maxNameBytes)]}, failureKey{network, ""}
+}
+
+func (f *failures) add(address netip.Addr, user string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	now := time.Now()
+	if now.Sub(f.sweptAt) > time.Minute {
+		current := map[failureKey]failureCount{}
+		for key, count := range f.counts {
+			if now.Before(count.until) {
+				current[key] = count
+			}
+		}
+		f.counts, f.sweptAt = current, now
+	}
+
+	forUser, forAll := keysOf(address, user)
+	for _, key := range []failureKey{forUser, forAll} {
+		count := f.counts[key]
+		if !now.Before(count.until) {
+			count = failureCount{until: now.Add(time.Minute)}
+		}
+		count.n++
+		f.counts[key] = count
+	}
+}
+
+func (f *failures) areTooMany(address netip.Addr, user string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	reaches := func(key failureKey, limit int) bool {
+		return f.counts[key].n >= limit && time.Now().Before(f.counts[key].until)
+	}
+	forUser, forAll := keysOf(address, user)
+	return reaches(forUser, maxFailuresForUser) || reaches(forAll, maxFailures)
+}

@@ -1,0 +1,191 @@
+package login
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/audit"
+)
+
+// ErrFailed is the error of each login that fails. It may be shown to the client.
+var ErrFailed = errors.New("the credentials are not valid")
+
+// ErrTooManyFailures is returned instead of checking a password, if Config.LimitsFailures is set.
+var ErrTooManyFailures = errors.New("too many logins from this address have failed; try again in a minute")
+
+// Config is the configuration of an Authenticator.
+type Config struct {
+	Store  *access.Store
+	Tokens *Tokens      // nil: no token is accepted
+	Names  *NameMapping // nil: the user of a certificate is its distinguished name
+
+	// LimitsFailures refuses passwords from an address that has sent too many wrong ones. It is for interfaces on which a
+	// client can try many over one connection.
+	LimitsFailures bool
+}
+
+// Authenticator checks logins. It is safe for concurrent use.
+type Authenticator struct {
+	cfg      Config
+	failures failures
+
+	// A password takes milliseconds to check, so one that was right is remembered for a while. proofs has keyed hashes
+	// of them, which are of no use outside this process.
+	proofKey []byte
+	mu       sync.Mutex
+	proofs   map[string]proof // by user
+}
+
+type proof struct {
+	hash  []byte
+	until time.Time
+}
+
+const (
+	proofTime = time.Minute
+	maxProofs = 10_000
+)
+
+// hashing limits how many passwords are checked at a time, so that wrong ones can't take more than half the CPUs.
+var hashing = semaphore.NewWeighted(int64(max(runtime.GOMAXPROCS(0)/2, 1)))
+
+// New returns an authenticator.
+func New(cfg Config) *Authenticator {
+	return &Authenticator{cfg: cfg, proofKey: []byte(rand.Text()), proofs: map[string]proof{}}
+}
+
+// AcceptsTokens reports whether an issuer of tokens is configured.
+func (a *Authenticator) AcceptsTokens() bool { return a.cfg.Tokens != nil }
+
+// Password logs a user in with a password. The mechanism is for the audit log.
+func (a *Authenticator) Password(
+	ctx context.Context, from access.Origin, mechanism, name, password string,
+) (*access.Session, error) {
+	user, _ := a.cfg.Store.User(name)
+	identity := access.Identity{User: name, Mechanism: mechanism, Epoch: user.Epoch}
+	if a.isBlocked(from, name) {
+		return nil, ErrTooManyFailures
+	}
+
+	hash := access.SCRAMSHA256.HMAC(a.proofKey, user.Epoch+"\x00"+password)
+	if a.hasProof(name, hash) {
+		return a.begin(from, identity)
+	}
+
+	if err := hashing.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("waiting to check the password: %w", err)
+	}
+	defer hashing.Release(1)
+	if a.isBlocked(from, name) { // by the attempts that it has waited for
+		return nil, ErrTooManyFailures
+	}
+
+	credential := a.cfg.Store.Decoy(name, access.SCRAMSHA256)
+	if len(user.Credentials) > 0 {
+		credential = user.Credentials[0]
+	}
+	if len(password) > access.MaxPasswordBytes || !credential.Matches(password) {
+		if a.cfg.LimitsFailures {
+			a.failures.add(from.Address, name)
+		}
+		return nil, a.failPassword(from, identity)
+	}
+
+	a.addProof(name, hash)
+	return a.begin(from, identity)
+}
+
+func (a *Authenticator) isBlocked(from access.Origin, name string) bool {
+	return a.cfg.LimitsFailures && a.failures.areTooMany(from.Address, name)
+}
+
+func (a *Authenticator) hasProof(name string, hash []byte) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := a.proofs[name]
+	return time.Now().Before(p.until) && hmac.Equal(p.hash, hash)
+}
+
+func (a *Authenticator) addProof(name string, hash []byte) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.proofs) >= maxProofs {
+		clear(a.proofs)
+	}
+	a.proofs[name] = proof{hash, time.Now().Add(proofTime)}
+}
+
+// Token logs a user in with a JSON Web Token. The mechanism is for the audit log.
+func (a *Authenticator) Token(ctx context.Context, from access.Origin, mechanism, token string) (*access.Session, error) {
+	if a.cfg.Tokens == nil {
+		return nil, a.fail(from, access.Identity{Mechanism: mechanism}, "no issuer of tokens is configured")
+	}
+
+	identity, err := a.cfg.Tokens.verify(ctx, token)
+	identity.Mechanism = mechanism
+	if err != nil {
+		return nil, a.fail(from, identity, err.Error())
+	}
+	return a.begin(from, identity)
+}
+
+// Certificate logs a user in with a certificate that TLS has verified.
+func (a *Authenticator) Certificate(from access.Origin, certificate *x509.Certificate) (*access.Session, error) {
+	name, err := a.cfg.Names.userOf(certificate)
+	identity := access.Identity{User: name, Mechanism: "mTLS", Until: certificate.NotAfter}
+	if err == nil && time.Now().After(certificate.NotAfter) { // the connection is older
+		err = errors.New("the certificate has expired")
+	}
+	if err != nil {
+		return nil, a.fail(from, identity, err.Error())
+	}
+	return a.begin(from, identity)
+}
+
+// Refuse writes into the audit log that a login has failed before it got here, as in a TLS handshake.
+func (a *Authenticator) Refuse(from access.Origin, mechanism, why string) {
+	_ = a.fail(from, access.Identity{Mechanism: mechanism}, why)
+}
+
+// begin returns the session for an identity that is proved, unless its user is disabled.
+func (a *Authenticator) begin(from access.Origin, identity access.Identity) (*access.Session, error) {
+	if identity.User == "" || identity.User == access.Any {
+		return nil, a.fail(from, identity, "it names no user")
+	}
+
+	session := a.cfg.Store.NewSession(from, identity)
+	if err := session.Ended(); err != nil {
+		return nil, a.fail(from, identity, err.Error())
+	}
+	return session, nil
+}
+
+// failPassword is fail for a wrong password. The name of a user that does not exist is left out: it may be a password that
+// was typed into the wrong field.
+func (a *Authenticator) failPassword(from access.Origin, identity access.Identity) error {
+	if _, exists := a.cfg.Store.User(identity.User); !exists {
+		return a.fail(from, access.Identity{Mechanism: identity.Mechanism}, "there is no such user")
+	}
+	return a.fail(from, identity, "the password is wrong, or the user has none for this mechanism")
+}
+
+func (a *Authenticator) fail(from access.Origin, identity access.Identity, why string) error {
+	event := from.Event(audit.Login)
+	event.Mechanism, event.Why = identity.Mechanism, fmt.Sprintf("%.300s", why)
+	if identity.User != "" {
+		event.Who = fmt.Sprintf("%s%.300s", access.UserPrefix, identity.User)
+	}
+
+	a.cfg.Store.Audit().Note(event, nil)
+	return ErrFailed
+}
