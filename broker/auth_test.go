@@ -2,42 +2,18 @@ package broker
 
 import (
 	"errors"
-	"sync"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/penstockio/penstock/broker/kafka"
 )
-
-// denyAll is an authorizer that allows nothing. It remembers whose requests it has refused.
-type denyAll struct {
-	mu         sync.Mutex
-	principals map[string]bool
-}
-
-func (d *denyAll) Allow(s *kafka.Session, _ kafka.Operation, _ kafka.Resource, _ string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.principals[s.Principal] = true
-	return false
-}
-
-func (d *denyAll) hasRefused(principal string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.principals[principal]
-}
 
 func TestUnauthorizedRequestsAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, nil)
 	produceNumbered(t, b, contentTopic, 0, 3)
 	stopBroker(t, b)
-	authorizer := &denyAll{principals: map[string]bool{}}
-	b = startBrokerWithAuthorizer(t, dir, authorizer)
+	b = startBroker(t, dir, map[string]string{superUsers: "User:admin"})
 
 	topicDenied := kerr.TopicAuthorizationFailed.Code
 	groupDenied := kerr.GroupAuthorizationFailed.Code
@@ -51,7 +27,7 @@ func TestUnauthorizedRequestsAreRefused(t *testing.T) {
 		{kmsg.Produce, 9, topicDenied},
 		{kmsg.Fetch, 12, topicDenied},
 		{kmsg.Metadata, 9, topicDenied},
-		{kmsg.OffsetCommit, 8, topicDenied},
+		{kmsg.OffsetCommit, 8, groupDenied},
 		{kmsg.JoinGroup, 7, groupDenied},
 		{kmsg.Heartbeat, 4, groupDenied},
 		{kmsg.LeaveGroup, 4, groupDenied},
@@ -84,23 +60,6 @@ func TestUnauthorizedRequestsAreRefused(t *testing.T) {
 	}
 	if topics, err := admin.ListTopics(t.Context()); err != nil || len(topics) != 0 {
 		t.Errorf("topics are shown: %v, %v", topics.Names(), err)
-	}
-}
-
-func TestAuthorizerGetsThePrincipalOfTheConnection(t *testing.T) {
-	authorizer := &denyAll{principals: map[string]bool{}}
-	b := startBrokerWithAuthorizer(t, t.TempDir(), authorizer)
-
-	for principal, admin := range map[string]*kadm.Client{
-		"User:ANONYMOUS": newAdmin(t, b),
-		"User:test":      kadm.NewClient(newClient(t, b, inProcess(b))),
-	} {
-		if _, err := admin.DescribeGroups(t.Context(), "g"); err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) {
-			t.Errorf("%s: %v", principal, err)
-		}
-		if !authorizer.hasRefused(principal) {
-			t.Errorf("the authorizer was not asked about %s", principal)
-		}
 	}
 }
 

@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/kafka"
@@ -35,10 +37,24 @@ type Config struct {
 
 	Settings map[string]string // Kafka's broker settings; see Keys
 
-	rebuildIndex bool             // throw the index away and build it again
-	authorizer   kafka.Authorizer // for tests; nil: everything is allowed
-	disk         disk.FS          // for tests; nil: the operating system's file system
-	indexFS      vfs.FS           // for tests; nil: the operating system's file system
+	Security Security
+
+	rebuildIndex bool    // throw the index away and build it again
+	disk         disk.FS // for tests; nil: the operating system's file system
+	indexFS      vfs.FS  // for tests; nil: the operating system's file system
+}
+
+// Security is what the broker shares with the other interfaces of its process.
+type Security struct {
+	// Access is a new store, which the broker fills and keeps. nil: one without an audit log, with the setting super.users.
+	Access *access.Store
+
+	// BootstrapUser, if it is set, becomes a super user when there are no users.
+	BootstrapUser     string
+	BootstrapPassword string
+
+	// AllowsInsecureListeners lets the broker listen on other addresses than loopback while there are no users.
+	AllowsInsecureListeners bool
 }
 
 // Broker is a broker. It is safe for concurrent use.
@@ -53,9 +69,16 @@ type Broker struct {
 
 	isRebuilding bool // it runs for Reindex or Repair, which don't know the user's settings
 
+	security        Security
+	access          *access.Store
+	wantsAuthorizer bool                  // the settings ask for access rules
+	accessError     atomic.Pointer[error] // of the last attempt to read the users and rules
+	following       sync.WaitGroup
+	stopFollowing   context.CancelFunc // nil until the broker has started
+
 	listeners []boundListener
 	endpoints map[string]kafka.Endpoint // the advertised address of each listener, by its name
-	limits    kafka.Limits              // the same for every listener
+	inProcess *kafka.Listener           // for the connections of Dial
 	accepting sync.WaitGroup            // a goroutine for each listener
 
 	mu          sync.Mutex
@@ -81,10 +104,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if cfg.DataDir == "" {
 		return nil, errors.New("opening the broker: no data directory is given (data-dir)")
 	}
-	if err := CheckProtections(cfg.Settings); err != nil {
-		return nil, err
-	}
-	if err := checkListeners(cfg.Listeners, cfg.Settings[protocolMap]); err != nil {
+	if err := checkProtections(cfg.Settings); err != nil {
 		return nil, err
 	}
 	values, err := resolveSettings(cfg.Settings, log)
@@ -92,7 +112,22 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 		return nil, err
 	}
 
-	b := &Broker{log: log.With("component", "broker"), limits: values.limits(), isRebuilding: cfg.rebuildIndex}
+	b := &Broker{
+		log:             log.With("component", "broker"),
+		isRebuilding:    cfg.rebuildIndex,
+		security:        cfg.Security,
+		access:          cfg.Security.Access,
+		wantsAuthorizer: cfg.Settings[authorizerName] != "",
+		inProcess:       &kafka.Listener{Name: inProcessListener, Limits: values.limits()},
+	}
+	if b.access == nil {
+		names, err := access.ParseSuperUsers(cfg.Settings[superUsers])
+		if err != nil {
+			return nil, err
+		}
+		b.access = access.NewStore(access.Config{SuperUsers: names})
+	}
+
 	if b.listeners, err = listen(cfg.Listeners); err != nil {
 		return nil, err
 	}
@@ -102,6 +137,10 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 		}
 	}()
 	if b.endpoints, err = advertisedEndpoints(b.listeners, cfg.AdvertisedListeners); err != nil {
+		return nil, err
+	}
+
+	if err := b.configureListeners(cfg.Settings); err != nil {
 		return nil, err
 	}
 
@@ -186,13 +225,15 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 		Topics:       b.topics,
 		Groups:       b.groups,
 		Transactions: b.txns,
-		Authorizer:   cfg.authorizer,
+		Access:       b.access,
 	}
-	if backend.Authorizer == nil {
-		backend.Authorizer = kafka.AllowAll{}
-	}
-
 	b.server = kafka.New(config, backend, log, registerer)
+
+	for _, l := range b.listeners {
+		if l.served.TLS != nil && registerer != nil {
+			registerer.MustRegister(l.served.TLS.Metrics(l.Name)...)
+		}
+	}
 }
 
 // Start recovers the store and then accepts connections. If ctx ends during the recovery, Start returns an error. Later
@@ -221,6 +262,11 @@ func (b *Broker) Start(ctx context.Context) error {
 		return "", false
 	})
 	b.txns.Start() // after the groups, because it completes transactions that commit their offsets
+	if !b.isRebuilding {
+		if err := b.startAccess(ctx); err != nil {
+			return fmt.Errorf("starting the broker: %w", err)
+		}
+	}
 	b.phase = running
 
 	for _, l := range b.listeners {
@@ -235,7 +281,7 @@ func (b *Broker) Start(ctx context.Context) error {
 // accept serves the connections of a listener until the broker is closed, or until the listener fails. The broker
 // goes on without a failed listener, and Health reports it.
 func (b *Broker) accept(l boundListener) {
-	err := b.server.Serve(l.socket, l.Name, b.limits)
+	err := b.server.Serve(l.socket, l.served)
 	if err == nil || errors.Is(err, kafka.ErrClosed) {
 		return
 	}
@@ -252,10 +298,10 @@ func (b *Broker) ClusterID() string { return b.clusterID }
 // inProcessListener is the name that connections of Dial have in place of a listener's.
 const inProcessListener = "memory"
 
-// Dial returns a connection to the broker in memory, for Kafka clients in the same process. The broker takes the
-// client for the principal, without authentication. A client that finds AdvertisedAddr in the broker's metadata has to
+// Dial returns a connection to the broker in memory, for Kafka clients in the same process. The client may do
+// everything; user is its name in the audit log. A client that finds AdvertisedAddr in the broker's metadata has to
 // use Dial for that address, too.
-func (b *Broker) Dial(ctx context.Context, principal string) (net.Conn, error) {
+func (b *Broker) Dial(ctx context.Context, user string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -267,13 +313,7 @@ func (b *Broker) Dial(ctx context.Context, principal string) (net.Conn, error) {
 	}
 
 	client, server := net.Pipe()
-	session := &kafka.Session{
-		Principal:   principal,
-		Address:     inProcessListener,
-		Listener:    inProcessListener,
-		IsInProcess: true,
-	}
-	if err := b.server.ServeConn(server, session, b.limits); err != nil {
+	if err := b.server.ServeInProcess(server, user, b.inProcess); err != nil {
 		client.Close()
 		return nil, fmt.Errorf("connecting inside the process: %w", err)
 	}
@@ -292,7 +332,7 @@ func (b *Broker) Health() error {
 	if listenError != nil {
 		return listenError
 	}
-	return b.store.Health()
+	return cmp.Or(b.store.Health(), b.accessProblem())
 }
 
 // Close refuses new requests, answers those in flight, and closes the store. When ctx ends, it cuts the connections
@@ -309,6 +349,10 @@ func (b *Broker) Close(ctx context.Context) error {
 	drainError := b.server.Drain(ctx)
 	b.closeListeners()
 	b.accepting.Wait()
+	if b.stopFollowing != nil {
+		b.stopFollowing()
+		b.following.Wait()
+	}
 	b.txns.Close()
 	b.groups.Close()
 	storeError := b.store.Close(context.WithoutCancel(ctx))

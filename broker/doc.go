@@ -9,6 +9,8 @@
 //   - broker/topic, broker/group and broker/txn keep topics, consumer groups, and transactions with their producers. Their
 //     state is in the store.
 //   - broker/kafka serves Kafka's protocol to clients.
+//   - access says who may do what. Its users and rules are in a topic (accesstopic.go), and security.go reads how the
+//     clients of each listener log in.
 //
 // # Start and stop
 //

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
-	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -49,18 +48,14 @@ func startBroker(t testing.TB, dir string, settings map[string]string) *Broker {
 	return startBrokerWith(t, Config{DataDir: dir, Settings: settings})
 }
 
-// startBrokerWithAuthorizer is startBroker with an authorizer.
-func startBrokerWithAuthorizer(t testing.TB, dir string, authorizer kafka.Authorizer) *Broker {
-	t.Helper()
-	return startBrokerWith(t, Config{DataDir: dir, authorizer: authorizer})
-}
-
 func startBrokerWith(t testing.TB, cfg Config) *Broker {
 	t.Helper()
 	settings := maps.Clone(testSettings)
 	maps.Copy(settings, cfg.Settings)
 	cfg.Settings = settings
-	cfg.Listeners = anyPort
+	if cfg.Listeners == nil {
+		cfg.Listeners = anyPort
+	}
 
 	b, err := Open(cfg, discardLogs(), prometheus.NewRegistry())
 	if err != nil {

@@ -65,6 +65,7 @@ func ParseListeners(list string) ([]Listener, error) {
 type boundListener struct {
 	Listener
 	socket net.Listener
+	served *kafka.Listener // how its clients log in
 }
 
 // listen binds all listeners, or none if one fails.
@@ -73,7 +74,7 @@ func listen(listeners []Listener) ([]boundListener, error) {
 	for _, l := range listeners {
 		socket, err := net.Listen("tcp", l.Address())
 		if err == nil {
-			bound = append(bound, boundListener{l, socket})
+			bound = append(bound, boundListener{Listener: l, socket: socket})
 			continue
 		}
 

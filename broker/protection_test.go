@@ -24,46 +24,39 @@ func openWith(t *testing.T, listeners string, settings map[string]string) error 
 	return nil
 }
 
-func TestListenersThatPromiseProtectionAreRefused(t *testing.T) {
+func TestListenersHaveTheProtocolThatTheyPromise(t *testing.T) {
 	for _, c := range []struct{ listeners, mapping, want string }{
-		{"SSL://127.0.0.1:0", "", "SSL"},
-		{"ssl://127.0.0.1:0", "", "SSL"},
-		{"PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0", "", "SASL_SSL"},
-		{"SASL_PLAINTEXT://127.0.0.1:0", "", "SASL_PLAINTEXT"},
-		{"EXTERNAL_TLS://127.0.0.1:0", "", "EXTERNAL_TLS"},
-		{"OUTSIDE://127.0.0.1:0", "INSIDE:PLAINTEXT, outside:SASL_SSL", "SASL_SSL"},
-		{"PLAINTEXT://127.0.0.1:0", "PLAINTEXT:SSL", "SSL"},
+		{"127.0.0.1:0", "", ""},
+		{"PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0", "", ""},
+		{"OUTSIDE://127.0.0.1:0", "OUTSIDE:PLAINTEXT,SSL:SSL", ""},
+		{"ssl://127.0.0.1:0", "", "ssl.keystore.location"},
+		{"OUTSIDE://127.0.0.1:0", "INSIDE:PLAINTEXT, outside:SASL_SSL", "ssl.keystore.location"},
+		{"PLAINTEXT://127.0.0.1:0", "PLAINTEXT:SSL", "ssl.keystore.location"},
+		{"EXTERNAL_TLS://127.0.0.1:0", "", "does not name it"},
 		{"OUTSIDE://127.0.0.1:0", "INSIDE:PLAINTEXT", "does not name it"},
 		{"OUTSIDE://127.0.0.1:0", "PLAINTEXT", "NAME:PROTOCOL"},
 	} {
 		err := openWith(t, c.listeners, map[string]string{protocolMap: c.mapping})
-		if err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s with %q: %v, want an error with %q", c.listeners, c.mapping, err, c.want)
-		}
-	}
 
-	for _, c := range []struct{ listeners, mapping string }{
-		{"127.0.0.1:0", ""},
-		{"PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0", ""},
-		{"OUTSIDE://127.0.0.1:0", "OUTSIDE:PLAINTEXT,SSL:SSL"},
-	} {
-		if err := openWith(t, c.listeners, map[string]string{protocolMap: c.mapping}); err != nil {
-			t.Errorf("%s with %q: %v", c.listeners, c.mapping, err)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s with %q: %v, want %q", c.listeners, c.mapping, err, c.want)
 		}
 	}
 }
 
-func TestSettingsThatPromiseProtectionAreRefused(t *testing.T) {
+func TestSettingsThatWouldProtectNothingAreRefused(t *testing.T) {
 	for _, name := range []string{
 		"authorizer.class.name",
+		"delegation.token.secret.key",
 		"listener.name.external.ssl.truststore.location",
-		"max.connections.per.ip",
+		"listener.name.plaintext.plain.sasl.jaas.config",
+		"max.connections.per.ip.overrides",
+		"principal.builder.class",
 		"sasl.enabled.mechanisms",
-		"security.inter.broker.protocol",
+		"sasl.kerberos.service.name",
 		"ssl.client.auth",
 		"ssl.keystore.location",
 		"super.user",
-		"super.users",
 	} {
 		const value = "secret-value"
 		err := openWith(t, "127.0.0.1:0", map[string]string{name: value})
@@ -73,11 +66,12 @@ func TestSettingsThatPromiseProtectionAreRefused(t *testing.T) {
 	}
 
 	for name, value := range map[string]string{
-		"max.connections":                "10",
-		"no.such.setting":                "1",
-		"security.inter.broker.protocol": "PLAINTEXT",
-		"ssl.client.auth":                "none",
-		"super.users":                    "",
+		"authorizer.class.name":                   "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"listener.name.plaintext.max.connections": "10",
+		"no.such.setting":                         "1",
+		"security.inter.broker.protocol":          "SASL_SSL",
+		"ssl.client.auth":                         "none",
+		"super.users":                             "",
 	} {
 		if err := openWith(t, "127.0.0.1:0", map[string]string{name: value}); err != nil {
 			t.Errorf("%s=%s: %v", name, value, err)

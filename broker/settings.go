@@ -46,6 +46,14 @@ const (
 	requestMaxBytes             = "socket.request.max.bytes"
 	requestMemory               = "queued.max.request.bytes"
 	maxConnections              = "max.connections"
+	maxConnectionsPerIP         = "max.connections.per.ip"
+	maxConnectionsPerUser       = "max.connections.per.user"
+	connectionRate              = "max.connection.creation.rate"
+	connectionRatePerIP         = "max.connection.creation.rate.per.ip"
+	maxPendingLogins            = "max.pending.logins"
+	loginTimeoutMs              = "connection.login.timeout.ms"
+	failedLoginDelayMs          = "connection.failed.authentication.delay.ms"
+	maxReauthMs                 = "connections.max.reauth.ms"
 	connectionsMaxIdleMs        = "connections.max.idle.ms"
 	initialRebalanceDelayMs     = "group.initial.rebalance.delay.ms"
 	minSessionTimeoutMs         = "group.min.session.timeout.ms"
@@ -209,6 +217,70 @@ var brokerKeys = []Key{
 		min:     1,
 		max:     math.MaxInt32,
 		Doc:     "Most connections of one listener.",
+	},
+	{
+		Name:    maxConnectionsPerIP,
+		Type:    topic.Int,
+		Default: "1000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "Most connections of one listener from one address. It applies to 127.0.0.1 only if it is set.",
+	},
+	{
+		Name:    maxConnectionsPerUser,
+		Type:    topic.Int,
+		Default: "2000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "Most connections on which one user has logged in. Not a Kafka setting.",
+	},
+	{
+		Name:    connectionRate,
+		Type:    topic.Int,
+		Default: "1000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "New connections of one listener in a second; further ones wait.",
+	},
+	{
+		Name:    connectionRatePerIP,
+		Type:    topic.Int,
+		Default: "50",
+		min:     1,
+		max:     1 << 28,
+		Doc:     "New connections from one address in a second, and four times as many at once. Not a Kafka setting.",
+	},
+	{
+		Name:    maxPendingLogins,
+		Type:    topic.Int,
+		Default: "256",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "Most connections of one listener that have yet to log in. Not a Kafka setting.",
+	},
+	{
+		Name:    loginTimeoutMs,
+		Type:    topic.Int,
+		Default: "10000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "How long a client may take for TLS and SASL. Not a Kafka setting.",
+	},
+	{
+		Name:    failedLoginDelayMs,
+		Type:    topic.Int,
+		Default: "100",
+		min:     0,
+		max:     math.MaxInt32,
+		Doc:     "How long the answer to a failed login is held back.",
+	},
+	{
+		Name:    maxReauthMs,
+		Type:    topic.Long,
+		Default: "0",
+		min:     0,
+		max:     1 << 40,
+		Doc:     "After how long a client has to log in again with SASL; 0: only when its token expires.",
 	},
 	{
 		Name:    maxPartitions,
@@ -377,7 +449,7 @@ func resolveSettings(given map[string]string, log *slog.Logger) (settings, error
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if _, exists := s.values[name]; !exists && name != protocolMap {
+		if !isKnown(name) {
 			log.Warn("unknown broker setting; it has no effect", "setting", name, "nearest", nearestName(name))
 		}
 	}
@@ -431,6 +503,14 @@ func (s settings) minutes(name string) time.Duration {
 func (s settings) limits() kafka.Limits {
 	limits := kafka.DefaultLimits()
 	limits.Connections = int(s.number(maxConnections))
+	limits.PerAddress = int(s.number(maxConnectionsPerIP))
+	limits.ConnectionsPerUser = int(s.number(maxConnectionsPerUser))
+	limits.Rate = int(s.number(connectionRate))
+	limits.RatePerAddress = int(s.number(connectionRatePerIP))
+	limits.LimitsLocalhost = s.given[maxConnectionsPerIP] != "" || s.given[connectionRatePerIP] != ""
+	limits.Pending = int(s.number(maxPendingLogins))
+	limits.LoginTimeout = s.duration(loginTimeoutMs)
+	limits.FailedLoginDelay = s.duration(failedLoginDelayMs)
 	limits.RequestBytes = int32(s.number(requestMaxBytes))
 	limits.IdleTimeout = s.duration(connectionsMaxIdleMs)
 	return limits

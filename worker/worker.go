@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -33,6 +34,9 @@ type Options struct {
 	Dialer   kafka.Dialer // connects to brokers; nil: over the network
 	Log      *slog.Logger
 	Registry prometheus.Registerer
+
+	// Access has the users and rules of this process. nil: a store of the worker's own, without an audit log.
+	Access *access.Store
 
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
@@ -68,6 +72,9 @@ type Worker struct {
 
 // New returns a worker that does nothing until Run is called.
 func New(cfg Config, opts Options) (*Worker, error) {
+	if opts.Access == nil {
+		opts.Access = access.NewStore(access.Config{})
+	}
 	w := &Worker{
 		cfg:     cfg,
 		opts:    opts,

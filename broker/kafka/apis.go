@@ -10,6 +10,13 @@ type api struct {
 	handle     func(*Server, *request) response
 }
 
+// servedAPI is an api with its row of rightsOfRequests.
+type servedAPI struct {
+	api
+	name   string
+	rights []right
+}
+
 // apis lists all kinds of requests that the server handles, sorted by key.
 //
 // Minimum versions follow KIP-896, with two exceptions. librdkafka compresses batches only if Produce 0 is advertised
@@ -19,6 +26,8 @@ type api struct {
 // which is not implemented here. AddPartitionsToTxn ends with the last version that clients send: later ones are for
 // brokers.
 var apis []api
+
+var servedAPIs = map[kmsg.Key]*servedAPI{}
 
 // init exists because ApiVersions reads apis, so the list can't be initialized where it is declared.
 func init() {
@@ -36,6 +45,7 @@ func init() {
 		{kmsg.SyncGroup, 0, 5, immediately((*Server).syncGroup)},
 		{kmsg.DescribeGroups, 0, 6, immediately((*Server).describeGroups)},
 		{kmsg.ListGroups, 0, 5, immediately((*Server).listGroups)},
+		{kmsg.SASLHandshake, 0, 1, (*Server).saslHandshake},
 		{kmsg.ApiVersions, 0, 5, immediately((*Server).apiVersions)},
 		{kmsg.CreateTopics, 2, 7, immediately((*Server).createTopics)},
 		{kmsg.DeleteTopics, 1, 6, immediately((*Server).deleteTopics)},
@@ -47,21 +57,35 @@ func init() {
 		{kmsg.EndTxn, 0, 4, (*Server).endTxn},
 		{kmsg.WriteTxnMarkers, 1, 1, (*Server).writeTxnMarkers},
 		{kmsg.TxnOffsetCommit, 0, 4, (*Server).txnOffsetCommit},
+		{kmsg.DescribeACLs, 1, 3, immediately((*Server).describeACLs)},
+		{kmsg.CreateACLs, 1, 3, immediately((*Server).createACLs)},
+		{kmsg.DeleteACLs, 1, 3, immediately((*Server).deleteACLs)},
 		{kmsg.DescribeConfigs, 1, 4, immediately((*Server).describeConfigs)},
 		{kmsg.AlterConfigs, 0, 2, immediately((*Server).alterConfigs)},
 		{kmsg.DescribeLogDirs, 1, 4, immediately((*Server).describeLogDirs)},
+		{kmsg.SASLAuthenticate, 0, 2, (*Server).saslAuthenticate},
 		{kmsg.CreatePartitions, 0, 3, immediately((*Server).createPartitions)},
 		{kmsg.DeleteGroups, 0, 2, immediately((*Server).deleteGroups)},
 		{kmsg.ElectLeaders, 0, 2, immediately((*Server).electLeaders)},
 		{kmsg.IncrementalAlterConfigs, 0, 1, immediately((*Server).incrementalAlterConfigs)},
 		{kmsg.ListPartitionReassignments, 0, 0, immediately((*Server).listPartitionReassignments)},
 		{kmsg.OffsetDelete, 0, 0, immediately((*Server).offsetDelete)},
+		{kmsg.DescribeClientQuotas, 0, 1, immediately((*Server).describeQuotas)},
+		{kmsg.AlterClientQuotas, 0, 1, immediately((*Server).alterQuotas)},
+		{kmsg.DescribeUserSCRAMCredentials, 0, 0, immediately((*Server).describeCredentials)},
+		{kmsg.AlterUserSCRAMCredentials, 0, 0, immediately((*Server).alterCredentials)},
 		{kmsg.DescribeCluster, 0, 2, immediately((*Server).describeCluster)},
 		{kmsg.DescribeProducers, 0, 0, immediately((*Server).describeProducers)},
 		{kmsg.DescribeTransactions, 0, 0, immediately((*Server).describeTransactions)},
 		{kmsg.ListTransactions, 0, 2, immediately((*Server).listTransactions)},
 		{kmsg.ListConfigResources, 0, 1, immediately((*Server).listConfigResources)},
 		{kmsg.DescribeTopicPartitions, 0, 0, immediately((*Server).describeTopicPartitions)},
+	}
+
+	for _, api := range apis {
+		if rights, hasRow := rightsOfRequests[api.key]; hasRow {
+			servedAPIs[api.key] = &servedAPI{api, api.key.Name(), rights}
+		}
 	}
 }
 
@@ -70,12 +94,5 @@ func immediately(f func(*Server, *request) kmsg.Response) func(*Server, *request
 	return func(s *Server, r *request) response { return response{body: f(s, r)} }
 }
 
-// findAPI returns the API with a key, nil if there is none.
-func findAPI(key kmsg.Key) *api {
-	for i := range apis {
-		if apis[i].key == key {
-			return &apis[i]
-		}
-	}
-	return nil
-}
+// findAPI returns the API with a key. It returns nil if there is none, or if nobody has said which rights it needs.
+func findAPI(key kmsg.Key) *servedAPI { return servedAPIs[key] }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -33,7 +34,7 @@ func (s *Server) describeCluster(r *request) kmsg.Response {
 	}
 
 	if req.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = s.allowedClusterOperations(r)
+		resp.ClusterAuthorizedOperations = r.allowedOperations(access.Cluster, access.ClusterName)
 	}
 	endpoint := s.config.AdvertisedEndpoint(r.session.Listener)
 	broker := kmsg.NewDescribeClusterResponseBroker()
@@ -95,9 +96,9 @@ const (
 func (s *Server) checkCoordinatorKey(r *request, coordinatorType int8, key string) error {
 	switch coordinatorType {
 	case groupCoordinator:
-		return s.checkGroup(r, Describe, key)
+		return s.checkGroup(r, access.Describe, key)
 	case transactionCoordinator:
-		return s.authorizeTransactionalID(r, Describe, key)
+		return s.authorizeTransactionalID(r, access.Describe, key)
 	}
 	return fmt.Errorf("coordinators of type %d: %w", coordinatorType, kerr.InvalidRequest)
 }
@@ -109,7 +110,7 @@ func (s *Server) describeLogDirs(r *request) kmsg.Response {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	resp.Version = req.Version
 	resp.Dirs = []kmsg.DescribeLogDirsResponseDir{}
-	if !s.isAllowed(r, Describe, ClusterResource, clusterName) {
+	if !r.isAllowedOnCluster(access.Describe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return resp
 	}
@@ -171,7 +172,7 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.Version = req.Version
 	resp.Topics = []kmsg.ElectLeadersResponseTopic{}
-	if !s.isAllowed(r, Alter, ClusterResource, clusterName) {
+	if !r.isAllowedOnCluster(access.Alter) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return resp
 	}
@@ -191,7 +192,7 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 		respTopic.Topic = name
 		respTopic.Partitions = []kmsg.ElectLeadersResponseTopicPartition{}
 		for _, partition := range req.Topics[i].Partitions {
-			_, _, err := s.findPartition(r, Describe, name, partition)
+			_, _, err := s.lookUpPartition(name, partition)
 			if err == nil {
 				err = fmt.Errorf("topic %q, partition %d: %w", name, partition, kerr.ElectionNotNeeded)
 			}
@@ -210,7 +211,7 @@ func (s *Server) listPartitionReassignments(r *request) kmsg.Response {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Version = r.body.GetVersion()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	if !s.isAllowed(r, Describe, ClusterResource, clusterName) {
+	if !r.isAllowedOnCluster(access.Describe) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 	}
 	return resp

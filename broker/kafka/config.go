@@ -1,6 +1,12 @@
 package kafka
 
-import "time"
+import (
+	"time"
+
+	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/login"
+	"github.com/penstockio/penstock/access/servertls"
+)
 
 // Endpoint is the host and port at which clients find a broker.
 type Endpoint struct {
@@ -8,13 +14,28 @@ type Endpoint struct {
 	Port int32
 }
 
+// Listener says how the clients of a listener log in, and what they can use.
+type Listener struct {
+	Name   string
+	Limits Limits
+
+	TLS            *servertls.Server    // nil: plain text
+	Mechanisms     []string             // of SASL; none: clients are anonymous, or known by their certificates
+	Logins         *login.Authenticator // may be nil without TLS and SASL
+	MaxSessionTime time.Duration        // after which a client has to log in again; 0: no limit
+}
+
 // Limits limit what the clients of one listener can use.
 type Limits struct {
-	Connections   int   // open at the same time
+	admission.Limits
+	ConnectionsPerUser int // on all listeners together; anonymous clients are not counted
+
 	RequestBytes  int32 // size of a request
 	InFlight      int   // requests of one connection that are not answered yet
 	InFlightBytes int64 // size of these requests together; a single request may be larger, but is then served alone
 
+	LoginTimeout     time.Duration // for TLS and SASL together
+	FailedLoginDelay time.Duration // before a failed login is answered
 	HandshakeTimeout time.Duration // for the first request of a connection to arrive, or for each MiB of it
 	RequestTimeout   time.Duration // for any later request to arrive, or for each MiB of it
 	WriteTimeout     time.Duration // for the client to read 256 KiB of a response
@@ -24,14 +45,17 @@ type Limits struct {
 // DefaultLimits returns the limits of a listener that sets none.
 func DefaultLimits() Limits {
 	return Limits{
-		Connections:      10_000,
-		RequestBytes:     100 << 20,
-		InFlight:         64,
-		InFlightBytes:    32 << 20,
-		HandshakeTimeout: 30 * time.Second,
-		RequestTimeout:   30 * time.Second,
-		WriteTimeout:     time.Minute,
-		IdleTimeout:      10 * time.Minute,
+		Limits:             admission.DefaultLimits(),
+		ConnectionsPerUser: 2000,
+		LoginTimeout:       10 * time.Second,
+		FailedLoginDelay:   100 * time.Millisecond,
+		RequestBytes:       100 << 20,
+		InFlight:           64,
+		InFlightBytes:      32 << 20,
+		HandshakeTimeout:   30 * time.Second,
+		RequestTimeout:     30 * time.Second,
+		WriteTimeout:       time.Minute,
+		IdleTimeout:        10 * time.Minute,
 	}
 }
 

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -98,7 +100,7 @@ func (s *Server) describeResource(
 	name := resource.ResourceName
 	switch resource.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		if !s.isAllowed(r, DescribeConfigs, TopicResource, name) {
+		if !r.isAllowed(access.DescribeConfigs, access.Topic, name) {
 			return nil, fmt.Errorf("describing topic %q: %w", name, kerr.TopicAuthorizationFailed)
 		}
 		t := s.topics.Get(name)
@@ -108,7 +110,7 @@ func (s *Server) describeResource(
 		return s.describeTopicSettings(req, t), nil
 
 	case kmsg.ConfigResourceTypeBroker:
-		if !s.isAllowed(r, DescribeConfigs, ClusterResource, clusterName) {
+		if !r.isAllowedOnCluster(access.DescribeConfigs) {
 			return nil, fmt.Errorf("describing broker %q: %w", name, kerr.ClusterAuthorizationFailed)
 		}
 		if !s.isThisBroker(name) {
@@ -359,19 +361,19 @@ func (a *alteration) alter(
 
 	switch resourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		if !s.isAllowed(r, AlterConfigs, TopicResource, name) {
+		if !r.isAllowed(access.AlterConfigs, access.Topic, name) {
 			return fmt.Errorf("changing settings of topic %q: %w", name, kerr.TopicAuthorizationFailed)
 		}
-		if err := s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), change); err != nil {
+		if err := s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), a.audited(name, change)); err != nil {
 			return err
 		}
 		if !a.validateOnly {
-			s.log.Info("topic settings changed", "topic", name, "client", r.session.ClientID())
+			s.log.Info("topic settings changed", "topic", name, "client", r.session.clientID)
 		}
 		return nil
 
 	case kmsg.ConfigResourceTypeBroker:
-		if !s.isAllowed(r, AlterConfigs, ClusterResource, clusterName) {
+		if !r.isAllowedOnCluster(access.AlterConfigs) {
 			return fmt.Errorf("changing settings of the broker: %w", kerr.ClusterAuthorizationFailed)
 		}
 		return fmt.Errorf("the broker's settings are read at start: change them in its configuration and restart it: %w",
@@ -380,13 +382,24 @@ func (a *alteration) alter(
 	return fmt.Errorf("resources of type %d have no settings: %w", resourceType, kerr.InvalidRequest)
 }
 
+// audited returns a function that makes a change of a topic's settings, and writes it into the audit log.
+func (a *alteration) audited(name string, change func(map[string]string) error) func(map[string]string) error {
+	return func(settings map[string]string) error {
+		before := maps.Clone(settings)
+		if err := change(settings); err != nil || a.validateOnly || maps.Equal(before, settings) {
+			return err
+		}
+		return a.request.session.RecordChange("alter-configs", "topic:"+name, before, settings)
+	}
+}
+
 // listConfigResources returns the names of the resources that have settings (KIP-1142): topics and this broker.
 func (s *Server) listConfigResources(r *request) kmsg.Response {
 	req := r.body.(*kmsg.ListConfigResourcesRequest)
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	resp.Version = req.Version
 	resp.ConfigResources = []kmsg.ListConfigResourcesResponseConfigResource{}
-	if !s.isAllowed(r, DescribeConfigs, ClusterResource, clusterName) {
+	if !r.isAllowedOnCluster(access.DescribeConfigs) {
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return resp
 	}

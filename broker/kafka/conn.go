@@ -2,12 +2,14 @@ package kafka
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -15,6 +17,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
 )
 
 // maxFetches is how many Fetches of one connection may be in flight: one response is sent while the next one is read.
@@ -22,11 +27,24 @@ const maxFetches = 2
 
 // conn is a connection to one client. See doc.go for its three goroutines.
 type conn struct {
-	server  *Server
-	netConn net.Conn
-	session *Session // replaced when the client changes its id; used by the handler
-	limits  Limits
-	log     *slog.Logger
+	server   *Server
+	listener *Listener
+	socket   net.Conn          // other goroutines close this, which never waits
+	netConn  net.Conn          // the socket, or TLS over it
+	ticket   *admission.Ticket // nil inside the process
+	limits   Limits
+	log      *slog.Logger
+
+	// These belong to the login, and then to the handler.
+	session     *session // replaced when the client changes its id or logs in again
+	sasl        saslState
+	quotas      *clientQuotas // nil: not looked up yet
+	countedUser string        // in Server.connsByUser
+	stopExpiry  func() bool
+
+	// These are for the goroutines that end sessions.
+	identity     atomic.Pointer[access.Session]
+	certificates atomic.Pointer[[]*x509.Certificate] // of the client; nil: it has sent none
 
 	requests   chan []byte          // from the reader to the handler; unbuffered, so one request is read ahead
 	responses  chan pendingResponse // from the handler to the writer; its capacity is Limits.InFlight
@@ -52,19 +70,24 @@ type pendingResponse struct {
 	memory        *reservation
 }
 
-func newConn(s *Server, netConn net.Conn, session *Session, limits Limits) *conn {
+func newConn(s *Server, socket net.Conn, l *Listener, session *session) *conn {
+	limits := l.Limits
 	c := &conn{
 		server:        s,
-		netConn:       netConn,
+		listener:      l,
+		socket:        socket,
+		netConn:       socket,
+		stopExpiry:    func() bool { return false },
 		session:       session,
 		limits:        limits,
-		log:           s.log.With("listener", session.Listener, "peer", session.Address),
+		log:           s.log.With("listener", session.Listener, "peer", session.peer),
 		requests:      make(chan []byte),
 		responses:     make(chan pendingResponse, limits.InFlight),
 		fetches:       make(chan struct{}, maxFetches),
 		inFlightBytes: semaphore.NewWeighted(limits.InFlightBytes),
 		unreadBytes:   semaphore.NewWeighted(maxUnreadBytes),
 	}
+	c.identity.Store(session.Session)
 	c.requestShare = s.requestBudget.newShare(c.makeRoom)
 	c.responseShare = s.responseBudget.newShare(c.makeRoom)
 	return c
@@ -75,6 +98,15 @@ func newConn(s *Server, netConn net.Conn, session *Session, limits Limits) *conn
 func (c *conn) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer c.requestShare.close()
+	defer c.responseShare.close()
+	defer func() { c.stopExpiry() }()
+
+	if err := c.logIn(ctx); err != nil {
+		c.logReadError(ctx, err)
+		c.netConn.Close()
+		return
+	}
 
 	var goroutines sync.WaitGroup
 	goroutines.Go(func() {
@@ -104,8 +136,6 @@ func (c *conn) run(ctx context.Context) {
 		c.inFlightBytes.Release(c.inFlightWeight(len(data)))
 	}
 	goroutines.Wait()
-	c.requestShare.close()
-	c.responseShare.close()
 }
 
 // inFlightWeight returns how much of inFlightBytes a request takes. One that is larger than the limit takes
@@ -120,6 +150,9 @@ func (c *conn) readRequests(ctx context.Context) {
 	for {
 		data, err := reader.next()
 		if err != nil {
+			if errors.Is(err, os.ErrDeadlineExceeded) && ctx.Err() == nil {
+				c.server.metrics.refuse(refusedReadTimeout)
+			}
 			c.logReadError(ctx, err)
 			return
 		}
@@ -171,7 +204,10 @@ func (c *conn) handle(ctx context.Context, data []byte) bool {
 		requestSize:   len(data),
 		memory:        memory,
 	}
-	return true
+	if response.endsConnection != nil {
+		c.logReadError(ctx, response.endsConnection)
+	}
+	return response.endsConnection == nil
 }
 
 // respond decodes a request and calls its handler. If there can be no response, it logs why and returns false.
@@ -182,6 +218,7 @@ func (c *conn) respond(
 	header := decoded.requestHeader
 	if err != nil {
 		if ctx.Err() == nil {
+			c.server.metrics.refuse(refusedUndecodable)
 			c.server.limiters.undecodable.Log(c.log, slog.LevelWarn, "ending a connection",
 				"client", header.clientID, "error", err)
 		}
@@ -192,6 +229,13 @@ func (c *conn) respond(
 	}
 
 	c.setClientID(header.clientID)
+	limits, ok := c.awaitQuotas(ctx, header.key)
+	if !ok {
+		return header, response{}, false
+	}
+	if len(limits) > 0 {
+		startedAt = time.Now()
+	}
 	if header.key == kmsg.Fetch {
 		select {
 		case c.fetches <- struct{}{}:
@@ -202,19 +246,25 @@ func (c *conn) respond(
 
 	r := &request{
 		ctx:          ctx,
+		conn:         c,
+		api:          decoded.api,
 		session:      c.session,
 		body:         decoded.body,
 		startedAt:    startedAt,
 		canSendFiles: c.canSendFiles(),
 		memory:       memory,
 	}
-	resp, err := c.callHandler(decoded.api, r)
+	resp, err := c.callHandler(r)
 	if err != nil {
 		if ctx.Err() == nil {
 			c.server.limiters.failed.Log(c.log, slog.LevelError, "ending a connection",
 				"client", header.clientID, "request", header.key.Name(), "version", header.version, "error", err)
 		}
 		return header, response{}, false
+	}
+
+	if len(limits) > 0 {
+		c.chargeQuotas(limits, r, len(data), &resp)
 	}
 	return header, resp, true
 }
@@ -224,7 +274,7 @@ func (c *conn) setClientID(id string) {
 	if c.session.clientID != id {
 		session := *c.session
 		session.clientID = id
-		c.session = &session
+		c.session, c.quotas = &session, nil
 	}
 }
 
@@ -236,14 +286,14 @@ func (c *conn) canSendFiles() bool {
 
 // callHandler calls the handler of a request. If the handler panics, which is a bug, only this connection ends, and the
 // broker goes on.
-func (c *conn) callHandler(api *api, r *request) (resp response, err error) {
+func (c *conn) callHandler(r *request) (resp response, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			c.server.panics.Add(1)
 			err = fmt.Errorf("the handler panicked: %v\n%s", p, debug.Stack())
 		}
 	}()
-	resp = api.handle(c.server, r)
+	resp = r.api.handle(c.server, r)
 	return resp, r.failure
 }
 
@@ -264,8 +314,11 @@ func (c *conn) writeResponses() {
 		}
 		if r.body != nil && !isBroken {
 			if err := c.send(&r); err != nil {
+				if errors.Is(err, os.ErrDeadlineExceeded) {
+					c.server.metrics.refuse(refusedWriteTimeout)
+				}
 				isBroken = true
-				c.netConn.Close()
+				c.socket.Close()
 			}
 		}
 

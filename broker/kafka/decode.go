@@ -22,7 +22,7 @@ type requestHeader struct {
 // decodedRequest is a request as it was received.
 type decodedRequest struct {
 	requestHeader
-	api  *api
+	api  *servedAPI
 	body kmsg.Request // nil if isTooNew
 
 	// isTooNew is set for an ApiVersions whose version is not supported. Its response says so and lists the versions

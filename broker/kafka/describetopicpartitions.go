@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -72,7 +73,7 @@ func (s *Server) topicNamesFromCursor(r *request, req *kmsg.DescribeTopicPartiti
 	}
 	if len(req.Topics) == 0 {
 		for _, t := range s.topics.All() {
-			if s.isAllowed(r, Describe, TopicResource, t.Name) {
+			if r.isVisible(access.Topic, t.Name) {
 				names = append(names, t.Name)
 			}
 		}
@@ -89,7 +90,7 @@ func (s *Server) topicNamesFromCursor(r *request, req *kmsg.DescribeTopicPartiti
 
 // visibleTopic returns a topic, or why the client can't see it.
 func (s *Server) visibleTopic(r *request, name string) (*topic.Topic, error) {
-	if !s.isAllowed(r, Describe, TopicResource, name) {
+	if !r.isAllowed(access.Describe, access.Topic, name) {
 		return nil, kerr.TopicAuthorizationFailed
 	}
 	if t := s.topics.Get(name); t != nil {
@@ -114,7 +115,7 @@ func (s *Server) describePartitions(
 ) kmsg.DescribeTopicPartitionsResponseTopic {
 	respTopic := newPageTopic(t.Name)
 	respTopic.TopicID = t.ID
-	respTopic.AuthorizedOperations = s.allowedTopicOperations(r, t.Name)
+	respTopic.AuthorizedOperations = r.allowedOperations(access.Topic, t.Name)
 
 	replicas, none := []int32{s.config.NodeID}, []int32{} // all partitions share them: nobody writes to them
 	for i := first; i < end; i++ {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
@@ -29,7 +30,7 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 		respTopic.Partitions = make([]kmsg.DescribeProducersResponseTopicPartition, 0, len(partitions))
 		for _, partition := range partitions {
 			var producers []store.ProducerState
-			_, q, err := s.findPartition(r, Read, reqTopic.Topic, partition)
+			_, q, err := s.findPartition(r, access.Read, reqTopic.Topic, partition)
 			if err == nil {
 				producers, err = s.store.Producers(q)
 			}
@@ -79,7 +80,7 @@ func (s *Server) describeTransactions(r *request) kmsg.Response {
 			return resp // nothing is sent: the connection ends
 		}
 		switch {
-		case !s.isAllowed(r, Describe, TransactionalResource, id):
+		case !r.isAllowed(access.Describe, access.TransactionalID, id):
 			state.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
 		case !exists:
 			state.ErrorCode = kerr.TransactionalIDNotFound.Code
@@ -107,7 +108,7 @@ func (s *Server) describeTransaction(
 		i, ok := indexes[partition.Topic]
 		if !ok {
 			t := s.topics.GetByID(partition.Topic)
-			if t == nil || !s.isAllowed(r, Describe, TopicResource, t.Name) {
+			if t == nil || !r.isVisible(access.Topic, t.Name) {
 				continue
 			}
 			stateTopic := kmsg.NewDescribeTransactionsResponseTransactionStateTopic()
@@ -148,7 +149,7 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	}
 	for i := range records {
 		record := &records[i]
-		if !filter.matches(record) || !s.isAllowed(r, Describe, TransactionalResource, record.TransactionalID) {
+		if !filter.matches(record) || !r.isVisible(access.TransactionalID, record.TransactionalID) {
 			continue
 		}
 		state := kmsg.NewListTransactionsResponseTransactionState()

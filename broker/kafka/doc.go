@@ -3,7 +3,8 @@
 //
 // # How a request is served
 //
-// Each connection has three goroutines (conn.go):
+// On a listener with TLS or SASL, the client first logs in (login.go, sasl.go). Then each connection has three goroutines
+// (conn.go):
 //
 //   - The reader reads one request after the other (requestreader.go).
 //   - The handler decodes a request (decode.go) and calls the function that apis.go names for it. There is one file for
@@ -40,6 +41,9 @@
 // connection can always use 32 KiB. So heartbeats and other small requests never wait for large ones. estimates.go
 // says how much memory a request and its response need, and reservation.go reserves and releases it.
 //
+// Quotas limit the bytes and the time of a user or a client (throttle.go). A connection ends with its session: when its user is
+// disabled, or its token or certificate is no longer valid (sessions.go).
+//
 // Finally, refused requests and broken connections cause only a few lines of each kind a second in the log
 // (logging.go).
 //
@@ -49,7 +53,8 @@
 //  2. A request that can't be decoded, or whose kind or version is not supported, ends its connection and nothing else.
 //     The only exception is an ApiVersions of a newer version, which is answered as KIP-511 demands.
 //  3. Everything that a client can make grow is limited.
-//  4. Every handler asks isAllowed before it shows or changes topics, groups, transactions or settings.
+//  4. Every handler asks isAllowed before it shows or changes topics, groups, transactions or settings. rights.go
+//     says for what.
 //  5. Arrays and bytes in responses are empty and not null, unless null has a meaning: librdkafka and Java's clients
 //     fail on null.
 package kafka

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
@@ -42,6 +43,13 @@ func errorCode(err error) int16 {
 			return kerr.InvalidTxnState.Code
 		}
 		return kerr.OutOfOrderSequenceNumber.Code
+
+	case errors.Is(err, access.ErrOpen):
+		return kerr.SecurityDisabled.Code
+	case errors.Is(err, access.ErrDenied):
+		return kerr.ClusterAuthorizationFailed.Code
+	case errors.Is(err, access.ErrInvalid):
+		return kerr.InvalidRequest.Code
 
 	case errors.As(err, &offsetError):
 		return kerr.OffsetOutOfRange.Code

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -157,7 +158,7 @@ func (f *fetchRequest) findTopic(reqTopic *kmsg.FetchRequestTopic) (*topic.Topic
 		t = f.server.topics.Get(name)
 	}
 
-	if !f.server.isAllowed(f.request, Read, TopicResource, name) {
+	if !f.request.isAllowed(access.Read, access.Topic, name) {
 		return nil, kerr.TopicAuthorizationFailed.Code
 	}
 	if t == nil {

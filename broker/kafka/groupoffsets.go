@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -16,18 +18,23 @@ import (
 const firstTopicIDVersion = 10
 
 // findOffsetTopic returns a topic of an OffsetCommit or OffsetFetch, which names it by its id or its name.
-func (s *Server) findOffsetTopic(version int16, id topic.ID, name string) (*topic.Topic, error) {
-	if version >= firstTopicIDVersion {
-		if t := s.topics.GetByID(id); t != nil {
-			return t, nil
+// A client without the right does not learn whether a name exists.
+func (s *Server) findOffsetTopic(r *request, op access.Operation, id topic.ID, name string) (*topic.Topic, error) {
+	t := s.topics.Get(name)
+	if r.body.GetVersion() >= firstTopicIDVersion {
+		if t = s.topics.GetByID(id); t == nil {
+			return nil, fmt.Errorf("topic %s: %w", id, kerr.UnknownTopicID)
 		}
-		return nil, fmt.Errorf("topic %s: %w", id, kerr.UnknownTopicID)
+		name = t.Name
 	}
 
-	if t := s.topics.Get(name); t != nil {
-		return t, nil
+	switch {
+	case !r.isAllowed(op, access.Topic, name):
+		return nil, kerr.TopicAuthorizationFailed
+	case t == nil:
+		return nil, fmt.Errorf("topic %q: %w", name, kerr.UnknownTopicOrPartition)
 	}
-	return nil, fmt.Errorf("topic %q: %w", name, kerr.UnknownTopicOrPartition)
+	return t, nil
 }
 
 // offsetCommit commits the offsets of a group, and answers when they are durable.
@@ -43,15 +50,17 @@ func (s *Server) offsetCommit(r *request) response {
 		MemberID:   req.MemberID,
 		InstanceID: stringOrEmpty(req.InstanceID),
 	}
+	refusal := s.checkGroup(r, access.Read, req.Group)
 	var committed []*kmsg.OffsetCommitResponseTopicPartition // one for each of commit.Offsets
 	for i := range req.Topics {
 		reqTopic, respTopic := &req.Topics[i], &resp.Topics[i]
 		respTopic.Topic, respTopic.TopicID = reqTopic.Topic, reqTopic.TopicID
 		respTopic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(reqTopic.Partitions))
 
-		t, err := s.findOffsetTopic(req.Version, reqTopic.TopicID, reqTopic.Topic)
-		if err == nil && !s.isAllowed(r, Read, TopicResource, t.Name) {
-			err = fmt.Errorf("topic %q: %w", t.Name, kerr.TopicAuthorizationFailed)
+		var t *topic.Topic
+		err := refusal
+		if err == nil {
+			t, err = s.findOffsetTopic(r, access.Read, reqTopic.TopicID, reqTopic.Topic)
 		}
 		for j := range reqTopic.Partitions {
 			reqPartition, respPartition := &reqTopic.Partitions[j], &respTopic.Partitions[j]
@@ -87,8 +96,7 @@ func (s *Server) offsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
-	if err := s.checkGroup(r, Read, req.Group); err != nil {
-		setResult(err)
+	if refusal != nil {
 		return response{body: resp}
 	}
 	wait, err := s.groups.CommitOffsets(commit)
@@ -124,7 +132,7 @@ func (s *Server) offsetFetch(r *request) kmsg.Response {
 		respGroup := kmsg.NewOffsetFetchResponseGroup()
 		respGroup.Group = reqGroup.Group
 		respGroup.Topics = []kmsg.OffsetFetchResponseGroupTopic{}
-		if err := s.checkGroup(r, Describe, reqGroup.Group); err != nil {
+		if err := s.checkGroup(r, access.Describe, reqGroup.Group); err != nil {
 			respGroup.ErrorCode = errorCode(err)
 		} else {
 			respGroup.Topics = s.committedOffsets(r, reqGroup)
@@ -161,7 +169,7 @@ func (s *Server) topicsWithOffsets(r *request, groupID string) []kmsg.OffsetFetc
 	var reqTopics []kmsg.OffsetFetchRequestGroupTopic
 	for id, offsets := range s.groups.FetchAllOffsets(groupID) {
 		t := s.topics.GetByID(id)
-		if t == nil || !s.isAllowed(r, Describe, TopicResource, t.Name) {
+		if t == nil || !r.isVisible(access.Topic, t.Name) {
 			continue
 		}
 		reqTopic := kmsg.NewOffsetFetchRequestGroupTopic()
@@ -182,11 +190,8 @@ func (s *Server) committedTopicOffsets(
 	respTopic.Topic, respTopic.TopicID = reqTopic.Topic, reqTopic.TopicID
 	respTopic.Partitions = make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(partitions))
 
-	t, err := s.findOffsetTopic(req.Version, reqTopic.TopicID, reqTopic.Topic)
-	isUnknownName := err != nil && req.Version < firstTopicIDVersion // not an error: the topic just has no offsets
-	if err == nil && !s.isAllowed(r, Describe, TopicResource, t.Name) {
-		err = kerr.TopicAuthorizationFailed
-	}
+	t, err := s.findOffsetTopic(r, access.Describe, reqTopic.TopicID, reqTopic.Topic)
+	isUnknownName := errors.Is(err, kerr.UnknownTopicOrPartition) // not an error: the topic just has no offsets
 
 	var metadataBytes int64
 	for _, partition := range partitions {
@@ -215,7 +220,7 @@ func (s *Server) committedTopicOffsets(
 // offsetFetchOneGroup serves the versions before KIP-709, which ask for one group and name topics by their names.
 func (s *Server) offsetFetchOneGroup(r *request, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	resp.Topics = []kmsg.OffsetFetchResponseTopic{}
-	refusal := s.checkGroup(r, Describe, req.Group)
+	refusal := s.checkGroup(r, access.Describe, req.Group)
 	if req.Version >= 2 { // before, only partitions have an error code
 		resp.ErrorCode = errorCode(refusal)
 		if refusal != nil {
@@ -261,7 +266,7 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
 	resp.Version = req.Version
 	resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
-	if err := s.checkGroup(r, Delete, req.Group); err != nil {
+	if err := s.checkGroup(r, access.Delete, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -275,7 +280,7 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 		respTopic.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(reqTopic.Partitions))
 
 		t := s.topics.Get(reqTopic.Topic)
-		isAllowed := s.isAllowed(r, Read, TopicResource, reqTopic.Topic)
+		isAllowed := r.isAllowed(access.Read, access.Topic, reqTopic.Topic)
 		for j := range reqTopic.Partitions {
 			partition, respPartition := reqTopic.Partitions[j].Partition, &respTopic.Partitions[j]
 			respPartition.Partition = partition
@@ -291,6 +296,12 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 		}
 	}
 
+	if len(offsets) > 0 {
+		if err := r.session.RecordChange("delete-offsets", "group:"+req.Group, nil, nil); err != nil {
+			resp.ErrorCode = errorCode(err)
+			return resp
+		}
+	}
 	errs, err := s.groups.DeleteOffsets(req.Group, offsets)
 	if err != nil {
 		resp.ErrorCode = errorCode(err)

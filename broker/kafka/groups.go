@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/group"
 )
 
@@ -21,8 +22,8 @@ func stringOrEmpty(s *string) string {
 }
 
 // checkGroup returns an error if the client may not do an operation on a group.
-func (s *Server) checkGroup(r *request, op Operation, groupID string) error {
-	if !s.isAllowed(r, op, GroupResource, groupID) {
+func (s *Server) checkGroup(r *request, op access.Operation, groupID string) error {
+	if !r.isAllowed(op, access.Group, groupID) {
 		return fmt.Errorf("group %q: %w", groupID, kerr.GroupAuthorizationFailed)
 	}
 	return nil
@@ -37,7 +38,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 	resp.Generation, resp.MemberID = -1, req.MemberID
 	resp.Protocol = new(string)
 	resp.Members = []kmsg.JoinGroupResponseMember{}
-	if err := s.checkGroup(r, Read, req.Group); err != nil {
+	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -74,7 +75,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 }
 
 // newJoinRequest copies everything that the group needs, so that the memory of the request can be released.
-func newJoinRequest(session *Session, req *kmsg.JoinGroupRequest) group.JoinRequest {
+func newJoinRequest(session *session, req *kmsg.JoinGroupRequest) group.JoinRequest {
 	join := group.JoinRequest{
 		Group:                      req.Group,
 		MemberID:                   req.MemberID,
@@ -100,12 +101,12 @@ func newJoinRequest(session *Session, req *kmsg.JoinGroupRequest) group.JoinRequ
 }
 
 // describeClient returns the client of a session as DescribeGroups shows it.
-func describeClient(session *Session) group.Client {
-	host := session.Address
+func describeClient(session *session) group.Client {
+	host := session.peer
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	return group.Client{ID: session.ClientID(), Host: "/" + host, InProcess: session.IsInProcess}
+	return group.Client{ID: session.clientID, Host: "/" + host, InProcess: session.IsLocal()}
 }
 
 // syncGroup returns the client's assignment, and waits until the leader of the group has sent it.
@@ -114,7 +115,7 @@ func (s *Server) syncGroup(r *request) kmsg.Response {
 	resp := kmsg.NewPtrSyncGroupResponse()
 	resp.Version = req.Version
 	resp.MemberAssignment = []byte{}
-	if err := s.checkGroup(r, Read, req.Group); err != nil {
+	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -154,7 +155,7 @@ func (s *Server) heartbeat(r *request) kmsg.Response {
 	resp := kmsg.NewPtrHeartbeatResponse()
 	resp.Version = req.Version
 
-	err := s.checkGroup(r, Read, req.Group)
+	err := s.checkGroup(r, access.Read, req.Group)
 	if err == nil {
 		err = s.groups.Heartbeat(req.Group, req.Generation, req.MemberID, stringOrEmpty(req.InstanceID))
 	}
@@ -167,7 +168,7 @@ func (s *Server) leaveGroup(r *request) kmsg.Response {
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	resp.Version = req.Version
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
-	if err := s.checkGroup(r, Read, req.Group); err != nil {
+	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -227,7 +228,7 @@ func (s *Server) describeGroup(
 	r *request, req *kmsg.DescribeGroupsRequest, respGroup *kmsg.DescribeGroupsResponseGroup,
 ) bool {
 	id := respGroup.Group
-	if err := s.checkGroup(r, Describe, id); err != nil {
+	if err := s.checkGroup(r, access.Describe, id); err != nil {
 		respGroup.ErrorCode, respGroup.ErrorMessage = errorCode(err), errorMessage(err)
 		return true
 	}
@@ -240,7 +241,7 @@ func (s *Server) describeGroup(
 	respGroup.State = string(description.State)
 	respGroup.ProtocolType, respGroup.Protocol = description.ProtocolType, description.Protocol
 	if req.IncludeAuthorizedOperations {
-		respGroup.AuthorizedOperations = s.allowedGroupOperations(r, id)
+		respGroup.AuthorizedOperations = r.allowedOperations(access.Group, id)
 	}
 
 	var size int64
@@ -283,8 +284,9 @@ func (s *Server) listGroups(r *request) kmsg.Response {
 	if !r.reserveResponse(int64(len(groups)) * listedNameBytes) {
 		return resp // nothing is sent: the connection ends
 	}
+	seesAll := r.isVisible(access.Cluster, access.ClusterName)
 	for _, g := range groups {
-		if !s.isAllowed(r, Describe, GroupResource, g.ID) {
+		if !seesAll && !r.isVisible(access.Group, g.ID) {
 			continue
 		}
 		respGroup := kmsg.NewListGroupsResponseGroup()
@@ -303,7 +305,10 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, 0, len(groupIDs))
 
 	for _, id := range groupIDs {
-		err := s.checkGroup(r, Delete, id)
+		err := s.checkGroup(r, access.Delete, id)
+		if _, exists := s.groups.Describe(id); err == nil && exists {
+			err = r.session.RecordChange("delete", "group:"+id, nil, nil)
+		}
 		if err == nil {
 			err = s.groups.Delete(id)
 		}

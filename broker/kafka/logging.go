@@ -38,7 +38,7 @@ func (s *Server) logFurtherTopics(message string, topics int) {
 func (s *Server) logReachedLimit(r *request, err error) {
 	if errors.Is(err, group.ErrLimit) || errors.Is(err, txn.ErrLimit) {
 		s.limiters.reachedLimits.Log(s.log, slog.LevelWarn, "refusing a request",
-			"client", r.session.ClientID(), "peer", r.session.Address, "error", err)
+			"client", r.session.clientID, "peer", r.session.peer, "error", err)
 	}
 }
 
@@ -49,6 +49,6 @@ func (s *Server) logIncompatibleMember(r *request, err error) {
 		s.limiters.incompatibleMembers.Log(s.log, slog.LevelWarn,
 			"a client has no protocol in common with its group: "+
 				"give it another group.id, or a protocol that all members support",
-			"client", r.session.ClientID(), "peer", r.session.Address, "error", err)
+			"client", r.session.clientID, "peer", r.session.peer, "error", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/lograte"
 )
 
@@ -35,7 +36,7 @@ func TestUndecodableRequestsDoNotFillTheLog(t *testing.T) {
 	unknownKey := []byte{0, 0, 0, 10, 0x7f, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff} // key 32767
 
 	var log bytes.Buffer // slog's handlers write one line at a time
-	s := New(Config{}, Backend{}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})), nil)
+	s := New(Config{}, Backend{Access: access.NewStore(access.Config{})}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})), nil)
 
 	began := time.Now()
 	for range requests {
@@ -65,14 +66,14 @@ func TestUndecodableRequestsDoNotFillTheLog(t *testing.T) {
 func TestRefusedAndBrokenConnectionsDoNotFillTheLog(t *testing.T) {
 	const connections = 200
 	var log bytes.Buffer
-	s := New(Config{}, Backend{}, slog.New(slog.NewTextHandler(&log, nil)), nil)
+	s := New(Config{}, Backend{Access: access.NewStore(access.Config{})}, slog.New(slog.NewTextHandler(&log, nil)), nil)
 	served := make(chan error, 2)
 	listen := func(name string, limits Limits) string {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
-		go func() { served <- s.Serve(listener, name, limits) }()
+		go func() { served <- s.Serve(listener, &Listener{Name: name, Limits: limits}) }()
 		return listener.Addr().String()
 	}
 	full := listen("full", Limits{})

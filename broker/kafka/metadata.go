@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -21,7 +24,7 @@ func (s *Server) metadata(r *request) kmsg.Response {
 	resp.ControllerID = s.config.NodeID
 	resp.AuthorizedOperations = operationsNotRequested
 	if req.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = s.allowedClusterOperations(r)
+		resp.AuthorizedOperations = r.allowedOperations(access.Cluster, access.ClusterName)
 	}
 
 	endpoint := s.config.AdvertisedEndpoint(r.session.Listener)
@@ -43,14 +46,12 @@ func (s *Server) metadata(r *request) kmsg.Response {
 }
 
 func (s *Server) describeAllTopics(r *request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
-	topics := s.topics.All()
+	topics := slices.DeleteFunc(s.topics.All(), func(t *topic.Topic) bool { return !r.isVisible(access.Topic, t.Name) })
 	if !r.reserveResponse(countPartitions(topics) * metadataPartitionBytes) {
 		return // nothing is sent: the connection ends
 	}
 	for _, t := range topics {
-		if s.isAllowed(r, Describe, TopicResource, t.Name) {
-			resp.Topics = append(resp.Topics, s.describeTopic(r, req, t))
-		}
+		resp.Topics = append(resp.Topics, s.describeTopic(r, req, t))
 	}
 }
 
@@ -69,7 +70,7 @@ func (s *Server) describeRequestedTopics(r *request, req *kmsg.MetadataRequest, 
 
 	var topics []*topic.Topic
 	for i := range req.Topics {
-		if t := s.requestedTopic(&req.Topics[i]); t != nil {
+		if t := s.requestedTopic(&req.Topics[i]); t != nil && r.isVisible(access.Topic, t.Name) {
 			topics = append(topics, t)
 		}
 	}
@@ -123,7 +124,7 @@ func (s *Server) topicToDescribe(
 		name = t.Name
 	}
 	switch {
-	case !s.isAllowed(r, Describe, TopicResource, name):
+	case !r.isAllowed(access.Describe, access.Topic, name):
 		return nil, kerr.TopicAuthorizationFailed
 	case creationError != nil:
 		return nil, creationError
@@ -147,7 +148,7 @@ func (s *Server) describeTopic(r *request, req *kmsg.MetadataRequest, t *topic.T
 	respTopic := newMetadataTopic()
 	respTopic.Topic, respTopic.TopicID = &t.Name, t.ID
 	if req.IncludeTopicAuthorizedOperations {
-		respTopic.AuthorizedOperations = s.allowedTopicOperations(r, t.Name)
+		respTopic.AuthorizedOperations = r.allowedOperations(access.Topic, t.Name)
 	}
 
 	replicas := []int32{s.config.NodeID} // all partitions share it: nobody writes to it
@@ -191,7 +192,7 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 		if name == nil || s.topics.Get(*name) != nil {
 			continue
 		}
-		if !s.isCreationAllowed(r, *name) {
+		if !r.isVisible(access.Topic, *name) || !s.isCreationAllowed(r, *name) {
 			errs[i] = fmt.Errorf("creating topic %q: %w", *name, kerr.TopicAuthorizationFailed)
 			continue
 		}
@@ -206,9 +207,10 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 	for i, result := range s.topics.Create(r.ctx, specs, topic.Apply) {
 		switch {
 		case result.Err == nil:
+			r.session.Record(audit.Change, "topic:"+specs[i].Name, "created on first use")
 			if created++; created <= maxTopicLines {
 				s.log.Info("topic created on first use", "topic", specs[i].Name, "partitions", specs[i].Partitions,
-					"client", r.session.ClientID())
+					"client", r.session.clientID)
 			}
 		case errors.Is(result.Err, kerr.TopicAlreadyExists): // another client was faster
 		case errors.Is(result.Err, context.Canceled):
@@ -223,5 +225,6 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 
 // isCreationAllowed reports whether the client may create a topic.
 func (s *Server) isCreationAllowed(r *request, topicName string) bool {
-	return s.isAllowed(r, Create, ClusterResource, clusterName) || s.isAllowed(r, Create, TopicResource, topicName)
+	mayCreateAll := r.session.IsAllowed(access.Create, access.Cluster, access.ClusterName) && topicName != s.access.Topic()
+	return mayCreateAll || r.isAllowed(access.Create, access.Topic, topicName)
 }

@@ -8,7 +8,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// The reasons in the metric of refusals, besides those of package admission and the keys of quotas.
+const (
+	refusedHandshake       = "tls_handshake"
+	refusedLogin           = "login_failed"
+	refusedNoLogin         = "login_missing"
+	refusedLoginTimeout    = "login_timeout"
+	refusedLoginRequests   = "login_requests"
+	refusedLoginSize       = "login_request_size"
+	refusedUserConnections = "connections_per_user"
+	refusedSessionEnded    = "session_ended"
+	refusedSize            = "request_size"
+	refusedMemory          = "request_memory"
+	refusedUndecodable     = "request_undecodable"
+	refusedReadTimeout     = "read_timeout"
+	refusedWriteTimeout    = "write_timeout"
+	refusedSlow            = "slow_client"
+	refusedDenied          = "denied"
+)
+
 type metrics struct {
+	refusals        *prometheus.CounterVec
 	requestBytes    prometheus.Counter
 	responseBytes   prometheus.Counter
 	connections     prometheus.Gauge
@@ -23,6 +43,10 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 	}, []string{"request"})
 
 	m := &metrics{
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_broker_refusals_total",
+			Help: "Connections and requests that were refused, delayed or ended, by the limit or check that did it.",
+		}, []string{"reason"}),
 		requestBytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "penstock_broker_request_bytes_total",
 			Help: "Bytes of requests.",
@@ -63,6 +87,7 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 		m.requestBytes,
 		m.responseBytes,
 		m.connections,
+		m.refusals,
 		panics,
 	)
 	return m
@@ -74,3 +99,5 @@ func (m *metrics) observeRequest(key kmsg.Key, duration time.Duration) {
 		histogram.Observe(duration.Seconds())
 	}
 }
+
+func (m *metrics) refuse(reason string) { m.refusals.WithLabelValues(reason).Inc() }

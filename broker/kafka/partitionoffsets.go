@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -14,12 +15,16 @@ import (
 // findPartition returns a partition's topic and queue. It returns an error if there is no such partition, or if the
 // client may not do the operation on the topic.
 func (s *Server) findPartition(
-	r *request, op Operation, topicName string, partition int32,
+	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
-	if !s.isAllowed(r, op, TopicResource, topicName) {
+	if !r.isAllowed(op, access.Topic, topicName) {
 		return nil, 0, fmt.Errorf("topic %q: %w", topicName, kerr.TopicAuthorizationFailed)
 	}
+	return s.lookUpPartition(topicName, partition)
+}
 
+// lookUpPartition is findPartition for requests that have checked a right on the cluster instead.
+func (s *Server) lookUpPartition(topicName string, partition int32) (*topic.Topic, queue.ID, error) {
 	t := s.topics.Get(topicName)
 	if t == nil {
 		return nil, 0, fmt.Errorf("topic %q: %w", topicName, kerr.UnknownTopicOrPartition)
@@ -104,7 +109,7 @@ func (s *Server) listOffset(
 	reqPartition *kmsg.ListOffsetsRequestTopicPartition, respPartition *kmsg.ListOffsetsResponseTopicPartition,
 ) error {
 	req := r.body.(*kmsg.ListOffsetsRequest)
-	_, q, err := s.findPartition(r, Describe, topicName, reqPartition.Partition)
+	_, q, err := s.findPartition(r, access.Describe, topicName, reqPartition.Partition)
 	if err != nil {
 		return err
 	}
@@ -185,7 +190,7 @@ func (s *Server) offsetForLeaderEpoch(r *request) kmsg.Response {
 func (s *Server) endOfEpoch(
 	r *request, topicName string, reqPartition *kmsg.OffsetForLeaderEpochRequestTopicPartition,
 ) (epoch int32, end int64, err error) {
-	_, q, err := s.findPartition(r, Describe, topicName, reqPartition.Partition)
+	_, q, err := s.findPartition(r, access.Describe, topicName, reqPartition.Partition)
 	if err != nil {
 		return -1, -1, err
 	}
@@ -233,7 +238,7 @@ func (s *Server) deletePartitionRecords(
 	ctx context.Context, r *request, topicName string, reqPartition kmsg.DeleteRecordsRequestTopicPartition,
 ) (int64, error) {
 	partition, before := reqPartition.Partition, reqPartition.Offset
-	t, q, err := s.findPartition(r, Delete, topicName, partition)
+	t, q, err := s.findPartition(r, access.Delete, topicName, partition)
 	if err != nil {
 		return -1, err
 	}
@@ -252,6 +257,12 @@ func (s *Server) deletePartitionRecords(
 	if before < 0 || before > bounds.HighWatermark {
 		return -1, fmt.Errorf("deleting records of topic %q, partition %d, before %d: the end is %d: %w",
 			topicName, partition, before, bounds.HighWatermark, kerr.OffsetOutOfRange)
+	}
+	if before > bounds.LogStart {
+		start := func(offset int64) any { return map[string]int64{"partition": int64(partition), "start": offset} }
+		if err := r.session.RecordChange("delete-records", "topic:"+topicName, start(bounds.LogStart), start(before)); err != nil {
+			return -1, err
+		}
 	}
 
 	if err := ctx.Err(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/store"
@@ -36,7 +37,7 @@ const (
 // the results.
 type produceRequest struct {
 	server          *Server
-	session         *Session
+	session         *session
 	transactionalID *string
 	acks            int16
 	deadline        time.Time // until when the client waits for the response
@@ -126,10 +127,10 @@ func (s *Server) topicToProduce(
 		t = s.topics.Get(name)
 	}
 
-	if id := req.TransactionID; id != nil && !s.isAllowed(r, Write, TransactionalResource, *id) {
+	if id := req.TransactionID; id != nil && !r.isAllowed(access.Write, access.TransactionalID, *id) {
 		return nil, fmt.Errorf("transactional id %q: %w", *id, kerr.TransactionalIDAuthorizationFailed)
 	}
-	if !s.isAllowed(r, Write, TopicResource, name) {
+	if !r.isAllowed(access.Write, access.Topic, name) {
 		return nil, fmt.Errorf("producing to topic %q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 	if t == nil {
@@ -207,7 +208,7 @@ func (p *produceRequest) logRefusedBatch(topicName string, partition int32, err 
 	p.server.limiters.refusedBatches.Log(p.server.log, slog.LevelWarn,
 		"a record batch was refused; nothing of it is stored",
 		"topic", topicName, "partition", partition,
-		"client", p.session.ClientID(), "peer", p.session.Address, "error", err)
+		"client", p.session.clientID, "peer", p.session.peer, "error", err)
 }
 
 // append appends the record batches that were added since the last call.

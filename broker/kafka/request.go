@@ -10,12 +10,16 @@ import (
 // request is a decoded request, as a handler gets it.
 type request struct {
 	ctx          context.Context // ends when the client is gone or the server drains
-	session      *Session
+	conn         *conn
+	api          *servedAPI
+	session      *session
 	body         kmsg.Request
 	startedAt    time.Time // when the broker began to handle it; it may have arrived earlier
 	canSendFiles bool      // the response may contain ranges of files
 	memory       *reservation
 	failure      error // set if there can be no response: the connection ends
+
+	changedPartitions int // how many the handler has created or deleted, for the quota
 }
 
 // response is what a handler returns.
@@ -31,6 +35,9 @@ type response struct {
 
 	// mustDisconnect, if it is set, is called after complete. If it returns true, the connection ends.
 	mustDisconnect func() bool
+
+	// endsConnection, if it is set, is why the connection ends after this response was sent.
+	endsConnection error
 
 	// release, if it is set, frees the memory of recordBatches after the response was sent.
 	release func()
@@ -53,7 +60,7 @@ func (r *request) releaseMemory() { r.memory.releaseRequest() }
 // onMemoryShortage registers a function that is called when other connections wait for memory and this one holds some.
 // A Fetch uses it to stop waiting for records. end removes the function again.
 func (r *request) onMemoryShortage(stop context.CancelFunc) (end func()) {
-	waiting := &r.memory.conn.waitingFetch
+	waiting := &r.conn.waitingFetch
 	waiting.Store(&stop)
 	return func() { waiting.Store(nil) }
 }

@@ -59,6 +59,9 @@ func (r *requestReader) next() ([]byte, error) {
 
 	size, err := readRequestSize(r.buf, r.conn.limits.RequestBytes)
 	if err != nil {
+		if errors.Is(err, errRequestSize) {
+			r.conn.server.metrics.refuse(refusedSize)
+		}
 		return nil, err
 	}
 	keyBytes, err := r.buf.Peek(2)
@@ -67,6 +70,7 @@ func (r *requestReader) next() ([]byte, error) {
 	}
 	key := kmsg.Key(binary.BigEndian.Uint16(keyBytes))
 	if limit := maxRequestBytes(key); size > limit {
+		r.conn.server.metrics.refuse(refusedSize)
 		return nil, fmt.Errorf("reading a request: a %s of %d bytes, the limit is %d", describeKey(key), size, limit)
 	}
 
@@ -104,6 +108,9 @@ func describeKey(key kmsg.Key) string {
 func (r *requestReader) reserve(n int64) error {
 	err := r.whilePaused(func() error { return r.conn.requestShare.reserve(r.ctx, n) })
 	if err != nil {
+		if r.ctx.Err() == nil {
+			r.conn.server.metrics.refuse(refusedMemory)
+		}
 		return fmt.Errorf("reading a request: %w", err)
 	}
 	return nil
@@ -161,6 +168,8 @@ func (r *requestReader) Read(b []byte) (int, error) {
 	}
 }
 
+var errRequestSize = errors.New("is the peer speaking the Kafka protocol without TLS?")
+
 // readRequestSize reads the size that precedes a request.
 func readRequestSize(r *bufio.Reader, limit int32) (int, error) {
 	var b [4]byte
@@ -170,8 +179,8 @@ func readRequestSize(r *bufio.Reader, limit int32) (int, error) {
 
 	size := int32(binary.BigEndian.Uint32(b[:]))
 	if size < minRequestBytes || size > limit {
-		return 0, fmt.Errorf("reading a request: its size is %d bytes, want %d to %d: "+
-			"is the peer speaking the Kafka protocol without TLS?", size, minRequestBytes, limit)
+		return 0, fmt.Errorf("reading a request: its size is %d bytes, want %d to %d: %w",
+			size, minRequestBytes, limit, errRequestSize)
 	}
 	return int(size), nil
 }

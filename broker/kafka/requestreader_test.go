@@ -13,13 +13,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/access"
 )
 
 // connectTo returns the client's end of a new connection to a server.
 func connectTo(t *testing.T, s *Server) net.Conn {
 	t.Helper()
 	client, netConn := net.Pipe()
-	if err := s.ServeConn(netConn, &Session{Listener: "test"}, DefaultLimits()); err != nil {
+	if err := s.ServeInProcess(netConn, "test", &Listener{Limits: DefaultLimits()}); err != nil {
 		t.Fatal(err)
 	}
 	return client
@@ -39,7 +41,7 @@ func sendSlowly(client net.Conn) time.Duration {
 
 func TestSlowRequestsEndAtTheirTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Config{}, Backend{}, slog.New(slog.DiscardHandler), nil)
+		s := New(Config{}, Backend{Access: access.NewStore(access.Config{})}, slog.New(slog.DiscardHandler), nil)
 		limits := DefaultLimits()
 
 		if d := sendSlowly(connectTo(t, s)); d > limits.HandshakeTimeout+2*time.Second {

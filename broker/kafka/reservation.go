@@ -102,7 +102,8 @@ func (c *conn) makeRoom(now time.Time) {
 	if c.incoming.isSlow(now) || c.outgoing.isSlow(now) {
 		c.server.limiters.brokenConns.Log(c.log, slog.LevelWarn,
 			"ending a connection: it is slow and holds memory that others wait for")
-		c.netConn.Close()
+		c.server.metrics.refuse(refusedSlow)
+		c.socket.Close()
 		return
 	}
 	if stopWaiting := c.waitingFetch.Load(); stopWaiting != nil {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -26,62 +28,66 @@ type Backend struct {
 	Topics       *topic.Registry
 	Groups       *group.Coordinator
 	Transactions *txn.Coordinator
-	Authorizer   Authorizer
+	Access       *access.Store
 }
 
 // Server serves the Kafka protocol on any number of listeners and single connections.
 type Server struct {
-	config     Config
-	store      store.API
-	topics     *topic.Registry
-	groups     *group.Coordinator
-	txns       *txn.Coordinator
-	authorizer Authorizer
-	log        *slog.Logger
-	limiters   logLimiters
-	metrics    *metrics
+	config   Config
+	store    store.API
+	topics   *topic.Registry
+	groups   *group.Coordinator
+	txns     *txn.Coordinator
+	access   *access.Store
+	log      *slog.Logger
+	limiters logLimiters
+	metrics  *metrics
 
 	// The memory that all connections share: see doc.go.
 	requestBudget  *budget
 	responseBudget *budget
 	fetchBudget    fetchBudget
 
+	accounts accounts // of the quotas
+
 	draining       context.Context // ends when the server takes no more requests
 	startDraining  context.CancelFunc
 	connGoroutines sync.WaitGroup
 
-	mu              sync.Mutex
-	conns           map[*conn]struct{}
-	connsByListener map[string]int
-	listeners       map[net.Listener]struct{}
+	mu          sync.Mutex
+	conns       map[*conn]struct{}
+	connsByUser map[string]int
+	listeners   map[net.Listener]struct{}
 
+	startWatching     sync.Once
 	warnAboutReplicas sync.Once
 	panics            atomic.Int64
 }
 
-// ErrClosed is returned by Serve and ServeConn after Drain.
+// ErrClosed is returned by Serve and ServeInProcess after Drain.
 var ErrClosed = errors.New("the Kafka server is closed")
 
-// New returns a server. It serves nothing until Serve or ServeConn is called.
+// New returns a server. It serves nothing until Serve or ServeInProcess is called.
 func New(config Config, backend Backend, log *slog.Logger, registerer prometheus.Registerer) *Server {
 	if config.MaxFetchBytes <= 0 {
 		config.MaxFetchBytes = defaultMaxFetchBytes
 	}
 
 	s := &Server{
-		config:          config,
-		store:           backend.Store,
-		topics:          backend.Topics,
-		groups:          backend.Groups,
-		txns:            backend.Transactions,
-		authorizer:      backend.Authorizer,
-		log:             log.With("component", "kafka"),
-		requestBudget:   newBudget(cmp.Or(config.RequestMemory, defaultRequestMemory), connAllowance),
-		responseBudget:  newBudget(responseMemory, connAllowance),
-		fetchBudget:     fetchBudget{size: fetchMemory, minimum: minFetchMemory},
-		conns:           map[*conn]struct{}{},
-		connsByListener: map[string]int{},
-		listeners:       map[net.Listener]struct{}{},
+		config:         config,
+		store:          backend.Store,
+		topics:         backend.Topics,
+		groups:         backend.Groups,
+		txns:           backend.Transactions,
+		access:         backend.Access,
+		log:            log.With("component", "kafka"),
+		requestBudget:  newBudget(cmp.Or(config.RequestMemory, defaultRequestMemory), connAllowance),
+		responseBudget: newBudget(responseMemory, connAllowance),
+		fetchBudget:    fetchBudget{size: fetchMemory, minimum: minFetchMemory},
+		conns:          map[*conn]struct{}{},
+		connsByUser:    map[string]int{},
+		accounts:       accounts{paidAt: map[string]time.Time{}},
+		listeners:      map[net.Listener]struct{}{},
 	}
 
 	s.metrics = newMetrics(registerer, s)
@@ -90,11 +96,14 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 }
 
 // Serve accepts the connections of a listener until Drain is called, or until the listener is closed.
-func (s *Server) Serve(listener net.Listener, name string, limits Limits) error {
+func (s *Server) Serve(listener net.Listener, l *Listener) error {
 	defer listener.Close()
-	if !s.addListener(listener) {
+	if !s.addListener(listener, l) {
 		return ErrClosed
 	}
+	limits := l.Limits.Limits
+	limits.RateOf = s.access.ConnectionRate
+	gate := admission.NewGate(limits, s.metrics.refuse)
 
 	backoff := wait.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {
@@ -106,12 +115,12 @@ func (s *Server) Serve(listener net.Listener, name string, limits Limits) error 
 			return ErrClosed
 		}
 		if errors.Is(err, net.ErrClosed) {
-			return fmt.Errorf("accepting on listener %s: %w", name, err)
+			return fmt.Errorf("accepting on listener %s: %w", l.Name, err)
 		}
 		if err != nil { // probably there are no file descriptors left: wait until other connections have ended
 			pause := backoff.Next()
 			s.limiters.refusedConns.Log(s.log, slog.LevelWarn, "accepting a connection failed; trying again",
-				"listener", name, "in", pause, "error", err)
+				"listener", l.Name, "in", pause, "error", err)
 			wait.Sleep(s.draining, pause)
 			continue
 		}
@@ -120,58 +129,81 @@ func (s *Server) Serve(listener net.Listener, name string, limits Limits) error 
 		if socket, ok := netConn.(*net.TCPConn); ok {
 			_ = socket.SetNoDelay(true)
 		}
-		session := &Session{
-			Principal: "User:ANONYMOUS",
-			Address:   netConn.RemoteAddr().String(),
-			Listener:  name,
-		}
-		if err := s.ServeConn(netConn, session, limits); err != nil {
+		if err := s.admit(netConn, l, gate); err != nil {
+			netConn.Close()
 			s.limiters.refusedConns.Log(s.log, slog.LevelWarn, "refusing a connection",
-				"peer", session.Address, "error", err)
+				"listener", l.Name, "peer", netConn.RemoteAddr().String(), "error", err)
 		}
 	}
 }
 
-// addListener remembers a listener, so that Drain closes it. It returns false if Drain was called already.
-func (s *Server) addListener(listener net.Listener) bool {
+// addListener remembers a listener, so that Drain closes it, and starts what ends its sessions. It returns false if Drain
+// was called already.
+func (s *Server) addListener(listener net.Listener, l *Listener) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.draining.Err() != nil {
 		return false
 	}
+
 	s.listeners[listener] = struct{}{}
+	s.startWatching.Do(func() { s.connGoroutines.Go(s.watchUsers) })
+	if l.TLS != nil {
+		s.connGoroutines.Go(func() { l.TLS.Watch(s.draining, func() { s.endUntrustedSessions(l) }) })
+	}
 	return true
 }
 
-// ServeConn serves one connection in the background. The server believes what the session says about the client. It
-// closes the connection in the end, also if ServeConn returns an error.
-func (s *Server) ServeConn(netConn net.Conn, session *Session, limits Limits) error {
+// admit serves a connection from the network, unless there are too many. Its client is anonymous until it logs in.
+func (s *Server) admit(socket net.Conn, l *Listener, gate *admission.Gate) error {
+	origin := access.Origin{Interface: "kafka", Listener: l.Name, Address: admission.AddressOf(socket)}
+	ticket, err := gate.Admit(s.draining, socket, origin.Address)
+	if err != nil {
+		return err
+	}
+
+	anonymous := s.access.NewSession(origin, access.Identity{User: access.Anonymous})
+	c := newConn(s, socket, l, &session{Session: anonymous, peer: socket.RemoteAddr().String()})
+	c.ticket = ticket
+	return s.start(c)
+}
+
+// ServeInProcess serves a connection from this process in the background. Its client may do everything; user is its name in
+// the audit log. The server closes the connection in the end, unless it returns an error.
+func (s *Server) ServeInProcess(netConn net.Conn, user string, l *Listener) error {
+	local := s.access.LocalSession(user)
+	local.Listener = l.Name
+	return s.start(newConn(s, netConn, l, &session{Session: local, peer: l.Name}))
+}
+
+func (s *Server) start(c *conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.draining.Err() != nil {
-		netConn.Close()
 		return ErrClosed
 	}
-	if s.connsByListener[session.Listener] >= limits.Connections {
-		netConn.Close()
-		return fmt.Errorf("listener %s has %d connections, its limit", session.Listener, limits.Connections)
-	}
 
-	c := newConn(s, netConn, session, limits)
 	s.conns[c] = struct{}{}
-	s.connsByListener[session.Listener]++
 	s.metrics.connections.Inc()
-
 	s.connGoroutines.Go(func() {
 		c.run(s.draining)
-
-		s.mu.Lock()
-		delete(s.conns, c)
-		s.connsByListener[session.Listener]--
-		s.mu.Unlock()
-		s.metrics.connections.Dec()
+		s.remove(c)
 	})
 	return nil
+}
+
+func (s *Server) remove(c *conn) {
+	if c.ticket != nil {
+		c.ticket.Close()
+	}
+	s.metrics.connections.Dec()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c)
+	if s.connsByUser[c.countedUser]--; s.connsByUser[c.countedUser] <= 0 {
+		delete(s.connsByUser, c.countedUser)
+	}
 }
 
 // Drain stops taking connections and requests, answers the requests in flight, and closes all connections.
@@ -198,7 +230,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	s.mu.Lock()
 	remaining := len(s.conns)
 	for c := range s.conns {
-		c.netConn.Close()
+		c.socket.Close()
 	}
 	s.mu.Unlock()
 	<-done

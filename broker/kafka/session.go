@@ -1,91 +1,52 @@
 package kafka
 
-import "math"
+import (
+	"math"
+	"slices"
 
-// Session says who uses a connection, from where and through which listener.
-type Session struct {
-	Principal   string
-	Address     string
-	Listener    string
-	IsInProcess bool // the connection is inside the broker's process
-
-	clientID string
-}
-
-// ClientID returns the name that the client gives itself in its requests.
-func (s *Session) ClientID() string { return s.clientID }
-
-// Operation is what a request wants to do, numbered as in Kafka's ACLs.
-type Operation int8
-
-// The operations that requests need.
-const (
-	Read            Operation = 3
-	Write           Operation = 4
-	Create          Operation = 5
-	Delete          Operation = 6
-	Alter           Operation = 7
-	Describe        Operation = 8
-	DescribeConfigs Operation = 10
-	AlterConfigs    Operation = 11
-	IdempotentWrite Operation = 12
+	"github.com/penstockio/penstock/access"
 )
 
-// Resource is a type of resources, numbered as in Kafka's ACLs.
-type Resource int8
-
-// The types of resources that requests use.
-const (
-	TopicResource         Resource = 2
-	GroupResource         Resource = 3
-	ClusterResource       Resource = 4
-	TransactionalResource Resource = 5 // a transactional id
-)
-
-// clusterName is the name of the only resource of type ClusterResource.
-const clusterName = "kafka-cluster"
-
-// Authorizer decides what a session may do. It must be quick and safe for concurrent use. So far the broker
-// always uses AllowAll, except in tests.
-type Authorizer interface {
-	Allow(s *Session, op Operation, r Resource, name string) bool
+// session says who uses a connection, from where and through which listener.
+type session struct {
+	*access.Session
+	peer     string // host:port
+	clientID string // the name that the client gives itself in its requests
 }
 
-// AllowAll is an Authorizer that allows everything.
-type AllowAll struct{}
+// isAllowed reports whether the sender of a request may do an operation on a resource. A denial goes into the audit log.
+// What the request's row in the table of rights does not have is never allowed.
+func (r *request) isAllowed(op access.Operation, t access.ResourceType, name string) bool {
+	if slices.Contains(r.api.rights, right{op, t}) && r.session.Check(r.api.name, op, t, name) {
+		return true
+	}
+	r.conn.server.metrics.refuse(refusedDenied)
+	return false
+}
 
-// Allow returns true.
-func (AllowAll) Allow(*Session, Operation, Resource, string) bool { return true }
+// isAllowedOnCluster is isAllowed for the cluster.
+func (r *request) isAllowedOnCluster(op access.Operation) bool {
+	return r.isAllowed(op, access.Cluster, access.ClusterName)
+}
 
-// isAllowed reports whether the sender of a request may do an operation on a resource.
-func (s *Server) isAllowed(r *request, op Operation, resource Resource, name string) bool {
-	return s.authorizer.Allow(r.session, op, resource, name)
+// isVisible reports whether the sender of a request may see a resource in a list. It is not audited.
+func (r *request) isVisible(t access.ResourceType, name string) bool {
+	return r.session.IsAllowed(access.Describe, t, name)
 }
 
 // operationsNotRequested is sent in place of the allowed operations if the client did not ask for them.
 const operationsNotRequested = math.MinInt32
 
-// allowedOperations returns those of ops that the sender of a request may do, as a bit field (KIP-430).
-func (s *Server) allowedOperations(r *request, resource Resource, name string, ops ...Operation) int32 {
-	var bits int32
-	for _, op := range ops {
-		if s.isAllowed(r, op, resource, name) {
+// allowedOperations returns what the sender of a request may do with a resource, as a bit field (KIP-430).
+func (r *request) allowedOperations(t access.ResourceType, name string) (bits int32) {
+	if !r.isVisible(t, name) {
+		return 0
+	}
+
+	for _, op := range t.Operations() {
+		if r.session.IsAllowed(op, t, name) {
 			bits |= 1 << op
 		}
 	}
 	return bits
-}
-
-func (s *Server) allowedTopicOperations(r *request, name string) int32 {
-	return s.allowedOperations(r, TopicResource, name,
-		Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs)
-}
-
-func (s *Server) allowedGroupOperations(r *request, name string) int32 {
-	return s.allowedOperations(r, GroupResource, name, Read, Delete, Describe)
-}
-
-func (s *Server) allowedClusterOperations(r *request) int32 {
-	return s.allowedOperations(r, ClusterResource, clusterName,
-		Create, Alter, Describe, DescribeConfigs, AlterConfigs, IdempotentWrite)
 }

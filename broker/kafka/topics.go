@@ -3,11 +3,15 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -49,25 +53,75 @@ func (s *Server) createTopics(r *request) kmsg.Response {
 	ctx, cancel := withTimeout(r, req.TimeoutMillis)
 	defer cancel()
 	created := 0
-	for i, result := range s.topics.Create(ctx, specs, topic.Mode(req.ValidateOnly)) {
+	for i, result := range s.createAudited(ctx, r, specs, topic.Mode(req.ValidateOnly)) {
 		respTopic := &resp.Topics[indexes[i]]
 		if result.Err != nil {
 			respTopic.ErrorCode, respTopic.ErrorMessage = errorCode(result.Err), errorMessage(result.Err)
 			continue
 		}
 
-		s.fillCreatedTopic(respTopic, result.Topic)
+		if r.session.IsAllowed(access.DescribeConfigs, access.Topic, result.Topic.Name) {
+			s.fillCreatedTopic(respTopic, result.Topic)
+		} else {
+			respTopic.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
+		}
 		if req.ValidateOnly {
 			continue
 		}
+		r.changedPartitions += int(result.Topic.Partitions())
 		respTopic.TopicID = result.Topic.ID
 		if created++; created <= maxTopicLines {
 			s.log.Info("topic created", "topic", result.Topic.Name, "id", result.Topic.ID,
-				"partitions", result.Topic.Partitions(), "client", r.session.ClientID())
+				"partitions", result.Topic.Partitions(), "client", r.session.clientID)
 		}
 	}
 	s.logFurtherTopics("more topics created by one request", created)
 	return resp
+}
+
+// createAudited creates topics, after it has written those that do not exist yet into the audit log.
+func (s *Server) createAudited(ctx context.Context, r *request, specs []topic.Spec, mode topic.Mode) []topic.CreateResult {
+	states := map[string]topicState{}
+	for _, spec := range specs {
+		if mode == topic.Apply && s.topics.Get(spec.Name) == nil && topic.CheckName(spec.Name) == nil {
+			states[spec.Name] = topicState{spec.Partitions, spec.Settings}
+		}
+	}
+
+	if len(states) > 0 {
+		if err := r.session.RecordChange("create", nameTopics(states), nil, states); err != nil {
+			return slices.Repeat([]topic.CreateResult{{Err: err}}, len(specs))
+		}
+	}
+	return s.topics.Create(ctx, specs, mode)
+}
+
+// deleteAudited deletes topics, after it has written that into the audit log.
+func (s *Server) deleteAudited(ctx context.Context, r *request, ids []topic.ID) []error {
+	states := map[string]topicState{}
+	for _, id := range ids {
+		if t := s.topics.GetByID(id); t != nil {
+			states[t.Name] = topicState{t.Partitions(), t.Settings}
+			r.changedPartitions += int(t.Partitions())
+		}
+	}
+
+	if len(states) > 0 {
+		if err := r.session.RecordChange("delete", nameTopics(states), states, nil); err != nil {
+			return slices.Repeat([]error{err}, len(ids))
+		}
+	}
+	return s.topics.Delete(ctx, ids)
+}
+
+// topicState is a topic as the audit log has it.
+type topicState struct {
+	Partitions int32             `json:"partitions"`
+	Settings   map[string]string `json:"settings,omitempty"`
+}
+
+func nameTopics(states map[string]topicState) string {
+	return "topic:" + strings.Join(slices.Sorted(maps.Keys(states)), ",")
 }
 
 // fillCreatedTopic fills in the partitions and settings that a new topic has, or would have.
@@ -192,14 +246,14 @@ func (s *Server) deleteTopics(r *request) kmsg.Response {
 	ctx, cancel := withTimeout(r, req.TimeoutMillis)
 	defer cancel()
 	deleted := 0
-	for i, err := range s.topics.Delete(ctx, ids) {
+	for i, err := range s.deleteAudited(ctx, r, ids) {
 		respTopic := &resp.Topics[indexes[i]]
 		respTopic.ErrorCode, respTopic.ErrorMessage = errorCode(err), errorMessage(err)
 		if err != nil {
 			continue
 		}
 		if deleted++; deleted <= maxTopicLines {
-			s.log.Info("topic deleted", "topic", *respTopic.Topic, "id", ids[i], "client", r.session.ClientID())
+			s.log.Info("topic deleted", "topic", *respTopic.Topic, "id", ids[i], "client", r.session.clientID)
 		}
 	}
 	s.logFurtherTopics("more topics deleted by one request", deleted)
@@ -215,14 +269,14 @@ func (s *Server) topicToDelete(r *request, reqTopic *kmsg.DeleteTopicsRequestTop
 		if t == nil {
 			return nil, fmt.Errorf("deleting topic %s: %w", id, kerr.UnknownTopicID)
 		}
-		if !s.isAllowed(r, Delete, TopicResource, t.Name) {
+		if !r.isAllowed(access.Delete, access.Topic, t.Name) {
 			return nil, fmt.Errorf("deleting topic %q: %w", id.String(), kerr.TopicAuthorizationFailed)
 		}
 		return t, nil
 	}
 
 	name := *reqTopic.Topic
-	if !s.isAllowed(r, Delete, TopicResource, name) {
+	if !r.isAllowed(access.Delete, access.Topic, name) {
 		return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 	if t := s.topics.Get(name); t != nil {
@@ -253,16 +307,27 @@ func (s *Server) createPartitions(r *request) kmsg.Response {
 func (s *Server) growTopic(ctx context.Context, r *request, reqTopic *kmsg.CreatePartitionsRequestTopic) error {
 	req := r.body.(*kmsg.CreatePartitionsRequest)
 	name := reqTopic.Topic
-	if !s.isAllowed(r, Alter, TopicResource, name) {
+	if !r.isAllowed(access.Alter, access.Topic, name) {
 		return fmt.Errorf("growing topic %q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 
-	if t := s.topics.Get(name); t != nil && reqTopic.Assignment != nil {
+	t := s.topics.Get(name)
+	if t != nil && reqTopic.Assignment != nil {
 		added := reqTopic.Count - t.Partitions()
 		if int(added) != len(reqTopic.Assignment) {
 			return fmt.Errorf("growing topic %q: %d assignments for %d new partitions: %w",
 				name, len(reqTopic.Assignment), added, kerr.InvalidReplicaAssignment)
 		}
 	}
-	return s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.Mode(req.ValidateOnly))
+
+	err := s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.ValidateOnly)
+	if err != nil || req.ValidateOnly || t == nil {
+		return err
+	}
+	before, after := topicState{Partitions: t.Partitions()}, topicState{Partitions: reqTopic.Count}
+	if err := r.session.RecordChange("alter", "topic:"+name, before, after); err != nil {
+		return err
+	}
+	r.changedPartitions += int(after.Partitions - before.Partitions)
+	return s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.Apply)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/queue"
@@ -85,10 +86,10 @@ func (s *Server) writeTxnMarkers(r *request) response {
 
 // queueForMarker returns the queue of a partition, if the client may end a producer's transaction in it.
 func (s *Server) queueForMarker(r *request, producerID int64, topicName string, partition int32) (queue.ID, error) {
-	if !s.isAllowed(r, Alter, ClusterResource, clusterName) {
+	if !r.isAllowedOnCluster(access.Alter) {
 		return 0, kerr.ClusterAuthorizationFailed
 	}
-	_, q, err := s.findPartition(r, Describe, topicName, partition)
+	_, q, err := s.lookUpPartition(topicName, partition)
 	if err != nil {
 		return 0, err
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/txn"
 )
 
 // authorizeTransactionalID returns an error if the client may not do an operation on a transactional id.
-func (s *Server) authorizeTransactionalID(r *request, op Operation, id string) error {
-	if !s.isAllowed(r, op, TransactionalResource, id) {
+func (s *Server) authorizeTransactionalID(r *request, op access.Operation, id string) error {
+	if !r.isAllowed(op, access.TransactionalID, id) {
 		return fmt.Errorf("transactional id %q: %w", id, kerr.TransactionalIDAuthorizationFailed)
 	}
 	return nil
@@ -47,6 +48,11 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	resp.ProducerID, resp.ProducerEpoch = -1, -1
 
 	if req.TransactionalID == nil {
+		if !r.session.IsAllowedAny(access.Write, access.Topic) && !r.isAllowedOnCluster(access.IdempotentWrite) {
+			resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+			return resp
+		}
+
 		id, err := s.txns.NewProducerID(r.ctx)
 		resp.ErrorCode = errorCode(err)
 		if err == nil {
@@ -56,7 +62,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	}
 
 	id := *req.TransactionalID
-	if err := s.authorizeTransactionalID(r, Write, id); err != nil {
+	if err := s.authorizeTransactionalID(r, access.Write, id); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -79,7 +85,7 @@ func (s *Server) addPartitionsToTxn(r *request) response {
 	resp.Version = req.Version
 	resp.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(req.Topics))
 
-	refusal := s.authorizeTransactionalID(r, Write, req.TransactionalID)
+	refusal := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	var partitions []txn.Partition
 	var added []*kmsg.AddPartitionsToTxnResponseTopicPartition // one for each of partitions
 	hasError := false
@@ -91,7 +97,7 @@ func (s *Server) addPartitionsToTxn(r *request) response {
 			respPartition := &respTopic.Partitions[j]
 			respPartition.Partition = partition
 
-			t, q, err := s.findPartition(r, Write, reqTopic.Topic, partition)
+			t, q, err := s.findPartition(r, access.Write, reqTopic.Topic, partition)
 			if refusal != nil {
 				err = refusal
 			}
@@ -132,9 +138,9 @@ func (s *Server) addOffsetsToTxn(r *request) response {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	resp.Version = req.Version
 
-	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	if err == nil {
-		err = s.checkGroup(r, Read, req.Group)
+		err = s.checkGroup(r, access.Read, req.Group)
 	}
 	if err == nil && req.Group == "" {
 		err = kerr.InvalidGroupID
@@ -158,7 +164,7 @@ func (s *Server) endTxn(r *request) response {
 	resp := kmsg.NewPtrEndTxnResponse()
 	resp.Version = req.Version
 
-	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	var wait func() error
 	if err == nil {
 		producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
@@ -193,7 +199,7 @@ func (s *Server) txnOffsetCommit(r *request) response {
 			reqPartition, respPartition := &reqTopic.Partitions[j], &respTopic.Partitions[j]
 			respPartition.Partition = reqPartition.Partition
 
-			t, _, err := s.findPartition(r, Read, reqTopic.Topic, reqPartition.Partition)
+			t, _, err := s.findPartition(r, access.Read, reqTopic.Topic, reqPartition.Partition)
 			metadata := stringOrEmpty(reqPartition.Metadata)
 			if err == nil && s.isMetadataTooLarge(metadata) {
 				err = kerr.OffsetMetadataTooLarge
@@ -221,9 +227,9 @@ func (s *Server) txnOffsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
-	err := s.authorizeTransactionalID(r, Write, req.TransactionalID)
+	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	if err == nil {
-		err = s.checkGroup(r, Read, req.Group)
+		err = s.checkGroup(r, access.Read, req.Group)
 	}
 	var wait func() error
 	if err == nil {

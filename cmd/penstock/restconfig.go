@@ -67,5 +67,5 @@ func (s *settings) checkProtections(p parts) error {
 	if !p.broker {
 		return nil
 	}
-	return broker.CheckProtections(s.values)
+	return broker.CheckUnprefixed(s.values)
 }

@@ -1,0 +1,162 @@
+package kafka
+
+import (
+	"context"
+	"maps"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// A request is always served whole, and paid for afterwards. If its account is in debt then, the response says for how long
+// (KIP-219). The next request that needs the account waits until the debt is paid, on whichever connection it comes. Meanwhile
+// nothing more is read from that connection.
+
+// maxCredit is for how long a client can save up its quota.
+const maxCredit = time.Second
+
+// maxAccounts limits the accounts, since clients choose their own ids. Further ones share one.
+const maxAccounts = 100_000
+
+// accounts has the time at which each account will have paid for all that it has used. It is safe for concurrent use.
+type accounts struct {
+	mu      sync.Mutex
+	paidAt  map[string]time.Time
+	sweptAt time.Time
+}
+
+// charge takes an amount from an account, and returns for how long it is in debt.
+func (a *accounts) charge(limit access.ClientLimit, amount float64, now time.Time) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	earliest := now.Add(-maxCredit)
+	if now.Sub(a.sweptAt) > 10*time.Second {
+		maps.DeleteFunc(a.paidAt, func(_ string, paidAt time.Time) bool { return paidAt.Before(earliest) })
+		a.sweptAt = now
+	}
+
+	account := limit.Account
+	if _, exists := a.paidAt[account]; !exists && len(a.paidAt) >= maxAccounts {
+		account = ""
+	}
+	paidAt := a.paidAt[account]
+	if paidAt.Before(earliest) {
+		paidAt = earliest
+	}
+
+	const maxSeconds = math.MaxInt32 / 1000 // what a response can say
+	paidAt = paidAt.Add(time.Duration(min(amount/limit.Rate, maxSeconds) * float64(time.Second)))
+	a.paidAt[account] = paidAt
+	return max(paidAt.Sub(now), 0)
+}
+
+// clientQuotas are the limits of a connection's client, as of a version of the store.
+type clientQuotas struct {
+	version uint64
+	limits  map[string]access.ClientLimit
+}
+
+// limitsFor returns the limits that apply to a kind of request, by their keys. Mostly there are none.
+func (c *conn) limitsFor(key kmsg.Key) map[string]access.ClientLimit {
+	if c.session.IsLocal() {
+		return nil
+	}
+	if version := c.server.access.Version(); c.quotas == nil || c.quotas.version != version {
+		c.quotas = &clientQuotas{version, c.server.access.ClientLimits(c.session.User, c.session.clientID)}
+	}
+	if len(c.quotas.limits) == 0 {
+		return nil
+	}
+
+	own := ""
+	switch key {
+	case kmsg.SASLHandshake, kmsg.SASLAuthenticate:
+		return nil
+	case kmsg.Produce:
+		own = access.ProducerByteRate
+	case kmsg.Fetch:
+		own = access.ConsumerByteRate
+	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics:
+		own = access.ControllerMutationRate
+	}
+
+	limits := maps.Clone(c.quotas.limits)
+	maps.DeleteFunc(limits, func(quota string, _ access.ClientLimit) bool {
+		return quota != own && quota != access.RequestPercentage
+	})
+	return limits
+}
+
+// awaitQuotas waits until the accounts for a kind of request are out of debt, and returns their limits. It looks again each
+// second, since a quota may be lifted.
+func (c *conn) awaitQuotas(ctx context.Context, key kmsg.Key) (limits map[string]access.ClientLimit, ok bool) {
+	for {
+		limits = c.limitsFor(key)
+		var debt time.Duration
+		for _, limit := range limits {
+			debt = max(debt, c.server.accounts.charge(limit, 0, time.Now()))
+		}
+
+		if debt == 0 || !wait.Sleep(ctx, min(debt, time.Second)) {
+			return limits, debt == 0
+		}
+	}
+}
+
+// chargeQuotas makes a request pay, and writes into its response how long the client has to wait.
+func (c *conn) chargeQuotas(limits map[string]access.ClientLimit, r *request, requestSize int, resp *response) {
+	now := time.Now()
+	var debt time.Duration
+	for quota, limit := range limits {
+		var amount float64
+		switch quota {
+		case access.ProducerByteRate:
+			amount = float64(requestSize)
+		case access.ConsumerByteRate:
+			amount = float64(fetchedBytes(resp))
+		case access.ControllerMutationRate:
+			amount = float64(r.changedPartitions)
+		case access.RequestPercentage:
+			amount = 100 * workTime(r, now).Seconds()
+		}
+
+		if owed := c.server.accounts.charge(limit, amount, now); owed > 0 {
+			c.server.metrics.refuse(quota)
+			debt = max(debt, owed)
+		}
+	}
+
+	if body, canSay := resp.body.(kmsg.SetThrottleResponse); canSay {
+		body.SetThrottle(int32(min(debt.Milliseconds(), math.MaxInt32)))
+	}
+}
+
+// workTime returns for how long a request has kept the broker busy. Reading and answering count as a flat rate, and so do the
+// requests that mostly wait.
+func workTime(r *request, now time.Time) time.Duration {
+	const flatRate = 50 * time.Microsecond
+
+	switch r.api.key {
+	case kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup:
+		return 2 * flatRate
+	}
+	return flatRate + now.Sub(r.startedAt)
+}
+
+func fetchedBytes(resp *response) (size int) {
+	for _, batches := range resp.recordBatches {
+		size += batches.size
+	}
+	for _, t := range resp.body.(*kmsg.FetchResponse).Topics {
+		for i := range t.Partitions {
+			size += len(t.Partitions[i].RecordBatches)
+		}
+	}
+	return size
+}
