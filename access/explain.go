@@ -71,17 +71,8 @@ func (s *Store) Lint() []string {
 		}
 	}
 
-	denials := map[string]*ruleIndex{UserPrefix + Any: {}}
 	rules := s.Rules(func(Rule) bool { return true })
-	for _, rule := range rules {
-		if denials[rule.Subject] == nil {
-			denials[rule.Subject] = &ruleIndex{}
-		}
-		if rule.IsDenial && rule.From == Any {
-			denials[rule.Subject].add(rule)
-		}
-	}
-
+	denials := indexDenials(rules)
 	for _, rule := range rules {
 		if finding := lintRule(rule, denials[rule.Subject], denials[UserPrefix+Any]); finding != "" {
 			findings = append(findings, fmt.Sprintf("rule %s (%s) %s", rule.ID(), rule, finding))
@@ -93,6 +84,20 @@ func (s *Store) Lint() []string {
 		}
 	}
 	return findings
+}
+
+// indexDenials returns an index of the denials of each subject, and of User:*.
+func indexDenials(rules []Rule) map[string]*ruleIndex {
+	bySubject := map[string][]Rule{UserPrefix + Any: nil}
+	for _, rule := range rules {
+		bySubject[rule.Subject] = append(bySubject[rule.Subject], rule)
+	}
+
+	indexes := map[string]*ruleIndex{}
+	for subject, own := range bySubject {
+		indexes[subject] = newRuleIndex(slices.DeleteFunc(own, func(r Rule) bool { return !r.IsDenial }))
+	}
+	return indexes
 }
 
 func lintRule(rule Rule, ownDenials, denialsForAll *ruleIndex) string {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -116,7 +117,6 @@ func (n names[T]) of(value T) string {
 }
 
 func (n names[T]) parse(text string, into *T) error {
-	withoutSeparators := strings.NewReplacer("-", "", "_", "").Replace
 	for i, name := range n.all {
 		if strings.EqualFold(withoutSeparators(name), withoutSeparators(text)) {
 			*into = n.first + T(i)
@@ -124,6 +124,10 @@ func (n names[T]) parse(text string, into *T) error {
 		}
 	}
 	return invalidf("there is no %s %.50q; there are: %s", n.kind, text, strings.Join(n.all, ", "))
+}
+
+func withoutSeparators(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(name, "-", ""), "_", "")
 }
 
 // ClusterName is the name of the only resource of type Cluster.
@@ -163,8 +167,11 @@ const maxNameBytes = 1024
 
 // ID returns the id of the rule, which follows from its content.
 func (r Rule) ID() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %t %s %s %q %t %q",
-		r.Subject, r.IsDenial, r.Operation, r.Type, r.Name, r.IsPrefix, r.From))
+	members := []string{
+		r.Subject, strconv.FormatBool(r.IsDenial), r.Operation.String(), r.Type.String(),
+		r.Name, strconv.FormatBool(r.IsPrefix), r.From,
+	}
+	sum := sha256.Sum256([]byte(strings.Join(members, "\n")))
 	return hex.EncodeToString(sum[:8])
 }
 

@@ -3,35 +3,41 @@ package access
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
 // ruleIndex finds the rules of one subject for a resource, in a time that depends on the length of the name and not on the
 // number of rules. It is a radix tree for each type of resources, and does not change once it is built.
+//
+// Most of a lookup's time goes into fetching memory. So all nodes are in one slice, where the children of a node are neighbours,
+// and all labels are in another.
 type ruleIndex struct {
-	roots     [resourceTypes]node
+	nodes      []node // the first ones are the roots, by type
+	firstBytes []byte // of the label of each node
+	labels     []byte
+	byAddress  [][]addressGrant // the first is empty
+
 	hasAllows bool
 }
 
 // node stands for a name: that of its parent, followed by its label.
 type node struct {
-	label      string
-	firstBytes []byte // of the labels of the children
-	children   []*node
+	label    span // of labels
+	children span // of nodes
 
-	exact  *grants // of the rules for this name; nil: there are none
-	prefix *grants // of the rules for all names that begin with it
+	exact     verdict // of the rules for this name that apply to all addresses
+	prefix    verdict // of those for all names that begin with it
+	byAddress uint32  // where ruleIndex.byAddress has the other rules
 }
 
-// grants is what the rules for one name or prefix say.
-type grants struct {
-	verdict           // of those that apply to all addresses
-	byAddress []grant // the others
-}
+type span struct{ from, to uint32 }
 
-type grant struct {
+// addressGrant is what a rule says that applies only to some addresses.
+type addressGrant struct {
 	verdict
-	from netip.Prefix
+	from     netip.Prefix
+	isPrefix bool
 }
 
 // verdict is what some rules allow and deny.
@@ -42,101 +48,110 @@ func (v *verdict) add(other verdict) {
 	v.denied |= other.denied
 }
 
-func newRuleIndex(rules map[string]Rule) *ruleIndex {
-	index := &ruleIndex{}
-	for _, rule := range rules {
-		index.add(rule)
+func newRuleIndex(rules []Rule) *ruleIndex {
+	x := &ruleIndex{
+		nodes:      make([]node, resourceTypes),
+		firstBytes: make([]byte, resourceTypes),
+		byAddress:  make([][]addressGrant, 1),
 	}
-	return index
+
+	var byType [resourceTypes][]Rule
+	for _, rule := range rules {
+		if rule.isForAnyName() {
+			rule.Name, rule.IsPrefix = "", true
+		}
+		byType[rule.Type] = append(byType[rule.Type], rule)
+		x.hasAllows = x.hasAllows || !rule.IsDenial
+	}
+
+	for root, rules := range byType {
+		slices.SortFunc(rules, func(a, b Rule) int { return strings.Compare(a.Name, b.Name) })
+		x.fill(uint32(root), rules, 0)
+	}
+	return x
 }
 
-func (x *ruleIndex) add(rule Rule) {
-	var slot **grants
-	switch root := &x.roots[rule.Type]; {
-	case rule.isForAnyName():
-		slot = &root.prefix
-	case rule.IsPrefix:
-		slot = &root.insert(rule.Name).prefix
-	default:
-		slot = &root.insert(rule.Name).exact
-	}
-	if *slot == nil {
-		*slot = &grants{}
+// fill builds the tree below a node, whose name has so many bytes. The rules are those that begin with it, sorted by name.
+func (x *ruleIndex) fill(at uint32, rules []Rule, length int) {
+	for ; len(rules) > 0 && len(rules[0].Name) == length; rules = rules[1:] {
+		x.addRule(&x.nodes[at], rules[0])
 	}
 
+	var branches [][]Rule // by their next byte
+	for len(rules) > 0 {
+		end := 1
+		for end < len(rules) && rules[end].Name[length] == rules[0].Name[length] {
+			end++
+		}
+		branches, rules = append(branches, rules[:end]), rules[end:]
+	}
+
+	firstChild := uint32(len(x.nodes))
+	x.nodes[at].children = span{firstChild, firstChild + uint32(len(branches))}
+	for _, branch := range branches {
+		label := commonPrefix(branch[0].Name, branch[len(branch)-1].Name)[length:]
+		x.nodes = append(x.nodes, node{label: span{uint32(len(x.labels)), uint32(len(x.labels) + len(label))}})
+		x.firstBytes, x.labels = append(x.firstBytes, label[0]), append(x.labels, label...)
+	}
+	for i, branch := range branches {
+		child := firstChild + uint32(i)
+		x.fill(child, branch, length+int(x.nodes[child].label.to-x.nodes[child].label.from))
+	}
+}
+
+func commonPrefix(a, b string) string {
+	n := 0
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
+	}
+	return a[:n]
+}
+
+func (x *ruleIndex) addRule(n *node, rule Rule) {
 	v := verdict{allowed: rule.operations()}
 	if rule.IsDenial {
 		v = verdict{denied: rule.operations()}
 	}
-	x.hasAllows = x.hasAllows || !rule.IsDenial
 
-	if from, _ := rule.addresses(); from.IsValid() {
-		(*slot).byAddress = append((*slot).byAddress, grant{v, from})
-	} else {
-		(*slot).add(v)
-	}
-}
-
-// insert returns the node for a name below n, and creates it if it is missing.
-func (n *node) insert(name string) *node {
-	for name != "" {
-		i := bytes.IndexByte(n.firstBytes, name[0])
-		if i < 0 {
-			leaf := &node{label: name}
-			n.firstBytes, n.children = append(n.firstBytes, name[0]), append(n.children, leaf)
-			return leaf
+	switch from, _ := rule.addresses(); {
+	case from.IsValid():
+		if n.byAddress == 0 {
+			n.byAddress, x.byAddress = uint32(len(x.byAddress)), append(x.byAddress, nil)
 		}
-
-		child := n.children[i]
-		common := commonLength(name, child.label)
-		if common < len(child.label) { // the name leaves the label, or ends within it
-			fork := &node{label: name[:common], firstBytes: []byte{child.label[common]}, children: []*node{child}}
-			child.label = child.label[common:]
-			n.children[i], child = fork, fork
-		}
-		n, name = child, name[common:]
+		x.byAddress[n.byAddress] = append(x.byAddress[n.byAddress], addressGrant{v, from, rule.IsPrefix})
+	case rule.IsPrefix:
+		n.prefix.add(v)
+	default:
+		n.exact.add(v)
 	}
-	return n
-}
-
-func commonLength(a, b string) (n int) {
-	for n < len(a) && n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
 }
 
 // lookUp returns what the rules say about a resource, for a client at an address.
 func (x *ruleIndex) lookUp(t ResourceType, name string, source netip.Addr) (v verdict) {
-	for n := &x.roots[t]; ; {
-		if n.prefix != nil {
-			v.add(n.prefix.from(source))
+	for n := &x.nodes[t]; ; {
+		v.add(n.prefix)
+		if n.byAddress != 0 {
+			for _, grant := range x.byAddress[n.byAddress] {
+				if (grant.isPrefix || name == "") && grant.from.Contains(source) {
+					v.add(grant.verdict)
+				}
+			}
 		}
 		if name == "" {
-			if n.exact != nil {
-				v.add(n.exact.from(source))
-			}
+			v.add(n.exact)
 			return v
 		}
 
-		i := bytes.IndexByte(n.firstBytes, name[0])
+		i := bytes.IndexByte(x.firstBytes[n.children.from:n.children.to], name[0])
 		if i < 0 {
 			return v
 		}
-		n = n.children[i]
-		if len(n.label) > 1 && !strings.HasPrefix(name, n.label) {
+		n = &x.nodes[n.children.from+uint32(i)]
+
+		label := x.labels[n.label.from:n.label.to]
+		if len(label) > 1 && (len(name) < len(label) || name[:len(label)] != string(label)) {
 			return v
 		}
-		name = name[len(n.label):]
+		name = name[len(label):]
 	}
-}
-
-func (g *grants) from(source netip.Addr) verdict {
-	v := g.verdict
-	for i := range g.byAddress {
-		if g.byAddress[i].from.Contains(source) {
-			v.add(g.byAddress[i].verdict)
-		}
-	}
-	return v
 }

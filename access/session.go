@@ -3,6 +3,7 @@ package access
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -128,7 +129,7 @@ func (s *Store) rightsOf(session *Session) *rights {
 	for _, subject := range r.subjects {
 		if own := s.subjects[subject]; own != nil {
 			if own.index.Load() == nil {
-				own.index.Store(newRuleIndex(own.rules))
+				own.index.Store(newRuleIndex(slices.Collect(maps.Values(own.rules))))
 			}
 			r.indexes = append(r.indexes, own.index.Load())
 			r.allowsByDefault = r.allowsByDefault && !own.index.Load().hasAllows

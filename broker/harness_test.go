@@ -50,6 +50,11 @@ func startBroker(t testing.TB, dir string, settings map[string]string) *Broker {
 
 func startBrokerWith(t testing.TB, cfg Config) *Broker {
 	t.Helper()
+	return startBrokerWithMetrics(t, cfg, prometheus.NewRegistry())
+}
+
+func startBrokerWithMetrics(t testing.TB, cfg Config, metrics *prometheus.Registry) *Broker {
+	t.Helper()
 	settings := maps.Clone(testSettings)
 	maps.Copy(settings, cfg.Settings)
 	cfg.Settings = settings
@@ -57,7 +62,7 @@ func startBrokerWith(t testing.TB, cfg Config) *Broker {
 		cfg.Listeners = anyPort
 	}
 
-	b, err := Open(cfg, discardLogs(), prometheus.NewRegistry())
+	b, err := Open(cfg, discardLogs(), metrics)
 	if err != nil {
 		t.Fatal(err)
 	}

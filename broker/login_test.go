@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -27,6 +28,7 @@ type securedBroker struct {
 	authority *testenv.Authority
 	issuer    *testenv.Issuer
 	auditDir  string
+	metrics   *prometheus.Registry
 }
 
 func startSecuredBroker(t testing.TB, settings map[string]string) *securedBroker {
@@ -48,7 +50,8 @@ func startSecuredBroker(t testing.TB, settings map[string]string) *securedBroker
 		"ssl.principal.mapping.rules":               "RULE:CN=(.*)/$1/",
 	})
 	maps.Copy(cfg.Settings, settings)
-	b.Broker = startBrokerWith(t, cfg)
+	b.metrics = prometheus.NewRegistry()
+	b.Broker = startBrokerWithMetrics(t, cfg, b.metrics)
 
 	accesstest.PutUser(t, b.access, access.User{Name: "shop"})
 	accesstest.Allow(t, b.access, "User:shop", access.Topic, "shop*", access.Read, access.Write, access.Create)
