@@ -38,7 +38,7 @@ func TestUnauthorizedRequestsAreRefused(t *testing.T) {
 		{kmsg.AddOffsetsToTxn, 3, txnDenied},
 		{kmsg.EndTxn, 3, txnDenied},
 		{kmsg.WriteTxnMarkers, 1, clusterDenied},
-		{kmsg.TxnOffsetCommit, 3, topicDenied},
+		{kmsg.TxnOffsetCommit, 3, txnDenied},
 		{kmsg.DescribeLogDirs, 4, clusterDenied},
 		{kmsg.ElectLeaders, 2, clusterDenied},
 		{kmsg.IncrementalAlterConfigs, 1, topicDenied},

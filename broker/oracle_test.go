@@ -176,7 +176,9 @@ func (c *comparedBroker) awaitMetadataChanges() {
 		c.mustRequest(alter)
 
 		waitFor(c.t, "Kafka's broker knows the new quota", func() bool {
-			known := c.mustRequest(kmsg.NewPtrDescribeClientQuotasRequest()).(*kmsg.DescribeClientQuotasResponse)
+			describe := kmsg.NewPtrDescribeClientQuotasRequest()
+			describe.Components = []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "user", Match: new("nobody")}}
+			known := c.mustRequest(describe).(*kmsg.DescribeClientQuotasResponse)
 			return len(known.Entries) == 1 && known.Entries[0].Values[0].Value == quota
 		})
 	}

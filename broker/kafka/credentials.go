@@ -107,13 +107,12 @@ func (s *Server) alterCredentials(r *request) kmsg.Response {
 	}
 
 	errs := s.changeEach(r, access.Alter, len(names), func(c *access.Changes, i int) error {
-		if len(changes[names[i]]) > 1 {
-			return fmt.Errorf("a user's credentials can't be altered twice in one request: %w", kerr.DuplicateResource)
-		}
-
 		user, _ := c.User(names[i])
 		if err := changes[names[i]][0].applyTo(&user); err != nil {
 			return err
+		}
+		if len(changes[names[i]]) > 1 {
+			return fmt.Errorf("a user's credentials can't be altered twice in one request: %w", kerr.DuplicateResource)
 		}
 		return c.PutUser(user)
 	})

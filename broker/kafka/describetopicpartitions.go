@@ -38,7 +38,7 @@ func (s *Server) describeTopicPartitions(r *request) kmsg.Response {
 
 		t, err := s.visibleTopic(r, name)
 		if err != nil {
-			respTopic := newPageTopic(name)
+			respTopic := newPageTopic(r, name)
 			respTopic.ErrorCode = errorCode(err)
 			resp.Topics = append(resp.Topics, respTopic)
 			continue
@@ -102,9 +102,12 @@ func (s *Server) visibleTopic(r *request, name string) (*topic.Topic, error) {
 	return nil, kerr.UnknownTopicOrPartition
 }
 
-func newPageTopic(name string) kmsg.DescribeTopicPartitionsResponseTopic {
+func newPageTopic(r *request, name string) kmsg.DescribeTopicPartitionsResponseTopic {
 	respTopic := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	respTopic.Topic = &name
+	if r.isVisible(access.Topic, name) {
+		respTopic.AuthorizedOperations = r.allowedOperations(access.Topic, name)
+	}
 	respTopic.Partitions = []kmsg.DescribeTopicPartitionsResponseTopicPartition{}
 	return respTopic
 }
@@ -113,9 +116,8 @@ func newPageTopic(name string) kmsg.DescribeTopicPartitionsResponseTopic {
 func (s *Server) describePartitions(
 	r *request, t *topic.Topic, first, end int32,
 ) kmsg.DescribeTopicPartitionsResponseTopic {
-	respTopic := newPageTopic(t.Name)
+	respTopic := newPageTopic(r, t.Name)
 	respTopic.TopicID = t.ID
-	respTopic.AuthorizedOperations = r.allowedOperations(access.Topic, t.Name)
 
 	replicas, none := []int32{s.config.NodeID}, []int32{} // all partitions share them: nobody writes to them
 	for i := first; i < end; i++ {

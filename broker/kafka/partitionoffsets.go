@@ -190,7 +190,10 @@ func (s *Server) offsetForLeaderEpoch(r *request) kmsg.Response {
 func (s *Server) endOfEpoch(
 	r *request, topicName string, reqPartition *kmsg.OffsetForLeaderEpochRequestTopicPartition,
 ) (epoch int32, end int64, err error) {
-	_, q, err := s.findPartition(r, access.Describe, topicName, reqPartition.Partition)
+	_, q, err := s.lookUpPartition(topicName, reqPartition.Partition)
+	if !r.mayActAsBroker() && !r.isAllowed(access.Describe, access.Topic, topicName) {
+		err = kerr.TopicAuthorizationFailed
+	}
 	if err != nil {
 		return -1, -1, err
 	}

@@ -34,6 +34,12 @@ func (r *request) isVisible(t access.ResourceType, name string) bool {
 	return r.session.IsAllowed(access.Describe, t, name)
 }
 
+// mayActAsBroker reports whether the sender has the right that Kafka's brokers need for their requests to each other. In Kafka it
+// can stand in for a few others.
+func (r *request) mayActAsBroker() bool {
+	return r.session.IsAllowed(access.ClusterAction, access.Cluster, access.ClusterName)
+}
+
 // operationsNotRequested is sent in place of the allowed operations if the client did not ask for them.
 const operationsNotRequested = math.MinInt32
 

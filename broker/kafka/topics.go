@@ -276,13 +276,14 @@ func (s *Server) topicToDelete(r *request, reqTopic *kmsg.DeleteTopicsRequestTop
 	}
 
 	name := *reqTopic.Topic
-	if !r.isAllowed(access.Delete, access.Topic, name) {
+	t := s.topics.Get(name)
+	switch isVisible := r.isVisible(access.Topic, name); {
+	case t == nil && isVisible:
+		return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.UnknownTopicOrPartition)
+	case !r.isAllowed(access.Delete, access.Topic, name) || !isVisible:
 		return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.TopicAuthorizationFailed)
 	}
-	if t := s.topics.Get(name); t != nil {
-		return t, nil
-	}
-	return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.UnknownTopicOrPartition)
+	return t, nil
 }
 
 func (s *Server) createPartitions(r *request) kmsg.Response {

@@ -86,7 +86,7 @@ func (s *Server) writeTxnMarkers(r *request) response {
 
 // queueForMarker returns the queue of a partition, if the client may end a producer's transaction in it.
 func (s *Server) queueForMarker(r *request, producerID int64, topicName string, partition int32) (queue.ID, error) {
-	if !r.isAllowedOnCluster(access.Alter) {
+	if !r.mayActAsBroker() && !r.isAllowedOnCluster(access.Alter) {
 		return 0, kerr.ClusterAuthorizationFailed
 	}
 	_, q, err := s.lookUpPartition(topicName, partition)

@@ -190,6 +190,11 @@ func (s *Server) txnOffsetCommit(r *request) response {
 		commit.Generation, commit.MemberID = req.Generation, req.MemberID
 		commit.InstanceID = stringOrEmpty(req.InstanceID)
 	}
+	refusal := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
+	if refusal == nil {
+		refusal = s.checkGroup(r, access.Read, req.Group)
+	}
+
 	var committed []*kmsg.TxnOffsetCommitResponseTopicPartition // one for each of commit.Offsets
 	for i := range req.Topics {
 		reqTopic, respTopic := &req.Topics[i], &resp.Topics[i]
@@ -198,6 +203,11 @@ func (s *Server) txnOffsetCommit(r *request) response {
 		for j := range reqTopic.Partitions {
 			reqPartition, respPartition := &reqTopic.Partitions[j], &respTopic.Partitions[j]
 			respPartition.Partition = reqPartition.Partition
+
+			if refusal != nil {
+				respPartition.ErrorCode = errorCode(refusal)
+				continue
+			}
 
 			t, _, err := s.findPartition(r, access.Read, reqTopic.Topic, reqPartition.Partition)
 			metadata := stringOrEmpty(reqPartition.Metadata)
@@ -227,10 +237,7 @@ func (s *Server) txnOffsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
-	err := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
-	if err == nil {
-		err = s.checkGroup(r, access.Read, req.Group)
-	}
+	err := refusal
 	var wait func() error
 	if err == nil {
 		producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
