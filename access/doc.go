@@ -19,6 +19,7 @@
 //	login      turns passwords, tokens and certificates into sessions
 //	audit      the file of failed logins, denials and changes
 //	servertls  the certificates of listeners, which are read again when they change
+//	localsocket  the socket through which the owner of the data directory may do everything
 //	admission  limits the connections of a listener
 //
 // # Invariants

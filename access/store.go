@@ -45,6 +45,7 @@ type Store struct {
 	log           Log
 	changed       chan struct{} // is closed and replaced at each change
 	hasRecords    bool
+	isClosed      bool // see EndOpenMode
 	users         map[string]User
 	subjects      map[string]*subjectRules
 	subjectOfRule map[string]string // by the id of the rule
@@ -113,7 +114,18 @@ func (s *Store) IsOpen() bool {
 	return s.isOpenLocked()
 }
 
-func (s *Store) isOpenLocked() bool { return !s.hasRecords && len(s.cfg.SuperUsers) == 0 }
+// EndOpenMode makes the store check rights from now on, even if it has no record.
+func (s *Store) EndOpenMode() {
+	s.mu.Lock()
+	s.isClosed = true
+	s.mu.Unlock()
+
+	s.Apply() // tells the sessions
+}
+
+func (s *Store) isOpenLocked() bool {
+	return !s.hasRecords && !s.isClosed && len(s.cfg.SuperUsers) == 0
+}
 
 // Version returns a number that grows with each change.
 func (s *Store) Version() uint64 { return s.version.Load() }

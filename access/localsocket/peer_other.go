@@ -1,0 +1,12 @@
+//go:build !linux
+
+package localsocket
+
+import (
+	"errors"
+	"net"
+)
+
+func peerUID(*net.UnixConn) (int, error) {
+	return 0, errors.New("the client's user id is only known on Linux")
+}
