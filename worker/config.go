@@ -24,6 +24,7 @@ type Config struct {
 	OffsetTopic kafka.TopicSpec
 	StatusTopic kafka.TopicSpec
 	SchemaTopic kafka.TopicSpec
+	AccessTopic kafka.TopicSpec
 
 	SessionTimeout       time.Duration
 	HeartbeatInterval    time.Duration
@@ -102,6 +103,11 @@ func ParseConfig(properties map[string]string) (Config, error) {
 			Name:        values.SchemaTopic,
 			Partitions:  1,
 			Replication: values.SchemaReplication,
+		}),
+		AccessTopic: storageTopic("access.storage", properties, kafka.TopicSpec{
+			Name:        values.AccessTopic,
+			Partitions:  1,
+			Replication: values.AccessReplication,
 		}),
 
 		SessionTimeout:       values.SessionTimeout.duration(),
@@ -199,6 +205,8 @@ func (c *Config) validate() error {
 		return errors.New("config.storage.topic, offset.storage.topic and status.storage.topic must be three topics")
 	case slices.Contains([]string{c.ConfigTopic.Name, c.OffsetTopic.Name, c.StatusTopic.Name}, c.SchemaTopic.Name):
 		return fmt.Errorf("schema.storage.topic (%s) must differ from the worker's other internal topics", c.SchemaTopic.Name)
+	case slices.Contains([]string{c.ConfigTopic.Name, c.OffsetTopic.Name, c.StatusTopic.Name, c.SchemaTopic.Name}, c.AccessTopic.Name):
+		return fmt.Errorf("access.storage.topic (%s) must differ from the worker's other internal topics", c.AccessTopic.Name)
 	}
 	return nil
 }

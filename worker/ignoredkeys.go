@@ -14,20 +14,17 @@ import (
 var ignoredKeys = map[string]string{
 	"worker.sync.timeout.ms": "before a rebalance, a worker reads the config topic " +
 		"for up to half of rebalance.timeout.ms",
-	"worker.unsync.backoff.ms":      "a worker that has not read the whole config topic stays in its group",
-	"offset.flush.timeout.ms":       "records flow on while source offsets are written",
-	"config.storage.partitions":     "the config topic has one partition",
-	"config.storage.cleanup.policy": "internal topics are compacted",
-	"offset.storage.cleanup.policy": "internal topics are compacted",
-	"status.storage.cleanup.policy": "internal topics are compacted",
-	"schema.storage.cleanup.policy": "internal topics are compacted",
-	"schema.storage.partitions":     "the schema topic has one partition",
-	"plugin.discovery":              "plugins are executables; each says what it is",
-	"rest.advertised.listener": "the first of listeners is told to others, " +
-		"unless rest.advertised.host.name and .port say another address",
-	"listeners.https.":                 "https is not served; put a proxy in front",
-	"admin.listeners.https.":           "https is not served; put a proxy in front",
-	"rest.extension.classes":           "Java classes cannot be loaded; put a proxy in front for authentication",
+	"worker.unsync.backoff.ms":         "a worker that has not read the whole config topic stays in its group",
+	"offset.flush.timeout.ms":          "records flow on while source offsets are written",
+	"config.storage.partitions":        "the config topic has one partition",
+	"config.storage.cleanup.policy":    "internal topics are compacted",
+	"offset.storage.cleanup.policy":    "internal topics are compacted",
+	"status.storage.cleanup.policy":    "internal topics are compacted",
+	"schema.storage.cleanup.policy":    "internal topics are compacted",
+	"schema.storage.partitions":        "the schema topic has one partition",
+	"plugin.discovery":                 "plugins are executables; each says what it is",
+	"access.storage.partitions":        "the topic of users and rules has one partition",
+	"access.storage.cleanup.policy":    "internal topics are compacted",
 	"metrics.":                         "/metrics is always there",
 	"internal.key.converter":           "internal topics are always JSON without schemas, as since Kafka 3.0",
 	"internal.value.converter":         "internal topics are always JSON without schemas, as since Kafka 3.0",
@@ -66,7 +63,7 @@ func ignoredBecause(key string) (reason string, ok bool) {
 		}
 	}
 
-	if kafka.IsIgnored(key) && key != "admin.listeners" { // that one is for the REST interface
+	if kafka.IsIgnored(key) && !strings.HasPrefix(key, "admin.listeners") { // those are for the REST interface
 		return "the Kafka clients have no such setting; docs/keys.md lists theirs", true
 	}
 	return "", false

@@ -1,8 +1,11 @@
 package worker
 
 import (
+	"strconv"
 	"time"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -19,10 +22,23 @@ func Keys() []connectapi.ConfigKey {
 
 	// Tags can't refer to the values of other packages, so these are added here.
 	keys := runtime.RestartKeys()
+	limits := admission.DefaultLimits()
 	for _, key := range definition.Keys() {
 		switch key.Name {
 		case "schema.storage.topic":
 			key.Default = new(registry.DefaultTopic)
+		case "access.storage.topic":
+			key.Default = new(access.DefaultTopic)
+		case "rest.max.connections":
+			key.Default = new(strconv.Itoa(limits.Connections))
+		case "rest.max.connections.per.ip":
+			key.Default = new(strconv.Itoa(limits.PerAddress))
+		case "rest.max.connection.creation.rate":
+			key.Default = new(strconv.Itoa(limits.Rate))
+		case "rest.max.connection.creation.rate.per.ip":
+			key.Default = new(strconv.Itoa(limits.RatePerAddress))
+		case "rest.max.pending.logins":
+			key.Default = new(strconv.Itoa(limits.Pending))
 		case "inter.worker.key.generation.algorithm":
 			key.Default, key.OneOf = new(peer.Default.KeyAlgorithm), peer.Algorithms()
 		case "inter.worker.signature.algorithm":
@@ -35,8 +51,8 @@ func Keys() []connectapi.ConfigKey {
 	return keys
 }
 
-// configValues declares the worker's own keys, and holds their values. The keys of providers and of the REST interface
-// are only checked here; other packages read them.
+// configValues declares the worker's own keys, and holds their values. The keys of providers, of the REST interface and of
+// security are only checked here; other packages read them.
 type configValues struct {
 	// Brokers to connect to first, as host:port.
 	Bootstrap []string `connect:"bootstrap.servers,default=127.0.0.1:9092"`
@@ -51,7 +67,7 @@ type configValues struct {
 	// Folders of plugin binaries; default: plugins beside the penstock binary.
 	PluginPath []string `connect:"plugin.path,default="`
 
-	// Addresses of the REST interface, as host:port. Other workers are told the first one.
+	// Addresses of the REST interface, as host:port or https://host:port. Other workers are told the first one.
 	Listeners string `connect:"listeners,default=127.0.0.1:8083"`
 
 	// Origins whose pages may call the REST interface; *: all.
@@ -68,6 +84,49 @@ type configValues struct {
 
 	// Port at which other workers reach this one; 0: that of the listener.
 	AdvertisedPort int32 `connect:"rest.advertised.port,default=0,min=0"`
+
+	// With http or https, other workers are told the first listener that has this protocol.
+	AdvertisedListener string `connect:"rest.advertised.listener,default="`
+
+	// Further host names under which the REST interface is called without TLS; *: all.
+	AllowedHosts []string `connect:"rest.allowed.hosts,default="`
+
+	// How callers of the REST interface log in: basic, bearer, mtls, or none for User:ANONYMOUS. Without any: all that
+	// are configured, once there are users.
+	Authentication []string `connect:"rest.authentication,default="`
+
+	// Connections that a REST listener holds. Keys adds the default.
+	MaxConnections int32 `connect:"rest.max.connections,min=1"`
+
+	// Connections that it holds for one address, other than localhost. Keys adds the default.
+	MaxConnectionsPerIP int32 `connect:"rest.max.connections.per.ip,min=1"`
+
+	// New connections in a second; further ones wait. Keys adds the default.
+	ConnectionRate int32 `connect:"rest.max.connection.creation.rate,min=1"`
+
+	// New connections in a second from one address, other than localhost; further ones are closed. Keys adds the default.
+	ConnectionRatePerIP int32 `connect:"rest.max.connection.creation.rate.per.ip,min=1"`
+
+	// Connections on which nobody has logged in yet; beyond that, the oldest are closed. Keys adds the default.
+	MaxPendingLogins int32 `connect:"rest.max.pending.logins,min=1"`
+
+	// Users that may do everything, as in User:admin;User:CN=worker.
+	SuperUsers string `connect:"super.users,default="`
+
+	// Name of a super user that is created if there are no users.
+	BootstrapUser string `connect:"bootstrap.user,default="`
+
+	// File with the password of that user.
+	BootstrapPasswordFile string `connect:"bootstrap.password.file,default="`
+
+	// Whether other addresses than loopback may be listened on while there are no users, so that everybody may do everything.
+	AllowsInsecureListeners bool `connect:"allow.insecure.listeners,default=false"`
+
+	// Folder of the audit log; default: audit in the data directory. Each process needs its own.
+	AuditDir string `connect:"audit.dir,default="`
+
+	// Whether the audit log also has the operations that were allowed.
+	AuditsAllows bool `connect:"audit.allows,default=false"`
 
 	// Converter of keys for connectors that name none.
 	KeyConverter string `connect:"key.converter,default=org.apache.kafka.connect.json.JsonConverter"`
@@ -108,6 +167,12 @@ type configValues struct {
 
 	// Its replication factor; -1: the broker's default.
 	SchemaReplication int16 `connect:"schema.storage.replication.factor,default=3,min=-1"`
+
+	// Topic of users and rules (one partition, compacted). A penstock broker always has the default. Keys adds the default.
+	AccessTopic string `connect:"access.storage.topic"`
+
+	// Its replication factor; -1: the broker's default.
+	AccessReplication int16 `connect:"access.storage.replication.factor,default=3,min=-1"`
 
 	// Time without a heartbeat after which a worker is removed from the group.
 	SessionTimeout millis `connect:"session.timeout.ms,default=10000,min=1"`

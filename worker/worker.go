@@ -3,9 +3,11 @@ package worker
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -31,12 +34,18 @@ type Options struct {
 	Version  string // of Penstock
 	Commit   string
 
+	IsHTTPS bool        // other workers call this one with https
+	PeerTLS *tls.Config // of calls to other workers; nil: the system's authorities
+
 	Dialer   kafka.Dialer // connects to brokers; nil: over the network
 	Log      *slog.Logger
 	Registry prometheus.Registerer
 
 	// Access has the users and rules of this process. nil: a store of the worker's own, without an audit log.
 	Access *access.Store
+
+	// AccessTopic makes the worker fill Access. nil: somebody else has done that.
+	AccessTopic *AccessTopic
 
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
@@ -64,6 +73,9 @@ type Worker struct {
 	providers    *providers.Providers
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
+
+	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
+	hasReadAccess atomic.Bool
 
 	mu      sync.Mutex
 	startup string        // what it does at present until it is ready
@@ -134,6 +146,15 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer topics.close()
 	w.lastSchemaID.open(topics.offsets)
 
+	stopFollowing, err := w.followAccess(ctx, topics.admin)
+	defer stopFollowing()
+	if ctx.Err() != nil {
+		return nil // it was stopped before it had started
+	}
+	if err != nil {
+		return err
+	}
+
 	converters, err := topics.configs.LoadOrRecordConverters(ctx, w.cfg.convertersToRecord(w.opts.NewGroupConverters))
 	if ctx.Err() != nil {
 		return nil // it was stopped before it had started
@@ -166,6 +187,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Runtime:      w.newRuntime(topics, member, defaults),
 		FencerClient: topics.fencer,
 		Signing:      w.cfg.InterWorkerCalls,
+		PeerTLS:      w.opts.PeerTLS,
 		ExactlyOnce:  w.cfg.ExactlyOnce != Disabled,
 		Lease:        member.Lease,
 		Rebalance:    member.Rejoin,
@@ -192,9 +214,14 @@ func (w *Worker) Run(ctx context.Context) error {
 }
 
 func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
+	scheme := "http://"
+	if w.opts.IsHTTPS {
+		scheme = "https://"
+	}
+
 	return group.New(group.Config{
 		Group:             w.cfg.Group,
-		URL:               "http://" + w.opts.WorkerID + "/",
+		URL:               scheme + w.opts.WorkerID + "/",
 		SessionTimeout:    w.cfg.SessionTimeout,
 		HeartbeatInterval: w.cfg.HeartbeatInterval,
 		RebalanceTimeout:  w.cfg.RebalanceTimeout,
@@ -254,7 +281,7 @@ func (w *Worker) Health(ctx context.Context) (started bool, err error) {
 			"and until it is removed after its own session timeout, connectors and tasks that are new do not start",
 			w.cfg.Group, took.Round(time.Second))
 	}
-	return started, cmp.Or(err, w.schemas.Problem())
+	return started, cmp.Or(err, w.schemas.Problem(), w.accessProblem())
 }
 
 // ActiveTopics returns the topics that a connector has used since it was created, or since they were reset.

@@ -2,6 +2,7 @@ package herder
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,6 +31,7 @@ type Config struct {
 	Runtime      *runtime.Runtime
 	FencerClient *kgo.Client  // sends the requests that fence producers
 	Signing      peer.Signing // of calls between workers
+	PeerTLS      *tls.Config  // of calls to other workers; nil: the system's authorities
 
 	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced. It is
 	// also set while exactly-once support is only preparing.
@@ -75,7 +77,6 @@ func New(log *slog.Logger) *Herder {
 		log:        log,
 		loop:       loop,
 		membership: &membership{workerCtx: loop.ctx},
-		peers:      peer.NewClient(),
 		units:      unitSet{},
 		runners:    newRunnerSet(),
 		taskGate:   newTaskGate(),
@@ -92,6 +93,7 @@ func New(log *slog.Logger) *Herder {
 // Open gives the herder what it needs.
 func (h *Herder) Open(cfg Config) {
 	h.cfg = cfg
+	h.peers = peer.NewClient(cfg.PeerTLS)
 	h.membership.askBroker = cfg.Configs.ReadToEnd
 	h.writeGate = newWriteGate(h.loop.ctx, cfg, h.membership, h.log)
 	h.statusWriter = newStatusWriter(cfg.Statuses, cfg.WorkerID, cfg.Lease, h.log)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -69,4 +70,10 @@ func (h *Herder) scheduleKeyRenewal(at time.Time) {
 			h.fenceAndRenewKey()
 		}
 	})
+}
+
+// Signer returns how the group signs calls between workers. Its key has no secret if none has been read yet.
+func (h *Herder) Signer() peer.Signer {
+	key, _ := h.cfg.Configs.SessionKey()
+	return peer.Signer{Signing: h.cfg.Signing, Key: key}
 }

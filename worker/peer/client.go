@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,10 +26,12 @@ type Client struct {
 	http *http.Client
 }
 
-// NewClient returns a client. Only connecting has a timeout; calls end with their contexts.
-func NewClient() *Client {
+// NewClient returns a client. Only connecting has a timeout; calls end with their contexts. tlsConfig is for workers
+// that are advertised with https; nil trusts the system's authorities.
+func NewClient(tlsConfig *tls.Config) *Client {
 	return &Client{&http.Client{Transport: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		TLSClientConfig:     tlsConfig,
 		MaxIdleConnsPerHost: 2,
 		IdleConnTimeout:     30 * time.Second,
 	}}}
@@ -60,6 +63,7 @@ func (c *Client) PutTasks(
 	}
 	request.Header.Set("Content-Type", "application/json")
 	signer.Sign(signer.Key, request.Header, body)
+	signer.Key.SignForwarded(request, body, Self, time.Now())
 
 	response, err := c.http.Do(request)
 	if err != nil {

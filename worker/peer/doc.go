@@ -4,4 +4,7 @@
 // The package makes and checks signatures, which the configuration keys inter.worker.* determine. It has a client for
 // the only such call that our workers make: handing the task configurations of a connector to the leader, who writes
 // them. The caller has to know who leads, and the session key.
+//
+// Kafka Connect's signature covers only the body. So our workers also add [ForwardedHeader] to each of their calls, which says for
+// whom it is made, and can't be used for another call or a second time. Kafka Connect's workers ignore it.
 package peer
