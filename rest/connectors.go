@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/gin-gonic/gin"
@@ -11,10 +12,10 @@ import (
 	"github.com/penstockio/penstock/worker/peer"
 )
 
-// listConnectors answers with the names of all connectors. With ?expand=status or ?expand=info it answers
+// listConnectors answers with the names of the connectors that the caller may see. With ?expand=status or ?expand=info it answers
 // with their states or configurations.
 func (s *Server) listConnectors(c *gin.Context) (response, error) {
-	names := s.worker.Connectors()
+	names := slices.DeleteFunc(slices.Clone(s.worker.Connectors()), func(name string) bool { return !maySee(sessionOf(c), name) })
 	expand, isExpanded := c.GetQueryArray("expand")
 	if !isExpanded {
 		return success(names), nil
@@ -143,6 +144,9 @@ func (s *Server) getStatus(c *gin.Context) (response, error) {
 func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
 	name := pathParam(c, "name")
 	topics, err := s.worker.ActiveTopics(name)
+	if !maySee(sessionOf(c), name) {
+		topics = []string{} // as for a connector that does not exist
+	}
 	return success(map[string]api.TopicsInfo{name: {Topics: topics}}), err
 }
 

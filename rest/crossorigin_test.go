@@ -63,7 +63,7 @@ func TestBrowsersOfOtherOriginsAreRefused(t *testing.T) {
 		{"127.0.0.1:8083", "POST", "cross-site", 403},
 		{"127.0.0.1:8083", "POST", "same-origin", 201},
 		{"127.0.0.1:8083", "GET", "cross-site", 200},
-		{"evil.example:8083", "GET", "", 403}, // a name that was made to point to this machine
+		{"evil.example:8083", "GET", "", 421}, // a name that was made to point to this machine
 		{"localhost:8083", "GET", "", 200},
 		{"[::1]:8083", "GET", "", 200},
 	} {

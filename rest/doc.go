@@ -13,6 +13,11 @@
 // has longer codes, of which the first three digits are the status. Only /health answers with its own body if the worker
 // is not healthy.
 //
+// Each call passes one guard (guard.go). It finds out who the caller is (logins.go), checks the row of the call in the table of
+// rights (rights.go), and writes a change into the audit log before it is made (changes.go). The caller's session is then in the
+// context of the call. Another worker gets it in a signed header (peers.go), and checks the rights again. A connector or subject
+// that the caller may not see is answered like one that does not exist. Without users, everybody may do everything.
+//
 // A call that changes something is refused if a browser sends it from a page of another origin, unless the worker's
 // configuration allows that. The size of headers and bodies and the time of each call are bounded.
 package rest

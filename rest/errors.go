@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -31,6 +32,14 @@ func toAPIError(err error) *api.Error {
 	switch {
 	case errors.As(err, &answer):
 		return answer
+	case errors.Is(err, access.ErrDenied):
+		return api.Errorf(http.StatusForbidden, "%v", err)
+	case errors.Is(err, access.ErrInvalid):
+		return api.Errorf(http.StatusBadRequest, "%v", err)
+	case errors.Is(err, access.ErrNotFound):
+		return api.Errorf(http.StatusNotFound, "%v", err)
+	case errors.Is(err, access.ErrExists), errors.Is(err, access.ErrOpen):
+		return api.Errorf(http.StatusConflict, "%v", err)
 	case errors.As(err, &ofWorker) && ofWorker.Kind == errs.Rebalancing:
 		return rebalancingError(ofWorker)
 	case errors.As(err, &ofWorker):

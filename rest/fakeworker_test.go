@@ -158,6 +158,10 @@ func (w *fakeWorker) Signal(_ context.Context, _ string, signal api.Signal) (api
 	return api.SignalInfo{ID: signal.ID}, nil
 }
 
+func (w *fakeWorker) Signer() peer.Signer {
+	return peer.Signer{Signing: peer.Default, Key: w.sessionKey}
+}
+
 func (w *fakeWorker) PutTasks(_ context.Context, _ string, signed peer.SignedBody) error {
 	return peer.Default.Verify(w.sessionKey, signed)
 }

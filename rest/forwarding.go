@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -187,11 +188,15 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 		return response{}, retryError{err}
 	}
 
-	answer, err := f.server.peers.Do(request)
+	answer, err := f.server.callPeer(request, f.body, f.c.GetHeader("Authorization"))
 	if err != nil {
 		var operation *net.OpError
-		if errors.As(err, &operation) && operation.Op == "dial" {
-			return response{}, retryError{err} // there was no connection, so the worker has not got the call
+		if errors.As(err, &operation) && operation.Op == "dial" || errors.Is(err, errNoSessionKey) {
+			return response{}, retryError{err} // the worker has not got the call
+		}
+		if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err); isUntrusted {
+			return response{}, api.Errorf(http.StatusInternalServerError,
+				"This worker does not trust %s; see listeners.https.ssl.truststore.location: %v", workerURL, err)
 		}
 		return response{}, f.noAnswer(ctx, err, "Forwarding the request to "+workerURL+" failed")
 	}
@@ -219,12 +224,12 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 
 	r := response{status: answer.StatusCode, encoded: body}
 	if location, err := url.Parse(answer.Header.Get("Location")); err == nil && location.Path != "" {
-		r.location = "http://" + f.c.Request.Host + location.EscapedPath()
+		r.location = schemeOf(f.c.Request) + f.c.Request.Host + location.EscapedPath()
 	}
 	return r, nil
 }
 
-// newRequest returns the call as it is sent to another worker.
+// newRequest returns the call as it is sent to another worker, without its body.
 func (f *forwardedCall) newRequest(ctx context.Context, workerURL string) (*http.Request, error) {
 	query := f.c.Request.URL.Query()
 	switch query.Get(forwardParameter) {
@@ -237,14 +242,12 @@ func (f *forwardedCall) newRequest(ctx context.Context, workerURL string) (*http
 	}
 
 	address := strings.TrimSuffix(workerURL, "/") + f.c.Request.URL.EscapedPath() + "?" + query.Encode()
-	request, err := http.NewRequestWithContext(ctx, f.c.Request.Method, address, bytes.NewReader(f.body))
+	request, err := http.NewRequestWithContext(ctx, f.c.Request.Method, address, nil)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"Content-Type", "Authorization"} {
-		if value := f.c.GetHeader(name); value != "" {
-			request.Header.Set(name, value)
-		}
+	if contentType := f.c.GetHeader("Content-Type"); contentType != "" {
+		request.Header.Set("Content-Type", contentType)
 	}
 	return request, nil
 }
@@ -295,18 +298,5 @@ func (f *forwardedCall) whileResponsible(ctx context.Context, workerURL string) 
 	return watched, func() {
 		cancel(nil)
 		watch.Wait()
-	}
-}
-
-// newPeerClient returns the client for calls to other workers.
-func newPeerClient() *http.Client {
-	return &http.Client{
-		Transport: &http.Transport{
-			DialContext:           (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
-			MaxIdleConnsPerHost:   4,
-			IdleConnTimeout:       30 * time.Second,
-			ResponseHeaderTimeout: requestTimeout,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

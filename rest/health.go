@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -22,14 +24,55 @@ func (s *Server) getHealth(c *gin.Context) (response, error) {
 	defer cancel()
 
 	started, err := s.health(ctx)
-	if err == nil {
-		return success(api.Health{Status: "healthy", Message: s.describeHealthy()}), nil
+	status, health := http.StatusOK, api.Health{Status: "healthy"}
+	switch {
+	case err != nil && started:
+		status, health.Status = http.StatusInternalServerError, "unhealthy"
+	case err != nil:
+		status, health.Status = http.StatusServiceUnavailable, "starting"
 	}
-	status, name := http.StatusInternalServerError, "unhealthy"
-	if !started {
-		status, name = http.StatusServiceUnavailable, "starting"
+
+	switch {
+	case !s.maySeeHealth(sessionOf(c)):
+		health.Message = "The details are for callers who have logged in, and may describe the cluster."
+	case err != nil:
+		health.Message, health.Warnings = err.Error(), s.warnings()
+	default:
+		health.Message, health.Warnings = s.describeHealthy(), s.warnings()
 	}
-	return response{status: status, body: api.Health{Status: name, Message: err.Error()}}, nil
+	return response{status: status, body: health}, nil
+}
+
+// maySeeHealth reports whether a caller may know more about the node's health than its status. While the node does not know yet
+// whether it has users, only callers on its machine may.
+func (s *Server) maySeeHealth(session *access.Session) bool {
+	isRemote := session.Address.IsValid() && !session.Address.IsLoopback()
+	lacksLogin := s.needsLogin() && session.User == access.Anonymous && !s.accepts(NoLogin)
+	if lacksLogin || isRemote && !s.knowsAccess() {
+		return false
+	}
+	return session.IsAllowed(access.Describe, access.Cluster, access.ClusterName)
+}
+
+// warnings returns what an operator has to look at, although the node works.
+func (s *Server) warnings() (warnings []string) {
+	for _, e := range s.endpoints {
+		name := "REST listener " + e.listener.Addr().String() + ": "
+		if !IsLoopback(e.listener) && s.knowsAccess() && s.access.IsOpen() {
+			warnings = append(warnings, name+access.OpenWarning)
+		}
+		if e.tls != nil && e.tls.Warning() != "" {
+			warnings = append(warnings, name+e.tls.Warning())
+		}
+	}
+
+	if s.needsLogin() && slices.Contains(s.cfg.CrossOrigin.Origins, "*") {
+		warnings = append(warnings, "access.control.allow.origin=* has no effect, since callers log in: name the origins")
+	}
+	if s.cfg.Warnings != nil {
+		warnings = append(warnings, s.cfg.Warnings()...)
+	}
+	return warnings
 }
 
 // describeHealthy returns the message of a healthy node. It says how many tasks of the group have failed or

@@ -152,7 +152,10 @@ func (s *Server) readLogsOf(ctx context.Context, worker string, query api.LogQue
 	ctx, cancel := context.WithTimeout(ctx, peerLogsTimeout)
 	defer cancel()
 	query.IsLocal = true
-	peer := api.Client{Base: "http://" + worker, HTTP: s.peers}
+	peer := api.Client{Base: "http://" + worker, HTTP: &http.Client{Transport: peerTransport{s}}}
+	if s.cfg.IsAdvertisedHTTPS {
+		peer.Base = "https://" + worker
+	}
 	return peer.Logs(ctx, query)
 }
 

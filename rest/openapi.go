@@ -20,6 +20,8 @@ var openAPIDocument = sync.OnceValues(func() ([]byte, error) {
 	return encode(document)
 })
 
+func routeOpenAPI(engine *gin.Engine) { engine.GET("/openapi.json", respond(getOpenAPI)) }
+
 func getOpenAPI(*gin.Context) (response, error) {
 	document, err := openAPIDocument()
 	return response{status: http.StatusOK, encoded: document}, err

@@ -7,12 +7,19 @@ info:
     The schema registry on the same listener has the interface of Confluent's, which is not repeated here.
   license: {name: Apache 2.0, identifier: Apache-2.0}
 
+# A server without users needs no login.
+security: [{}, {basic: []}, {bearer: []}, {certificate: []}]
+
 x-errors: &errors
   "400": {$ref: "#/components/responses/Error"}
+  "401": {$ref: "#/components/responses/Error"}
   "403": {$ref: "#/components/responses/Error"}
   "404": {$ref: "#/components/responses/Error"}
   "409": {$ref: "#/components/responses/Error"}
   "413": {$ref: "#/components/responses/Error"}
+  "415": {$ref: "#/components/responses/Error"}
+  "421": {$ref: "#/components/responses/Error"}
+  "429": {$ref: "#/components/responses/Error"}
   "500": {$ref: "#/components/responses/Error"}
   "503": {$ref: "#/components/responses/Error"}
 
@@ -591,7 +598,142 @@ paths:
         "204":
           description: All workers were asked
 
+  /api/v1/access/users:
+    get:
+      operationId: listUsers
+      summary: All users
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/User"}}}}
+    post:
+      operationId: createUser
+      summary: Create a user
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NewUser"}}}
+      responses:
+        <<: *errors
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}
+
+  /api/v1/access/users/{user}:
+    get:
+      operationId: getUser
+      summary: A user
+      parameters:
+        - {name: user, in: path, required: true, schema: {type: string}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}
+    patch:
+      operationId: changeUser
+      summary: Change the password, the status or the roles of a user
+      parameters:
+        - {name: user, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/UserChange"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}
+    delete:
+      operationId: deleteUser
+      summary: Delete a user; its rules stay
+      parameters:
+        - {name: user, in: path, required: true, schema: {type: string}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/access/rules:
+    get:
+      operationId: listRules
+      summary: All rules
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Rule"}}}}
+    patch:
+      operationId: changeRules
+      summary: Remove and add rules
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/RuleChange"}}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/access/test:
+    post:
+      operationId: testAccess
+      summary: Whether somebody may do something, and why
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/AccessQuestion"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Decision"}}}
+
+  /api/v1/access/export:
+    get:
+      operationId: exportAccess
+      summary: All users, rules and quotas, without credentials
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/AccessExport"}}}
+
+  /api/v1/access/import:
+    post:
+      operationId: importAccess
+      summary: Add what an export has; nothing is removed
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/AccessExport"}}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/access/lint:
+    get:
+      operationId: lintAccess
+      summary: Users and rules that are probably not meant as they are
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {type: string}}}}
+
+  /api/v1/access/audit:
+    get:
+      operationId: verifyAudit
+      summary: Check the audit log of this node
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/AuditReport"}}}
+
 components:
+  securitySchemes:
+    basic: {type: http, scheme: basic}
+    bearer: {type: http, scheme: bearer, bearerFormat: JWT}
+    certificate: {type: mutualTLS}
+
   responses:
     Error:
       description: The call failed. After 503, and after 409 because of a rebalance, it can be made again.
@@ -720,6 +862,7 @@ components:
       properties:
         status: {enum: [healthy, starting, unhealthy]}
         message: {type: string}
+        warnings: {type: array, items: {type: string}}
 
     NewConnector:
       type: object
@@ -1015,3 +1158,88 @@ components:
       required: [level]
       properties:
         level: {type: string, examples: [INFO]}
+
+    User:
+      type: object
+      required: [name, super, disabled]
+      properties:
+        name: {type: string}
+        super: {type: boolean}
+        disabled: {type: boolean}
+        roles: {type: array, items: {type: string}}
+        mechanisms: {type: array, items: {type: string}}
+
+    NewUser:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string}
+        password: {type: string, writeOnly: true}
+        super: {type: boolean}
+        roles: {type: array, items: {type: string}}
+
+    UserChange:
+      type: object
+      properties:
+        password: {type: string, writeOnly: true}
+        super: {type: boolean}
+        disabled: {type: boolean}
+        add_roles: {type: array, items: {type: string}}
+        remove_roles: {type: array, items: {type: string}}
+
+    Rule:
+      type: object
+      required: [subject, op, type, name, from]
+      properties:
+        subject: {type: string, description: "User:name, Role:name or Connector:name"}
+        deny: {type: boolean}
+        op: {type: string}
+        type: {type: string}
+        name: {type: string}
+        prefix: {type: boolean}
+        from: {type: string, description: "An address, a range of them, or *"}
+
+    RuleChange:
+      type: object
+      properties:
+        add: {type: array, items: {$ref: "#/components/schemas/Rule"}}
+        remove: {type: array, items: {$ref: "#/components/schemas/Rule"}}
+
+    AccessQuestion:
+      type: object
+      required: [op, type, name]
+      properties:
+        user: {type: string}
+        roles: {type: array, items: {type: string}}
+        connector: {type: string}
+        op: {type: string}
+        type: {type: string}
+        name: {type: string}
+        from: {type: string}
+
+    Decision:
+      type: object
+      required: [allowed, reason, matching]
+      properties:
+        allowed: {type: boolean}
+        reason: {type: string}
+        rule: {$ref: "#/components/schemas/Rule"}
+        matching: {type: array, items: {$ref: "#/components/schemas/Rule"}}
+
+    AccessExport:
+      type: object
+      required: [v]
+      properties:
+        v: {const: 1}
+        users: {type: array, items: {$ref: "#/components/schemas/User"}}
+        rules: {type: array, items: {$ref: "#/components/schemas/Rule"}}
+        quotas: {type: array, items: {type: object}}
+
+    AuditReport:
+      type: object
+      required: [first, last, last_hash]
+      properties:
+        first: {type: integer}
+        last: {type: integer}
+        last_hash: {type: string}
+        problem: {type: string}

@@ -15,6 +15,7 @@ func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
 	s.routeMonitoring(engine)
 	s.routeConnectors(engine)
 	s.routeAdmin(engine)
+	s.routeAccess(engine)
 	routes := map[string]bool{}
 	for _, route := range engine.Routes() {
 		routes[route.Method+" "+regexp.MustCompile(`:(\w+)`).ReplaceAllString(route.Path, "{$1}")] = true

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -19,61 +20,60 @@ var (
 )
 
 // protect refuses calls that change something if a browser sends them from a page of another origin, unless the
-// configuration allows that page to make them. It also refuses bodies that are too large, or for which there is no memory.
-//
-// On a listener with a loopback address it refuses all calls to host names that don't mean this machine. Otherwise a web
-// page could have its own host name point to 127.0.0.1. To the browser this interface would then have the page's own
-// origin.
-func (s *Server) protect(listener net.Listener, next http.Handler) http.Handler {
+// configuration allows that page to make them. It also refuses calls to host names that are not the server's.
+func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 	browserCheck := http.NewCrossOriginProtection()
-	isLoopback := false
-	if address, ok := listener.Addr().(*net.TCPAddr); ok {
-		isLoopback = address.IP.IsLoopback()
-	}
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if conn := connectionOf(connOf(r)); conn != nil {
+			conn.hasUnreadRequest.Store(false)
+		}
+
 		setHeaders(w, s.cfg.Headers)
-		if isLoopback && !isLoopbackHost(r.Host) {
-			writeError(w, http.StatusForbidden,
-				"this interface listens on a loopback address and answers loopback host names only, not "+r.Host)
+		if !s.isOwnHost(e, r.Host) {
+			s.countRefusal(badHost)
+			writeError(w, http.StatusMisdirectedRequest,
+				"this interface does not answer to the host name "+r.Host+": add it to rest.allowed.hosts, or use an address")
 			return
 		}
 
-		isAllowed, isAnswered := s.cfg.CrossOrigin.check(w, r)
+		crossOrigin := s.cfg.CrossOrigin
+		crossOrigin.needsLogin = s.needsLogin()
+		isAllowed, isAnswered := crossOrigin.check(w, r)
 		if isAnswered {
 			return
 		}
 		if err := browserCheck.Check(r); err != nil && !isAllowed {
+			s.countRefusal(badOrigin)
 			writeError(w, http.StatusForbidden,
 				"refused, since a browser sent it from another origin that access.control.allow.origin does not name: "+err.Error())
 			return
 		}
 
-		size := r.ContentLength
-		if size < 0 || size > maxBodySize {
-			size = maxBodySize
-		}
-		release, fits := bodies.reserve(size)
-		defer release()
-		if !fits {
-			w.Header().Set("Retry-After", "5")
-			writeError(w, http.StatusServiceUnavailable, busyMessage)
-			return
-		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBodySize)
 		next.ServeHTTP(w, r)
 	})
 }
 
-// isLoopbackHost reports whether a host name, perhaps with a port, always means this machine.
-func isLoopbackHost(hostPort string) bool {
+// isOwnHost reports whether an endpoint may be called under a host name, perhaps with a port. Otherwise a web page could have
+// its own host name point to this server. To the browser this interface would then have the page's own origin. With TLS the
+// browser notices that itself.
+func (s *Server) isOwnHost(e *endpoint, hostPort string) bool {
+	if e.isLocal || e.tls != nil {
+		return true
+	}
+
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {
 		host = h
 	}
-	host = strings.Trim(host, "[]")
+	host = strings.ToLower(strings.Trim(host, "[]"))
+	if slices.ContainsFunc(s.cfg.Security.Hosts, func(own string) bool { return own == "*" || strings.EqualFold(own, host) }) {
+		return true
+	}
+
 	if ip := net.ParseIP(host); ip != nil {
-		return ip.IsLoopback()
+		return ip.IsLoopback() || !IsLoopback(e.listener)
 	}
 	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }

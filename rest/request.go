@@ -16,6 +16,9 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+// byteOrderMark begins the files that some editors on Windows write.
+var byteOrderMark = []byte("\uFEFF")
+
 // pathParam returns a parameter of the path. gin leaves it escaped if the request has a RawPath, as with an escaped
 // slash.
 func pathParam(c *gin.Context, name string) string {
@@ -82,7 +85,7 @@ func decodeBody(c *gin.Context, v any) error {
 	if err != nil {
 		return err
 	}
-	body = bytes.TrimPrefix(body, []byte("\uFEFF")) // editors on Windows write a byte order mark
+	body = bytes.TrimPrefix(body, byteOrderMark)
 	if len(bytes.TrimSpace(body)) == 0 {
 		return api.Errorf(http.StatusBadRequest, "the request has no body: send a JSON object")
 	}

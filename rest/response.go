@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 
@@ -27,7 +28,7 @@ func success(body any) response { return response{status: http.StatusOK, body: b
 
 // created returns the answer to a call that has created a connector.
 func created(c *gin.Context, info api.ConnectorInfo) response {
-	location := "http://" + c.Request.Host + "/connectors/" + url.PathEscape(info.Name)
+	location := schemeOf(c.Request) + c.Request.Host + "/connectors/" + url.PathEscape(info.Name)
 	return response{status: http.StatusCreated, location: location, body: info}
 }
 
@@ -35,6 +36,9 @@ func created(c *gin.Context, info api.ConnectorInfo) response {
 func respond(handle handler) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		r, err := handle(c)
+		if err != nil && errors.Is(context.Cause(c.Request.Context()), errSessionEnded) {
+			err = errSessionEnded
+		}
 		if err != nil {
 			abort(c, toAPIError(err))
 			return

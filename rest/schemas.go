@@ -242,7 +242,7 @@ func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, err
 		return nil, err
 	}
 
-	versions, err := h.registry.Versions(ctx, filter, func(schemas.Version) bool { return true })
+	versions, err := h.registry.Versions(ctx, filter, func(v schemas.Version) bool { return mayReadSubject(c, v.Subject) })
 	if err != nil {
 		return nil, err
 	}
@@ -371,7 +371,8 @@ func (h schemaServer) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.
 	if err != nil {
 		return nil, err
 	}
-	return h.registry.VersionsWithID(ctx, id, h.locate(ctx, c, id), withDeleted)
+	versions, err := h.registry.VersionsWithID(ctx, id, h.locate(ctx, c, id), withDeleted)
+	return readableVersions(c, versions), err
 }
 
 func (h schemaServer) getSubjectsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
@@ -421,7 +422,9 @@ func (h schemaServer) getIDsOfGUID(ctx context.Context, c *gin.Context) (any, er
 	ids, err := h.registry.IDsOfGUID(ctx, pathParam(c, "guid"))
 	answer := []contextID{}
 	for name, id := range ids {
-		answer = append(answer, contextID{name, id})
+		if h.maySeeContext(ctx, c, name) {
+			answer = append(answer, contextID{name, id})
+		}
 	}
 	return answer, err
 }
@@ -435,7 +438,7 @@ func (h schemaServer) listSubjects(ctx context.Context, c *gin.Context) (any, er
 	if err != nil {
 		return nil, err
 	}
-	return page(c, subjects)
+	return page(c, slices.DeleteFunc(subjects, func(subject string) bool { return !mayReadSubject(c, subject) }))
 }
 
 func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, error) {
@@ -501,7 +504,9 @@ func (h schemaServer) listContexts(ctx context.Context, c *gin.Context) (any, er
 	if err != nil {
 		return nil, err
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, c.Query("contextPrefix")) })
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return !strings.HasPrefix(name, c.Query("contextPrefix")) || !h.maySeeContext(ctx, c, name)
+	})
 	return page(c, names)
 }
 
@@ -562,7 +567,10 @@ func (h schemaServer) getReferencedBy(ctx context.Context, c *gin.Context) (any,
 	if err != nil {
 		return nil, err
 	}
-	return page(c, ids)
+	return page(c, slices.DeleteFunc(ids, func(id int) bool {
+		isReadable, _ := h.isReadable(ctx, c, id, subjectParam(c)) // in doubt it is left out
+		return !isReadable
+	}))
 }
 
 func (h schemaServer) deleteVersion(ctx context.Context, c *gin.Context) (any, error) {

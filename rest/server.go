@@ -2,25 +2,33 @@ package rest
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
-	"syscall"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/access/login"
+	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // Limits of a request.
 const (
+	maxHeaderSize  = 32 << 10
+	headerTimeout  = 5 * time.Second // also for the handshake of TLS
 	maxBodySize    = 8 << 20
 	requestTimeout = 90 * time.Second // as in Kafka Connect
 	healthTimeout  = 10 * time.Second
@@ -43,6 +51,19 @@ type Config struct {
 
 	CrossOrigin CrossOrigin
 	Headers     []Header // are sent with every answer
+
+	Security Security
+	Socket   net.Listener     // from package localsocket; nil: none
+	Limits   admission.Limits // of each listener; zero: the defaults
+
+	// TLS is for those of Listeners that are for https, and AdminTLS for those of AdminListeners.
+	TLS, AdminTLS *servertls.Server
+
+	IsAdvertisedHTTPS bool        // the workers of the group are called with https
+	PeerTLS           *tls.Config // of calls to other workers; nil: the system's authorities
+
+	Registerer prometheus.Registerer // of the server's own metrics; nil: they are not shown
+	Warnings   func() []string       // of other parts of the node, for /health; it may be nil
 }
 
 // Server is the HTTP server of a node.
@@ -53,51 +74,84 @@ type Server struct {
 	worker    Worker // nil on a node without a worker
 	health    func(context.Context) (started bool, err error)
 	peers     *http.Client // for calls to other workers; nil without a worker
-	endpoints []endpoint
-}
+	endpoints []*endpoint
 
-// endpoint is a listener with the server that serves it.
-type endpoint struct {
-	*http.Server
-	listener net.Listener
+	access    *access.Store
+	logins    *login.Authenticator
+	forwarded *peer.Verifier
+	refusals  *prometheus.CounterVec
+
+	running context.Context // ends with Shutdown
+	stop    context.CancelFunc
 }
 
 // New returns a server of the whole interface for a worker. It answers requests after Serve was called.
 func New(cfg Config, worker Worker) *Server {
+	s := newServer(cfg, worker.Health)
+	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
+
+	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, routeOpenAPI}
+	if cfg.Schemas != nil {
+		routes = append(routes, s.routeSchemas)
+	}
+	withAdmin := append(slices.Clone(routes), s.routeAdmin)
+	if !cfg.SeparateAdmin {
+		routes = withAdmin
+	}
+
+	for _, listener := range cfg.Listeners {
+		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, routes...)
+	}
+	for _, listener := range cfg.AdminListeners {
+		s.addEndpoint(&endpoint{listener: listener, tls: cfg.AdminTLS, isAdmin: true}, s.routeAdmin, s.routeMetrics)
+	}
+	if cfg.Socket != nil {
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, withAdmin...)
+	}
+	return s
+}
+
+// NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the
+// calls for users and rules. health returns nil if the node works, and otherwise the reason why it does not.
+func NewMonitor(cfg Config, health func() error) *Server {
+	s := newServer(cfg, func(context.Context) (bool, error) { return true, health() })
+	for _, listener := range cfg.Listeners {
+		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.routeMonitoring)
+	}
+	if cfg.Socket != nil {
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess)
+	}
+	return s
+}
+
+// newServer returns a server without endpoints.
+func newServer(cfg Config, health func(context.Context) (bool, error)) *Server {
+	if cfg.Security.Access == nil {
+		cfg.Security.Access = access.NewStore(access.Config{})
+	}
+	if cfg.Limits.Connections == 0 {
+		cfg.Limits = admission.DefaultLimits()
+	}
+
 	s := &Server{
 		cfg:    cfg,
 		log:    cfg.Log,
 		levels: cfg.Levels,
-		worker: worker,
-		health: worker.Health,
-		peers:  newPeerClient(),
+		health: health,
+		access: cfg.Security.Access,
+		logins: login.New(login.Config{
+			Store:          cfg.Security.Access,
+			Tokens:         cfg.Security.Tokens,
+			Names:          cfg.Security.Names,
+			LimitsFailures: true,
+		}),
+		forwarded: peer.NewVerifier(cfg.WorkerID, time.Now()),
+		refusals:  newRefusalCounter(),
 	}
-
-	main := s.newEngine()
-	s.routeMonitoring(main)
-	s.routeConnectors(main)
-	main.GET("/openapi.json", respond(getOpenAPI))
-	if cfg.Schemas != nil {
-		s.routeSchemas(main)
+	s.running, s.stop = context.WithCancel(context.Background())
+	if cfg.Registerer != nil {
+		cfg.Registerer.MustRegister(s.refusals)
 	}
-	s.addEndpoints(cfg.Listeners, main)
-
-	admin := main
-	if cfg.SeparateAdmin {
-		admin = s.newEngine()
-		s.addEndpoints(cfg.AdminListeners, admin)
-	}
-	s.routeAdmin(admin)
-	return s
-}
-
-// NewMonitor returns a server for a node without a worker, which has only /health and /metrics. health returns nil if the
-// node works, and otherwise the reason why it does not.
-func NewMonitor(cfg Config, health func() error) *Server {
-	s := &Server{cfg: cfg, log: cfg.Log, health: func(context.Context) (bool, error) { return true, health() }}
-	engine := s.newEngine()
-	s.routeMonitoring(engine)
-	s.addEndpoints(cfg.Listeners, engine)
 	return s
 }
 
@@ -118,9 +172,13 @@ func (s *Server) newEngine() *gin.Engine {
 	return engine
 }
 
-func (s *Server) routeMonitoring(engine *gin.Engine) {
+func (s *Server) routeMetrics(engine *gin.Engine) {
 	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
 	engine.GET("/metrics", gin.WrapH(promhttp.HandlerFor(s.cfg.Metrics, options)))
+}
+
+func (s *Server) routeMonitoring(engine *gin.Engine) {
+	s.routeMetrics(engine)
 	engine.GET("/health", respond(s.getHealth))
 	engine.GET("/health/ready", respond(s.getHealth))
 	engine.GET("/health/live", respond(s.getLiveness))
@@ -188,29 +246,55 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	root.PUT("/connector-plugins/:class/config/validate", respond(s.validateConfig))
 }
 
-func (s *Server) addEndpoints(listeners []net.Listener, engine *gin.Engine) {
-	for _, listener := range listeners {
-		s.endpoints = append(s.endpoints, endpoint{
-			listener: listener,
-			Server: &http.Server{
-				Handler:           s.protect(listener, trimSlash(headAsGet(engine))),
-				ReadHeaderTimeout: 10 * time.Second,
-				ReadTimeout:       requestTimeout,
-				WriteTimeout:      requestTimeout + 30*time.Second, // for the work, and then for writing the answer
-				IdleTimeout:       2 * time.Minute,
-				MaxHeaderBytes:    64 << 10,
-				ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
-			},
-		})
+// addEndpoint gives an endpoint a server with some groups of routes.
+func (s *Server) addEndpoint(e *endpoint, routes ...func(*gin.Engine)) {
+	if !IsHTTPS(e.listener) {
+		e.tls = nil
 	}
+
+	engine := s.newEngine()
+	engine.Use(s.guard(e))
+	for _, add := range routes {
+		add(engine)
+	}
+
+	e.Server = &http.Server{
+		Handler:           s.protect(e, trimSlash(headAsGet(engine))),
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       requestTimeout,
+		WriteTimeout:      requestTimeout + 30*time.Second, // for the work, and then for writing the answer
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    maxHeaderSize,
+		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ConnContext:       withConn,
+		ConnState:         func(conn net.Conn, state http.ConnState) { s.noteState(e, conn, state) },
+	}
+	s.endpoints = append(s.endpoints, e)
+}
+
+// certificates returns the TLS configurations that the endpoints use.
+func (s *Server) certificates() (used []*servertls.Server) {
+	for _, e := range s.endpoints {
+		if e.tls != nil && !slices.Contains(used, e.tls) {
+			used = append(used, e.tls)
+		}
+	}
+	return used
 }
 
 // Serve answers requests until Shutdown is called, or until a listener fails.
 func (s *Server) Serve() error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer s.stop()
+	for _, certificates := range s.certificates() {
+		watching.Go(func() { certificates.Watch(s.running, func() {}) }) // each call verifies its client's certificate again
+	}
+
 	ended := make(chan error, len(s.endpoints))
 	for _, e := range s.endpoints {
 		go func() {
-			err := e.Serve(e.listener)
+			err := e.Serve(s.admitting(e))
 			if errors.Is(err, http.ErrServerClosed) {
 				ended <- nil
 				return
@@ -229,6 +313,7 @@ func (s *Server) Serve() error {
 // Shutdown accepts no more requests, and waits until those in progress are answered. When the deadline of ctx is over,
 // it closes the remaining connections. That is not an error: a call may wait for another worker that does not answer.
 func (s *Server) Shutdown(ctx context.Context) error {
+	defer s.stop()
 	var errs []error
 	for _, e := range s.endpoints {
 		err := e.Shutdown(ctx)
@@ -242,38 +327,4 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.peers.CloseIdleConnections()
 	}
 	return errors.Join(errs...)
-}
-
-// Listen opens listeners. addresses is a comma separated list of host:port or http://host:port. Without a
-// host a listener is open on every interface.
-func Listen(addresses string) ([]net.Listener, error) {
-	var listeners []net.Listener
-	for address := range strings.SplitSeq(addresses, ",") {
-		listener, err := listen(strings.TrimSpace(address))
-		if err != nil {
-			for _, other := range listeners {
-				_ = other.Close()
-			}
-			return nil, err
-		}
-		listeners = append(listeners, listener)
-	}
-	return listeners, nil
-}
-
-func listen(address string) (net.Listener, error) {
-	hostPort := strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(address), "http://"), "/")
-	if strings.HasPrefix(hostPort, "https://") {
-		return nil, fmt.Errorf("listeners: %s: https is not served yet; put a proxy in front, or use http", address)
-	}
-
-	listener, err := net.Listen("tcp", hostPort)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("opening the REST listener on %s: the port is in use by another process: "+
-			"stop it, or choose another with --rest-listen", hostPort)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("opening the REST listener (listeners=%s): %w", address, err)
-	}
-	return listener, nil
 }

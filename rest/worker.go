@@ -11,6 +11,7 @@ import (
 
 // Worker does what the calls of the REST interface ask for. worker.Worker implements it, mostly with the methods of its
 // herder.Herder. Errors may have a kind; see package worker/errs. Methods without a context answer at once, from memory.
+// Each context has the session of the caller; see access.FromContext.
 type Worker interface {
 	ServerInfo() api.ServerInfo
 
@@ -66,6 +67,9 @@ type Worker interface {
 	// RequestRestart asks all workers to restart their parts of a connector, and does not wait for that. In the
 	// states that it returns, everything that will be restarted is RESTARTING.
 	RequestRestart(ctx context.Context, name string, includeTasks, onlyFailed bool) (api.StateInfo, error)
+
+	// Signer returns how the group signs calls between workers. Its key has no secret if none has been read yet.
+	Signer() peer.Signer
 
 	// PutTasks and FenceTasks are for calls that other workers make. They verify the signature.
 	PutTasks(ctx context.Context, name string, signed peer.SignedBody) error

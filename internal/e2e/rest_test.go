@@ -77,7 +77,7 @@ func TestRESTContract(t *testing.T) {
 		{"bad initial state", "POST", "/connectors", `{"name":"x","initial_state":"FLYING","config":` + body + `}`, nil, 400, "~FLYING"},
 		{"another origin", "POST", "/connectors", `{"name":"evil","config":` + body + `}`, []string{"Origin", "http://evil.example", "Sec-Fetch-Site", "cross-site"}, 403, "~origin"},
 		{"another origin without a body", "PUT", "/connectors/c044/pause", "", []string{"Origin", "http://evil.example"}, 403, "~origin"},
-		{"another host name", "GET", "/connectors", "", []string{"Host", "evil.example"}, 403, "~loopback"},
+		{"another host name", "GET", "/connectors", "", []string{"Host", "evil.example"}, 421, "~rest.allowed.hosts"},
 		{"trailing slash", "GET", "/connectors/", "", nil, 200, ""},
 		{"trailing slash of one", "GET", "/connectors/c044/", "", nil, 200, ""},
 		{"odd name", "POST", "/connectors", `{"name":"team a/orders %1","config":` + body + `}`, nil, 201, ""},

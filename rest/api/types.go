@@ -304,6 +304,7 @@ type LoggerLevel struct {
 
 // Health is the answer to GET /health, /health/ready and /health/live.
 type Health struct {
-	Status  string `json:"status"` // healthy, starting or unhealthy
-	Message string `json:"message"`
+	Status   string   `json:"status"` // healthy, starting or unhealthy
+	Message  string   `json:"message"`
+	Warnings []string `json:"warnings,omitempty"` // what an operator has to look at
 }

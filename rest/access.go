@@ -1,0 +1,228 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// routeAccess adds the calls for users, rules and the audit log. Any node answers them.
+func (s *Server) routeAccess(engine *gin.Engine) {
+	group := engine.Group("/api/v1/access")
+	group.GET("/users", respond(func(*gin.Context) (response, error) { return success(s.users()), nil }))
+	group.POST("/users", respond(s.createUser))
+	group.GET("/users/:user", respond(s.getUser))
+	group.PATCH("/users/:user", respond(s.changeUser))
+	group.DELETE("/users/:user", respond(s.deleteUser))
+
+	group.GET("/rules", respond(func(*gin.Context) (response, error) { return success(s.rules()), nil }))
+	group.PATCH("/rules", respond(s.changeRules))
+	group.POST("/test", respond(s.testAccess))
+
+	group.GET("/export", respond(s.exportAccess))
+	group.POST("/import", respond(s.importAccess))
+	group.GET("/lint", respond(func(*gin.Context) (response, error) { return success(append([]string{}, s.access.Lint()...)), nil }))
+	group.GET("/audit", respond(s.verifyAudit))
+}
+
+func (s *Server) users() []access.UserInfo {
+	users := []access.UserInfo{}
+	for _, user := range s.access.Users() {
+		users = append(users, user.Info())
+	}
+	return users
+}
+
+func (s *Server) rules() []access.Rule {
+	return append([]access.Rule{}, s.access.Rules(func(access.Rule) bool { return true })...)
+}
+
+// changeAccess makes changes in the caller's name. They go on if they end the caller's own session, as a new password does.
+func (s *Server) changeAccess(c *gin.Context, collect func(*access.Changes) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), requestTimeout)
+	defer cancel()
+	return s.access.Change(ctx, sessionOf(c), collect)
+}
+
+func noSuchUser(name string) error {
+	return api.Errorf(http.StatusNotFound, "there is no user %.300q", name)
+}
+
+func (s *Server) getUser(c *gin.Context) (response, error) {
+	user, exists := s.access.User(pathParam(c, "user"))
+	if !exists {
+		return response{}, noSuchUser(pathParam(c, "user"))
+	}
+	return success(user.Info()), nil
+}
+
+func (s *Server) createUser(c *gin.Context) (response, error) {
+	var request api.NewUser
+	if err := decodeBody(c, &request); err != nil {
+		return response{}, err
+	}
+	user := access.User{Name: request.Name, IsSuper: request.IsSuper, Roles: request.Roles}
+	if request.Password != "" {
+		if err := user.SetPassword(request.Password); err != nil {
+			return response{}, err
+		}
+	}
+
+	err := s.changeAccess(c, func(changes *access.Changes) error {
+		if _, exists := changes.User(user.Name); exists {
+			return api.Errorf(http.StatusConflict, "the user %.300q exists already", user.Name)
+		}
+		return changes.PutUser(user)
+	})
+	return response{status: http.StatusCreated, body: user.Info()}, err
+}
+
+func (s *Server) changeUser(c *gin.Context) (response, error) {
+	var change api.UserChange
+	if err := decodeBody(c, &change); err != nil {
+		return response{}, err
+	}
+
+	var info access.UserInfo
+	err := s.changeAccess(c, func(changes *access.Changes) error {
+		user, exists := changes.User(pathParam(c, "user"))
+		if !exists {
+			return noSuchUser(user.Name)
+		}
+		if err := applyUserChange(&user, change); err != nil {
+			return err
+		}
+		info = user.Info()
+		return changes.PutUser(user)
+	})
+	return success(info), err
+}
+
+func applyUserChange(user *access.User, change api.UserChange) error {
+	if change.IsSuper != nil {
+		user.IsSuper = *change.IsSuper
+	}
+	if change.IsDisabled != nil {
+		user.IsDisabled = *change.IsDisabled
+	}
+
+	roles := slices.DeleteFunc(slices.Concat(user.Roles, change.AddRoles), func(role string) bool {
+		return slices.Contains(change.RemoveRoles, role)
+	})
+	user.Roles = slices.Compact(slices.Sorted(slices.Values(roles)))
+
+	if change.Password != nil {
+		return user.SetPassword(*change.Password)
+	}
+	return nil
+}
+
+func (s *Server) deleteUser(c *gin.Context) (response, error) {
+	err := s.changeAccess(c, func(changes *access.Changes) error { return changes.DeleteUser(pathParam(c, "user")) })
+	return response{status: http.StatusNoContent}, err
+}
+
+func (s *Server) changeRules(c *gin.Context) (response, error) {
+	var change api.RuleChange
+	if err := decodeBody(c, &change); err != nil {
+		return response{}, err
+	}
+
+	err := s.changeAccess(c, func(changes *access.Changes) error {
+		if err := applyToAll(change.Remove, changes.RemoveRule); err != nil {
+			return err
+		}
+		return applyToAll(change.Add, changes.AddRule)
+	})
+	return response{status: http.StatusNoContent}, err
+}
+
+// applyToAll calls apply with each item, up to the first error.
+func applyToAll[T any](items []T, apply func(T) error) error {
+	for _, item := range items {
+		if err := apply(item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) testAccess(c *gin.Context) (response, error) {
+	var question api.AccessQuestion
+	if err := decodeBody(c, &question); err != nil {
+		return response{}, err
+	}
+	if question.User == "" && question.Connector == "" && len(question.Roles) == 0 {
+		return response{}, api.Errorf(http.StatusBadRequest, `the request needs "user", "roles" or "connector"`)
+	}
+	if operations := question.Type.Operations(); !slices.Contains(operations, question.Operation) {
+		return response{}, api.Errorf(http.StatusBadRequest, `"op" must be one of %v for a %s`, operations, question.Type)
+	}
+
+	identity := access.Identity{User: question.User, Roles: question.Roles}
+	if identity.User == "" && len(identity.Roles) > 0 {
+		identity.User = access.Any // somebody who has no rules of their own
+	}
+	session := s.access.NewSession(access.Origin{Address: question.From}, identity)
+	if question.Connector != "" {
+		session = s.access.ConnectorSession(question.Connector, identity)
+	}
+	return success(session.Explain(question.Operation, question.Type, question.Name)), nil
+}
+
+func (s *Server) exportAccess(*gin.Context) (response, error) {
+	return success(api.AccessExport{
+		Version: api.AccessExportVersion,
+		Users:   s.users(),
+		Rules:   s.rules(),
+		Quotas:  s.access.Quotas(),
+	}), nil
+}
+
+// importAccess adds what an export has. It removes nothing, and users keep their passwords.
+func (s *Server) importAccess(c *gin.Context) (response, error) {
+	var export api.AccessExport
+	if err := decodeBody(c, &export); err != nil {
+		return response{}, err
+	}
+	if export.Version != api.AccessExportVersion {
+		return response{}, api.Errorf(http.StatusBadRequest, `"v" must be %d, as in an export, not %d`,
+			api.AccessExportVersion, export.Version)
+	}
+
+	// The store needs an enabled super user at all times, so those come first.
+	isActiveSuper := func(u access.UserInfo) bool { return u.IsSuper && !u.IsDisabled }
+	first := slices.DeleteFunc(slices.Clone(export.Users), func(u access.UserInfo) bool { return !isActiveSuper(u) })
+	users := append(first, slices.DeleteFunc(export.Users, isActiveSuper)...)
+
+	err := s.changeAccess(c, func(changes *access.Changes) error {
+		err := applyToAll(users, func(info access.UserInfo) error {
+			user, _ := changes.User(info.Name)
+			user.IsSuper, user.IsDisabled, user.Roles = info.IsSuper, info.IsDisabled, append([]string(nil), info.Roles...)
+			return changes.PutUser(user)
+		})
+		if err != nil {
+			return err
+		}
+		if err := applyToAll(export.Rules, changes.AddRule); err != nil {
+			return err
+		}
+		return applyToAll(export.Quotas, func(quota access.Quota) error { return changes.SetQuota(quota) })
+	})
+	return response{status: http.StatusNoContent}, err
+}
+
+// verifyAudit checks the audit log of this node.
+func (s *Server) verifyAudit(*gin.Context) (response, error) {
+	if _, err := os.Stat(s.cfg.Security.AuditDir); err != nil {
+		return response{}, api.Errorf(http.StatusNotFound, "this server has no audit log: %v", err)
+	}
+	return success(api.NewAuditReport(audit.Verify(s.cfg.Security.AuditDir))), nil
+}

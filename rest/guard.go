@@ -1,0 +1,222 @@
+package rest
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"mime"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/peer"
+)
+
+// guardedCall is a call on its way to its handler.
+type guardedCall struct {
+	server   *Server
+	endpoint *endpoint
+	c        *gin.Context
+	right    right
+
+	session    *access.Session
+	isLoggedIn bool        // it is also set if the server asks for no login
+	claim      *peer.Claim // nil unless another worker makes the call
+	body       []byte
+
+	// For the audit log. The check of the right sets them.
+	resource       string
+	isAboutConfigs bool // the body may have secrets
+	before, after  any
+}
+
+var errAccessUnknown = api.Errorf(http.StatusServiceUnavailable,
+	"Worker is still starting up: it has not read the users and rules yet; GET /health tells how far it is.")
+
+// guard returns the step that comes before the handler of each call. It is the only place where callers log in, where the rights
+// in the table are checked, and where changes are audited.
+func (s *Server) guard(e *endpoint) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		g := &guardedCall{server: s, endpoint: e, c: c, right: rightOf(c.Request.Method, c.FullPath())}
+		g.session = s.access.NewSession(e.originOf(connOf(c.Request)), access.Identity{User: access.Anonymous})
+		if err := g.admit(); err != nil {
+			g.refuse(err)
+			return
+		}
+
+		release, err := g.readBody()
+		defer release()
+		if err != nil {
+			g.refuse(err)
+			return
+		}
+
+		g.serve()
+	}
+}
+
+// admit logs the caller in, and returns an error if the call needs a login that it does not have.
+func (g *guardedCall) admit() error {
+	s := g.server
+	if !s.knowsAccess() {
+		if strings.HasPrefix(g.c.FullPath(), "/health") {
+			return nil
+		}
+		g.c.Header("Retry-After", "1")
+		return errAccessUnknown
+	}
+
+	if err := g.logIn(); err != nil {
+		return err
+	}
+	if !g.isLoggedIn && !g.isPublic() {
+		return errNoLogin
+	}
+
+	switch conn := connectionOf(connOf(g.c.Request)); {
+	case conn == nil:
+	case g.isLoggedIn:
+		conn.ticket.EndLogin()
+	case !conn.anonymousCalls.Allow():
+		s.countRefusal(tooFastAnonymous)
+		return conn.anonymousCalls.Wait(g.c.Request.Context())
+	}
+	return nil
+}
+
+// isPublic reports whether the call needs no login.
+func (g *guardedCall) isPublic() bool { return g.right.isPublic || g.isForScraper() }
+
+// isForScraper reports whether the call is for the metrics on a listener that the operator has set aside for administration.
+func (g *guardedCall) isForScraper() bool { return g.endpoint.isAdmin && g.c.FullPath() == "/metrics" }
+
+// readBody reads and checks the body. Its memory is taken from a budget until release is called.
+func (g *guardedCall) readBody() (release func(), err error) {
+	s, r := g.server, g.c.Request
+	release = func() {}
+	if r.Method == http.MethodGet || g.c.FullPath() == "" {
+		r.Body = http.NoBody
+		return release, nil
+	}
+	if r.ContentLength != 0 && s.needsLogin() && !g.endpoint.isLocal && !isJSON(r.Header.Get("Content-Type")) {
+		s.countRefusal(badContentType)
+		return release, api.Errorf(http.StatusUnsupportedMediaType, "A body needs the header Content-Type: application/json")
+	}
+
+	size, budget := r.ContentLength, bodies
+	if size < 0 || size > maxBodySize {
+		size = maxBodySize
+	}
+	if !g.isLoggedIn {
+		budget = unverifiedBodies
+	}
+	release, fits := budget.reserve(size)
+	if !fits {
+		s.countRefusal(noBodyMemory)
+		g.c.Header("Retry-After", "5")
+		return release, api.Errorf(http.StatusServiceUnavailable, busyMessage)
+	}
+
+	if g.body, err = readBody(g.c); err != nil {
+		if toAPIError(err).ErrorCode == http.StatusRequestEntityTooLarge {
+			s.countRefusal(bodyTooLarge)
+		}
+		return release, err
+	}
+	if g.claim != nil && !g.claim.IsAbout(g.body) {
+		return release, g.refuseWorker(errs.Errorf(errs.Forbidden, "The body is not the one that the worker has signed"))
+	}
+	if reason, err := checkJSONLimits(g.body); err != nil {
+		s.countRefusal(reason)
+		return release, err
+	}
+
+	g.rewind()
+	return release, nil
+}
+
+// isJSON reports whether a content type is that of JSON. No page can send one of those to another origin without asking first.
+func isJSON(contentType string) bool {
+	mediaType, _, _ := mime.ParseMediaType(contentType)
+	return mediaType == "application/json" || strings.HasSuffix(mediaType, "+json")
+}
+
+// rewind lets the body be read again.
+func (g *guardedCall) rewind() { g.c.Request.Body = io.NopCloser(bytes.NewReader(g.body)) }
+
+// decode decodes the body as the handler will.
+func (g *guardedCall) decode(v any) error {
+	defer g.rewind()
+	return decodeBody(g.c, v)
+}
+
+// serve checks the right, audits a change, and lets the handler answer.
+func (g *guardedCall) serve() {
+	c := g.c
+	if !g.server.needsLogin() || g.isForScraper() {
+		c.Request = c.Request.WithContext(access.NewContext(c.Request.Context(), g.session))
+		c.Next()
+		return
+	}
+
+	ctx, stop := g.server.whileValid(c.Request.Context(), g.session)
+	defer stop()
+	c.Request = c.Request.WithContext(ctx)
+	if err := g.right.check(g); err != nil {
+		g.refuse(err)
+		return
+	}
+	if g.right.change == "" {
+		c.Next()
+		return
+	}
+
+	if err := g.recordChange(); err != nil {
+		g.refuse(err)
+		return
+	}
+	c.Next()
+	if status := c.Writer.Status(); status >= http.StatusBadRequest { // the message might repeat a secret
+		g.session.RecordFailure(g.right.change, g.resource, "the call was answered with status "+strconv.Itoa(status))
+	}
+}
+
+// refuse answers with an error, in the form that the clients of the call know.
+func (g *guardedCall) refuse(err error) {
+	if !g.isLoggedIn && g.server.needsLogin() {
+		g.c.Header("Connection", "close") // so that its body is not waited for
+	}
+	if ofSchemas, ok := errors.AsType[schemaRefusal](err); ok {
+		g.c.Header("Content-Type", schemaContentType)
+		writeJSON(g.c, ofSchemas.status(), ofSchemas.schemaError)
+		g.c.Abort()
+		return
+	}
+
+	answer := toAPIError(err)
+	if answer.ErrorCode == http.StatusUnauthorized {
+		g.server.challenge(g.c.Writer.Header())
+	}
+	abort(g.c, answer)
+}
+
+// isAllowed is for the checks of rights. It reports whether the caller may do an operation, and audits a denial.
+func (g *guardedCall) isAllowed(op access.Operation, t access.ResourceType, name string) bool {
+	return g.session.Check(g.c.Request.Method+" "+g.c.FullPath(), op, t, name)
+}
+
+// require is isAllowed with an error that says what the caller lacks.
+func (g *guardedCall) require(op access.Operation, t access.ResourceType, name string) error {
+	if g.isAllowed(op, t, name) {
+		return nil
+	}
+	return api.Errorf(http.StatusForbidden, "%s lacks the right %s on %s %.300s", g.session.Principal(), op, t, name)
+}
+
+// sessionOf returns the session of a call that has passed the guard.
+func sessionOf(c *gin.Context) *access.Session { return access.FromContext(c.Request.Context()) }

@@ -1,0 +1,42 @@
+package rest
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/access/admission"
+)
+
+// The reasons for which requests are refused or delayed, besides those of package admission.
+const (
+	badHandshake     = "tls_handshake"
+	badHeaders       = "headers" // too large, too slow or malformed
+	badHost          = "host"
+	badOrigin        = "cross_origin"
+	badContentType   = "content_type"
+	badLogin         = "login"
+	badForwarding    = "forwarded"
+	tooManyFailures  = "failed_logins"
+	tooFastAnonymous = "request_rate_before_login"
+	bodyTooLarge     = "body_size"
+	noBodyMemory     = "body_memory"
+	jsonTooDeep      = "json_depth"
+	jsonDuplicateKey = "json_duplicate_key"
+)
+
+func newRefusalCounter() *prometheus.CounterVec {
+	refusals := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "penstock_rest_refusals_total",
+		Help: "Connections and requests of the REST interface that were refused or delayed.",
+	}, []string{"reason"})
+
+	for _, reason := range []string{
+		admission.TooManyConnections, admission.TooManyFromAddress, admission.TooFastFromAddress, admission.TooFast,
+		admission.TooManyPending, badHandshake, badHeaders, badHost, badOrigin, badContentType, badLogin, badForwarding,
+		tooManyFailures, tooFastAnonymous, bodyTooLarge, noBodyMemory, jsonTooDeep, jsonDuplicateKey,
+	} {
+		refusals.WithLabelValues(reason) // so that the first refusal shows as an increase
+	}
+	return refusals
+}
+
+func (s *Server) countRefusal(reason string) { s.refusals.WithLabelValues(reason).Inc() }

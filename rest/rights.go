@@ -1,0 +1,405 @@
+package rest
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/peer"
+)
+
+// right is what a call needs.
+type right struct {
+	check    check
+	change   string // the name of the call in the audit log; "": it changes nothing
+	isPublic bool   // it needs no login
+}
+
+// check returns the answer to a caller who may not make a call, or nil.
+type check func(*guardedCall) error
+
+// How a worker says that a connector does not exist. One that the caller may not see gets the same answer.
+const (
+	notFound         = "Connector %s not found"
+	noStatus         = "No status found for connector %s"
+	unknownToChange  = "Unknown connector %s"
+	unknownToRestart = "Unknown connector: %s"
+)
+
+// rights has a row for each call. A call without one is refused. The worker checks the rights on plugin classes and secrets
+// itself, since only it understands a configuration.
+var rights = map[string]right{
+	"GET /":             {check: anybody, isPublic: true},
+	"GET /health":       {check: anybody, isPublic: true},
+	"GET /health/ready": {check: anybody, isPublic: true},
+	"GET /health/live":  {check: anybody, isPublic: true},
+	"GET /openapi.json": {check: anybody},
+	"GET /metrics":      {check: onCluster(access.Describe)},
+
+	"GET /admin/loggers":         {check: onCluster(access.Describe)},
+	"GET /admin/loggers/:logger": {check: onCluster(access.Describe)},
+	"PUT /admin/loggers/:logger": {check: onCluster(access.AlterConfigs), change: "set-log-level"},
+
+	"GET /connectors":                            {check: filtered},
+	"GET /connectors/:name/topics":               {check: filtered},
+	"GET /connectors/:name":                      {check: onConnector(access.Describe, notFound)},
+	"GET /connectors/:name/config":               {check: onConnector(access.Describe, notFound)},
+	"GET /connectors/:name/status":               {check: onConnector(access.Describe, noStatus)},
+	"GET /connectors/:name/tasks":                {check: onConnector(access.Describe, notFound)},
+	"GET /connectors/:name/tasks/:task/status":   {check: onConnector(access.Describe, noStatus)},
+	"GET /connectors/:name/tasks-config":         {check: onConnector(access.DescribeConfigs, notFound)},
+	"GET /connectors/:name/offsets":              {check: onConnector(access.DescribeConfigs, notFound)},
+	"POST /connectors":                           {check: mayCreate, change: "create"},
+	"PUT /connectors/:name/config":               {check: mayPutConfig, change: "put-config"},
+	"PATCH /connectors/:name/config":             {check: mayPatchConfig, change: "patch-config"},
+	"DELETE /connectors/:name":                   {check: mayDelete, change: "delete"},
+	"PUT /connectors/:name/pause":                {check: onConnector(access.Alter, unknownToChange), change: "pause"},
+	"PUT /connectors/:name/resume":               {check: onConnector(access.Alter, unknownToChange), change: "resume"},
+	"PUT /connectors/:name/stop":                 {check: onConnector(access.Alter, unknownToChange), change: "stop"},
+	"POST /connectors/:name/restart":             {check: onConnector(access.Alter, unknownToRestart), change: "restart"},
+	"POST /connectors/:name/tasks/:task/restart": {check: onConnector(access.Alter, unknownToRestart), change: "restart-task"},
+	"PUT /connectors/:name/topics/reset":         {check: onConnector(access.Alter, notFound), change: "reset-topics"},
+	"POST /connectors/:name/signals":             {check: onConnector(access.Alter, notFound), change: "signal"},
+	"PATCH /connectors/:name/offsets":            {check: mayEditOffsets, change: "alter-offsets"},
+	"DELETE /connectors/:name/offsets":           {check: mayEditOffsets, change: "reset-offsets"},
+
+	// Kafka Connect's workers make these without a login.
+	"POST /connectors/:name/tasks": {check: isSignedByWorker, change: "put-tasks", isPublic: true},
+	"PUT /connectors/:name/fence":  {check: isSignedByWorker, change: "fence-tasks", isPublic: true},
+
+	"PATCH /api/v1/connectors/:name/offsets":       {check: mayEditOffsets, change: "alter-offsets"},
+	"DELETE /api/v1/connectors/:name/offsets":      {check: mayEditOffsets, change: "reset-offsets"},
+	"GET /api/v1/connectors/:name/dlq":             {check: onDeadLetters(access.Describe)},
+	"GET /api/v1/connectors/:name/dlq/records/:id": {check: onDeadLetters(access.Describe)},
+	"POST /api/v1/connectors/:name/dlq/replay":     {check: mayReplay, change: "replay"},
+	"DELETE /api/v1/connectors/:name/warnings":     {check: onConnector(access.Alter, noStatus), change: "acknowledge-warnings"},
+	"GET /api/v1/connectors/:name/reload":          {check: onConnector(access.Describe, noReload)},
+	"POST /api/v1/connectors/:name/reload":         {check: mayReload, change: "reload"},
+	"DELETE /api/v1/connectors/:name/reload":       {check: onConnector(access.AlterConfigs, noReload), change: "cancel-reload"},
+	"GET /api/v1/logs":                             {check: mayReadLogs},
+
+	"GET /connector-plugins":                        {check: onCluster(access.Describe)},
+	"GET /connector-plugins/:class/config":          {check: mayDescribePlugin},
+	"PUT /connector-plugins/:class/config/validate": {check: mayValidate},
+
+	// The store audits its changes itself.
+	"GET /api/v1/access/users":          {check: onCluster(access.Describe)},
+	"GET /api/v1/access/users/:user":    {check: onCluster(access.Describe)},
+	"POST /api/v1/access/users":         {check: onCluster(access.Alter)},
+	"PATCH /api/v1/access/users/:user":  {check: onCluster(access.Alter)},
+	"DELETE /api/v1/access/users/:user": {check: onCluster(access.Alter)},
+	"GET /api/v1/access/rules":          {check: onCluster(access.Describe)},
+	"PATCH /api/v1/access/rules":        {check: onCluster(access.Alter)},
+	"POST /api/v1/access/test":          {check: onCluster(access.Describe)},
+	"GET /api/v1/access/export":         {check: onCluster(access.Describe)},
+	"POST /api/v1/access/import":        {check: onCluster(access.Alter)},
+	"GET /api/v1/access/lint":           {check: onCluster(access.Describe)},
+	"GET /api/v1/access/audit":          {check: onCluster(access.Alter)}, // it reads all files of the log
+
+	// The schema registry. A row also holds for the same path below /contexts/:context.
+	"GET /v1/metadata/version":      {check: anybody},
+	"GET /v1/metadata/id":           {check: anybody},
+	"GET /schemas/types":            {check: anybody},
+	"GET /contexts":                 {check: filtered},
+	"GET /schemas":                  {check: filtered},
+	"GET /subjects":                 {check: filtered},
+	"GET /schemas/ids/:id":          {check: mayReadSchemaID},
+	"GET /schemas/ids/:id/schema":   {check: mayReadSchemaID},
+	"GET /schemas/ids/:id/subjects": {check: mayReadSchemaID},
+	"GET /schemas/ids/:id/versions": {check: mayReadSchemaID},
+	"GET /schemas/guids/:guid":      {check: mayReadSchemaGUID},
+	"GET /schemas/guids/:guid/ids":  {check: mayReadSchemaGUID},
+	"DELETE /contexts/:context":     {check: onCluster(access.AlterConfigs), change: "delete-context"},
+
+	"GET /subjects/:subject/versions":                         {check: onSubject(access.Read)},
+	"GET /subjects/:subject/versions/:version":                {check: onSubject(access.Read)},
+	"GET /subjects/:subject/versions/:version/schema":         {check: onSubject(access.Read)},
+	"GET /subjects/:subject/versions/:version/referencedby":   {check: onSubject(access.Read)},
+	"POST /subjects/:subject":                                 {check: mayCompareSchema},
+	"POST /compatibility/subjects/:subject/versions":          {check: mayCompareSchema},
+	"POST /compatibility/subjects/:subject/versions/:version": {check: mayCompareSchema},
+	"POST /subjects/:subject/versions":                        {check: mayRegisterSchema, change: "register-schema"},
+	"DELETE /subjects/:subject":                               {check: onSubject(access.Delete), change: "delete-subject"},
+	"DELETE /subjects/:subject/versions/:version":             {check: onSubject(access.Delete), change: "delete-version"},
+
+	"GET /config":             {check: onCluster(access.Describe)},
+	"PUT /config":             {check: onCluster(access.AlterConfigs), change: "set-compatibility"},
+	"DELETE /config":          {check: onCluster(access.AlterConfigs), change: "delete-compatibility"},
+	"GET /config/:subject":    {check: onSettings(access.Read, access.Describe)},
+	"PUT /config/:subject":    {check: onSettings(access.Write, access.AlterConfigs), change: "set-compatibility"},
+	"DELETE /config/:subject": {check: onSettings(access.Write, access.AlterConfigs), change: "delete-compatibility"},
+	"GET /mode":               {check: onCluster(access.Describe)},
+	"PUT /mode":               {check: onCluster(access.AlterConfigs), change: "set-mode"},
+	"DELETE /mode":            {check: onCluster(access.AlterConfigs), change: "delete-mode"},
+	"GET /mode/:subject":      {check: onSettings(access.Read, access.Describe)},
+	"PUT /mode/:subject":      {check: onSettings(access.Write, access.AlterConfigs), change: "set-mode"},
+	"DELETE /mode/:subject":   {check: onSettings(access.Write, access.AlterConfigs), change: "delete-mode"},
+}
+
+const noReload = "No reload of connector %s is under way"
+
+// rowOf returns the key of a route in rights.
+func rowOf(method, route string) string {
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	if rest, isInContext := strings.CutPrefix(route, "/contexts/:context/"); isInContext {
+		route = "/" + rest
+	}
+	return method + " " + route
+}
+
+// rightOf returns what a route needs. route is "" for a call that has no handler.
+func rightOf(method, route string) right {
+	if r, exists := rights[rowOf(method, route)]; exists {
+		return r
+	}
+	if route == "" {
+		return right{check: anybody}
+	}
+	return right{check: func(*guardedCall) error { return errors.New("this call has no row in the table of rights") }}
+}
+
+func anybody(*guardedCall) error { return nil }
+
+// filtered is for calls whose handlers leave out what the caller may not see.
+func filtered(*guardedCall) error { return nil }
+
+func onCluster(op access.Operation) check {
+	return func(g *guardedCall) error {
+		g.resource = "cluster:" + access.ClusterName
+		return g.require(op, access.Cluster, access.ClusterName)
+	}
+}
+
+// onConnector needs an operation on the connector in the path. missing is the message for one that does not exist.
+func onConnector(op access.Operation, missing string) check {
+	return func(g *guardedCall) error { return g.requireOnConnector(op, pathParam(g.c, "name"), missing) }
+}
+
+func (g *guardedCall) requireOnConnector(op access.Operation, name, missing string) error {
+	g.resource = "connector:" + name
+	err := g.require(op, access.Connector, name)
+	if err != nil && !maySee(g.session, name) {
+		return api.Errorf(http.StatusNotFound, missing, name)
+	}
+	return err
+}
+
+func maySee(session *access.Session, connector string) bool {
+	return session.IsAllowed(access.Describe, access.Connector, connector)
+}
+
+// currentConfig returns the configuration of a connector as the group has it now, or nil if there is no such connector.
+func (g *guardedCall) currentConfig(name string) (map[string]string, error) {
+	if err := g.server.checkReady(g.c); err != nil {
+		return nil, err
+	}
+	ctx, cancel := requestContext(g.c)
+	defer cancel()
+	if err := g.server.worker.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+
+	info, err := g.server.worker.Info(name)
+	if errs.KindOf(err) == errs.NotFound {
+		return nil, nil
+	}
+	return info.Config, err
+}
+
+func mayCreate(g *guardedCall) error {
+	var request api.CreateRequest
+	if err := g.decode(&request); err != nil {
+		return err
+	}
+	name, config := request.Stored()
+	if err := g.require(access.Create, access.Connector, name); err != nil {
+		return err
+	}
+
+	existing, err := g.currentConfig(name)
+	if err != nil {
+		return err
+	}
+	if existing != nil && !maySee(g.session, name) {
+		return g.require(access.Describe, access.Connector, name)
+	}
+	g.noteConfigs(name, nil, config)
+	return nil
+}
+
+func mayPutConfig(g *guardedCall) error {
+	name := pathParam(g.c, "name")
+	if !g.session.IsAllowed(access.AlterConfigs, access.Connector, name) && !maySee(g.session, name) {
+		if err := g.require(access.Create, access.Connector, name); err != nil {
+			return err // whether it exists or not
+		}
+	}
+
+	before, err := g.currentConfig(name)
+	if err != nil {
+		return err
+	}
+	op := access.AlterConfigs
+	if before == nil {
+		op = access.Create
+	}
+	if err := g.require(op, access.Connector, name); err != nil {
+		return err
+	}
+
+	var after api.Config
+	if err := g.decode(&after); err != nil {
+		return err
+	}
+	g.noteConfigs(name, before, after)
+	return nil
+}
+
+func mayPatchConfig(g *guardedCall) error {
+	name := pathParam(g.c, "name")
+	if err := g.requireOnConnector(access.AlterConfigs, name, notFound); err != nil {
+		return err
+	}
+
+	var patch api.Patch
+	if err := g.decode(&patch); err != nil {
+		return err
+	}
+	before, err := g.currentConfig(name)
+	g.noteConfigs(name, before, patched(before, patch))
+	return err
+}
+
+func mayDelete(g *guardedCall) error {
+	name := pathParam(g.c, "name")
+	if err := g.requireOnConnector(access.Delete, name, notFound); err != nil {
+		return err
+	}
+
+	before, err := g.currentConfig(name)
+	g.noteConfigs(name, before, nil)
+	return err
+}
+
+func mayEditOffsets(g *guardedCall) error {
+	name := pathParam(g.c, "name")
+	if err := g.requireOnConnector(access.AlterConfigs, name, notFound); err != nil || !isQueryTrue(g.c, "stop") {
+		return err
+	}
+	return g.require(access.Alter, access.Connector, name)
+}
+
+// onDeadLetters needs an operation on the connector, and the right to read its dead letter topic.
+func onDeadLetters(op access.Operation) check {
+	return func(g *guardedCall) error {
+		name := pathParam(g.c, "name")
+		if err := g.requireOnConnector(op, name, notFound); err != nil || g.session.IsSuper() {
+			return err
+		}
+
+		config, err := g.currentConfig(name)
+		topic := deadletter.TopicOf(config)
+		switch {
+		case err != nil || topic == "": // the handler says that there is no such connector or topic
+			return err
+		case strings.Contains(topic, "${"):
+			return api.Errorf(http.StatusForbidden,
+				"The dead letter topic of connector %s is named by a reference, so only a super user may read it here", name)
+		}
+		return g.require(access.Read, access.Topic, topic)
+	}
+}
+
+// mayReplay also needs the right to write the topics to which the dead letters would go. A dry run finds them.
+func mayReplay(g *guardedCall) error {
+	if err := onDeadLetters(access.Alter)(g); err != nil || g.session.IsSuper() {
+		return err
+	}
+
+	request, err := parseReplayRequest(g.c)
+	g.rewind()
+	if err != nil {
+		return err
+	}
+	if request.Topic != "" {
+		return g.require(access.Write, access.Topic, request.Topic)
+	}
+
+	ctx, cancel := requestContext(g.c)
+	defer cancel()
+	request.DryRun = true
+	result, err := g.server.worker.Replay(ctx, pathParam(g.c, "name"), request)
+	for _, outcome := range result.Items {
+		if err == nil && outcome.Topic != "" {
+			err = g.require(access.Write, access.Topic, outcome.Topic)
+		}
+	}
+	return err
+}
+
+// mayReload also needs the right to send a signal to the source, if that is to take a snapshot.
+func mayReload(g *guardedCall) error {
+	if err := g.requireOnConnector(access.AlterConfigs, pathParam(g.c, "name"), notFound); err != nil {
+		return err
+	}
+
+	var request api.ReloadRequest
+	if err := g.decode(&request); err != nil || request.FromSnapshot == "" {
+		return err
+	}
+	return g.require(access.Alter, access.Connector, request.FromSnapshot)
+}
+
+func mayReadLogs(g *guardedCall) error {
+	query, err := parseLogQuery(g.c)
+	if err != nil {
+		return err
+	}
+	return g.requireOnConnector(access.Describe, query.Connector, notFound)
+}
+
+// mayDescribePlugin lets those see the keys of classes who may use some class. A class has several names, which only the worker
+// knows.
+func mayDescribePlugin(g *guardedCall) error {
+	if g.session.IsAllowedAny(access.Describe, access.Plugin) {
+		return nil
+	}
+	return g.require(access.Describe, access.Cluster, access.ClusterName)
+}
+
+// mayValidate needs the right to store the configuration, since a validation connects to the servers that it names.
+func mayValidate(g *guardedCall) error {
+	var config api.Config
+	if err := g.decode(&config); err != nil {
+		return err
+	}
+
+	name := strings.TrimSpace(config["name"])
+	mayCreateSome := name == "" && g.session.IsAllowedAny(access.Create, access.Connector)
+	if mayCreateSome || g.session.IsAllowed(access.AlterConfigs, access.Connector, name) {
+		return nil
+	}
+	return g.require(access.Create, access.Connector, name)
+}
+
+// isSignedByWorker needs Kafka Connect's signature. The call is then the worker's own, whoever else has logged in.
+func isSignedByWorker(g *guardedCall) error {
+	if err := g.server.checkReady(g.c); err != nil {
+		return err
+	}
+	signer := g.server.worker.Signer()
+	if err := signer.Verify(signer.Key, peer.NewSignedBody(g.c.Request.Header, g.body)); err != nil {
+		return g.refuseWorker(err)
+	}
+
+	g.session = g.server.access.LocalSession(peer.Self.User)
+	g.c.Request = g.c.Request.WithContext(access.NewContext(g.c.Request.Context(), g.session))
+	g.noteConfigs(pathParam(g.c, "name"), nil, nil) // the tasks follow from a configuration that is in the log
+	return nil
+}

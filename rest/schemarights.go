@@ -1,0 +1,176 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/registry"
+)
+
+// A subject has no rules of its own. It has those of its topic, whose records it describes.
+
+// forbiddenCode is the code with which Confluent's registry denies a call.
+const forbiddenCode = 40301
+
+// schemaRefusal is the error of a check that is answered as the schema registry does.
+type schemaRefusal struct{ schemaError }
+
+func (r schemaRefusal) Error() string { return r.Message }
+
+// nameInContext returns the name of a subject without its context. It is "" for a whole context.
+func nameInContext(subject string) string {
+	if strings.HasPrefix(subject, ":.") || strings.HasPrefix(subject, registry.EveryContext) {
+		_, subject, _ = strings.Cut(subject[1:], ":")
+	}
+	return subject
+}
+
+// topicOfSubject returns T for the subjects T-key and T-value, and for others their own name.
+func topicOfSubject(subject string) string {
+	name := nameInContext(subject)
+	if topic, isOfKeys := strings.CutSuffix(name, "-key"); isOfKeys {
+		return topic
+	}
+	return strings.TrimSuffix(name, "-value")
+}
+
+func mayReadSubject(c *gin.Context, subject string) bool {
+	return sessionOf(c).IsAllowed(access.Read, access.Topic, topicOfSubject(subject))
+}
+
+// readableVersions removes the versions that the caller may not read.
+func readableVersions(c *gin.Context, versions []schemas.Version) []schemas.Version {
+	return slices.DeleteFunc(versions, func(v schemas.Version) bool { return !mayReadSubject(c, v.Subject) })
+}
+
+// onSubject needs an operation on the topic of the subject in the path.
+func onSubject(op access.Operation) check {
+	return func(g *guardedCall) error {
+		subject := subjectParam(g.c)
+		err := g.requireOnSubject(op, subject)
+		if err != nil && !g.session.IsAllowed(access.Describe, access.Topic, topicOfSubject(subject)) {
+			return schemaRefusal{schemaError{int(schemas.SubjectNotFound), fmt.Sprintf("Subject '%s' not found.", subject)}}
+		}
+		return err
+	}
+}
+
+func (g *guardedCall) requireOnSubject(op access.Operation, subject string) error {
+	g.resource = "subject:" + subject
+	if err := g.require(op, access.Topic, topicOfSubject(subject)); err != nil {
+		return schemaRefusal{schemaError{forbiddenCode, err.Error()}}
+	}
+	return nil
+}
+
+// onSettings needs an operation on the subject in the path, or one on the cluster if the path names a whole context.
+func onSettings(ofSubject, ofCluster access.Operation) check {
+	return func(g *guardedCall) error {
+		subject := subjectParam(g.c)
+		if name := nameInContext(subject); name == "" || name == "__GLOBAL" {
+			return onCluster(ofCluster)(g)
+		}
+		return g.requireOnSubject(ofSubject, subject)
+	}
+}
+
+func mayRegisterSchema(g *guardedCall) error {
+	if err := g.requireOnSubject(access.Write, subjectParam(g.c)); err != nil {
+		return err
+	}
+	return mayUseReferences(g)
+}
+
+// mayCompareSchema is for calls that compare a schema with those of a subject. Producers make them as well as consumers.
+func mayCompareSchema(g *guardedCall) error {
+	if !g.session.IsAllowed(access.Write, access.Topic, topicOfSubject(subjectParam(g.c))) {
+		if err := onSubject(access.Read)(g); err != nil {
+			return err
+		}
+	}
+	return mayUseReferences(g)
+}
+
+// mayUseReferences needs the right to read the subjects that a schema refers to, since its resolved form shows them.
+func mayUseReferences(g *guardedCall) error {
+	defer g.rewind()
+	request, _, _ := readSchema(g.c) // the handler reports a mistake
+
+	for _, reference := range request.References {
+		if err := g.require(access.Read, access.Topic, topicOfSubject(reference.Subject)); err != nil {
+			return schemaRefusal{schemaError{forbiddenCode, err.Error()}}
+		}
+	}
+	return nil
+}
+
+// isReadable reports whether the caller may read one of the subjects that have a schema. subject says in which context the id is.
+func (h schemaServer) isReadable(ctx context.Context, c *gin.Context, id int, subject string) (bool, error) {
+	if sessionOf(c).IsSuper() {
+		return true, nil
+	}
+
+	versions, err := h.registry.VersionsWithID(ctx, id, subject, true) // records outlive the versions that were deleted
+	if schemas.CodeOf(err) == schemas.SchemaNotFound {
+		return false, nil
+	}
+	return len(readableVersions(c, versions)) > 0, err
+}
+
+// maySeeContext reports whether the caller may know that a context exists.
+func (h schemaServer) maySeeContext(ctx context.Context, c *gin.Context, name string) bool {
+	if name == registry.DefaultContext || sessionOf(c).IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
+		return true
+	}
+	subjects, _ := h.registry.Subjects(ctx, registry.Filter{Prefix: registry.Qualify(name, "")}) // in doubt it is left out
+	return slices.ContainsFunc(subjects, func(subject string) bool { return mayReadSubject(c, subject) })
+}
+
+func mayReadSchemaID(g *guardedCall) error {
+	ctx, cancel := requestContext(g.c)
+	defer cancel()
+	h := schemaServer{g.server.cfg.Schemas}
+	id, err := strconv.Atoi(pathParam(g.c, "id"))
+	if err != nil {
+		return hideSchema(pathParam(g.c, "id"), nil)
+	}
+
+	if isReadable, err := h.isReadable(ctx, g.c, id, h.locate(ctx, g.c, id)); !isReadable {
+		return hideSchema(strconv.Itoa(id), err)
+	}
+	return nil
+}
+
+func mayReadSchemaGUID(g *guardedCall) error {
+	ctx, cancel := requestContext(g.c)
+	defer cancel()
+	h, guid := schemaServer{g.server.cfg.Schemas}, pathParam(g.c, "guid")
+	ids, err := h.registry.IDsOfGUID(ctx, guid)
+	if err != nil && schemas.CodeOf(err) != schemas.SchemaNotFound {
+		return hideSchema(guid, err)
+	}
+
+	for name, id := range ids {
+		if isReadable, err := h.isReadable(ctx, g.c, id, registry.Qualify(name, "")); isReadable {
+			return nil
+		} else if err != nil {
+			return hideSchema(guid, err)
+		}
+	}
+	return hideSchema(guid, nil)
+}
+
+// hideSchema returns the answer for a schema that does not exist, or for failure if the registry could not tell.
+func hideSchema(id string, failure error) error {
+	if failure == nil {
+		failure = schemas.Errorf(schemas.SchemaNotFound, "Schema %s not found", id)
+	}
+	return schemaRefusal{toSchemaError(failure)}
+}
