@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 
@@ -22,11 +23,13 @@ import (
 type brokers struct {
 	*kadm.Client
 	clients *kafka.Clients
+	login   brokerLogin
 }
 
 func (s *session) addBrokerFlags(command *cobra.Command) {
 	command.Flags().StringVar(&s.given.Brokers, "bootstrap-servers", "",
 		"some brokers, host:port, comma separated (default: the context's, or "+defaultBrokers+")")
+	command.Flags().StringVar(&s.login.SecurityProtocol, "security-protocol", "", securityProtocolDoc)
 }
 
 // withBrokers makes run the action of a command that uses s.brokers.
@@ -57,17 +60,28 @@ func (s *session) connectToBrokers(ctx context.Context) error {
 	if s.target.Brokers == "" {
 		return usageErrorf("the brokers of %s are not known: give --bootstrap-servers, here or in the context", s.target.URL)
 	}
-	settings, err := readKafkaConfig(s.target.KafkaConfig)
+	login, err := newBrokerLogin(s.target, s.transport.credentials)
 	if err != nil {
-		return usageErrorf("reading the context's --kafka-config: %w", err)
+		return err
 	}
 
-	cfg := kafka.Config{Bootstrap: kafka.SplitList(s.target.Brokers), ClientID: "penstock", Props: settings}
+	err = s.logInAtBrokers(ctx, login)
+	takesNoLogin := errors.Is(err, kerr.IllegalSaslState) || errors.Is(err, kerr.UnsupportedSaslMechanism)
+	if takesNoLogin && login.isGuessed {
+		if login, err = newBrokerLogin(s.target, credentials{}); err == nil {
+			err = s.logInAtBrokers(ctx, login)
+		}
+	}
+	return err
+}
+
+func (s *session) logInAtBrokers(ctx context.Context, login brokerLogin) error {
+	cfg := kafka.Config{Bootstrap: kafka.SplitList(s.target.Brokers), ClientID: "penstock", Props: login.settings}
 	clients, err := kafka.New(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return usageErrorf("%w", err)
 	}
-	client, err := clients.Raw("cli", kgo.RetryTimeout(s.timeout))
+	client, err := clients.Raw("cli", append(login.options(), kgo.RetryTimeout(s.timeout))...)
 	if err != nil {
 		return err
 	}
@@ -77,21 +91,33 @@ func (s *session) connectToBrokers(ctx context.Context) error {
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		client.Close()
-		if exitCodeOf(err) == exitRefused {
-			return fmt.Errorf("logging in at %s: %w", s.target.Brokers, err)
-		}
-		return exitErrorf(exitUnreachable, "no broker answers at %s: %w: start it, or name another one with "+
-			"--bootstrap-servers or --context", s.target.Brokers, err)
+		return s.explainPingError(err, login)
 	}
 
-	s.brokers = brokers{kadm.NewClient(client), clients}
+	if login.isAnonymous() && s.stderr != nil { // a completion has none
+		s.noteIfNothingIsAllowed(ctx, client)
+	}
+	s.brokers = brokers{Client: kadm.NewClient(client), clients: clients, login: login}
 	return nil
 }
 
-func readKafkaConfig(path string) (map[string]string, error) {
-	if path == "" {
-		return nil, nil
+func (s *session) explainPingError(err error, login brokerLogin) error {
+	if exitCodeOf(err) == exitRefused {
+		return fmt.Errorf("logging in at %s: %w", s.target.Brokers, err)
 	}
+
+	advice := "start it, or name another one with --bootstrap-servers or --context"
+	if operation, ok := errors.AsType[*net.OpError](err); !ok || operation.Op != "dial" {
+		advice += ". If it runs, its listener may have another --security-protocol than " +
+			cmp.Or(login.settings["security.protocol"], "PLAINTEXT")
+		if !login.hasSASL() {
+			advice += ": " + loginAdvice
+		}
+	}
+	return exitErrorf(exitUnreachable, "no broker answers at %s: %w: %s", s.target.Brokers, err, advice)
+}
+
+func readKafkaConfig(path string) (map[string]string, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err

@@ -78,6 +78,9 @@ func (s *session) consume(ctx context.Context, c consumption) error {
 	reader := convert.NewReader(registry, log)
 	buffered := bufio.NewWriter(s.stdout)
 	lines := newJSONEncoder(buffered)
+	if s.brokers.login.token != "" { // ReadTopic makes clients of its own, from the settings alone
+		return usageErrorf("this command can't log in at brokers with a token: use --user or --cert-file")
+	}
 	err = s.brokers.clients.ReadTopic(ctx, s.brokers.Client, c.topic, c.readOptions, func(r *kgo.Record) error {
 		if r == nil { // the end of a fetch
 			return buffered.Flush()
@@ -95,6 +98,7 @@ func (s *session) registryConfig(url string) client.Config {
 	cfg := client.Config{URLs: []string{url}, Timeout: 5 * time.Second}
 	if url == "" {
 		cfg.URLs = []string{s.target.URL}
+		cfg.Token = s.transport.token
 		cfg.User, cfg.Password, cfg.TLS = s.transport.user, s.transport.password, s.transport.TLSClientConfig
 	}
 	return cfg

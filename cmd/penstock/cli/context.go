@@ -58,14 +58,12 @@ type contextFlag struct {
 }
 
 func contextFlags(t *target) []contextFlag {
-	return []contextFlag{
-		{"url", &t.URL, "URL of a worker"},
-		{"user", &t.User, "user for HTTP basic authentication"},
-		{"password-file", &t.PasswordFile, "`file` with the user's password (default: $" + passwordVariable + ")"},
-		{"ca-file", &t.CAFile, "PEM `file` with the certificate authorities of an https URL (default: the system's)"},
-		{"bootstrap-servers", &t.Brokers, "some brokers, host:port, comma separated"},
-		{"kafka-config", &t.KafkaConfig, "properties `file` with security.protocol and so on, for the brokers"},
-	}
+	return append(loginFlags(t),
+		contextFlag{"url", &t.URL, "URL of a worker"},
+		contextFlag{"bootstrap-servers", &t.Brokers, "some brokers, host:port, comma separated"},
+		contextFlag{"security-protocol", &t.SecurityProtocol, securityProtocolDoc},
+		contextFlag{"kafka-config", &t.KafkaConfig, "properties `file` with security.protocol and so on, if the brokers need another login"},
+	)
 }
 
 func (s *session) setContextCommand() *cobra.Command {
@@ -94,7 +92,7 @@ func applyContextFlags(command *cobra.Command, t target) (_ target, err error) {
 			*flag.field = given.Value.String()
 		}
 	}
-	for _, path := range []*string{&t.PasswordFile, &t.CAFile, &t.KafkaConfig} {
+	for _, path := range []*string{&t.PasswordFile, &t.TokenFile, &t.CAFile, &t.CertFile, &t.KeyFile, &t.KafkaConfig} {
 		if *path != "" {
 			if *path, err = filepath.Abs(*path); err != nil {
 				return t, err

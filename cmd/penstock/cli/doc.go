@@ -2,7 +2,8 @@
 // brokers over Kafka's protocol. docs/command-line.md describes them for users.
 //
 // All commands share one session, which knows where the servers are (target.go), prints results (output.go) and turns
-// errors into exit codes (exit.go). plugin.go is a short example of a command.
+// errors into exit codes (exit.go). plugin.go is a short example of a command. login.go says how a command logs in,
+// and socket.go how those for users and rules do without that.
 //
 // Invariants:
 //

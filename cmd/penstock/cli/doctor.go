@@ -84,10 +84,18 @@ func (d *doctor) checkWorker(ctx context.Context) {
 	health, err := d.worker.Health(ctx)
 	if err == nil {
 		d.report("health", severityOK, "%s", health.Message)
+		for _, warning := range health.Warnings {
+			d.report("health", severityWarn, "%s", warning)
+		}
 	} else if exitCodeOf(err) != exitNotFound { // Kafka Connect has the call since 3.9
 		d.report("health", severityFail, "%v", err)
 	}
 	if isWorkerAway(err) {
+		return
+	}
+
+	if _, err := d.worker.Connectors(ctx); isUnauthorized(err) {
+		d.report("login", severityFail, "%v To go on, %s", err, loginAdvice)
 		return
 	}
 

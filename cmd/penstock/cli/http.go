@@ -3,14 +3,10 @@ package cli
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/internal/wait"
@@ -25,24 +21,13 @@ const (
 var rebalanceMessage = regexp.MustCompile(`"message":"(Cannot complete request (momentarily|because of a conflicting)` +
 	`|Request cannot be completed because a rebalance)`)
 
-func newWorkerTransport(t target) (*workerTransport, error) {
-	transport := &workerTransport{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialWorker},
-		user:      t.User,
+func newWorkerTransport(t target) (_ *workerTransport, err error) {
+	transport := &workerTransport{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialWorker}}
+	if transport.credentials, err = readCredentials(t); err != nil {
+		return nil, err
 	}
-
-	var err error
-	if t.User != "" {
-		if transport.password, err = readPassword(t); err != nil {
-			return nil, err
-		}
-	}
-	if t.CAFile != "" {
-		if transport.TLSClientConfig, err = readAuthorities(t.CAFile); err != nil {
-			return nil, err
-		}
-	}
-	return transport, nil
+	transport.TLSClientConfig, err = readTLS(t)
+	return transport, err
 }
 
 func dialWorker(ctx context.Context, network, address string) (net.Conn, error) {
@@ -53,40 +38,10 @@ func dialWorker(ctx context.Context, network, address string) (net.Conn, error) 
 	return conn, nil
 }
 
-func readPassword(t target) (string, error) {
-	if t.PasswordFile == "" {
-		password, isSet := os.LookupEnv(passwordVariable)
-		if !isSet {
-			return "", usageErrorf("user %s has no password: set %s, or give the context a --password-file",
-				t.User, passwordVariable)
-		}
-		return password, nil
-	}
-
-	content, err := os.ReadFile(t.PasswordFile)
-	if err != nil {
-		return "", usageErrorf("reading the context's --password-file: %w", err)
-	}
-	return strings.TrimRight(string(content), "\r\n"), nil
-}
-
-func readAuthorities(file string) (*tls.Config, error) {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, usageErrorf("reading the context's --ca-file: %w", err)
-	}
-
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(content) {
-		return nil, usageErrorf("the context's --ca-file %s has no certificate in PEM format", file)
-	}
-	return &tls.Config{RootCAs: authorities}, nil
-}
-
 // workerTransport adds credentials to requests, and repeats those that a worker turns down during a rebalance.
 type workerTransport struct {
 	*http.Transport
-	user, password string
+	credentials
 }
 
 func (t *workerTransport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -112,6 +67,8 @@ func (t *workerTransport) attempt(request *http.Request) (_ *http.Response, err 
 	request = request.Clone(request.Context())
 	if t.user != "" {
 		request.SetBasicAuth(t.user, t.password)
+	} else if t.token != "" {
+		request.Header.Set("Authorization", "Bearer "+t.token)
 	}
 	if request.GetBody != nil {
 		if request.Body, err = request.GetBody(); err != nil {

@@ -73,8 +73,8 @@ func (s *session) produceCommand() *cobra.Command {
 // produce writes the lines of stdin up to the first failure, and returns how many the broker has acknowledged.
 func (s *session) produce(ctx context.Context, p production) (int64, error) {
 	maxSize := s.maxRecordSize(ctx, p.topic)
-	producer, err := s.brokers.clients.Producer("produce", nil,
-		kgo.ProducerBatchMaxBytes(int32(maxSize)), kgo.RecordDeliveryTimeout(max(s.timeout, time.Second)))
+	producer, err := s.brokers.clients.Producer("produce", nil, append(s.brokers.login.options(),
+		kgo.ProducerBatchMaxBytes(int32(maxSize)), kgo.RecordDeliveryTimeout(max(s.timeout, time.Second)))...)
 	if err != nil {
 		return 0, err
 	}

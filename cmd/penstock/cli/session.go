@@ -33,6 +33,10 @@ func Commands() []*cobra.Command {
 		s.doctorCommand(),
 		s.dlqCommand(),
 		s.lakeCommand(),
+		s.userCommand(),
+		s.aclCommand(),
+		s.accessCommand(),
+		s.auditCommand(),
 		s.contextCommand(),
 	}
 }
@@ -41,7 +45,8 @@ func Commands() []*cobra.Command {
 type session struct {
 	// Flags:
 	contextName string
-	given       target
+	given       target // the addresses
+	login       target
 	timeout     time.Duration
 	format      format
 	isConfirmed bool
@@ -98,19 +103,28 @@ func (s *session) local(command *cobra.Command, run action) *cobra.Command {
 
 // remote makes run the action of a command that talks to a server, and adds the flags that say to which one.
 func (s *session) remote(command *cobra.Command, run action) *cobra.Command {
+	s.addServerFlags(command)
+	return s.local(command, func(ctx context.Context, args []string) error {
+		return s.runRemote(command, func() error { return run(ctx, args) })
+	})
+}
+
+func (s *session) addServerFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringVar(&s.contextName, "context", "", "context to use (default: $"+contextVariable+", or the current one)")
 	flags.StringVar(&s.given.URL, "url", "", "URL of a worker (default: $"+urlVariable+", the context's, or "+defaultURL+")")
 	flags.DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for each answer of a server")
 	_ = command.RegisterFlagCompletionFunc("context", complete(listContextNames))
+	s.addLoginFlags(command)
+}
 
-	return s.local(command, func(ctx context.Context, args []string) error {
-		if err := s.chooseServers(); err != nil {
-			return err
-		}
-		defer s.worker.HTTP.CloseIdleConnections()
-		return run(ctx, args)
-	})
+// runRemote chooses the servers, and calls run.
+func (s *session) runRemote(command *cobra.Command, run func() error) error {
+	if err := s.chooseServers(); err != nil {
+		return err
+	}
+	defer s.worker.HTTP.CloseIdleConnections()
+	return s.withLoginAdvice(command, run())
 }
 
 // chooseServers sets s.target and s.worker. It does not connect.
@@ -121,6 +135,7 @@ func (s *session) chooseServers() (err error) {
 	if s.target, err = chooseTarget(s.contextName, s.given); err != nil {
 		return err
 	}
+	s.target = s.target.withLogin(loginFromEnvironment()).withLogin(s.login)
 
 	if s.transport, err = newWorkerTransport(s.target); err != nil {
 		return err

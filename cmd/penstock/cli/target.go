@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -22,11 +23,13 @@ const (
 	urlVariable      = "PENSTOCK_URL"
 	contextVariable  = "PENSTOCK_CONTEXT"
 	passwordVariable = "PENSTOCK_PASSWORD"
+	tokenVariable    = "PENSTOCK_TOKEN"
 )
 
 // IsVariable reports whether an environment variable is one of this package. Then it is no setting of a server.
 func IsVariable(name string) bool {
-	return name == urlVariable || name == contextVariable || name == passwordVariable
+	isOfLogin := slices.ContainsFunc(loginFlags(&target{}), func(flag contextFlag) bool { return variableOf(flag) == name })
+	return isOfLogin || slices.Contains([]string{urlVariable, contextVariable, passwordVariable, tokenVariable}, name)
 }
 
 // target holds the addresses of the servers and the login. A context is a target with a name.
@@ -34,9 +37,14 @@ type target struct {
 	URL          string `json:"url" yaml:"url"`
 	User         string `json:"user,omitempty" yaml:"user,omitempty"`
 	PasswordFile string `json:"password_file,omitempty" yaml:"password_file,omitempty"`
+	TokenFile    string `json:"token_file,omitempty" yaml:"token_file,omitempty"`
+	CertFile     string `json:"cert_file,omitempty" yaml:"cert_file,omitempty"`
+	KeyFile      string `json:"key_file,omitempty" yaml:"key_file,omitempty"`
 	CAFile       string `json:"ca_file,omitempty" yaml:"ca_file,omitempty"`
 	Brokers      string `json:"bootstrap_servers,omitempty" yaml:"bootstrap_servers,omitempty"`
 	KafkaConfig  string `json:"kafka_config,omitempty" yaml:"kafka_config,omitempty"`
+
+	SecurityProtocol string `json:"security_protocol,omitempty" yaml:"security_protocol,omitempty"`
 }
 
 // chooseTarget returns the target of a command, given its flags. Flags win over the environment, and that wins over the
@@ -77,7 +85,7 @@ func parseWorkerURL(address string) (string, error) {
 	case err != nil, parsed.Host == "", parsed.Scheme != "http" && parsed.Scheme != "https":
 		return "", usageErrorf("--url must be the URL of a worker, such as %s", defaultURL)
 	case parsed.User != nil:
-		return "", usageErrorf("--url must not contain a user or a password: use penstock context set --user")
+		return "", usageErrorf("--url must not contain a user or a password: use --user")
 	}
 	return strings.TrimSuffix(address, "/"), nil
 }

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+func (s *session) accessCommand() *cobra.Command {
+	return parentCommand("access", "Export, import and check all users and rules",
+		s.administrative(&cobra.Command{
+			Use:   "export",
+			Short: "Print all users, rules and quotas as JSON, without passwords",
+			Args:  cobra.NoArgs,
+		}, s.exportAccess),
+		s.administrative(&cobra.Command{
+			Use:   "import FILE",
+			Short: "Add what an export has; - is stdin. Nothing is removed, and users keep their passwords",
+			Args:  cobra.ExactArgs(1),
+		}, s.importAccess),
+		s.administrative(&cobra.Command{
+			Use:   "lint",
+			Short: "List the users and rules that are probably not meant as they are",
+			Args:  cobra.NoArgs,
+		}, s.lintAccess),
+	)
+}
+
+func (s *session) exportAccess(ctx context.Context, _ []string) error {
+	if s.format != tableFormat && s.format != jsonFormat {
+		return usageErrorf("an export is JSON: leave out --output")
+	}
+	export, err := s.worker.ExportAccess(ctx)
+	if err != nil {
+		return err
+	}
+
+	s.format = jsonFormat
+	return s.print(export, nil)
+}
+
+func (s *session) importAccess(ctx context.Context, args []string) error {
+	input := s.stdin
+	if args[0] == "-" {
+		input = interruptible(ctx, input)
+	} else {
+		file, err := os.Open(args[0])
+		if err != nil {
+			return usageErrorf("%w", err)
+		}
+		defer file.Close()
+		input = file
+	}
+
+	var export api.AccessExport
+	decoder := json.NewDecoder(input)
+	decoder.DisallowUnknownFields() // a misspelled "deny" would allow
+	if err := decoder.Decode(&export); err != nil {
+		return usageErrorf("%s is not what penstock access export prints: %w", args[0], err)
+	}
+	if err := s.worker.ImportAccess(ctx, export); err != nil {
+		return err
+	}
+
+	s.notef("Users that are new have no password: penstock user passwd gives them one.")
+	return s.printOutcomes(outcome{args[0], "imported"})
+}
+
+func (s *session) lintAccess(ctx context.Context, _ []string) error {
+	findings, err := s.worker.LintAccess(ctx)
+	if err != nil {
+		return err
+	}
+
+	t := newTable("FINDING")
+	for _, finding := range findings {
+		t.add(finding)
+	}
+	if err := s.print(findings, t); err != nil || len(findings) == 0 {
+		return err
+	}
+	return exitErrorf(exitFinding, "some users or rules need a look")
+}
+
+func (s *session) auditCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "verify [FOLDER]",
+		Short: "Check that no line of the audit log was changed or removed: of the server's, or of the one in a folder",
+		Args:  cobra.MaximumNArgs(1),
+	}
+	return parentCommand("audit", "Work with the audit log", s.administrative(command, s.verifyAudit))
+}
+
+func (s *session) verifyAudit(ctx context.Context, args []string) (err error) {
+	var report api.AuditReport
+	if len(args) > 0 {
+		report = api.NewAuditReport(audit.Verify(args[0]))
+	} else if report, err = s.worker.VerifyAudit(ctx); err != nil {
+		return err
+	}
+
+	t := newTable("INTACT", "FIRST", "LAST", "HASH OF THE LAST LINE")
+	t.add(report.Problem == "", report.First, report.Last, report.LastHash)
+	if err := s.print(report, t); err != nil || report.Problem == "" {
+		return err
+	}
+	return exitErrorf(exitFinding, "%s", report.Problem)
+}

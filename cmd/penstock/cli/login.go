@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// loginAdvice says how a command logs in.
+const loginAdvice = "log in with --user NAME and $" + passwordVariable + " or --password-file, with --token-file, or with " +
+	"--cert-file; penstock context set keeps these"
+
+// brokerLoginAdvice is loginAdvice for brokers.
+const brokerLoginAdvice = loginAdvice + ". The broker's listener has to take logins, as with " +
+	"broker.listeners=SASL_PLAINTEXT://127.0.0.1:9092"
+
+// loginFlags returns the flags that say how to log in, at a worker and at brokers. Each is also an environment variable.
+func loginFlags(t *target) []contextFlag {
+	return []contextFlag{
+		{"user", &t.User, "user to log in as"},
+		{"password-file", &t.PasswordFile, "`file` with the user's password (default: $" + passwordVariable + ")"},
+		{"token-file", &t.TokenFile, "`file` with a token to log in with (default: $" + tokenVariable + ")"},
+		{"ca-file", &t.CAFile, "PEM `file` with the certificate authorities of the servers (default: the system's)"},
+		{"cert-file", &t.CertFile, "PEM `file` with a certificate to log in with"},
+		{"key-file", &t.KeyFile, "PEM `file` with the key of that certificate (default: in the same file)"},
+	}
+}
+
+// variableOf returns the environment variable for a flag, such as PENSTOCK_CA_FILE.
+func variableOf(flag contextFlag) string {
+	return "PENSTOCK_" + strings.ToUpper(strings.ReplaceAll(flag.name, "-", "_"))
+}
+
+func (s *session) addLoginFlags(command *cobra.Command) {
+	for _, flag := range loginFlags(&s.login) {
+		if flag.name == "user" && command.Flags().Lookup("user") != nil { // the command is about another user
+			flag.name = "login"
+		}
+		command.Flags().StringVar(flag.field, flag.name, "", flag.doc)
+	}
+}
+
+func loginFromEnvironment() (t target) {
+	for _, flag := range loginFlags(&t) {
+		*flag.field = os.Getenv(variableOf(flag))
+	}
+	return t
+}
+
+// withLogin returns t with another login, as far as one is given. A password file never goes with another user than its own.
+func (t target) withLogin(given target) target {
+	if given.TokenFile != "" || given.User != "" && given.User != t.User {
+		t.User, t.PasswordFile, t.TokenFile = given.User, given.PasswordFile, given.TokenFile
+	}
+	if given.CertFile != "" {
+		t.CertFile, t.KeyFile = given.CertFile, given.KeyFile
+	}
+
+	t.PasswordFile = cmp.Or(given.PasswordFile, t.PasswordFile)
+	t.CAFile = cmp.Or(given.CAFile, t.CAFile)
+	t.SecurityProtocol = cmp.Or(given.SecurityProtocol, t.SecurityProtocol)
+	return t
+}
+
+// credentials are the secrets with which a command logs in. It has a user or a token, or neither.
+type credentials struct{ user, password, token string }
+
+func readCredentials(t target) (c credentials, err error) {
+	switch {
+	case t.User != "" && t.TokenFile != "":
+		return c, usageErrorf("give either --user or --token-file")
+	case t.TokenFile != "":
+		c.token, err = readSecretFile("--token-file", t.TokenFile)
+	case t.User == "":
+		c.token = os.Getenv(tokenVariable)
+	case t.PasswordFile != "":
+		c.password, err = readSecretFile("--password-file", t.PasswordFile)
+	default:
+		var isSet bool
+		if c.password, isSet = os.LookupEnv(passwordVariable); !isSet {
+			return c, usageErrorf("user %s has no password: set %s, or give a --password-file", t.User, passwordVariable)
+		}
+	}
+	c.user = t.User
+	return c, err
+}
+
+// readSecretFile returns the line in a file. Its error does not repeat the path, which may be the secret itself.
+func readSecretFile(flag, path string) (string, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return "", usageErrorf("reading the %s: %w", flag, errors.Unwrap(err))
+	}
+	return strings.TrimRight(string(content), "\r\n"), nil
+}
+
+// readTLS returns the configuration for an https URL, or nil if the default will do.
+func readTLS(t target) (*tls.Config, error) {
+	if t.CAFile == "" && t.CertFile == "" {
+		return nil, nil
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+
+	if t.CAFile != "" {
+		content, err := os.ReadFile(t.CAFile)
+		if err != nil {
+			return nil, usageErrorf("reading the --ca-file: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(content) {
+			return nil, usageErrorf("the --ca-file %s has no certificate in PEM format", t.CAFile)
+		}
+	}
+
+	if t.CertFile != "" {
+		certificate, err := tls.LoadX509KeyPair(t.CertFile, cmp.Or(t.KeyFile, t.CertFile))
+		if err != nil {
+			return nil, usageErrorf("reading the --cert-file and its --key-file: %w", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+	return config, nil
+}
+
+// deniedByBroker are the errors of a client that lacks a right.
+var deniedByBroker = []error{
+	kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
+	kerr.TransactionalIDAuthorizationFailed,
+}
+
+// isUnauthorized reports whether a worker has answered that a login is missing or wrong.
+func isUnauthorized(err error) bool {
+	answer, isAnswer := errors.AsType[*api.Error](err)
+	return isAnswer && answer.ErrorCode == http.StatusUnauthorized
+}
+
+// withLoginAdvice adds to an error how to log in, if that would help.
+func (s *session) withLoginAdvice(command *cobra.Command, err error) error {
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	isDenied := slices.ContainsFunc(deniedByBroker, func(denial error) bool { return errors.Is(err, denial) })
+
+	switch {
+	case isUnauthorized(err) && s.transport.credentials == credentials{}:
+		advice := loginAdvice
+		if command.Flags().Lookup("login") != nil {
+			advice = strings.Replace(advice, "--user", "--login", 1)
+		}
+		return exitErrorf(exitRefused, "%s needs a login: %s", s.worker.Base, advice)
+	case isUntrusted:
+		return fmt.Errorf("%w: name the server's authority with --ca-file", err)
+	case isDenied && s.brokers.login.isAnonymous():
+		return fmt.Errorf("%w: %s", err, brokerLoginAdvice)
+	}
+	return err
+}

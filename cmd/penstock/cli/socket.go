@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/penstockio/penstock/access/localsocket"
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// The data directory of a server, unless its configuration names another one.
+const (
+	dataDirVariable = "PENSTOCK_DATA_DIR"
+	defaultDataDir  = "penstock-data"
+)
+
+// administrative makes run the action of a command for users and rules. It goes through the local socket of a server, where it
+// needs no login, if there is one and the user names no other server.
+func (s *session) administrative(command *cobra.Command, run action) *cobra.Command {
+	var dataDir string
+	command.Flags().StringVar(&dataDir, "data-dir", "",
+		"data `folder` of a server on this machine, whose socket needs no login (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+
+	s.addServerFlags(command)
+	return s.local(command, func(ctx context.Context, args []string) error {
+		dir, err := s.chooseSocket(dataDir)
+		if err != nil {
+			return err
+		}
+		if dir == "" {
+			return s.runRemote(command, func() error { return run(ctx, args) })
+		}
+
+		s.worker = newSocketClient(dir)
+		s.worker.HTTP.Timeout = s.timeout
+		defer s.worker.HTTP.CloseIdleConnections()
+		return run(ctx, args)
+	})
+}
+
+// chooseSocket returns the data directory whose socket is to be used, or "". given is the value of the flag.
+func (s *session) chooseSocket(given string) (dataDir string, err error) {
+	namesServer := s.contextName != "" || s.given != target{} || s.login != target{}
+	if given != "" && namesServer {
+		return "", usageErrorf("--data-dir goes neither with the address of a server nor with a login")
+	}
+	if given != "" {
+		return given, nil
+	}
+
+	file, err := readContexts()
+	if err != nil || namesServer || cmp.Or(os.Getenv(contextVariable), os.Getenv(urlVariable), file.Current) != "" {
+		return "", err
+	}
+	dataDir = cmp.Or(os.Getenv(dataDirVariable), defaultDataDir)
+	if info, _ := os.Stat(localsocket.Path(dataDir)); info == nil {
+		return "", nil
+	}
+	return dataDir, nil
+}
+
+func newSocketClient(dataDir string) *api.Client {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		conn, err := localsocket.Dial(ctx, dataDir)
+		if err != nil {
+			return nil, exitErrorf(exitUnreachable, "%s does not answer: %w: start the server, and run this as the owner of the folder",
+				localsocket.Path(dataDir), err)
+		}
+		return conn, nil
+	}
+	return &api.Client{Base: "http://localhost", HTTP: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+}
