@@ -153,5 +153,8 @@ func knownKeys() []string {
 	for _, key := range broker.Keys {
 		keys = append(keys, "broker."+key.Name)
 	}
-	return keys
+	for _, key := range broker.SecurityKeys {
+		keys = append(keys, "broker."+key)
+	}
+	return append(keys, restSecurityKeys()...)
 }

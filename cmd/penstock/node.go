@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
@@ -30,6 +31,9 @@ type node struct {
 	levels  *logging.Levels
 	logRing *logging.Ring
 	metrics *prometheus.Registry
+
+	audit    *audit.Log
+	security broker.Security // it is also that of a node without a broker
 
 	broker *broker.Broker // nil: the node runs none
 
@@ -74,7 +78,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", defaultShutdownTimeout)); err != nil {
 		return fmt.Errorf("shutdown.timeout: %w", err)
 	}
-	if err := n.readRESTConfig(); err != nil {
+	if err := errors.Join(n.readRESTConfig(), n.openAccess(p)); err != nil {
 		return err
 	}
 	tuneMemory(p)
@@ -82,14 +86,22 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		relaxTimers()
 	}
 
-	defer func() { err = errors.Join(err, n.close()) }()
+	defer func() { err = errors.Join(err, n.close(), n.audit.Close()) }()
 	if err := n.openListeners(p); err != nil {
+		return err
+	}
+	if err := n.readRESTSecurity(); err != nil {
 		return err
 	}
 	if p.broker {
 		if err := n.startBroker(ctx); err != nil {
 			return err
 		}
+		if err := n.checkOpenListeners(); err != nil {
+			return err
+		}
+		n.restConfig.Warnings = n.broker.Warnings
+		n.openSocket()
 	}
 	if p.worker {
 		return n.runWorker(ctx)
@@ -102,6 +114,9 @@ func (n *node) close() error {
 	if n.server == nil {
 		for _, listener := range append(n.restConfig.Listeners, n.restConfig.AdminListeners...) {
 			_ = listener.Close()
+		}
+		if n.restConfig.Socket != nil {
+			_ = n.restConfig.Socket.Close()
 		}
 	}
 	if n.broker == nil {
@@ -132,6 +147,7 @@ func (n *node) startBroker(ctx context.Context) error {
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
 		Settings:            brokerSettings,
+		Security:            n.security,
 	}, n.log.With(logging.NameKey, "broker"), n.metrics)
 	if err != nil {
 		return err
@@ -140,9 +156,9 @@ func (n *node) startBroker(ctx context.Context) error {
 }
 
 // runMonitor waits until ctx ends. Meanwhile it serves the health and the metrics of the broker, if a listener is
-// configured for that.
+// configured for that, and its users and rules on the local socket.
 func (n *node) runMonitor(ctx context.Context) error {
-	if len(n.restConfig.Listeners) == 0 {
+	if len(n.restConfig.Listeners) == 0 && n.restConfig.Socket == nil {
 		<-ctx.Done()
 		return nil
 	}
@@ -150,7 +166,9 @@ func (n *node) runMonitor(ctx context.Context) error {
 	n.server = rest.NewMonitor(n.restConfig, n.broker.Health)
 	serverEnded := make(chan error, 1)
 	go func() { serverEnded <- n.server.Serve() }()
-	n.log.Info("health and metrics are served", "address", n.restAddress())
+	if len(n.restConfig.Listeners) > 0 {
+		n.log.Info("health and metrics are served", "address", n.restAddress())
+	}
 
 	select {
 	case err := <-serverEnded:
@@ -162,12 +180,19 @@ func (n *node) runMonitor(ctx context.Context) error {
 
 // runWorker runs a worker with its REST interface until ctx ends.
 func (n *node) runWorker(ctx context.Context) error {
-	n.restConfig.WorkerID = advertisedAddress(n.settings.values, n.restConfig.Listeners[0].Addr())
+	advertised, err := n.advertisedListener()
+	if err != nil {
+		return err
+	}
+	n.restConfig.WorkerID = advertisedAddress(n.settings.values, advertised.Addr())
+	n.restConfig.IsAdvertisedHTTPS = rest.IsHTTPS(advertised)
+
 	w, err := n.newWorker()
 	if err != nil {
 		return err
 	}
 	n.restConfig.Schemas = w.Schemas()
+	n.restConfig.Security.KnowsAccess = w.KnowsAccess
 	n.server = rest.New(n.restConfig, w)
 	serverEnded := make(chan error, 1)
 	go func() { serverEnded <- n.server.Serve() }()
@@ -202,11 +227,12 @@ func (n *node) runWorker(ctx context.Context) error {
 
 func (n *node) newWorker() (*worker.Worker, error) {
 	properties := n.settings.values
-	if n.settings.origins["plugin.path"] != flagOrigin { // a plugin.path from Kafka Connect has none of our plugins
-		properties["plugin.path"] = strings.Join(append(kafka.SplitList(properties["plugin.path"]), defaultPluginPath()), ",")
-	}
+	properties["plugin.path"] = n.settings.pluginPath()
 	options := worker.Options{
 		WorkerID:          n.restConfig.WorkerID,
+		IsHTTPS:           n.restConfig.IsAdvertisedHTTPS,
+		PeerTLS:           n.restConfig.PeerTLS,
+		Access:            n.security.Access,
 		Version:           version,
 		Commit:            commit(),
 		Log:               n.log,
@@ -219,6 +245,8 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
 		options.NewGroupConverters = newGroupConverters()
+	} else {
+		options.AccessTopic = n.accessTopic()
 	}
 
 	cfg, err := worker.ParseConfig(properties)
@@ -271,7 +299,16 @@ func (n *node) stopServer() error {
 }
 
 func (n *node) restAddress() string {
-	return "http://" + n.restConfig.Listeners[0].Addr().String()
+	return protocolOf(n.restConfig.Listeners[0]) + "://" + n.restConfig.Listeners[0].Addr().String()
+}
+
+// pluginPath returns the folders in which the worker looks for plugins, comma separated.
+func (s *settings) pluginPath() string {
+	if s.origins["plugin.path"] == flagOrigin {
+		return s.values["plugin.path"]
+	}
+	// A plugin.path from Kafka Connect has none of our plugins.
+	return strings.Join(append(kafka.SplitList(s.values["plugin.path"]), defaultPluginPath()), ",")
 }
 
 // defaultPluginPath returns the folder "plugins" next to this program.

@@ -17,6 +17,7 @@ import (
 // where its value comes from. Secrets are hidden.
 func (s *settings) print(w io.Writer, p parts) error {
 	defaults := defaultValues(p)
+	defaults["audit.dir"] = s.auditDir()
 	given := new(connectapi.ConfigDef).Redact(s.values)
 	keys := maps.Clone(defaults)
 	maps.Copy(keys, given)
@@ -29,6 +30,7 @@ func (s *settings) print(w io.Writer, p parts) error {
 			value, origin = v, s.origins[key]
 		}
 		_, isKnown := defaults[key]
+		isKnown = isKnown || slices.Contains(restSecurityKeys(), key)
 		wasReadByJoin := key == "join" && s.hasJoined
 		isOfConverter := p.worker && slices.Contains(converterKeys, key)
 		if !isKnown && !wasReadByJoin && !isOfConverter && !hasOpenPrefix(key) {
@@ -71,16 +73,17 @@ func defaultValues(p parts) map[string]string {
 		}
 	}
 
-	if p.worker {
-		for _, key := range worker.Keys() {
-			defaults[key.Name] = ""
-			if key.Default != nil {
-				defaults[key.Name] = *key.Default
-			}
+	for _, key := range worker.Keys() {
+		if !p.worker && !isOfEveryNode(key.Name) {
+			continue
 		}
-		if defaults["plugin.path"] == "" {
-			defaults["plugin.path"] = defaultPluginPath()
+		defaults[key.Name] = ""
+		if key.Default != nil {
+			defaults[key.Name] = *key.Default
 		}
+	}
+	if p.worker && defaults["plugin.path"] == "" {
+		defaults["plugin.path"] = defaultPluginPath()
 	}
 
 	if p == serverParts {
@@ -94,4 +97,12 @@ func defaultValues(p parts) map[string]string {
 	}
 
 	return defaults
+}
+
+// isOfEveryNode reports whether a key of a worker is also read by a node without one.
+func isOfEveryNode(key string) bool {
+	return strings.HasPrefix(key, "rest.max.") || slices.Contains([]string{
+		"super.users", "bootstrap.user", "bootstrap.password.file", "allow.insecure.listeners", "audit.dir", "audit.allows",
+		"rest.authentication", "rest.allowed.hosts",
+	}, key)
 }

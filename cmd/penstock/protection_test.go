@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"log/slog"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestKeysThatPromiseProtectionRefuseTheStart(t *testing.T) {
@@ -12,10 +15,17 @@ func TestKeysThatPromiseProtectionRefuseTheStart(t *testing.T) {
 		key, value string
 		parts      parts
 	}{
-		{"broker.listeners", "SASL_SSL://127.0.0.1:0", brokerParts},
 		{"broker.ssl.keystore.location", "/keys.pem", brokerParts},
 		{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", brokerParts},
-		{"super.users", "User:admin", serverParts},
+		{"super.users", "admin", serverParts},
+		{"rest.authentication", "digest", serverParts},
+		{"rest.authentication", "bearer", serverParts},
+		{"rest.authentication", "mtls", serverParts},
+		{"rest.max.connections", "0", brokerParts},
+		{"bootstrap.user", "admin", serverParts},
+		{"allow.insecure.listeners", "yes", serverParts},
+		{"access.storage.topic", "users", serverParts},
+		{"audit.dir", filepath.Join(defaultPluginPath(), "audit"), serverParts},
 		{"ssl.keystore.location", "/keys.pem", serverParts},
 		{"listeners", "https://127.0.0.1:0", serverParts},
 		{"admin.listeners", "https://127.0.0.1:0", serverParts},
@@ -31,13 +41,35 @@ func TestKeysThatPromiseProtectionRefuseTheStart(t *testing.T) {
 			}}
 			s.values[test.key] = test.value
 
-			ended, cancel := context.WithCancel(t.Context())
-			cancel() // so that a node which does start stops at once
-			err := runNode(ended, s, test.parts)
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // for a node that does start
+			defer cancel()
+			err := runNode(ctx, s, test.parts)
 
 			if err == nil || !strings.Contains(err.Error(), strings.TrimPrefix(test.key, "broker.")) {
 				t.Fatalf("%s=%s: %v, want an error that names the key", test.key, test.value, err)
 			}
 		})
+	}
+}
+
+// publicListener claims an address that other machines can reach. Tests open none of those.
+type publicListener struct{ net.Listener }
+
+func (publicListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 8083} }
+
+func TestAnOpenRESTInterfaceIsOnlyForLoopback(t *testing.T) {
+	for key, value := range map[string]string{"log.level": "info", "super.users": "User:admin", "broker.super.users": "User:admin", "allow.insecure.listeners": "true"} {
+		n := &node{settings: &settings{values: map[string]string{key: value}}, log: slog.New(slog.DiscardHandler)}
+		n.restConfig.AdminListeners = []net.Listener{publicListener{}}
+		if err := n.openAccess(serverParts); err != nil {
+			t.Fatal(err)
+		}
+
+		err := n.checkOpenListeners()
+
+		if isRefused := err != nil && strings.HasPrefix(err.Error(), "admin.listeners"); isRefused != (key == "log.level") {
+			t.Errorf("with %s=%s: %v", key, value, err)
+		}
+		_ = n.audit.Close()
 	}
 }

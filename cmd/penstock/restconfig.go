@@ -4,19 +4,21 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// readRESTConfig sets n.restConfig, except for the listeners, the worker's id and the schema registry.
+// readRESTConfig sets n.restConfig, except for the listeners, their security, the worker's id and the schema registry.
 func (n *node) readRESTConfig() (err error) {
 	values := n.settings.values
 	n.restConfig = rest.Config{
-		Log:     n.log.With("logger", "rest"),
-		Metrics: n.metrics,
-		Levels:  n.levels,
-		Logs:    n.logRing,
+		Log:        n.log.With("logger", "rest"),
+		Metrics:    n.metrics,
+		Registerer: n.metrics,
+		Levels:     n.levels,
+		Logs:       n.logRing,
 		CrossOrigin: rest.CrossOrigin{
 			Origins: kafka.SplitList(values["access.control.allow.origin"]),
 			Methods: kafka.SplitList(strings.ToUpper(values["access.control.allow.methods"])),
@@ -54,14 +56,13 @@ func (n *node) openListeners(p parts) (err error) {
 // that begin with "broker." when it is opened. But in Kafka's server.properties the keys have no such prefix, and users
 // may copy them as they are. So they are also checked without it.
 func (s *settings) checkProtections(p parts) error {
-	if classes := strings.TrimSpace(s.values["rest.extension.classes"]); classes != "" {
-		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded. If this one is to authenticate callers, the "+
-			"REST interface would be open to everybody. Remove the key, and put a proxy that authenticates in front", classes)
-	}
-
-	if protocol := s.values["rest.advertised.listener"]; strings.EqualFold(strings.TrimSpace(protocol), "https") {
-		return fmt.Errorf("rest.advertised.listener=%s: https is not served yet, so other workers would forward requests "+
-			"in plain text. Remove the key, or use http", protocol)
+	switch classes := strings.TrimSpace(s.values["rest.extension.classes"]); {
+	case strings.Contains(classes, "BasicAuthSecurityRestExtension"):
+		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded, and basic logins are built in. Replace the key by "+
+			"rest.authentication=basic, %s, and create the others with penstock user create", classes, access.FirstUserAdvice)
+	case classes != "":
+		return fmt.Errorf("rest.extension.classes=%s: Java classes can't be loaded. Remove the key. If the class is to authenticate "+
+			"callers, use rest.authentication; see docs/security.md", classes)
 	}
 
 	if !p.broker {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -72,6 +73,25 @@ func (s *settings) get(key, defaultValue string) string {
 		return value
 	}
 	return defaultValue
+}
+
+// getBool returns the value of a key that is false unless it is set.
+func (s *settings) getBool(key string) (bool, error) {
+	value := strings.ToLower(strings.TrimSpace(s.get(key, "false")))
+	if value != "true" && value != "false" {
+		return false, fmt.Errorf("%s=%s (from %s) must be true or false", key, s.values[key], s.origins[key])
+	}
+	return value == "true", nil
+}
+
+// readCount sets count to the value of a key, if it has one.
+func (s *settings) readCount(key string, count *int) error {
+	value, err := strconv.Atoi(strings.TrimSpace(s.get(key, strconv.Itoa(*count))))
+	if err != nil || value < 1 {
+		return fmt.Errorf("%s=%s (from %s) must be a number above 0", key, s.values[key], s.origins[key])
+	}
+	*count = value
+	return nil
 }
 
 // withPrefix returns the settings whose keys begin with a prefix. The keys in the result don't have it.
@@ -212,6 +232,7 @@ var openPrefixes = []string{
 	"offset.storage.",
 	"status.storage.",
 	"schema.storage.",
+	"access.storage.",
 	"security.",
 	"ssl.",
 	"sasl.",
