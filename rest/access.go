@@ -134,6 +134,9 @@ func (s *Server) changeRules(c *gin.Context) (response, error) {
 	if err := decodeBody(c, &change); err != nil {
 		return response{}, err
 	}
+	if len(change.Add)+len(change.Remove) == 0 {
+		return response{}, api.Errorf(http.StatusBadRequest, `the request needs rules in "add" or "remove"`)
+	}
 
 	err := s.changeAccess(c, func(changes *access.Changes) error {
 		if err := applyToAll(change.Remove, changes.RemoveRule); err != nil {
@@ -195,6 +198,9 @@ func (s *Server) importAccess(c *gin.Context) (response, error) {
 	if export.Version != api.AccessExportVersion {
 		return response{}, api.Errorf(http.StatusBadRequest, `"v" must be %d, as in an export, not %d`,
 			api.AccessExportVersion, export.Version)
+	}
+	if len(export.Users)+len(export.Rules)+len(export.Quotas) == 0 {
+		return response{}, api.Errorf(http.StatusBadRequest, "the export has no users, rules or quotas")
 	}
 
 	// The store needs an enabled super user at all times, so those come first.

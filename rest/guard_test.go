@@ -27,6 +27,7 @@ import (
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -178,6 +179,38 @@ func TestCreatingDoesNotAllowToReplace(t *testing.T) {
 	expectAnswer(t, s, requestAs("shop", "PUT /connectors/new/config", `{}`), 201, "")
 	expectAnswer(t, s, requestAs("shop", "PUT "+existingPath+"/config", `{}`), 403, "alter-configs")
 	expectAnswer(t, s, requestAs("shop", "POST /connectors", `{"name":"a/b c","config":{}}`), 403, "describe")
+}
+
+// sinkWorker is a worker whose connectors have the dead letter topic dead, with a record from the topic orders.
+type sinkWorker struct{ *fakeWorker }
+
+func (sinkWorker) Info(string) (api.ConnectorInfo, error) {
+	return api.ConnectorInfo{Config: map[string]string{"errors.deadletterqueue.topic.name": "dead"}}, nil
+}
+
+func (sinkWorker) Replay(context.Context, string, deadletter.ReplayRequest) (api.ReplayResult, error) {
+	return api.ReplayResult{Items: []api.ReplayOutcome{{Topic: "orders"}}}, nil
+}
+
+func (sinkWorker) StartReload(context.Context, string, api.ReloadRequest) (api.ReloadInfo, error) {
+	return api.ReloadInfo{}, fmt.Errorf("a secret: %w", access.ErrDenied)
+}
+
+func TestReplaysAndReloadsNeedRightsOnWhatTheyTouch(t *testing.T) {
+	cfg := newSecuredConfig(t)
+	store, s := cfg.Security.Access, New(cfg, sinkWorker{&fakeWorker{isReady: true}})
+	accesstest.Allow(t, store, "User:shop", access.Connector, "sink", access.All)
+	const replay, reload = "POST /api/v1/connectors/sink/dlq/replay", "POST /api/v1/connectors/sink/reload"
+
+	expectAnswer(t, s, requestAs("shop", "GET /api/v1/connectors/sink/dlq", ""), 403, "read on topic dead")
+	accesstest.Allow(t, store, "User:shop", access.Topic, "dead", access.Read)
+	expectAnswer(t, s, requestAs("shop", replay, `{"ids":["0:0"]}`), 403, "write on topic orders")
+	accesstest.Allow(t, store, "User:shop", access.Topic, "orders", access.Write)
+	expectAnswer(t, s, requestAs("shop", replay, `{"ids":["0:0"],"topic":"bank"}`), 403, "write on topic bank")
+	expectAnswer(t, s, requestAs("shop", replay, `{"ids":["0:0"]}`), 200, "orders")
+
+	expectAnswer(t, s, requestAs("shop", reload, `{"from_snapshot":"source"}`), 403, "alter on connector source")
+	expectAnswer(t, s, requestAs("shop", reload, `{}`), 403, "a secret: denied") // by the worker
 }
 
 func TestChangesAreAuditedWithoutSecrets(t *testing.T) {

@@ -127,8 +127,8 @@ func TestValidConverters(t *testing.T) {
 
 func TestIgnoredKeysAreNamed(t *testing.T) {
 	got := IgnoredKeys(map[string]string{
-		"plugin.discovery":          "1",
-		"rest.extension.classes":    "X",
+		"plugin.discovery": "1",
+		"admin.listeners.https.ssl.keystore.location": "x",
 		"config.providers":          "file",
 		"session.timeout.ms":        "1",
 		"metrics.num.samples":       "2",
@@ -138,7 +138,7 @@ func TestIgnoredKeysAreNamed(t *testing.T) {
 		"config.storage.topic":      "t",
 	})
 
-	want := []string{"config.storage.partitions ", "metrics.num.samples ", "plugin.discovery ", "rest.extension.classes "}
+	want := []string{"config.storage.partitions ", "metrics.num.samples ", "plugin.discovery "}
 	if len(got) != len(want) {
 		t.Fatalf("%q, want those of %q", got, want)
 	}
