@@ -30,6 +30,9 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	// Some metrics appear only after a while.
 	guide, metrics := operationGuide(t), ""
 	for _, name := range regexp.MustCompile(`penstock_\w+`).FindAllString(guide, -1) {
+		if strings.HasPrefix(name, "penstock_tls_") || name == "penstock_broker_refusals_total" {
+			continue // they need TLS, or a client that is refused; see security_test.go
+		}
 		testenv.Eventually(t, 30*time.Second, "the documented metric "+name+" exists", func() bool {
 			if strings.Contains(metrics, "# TYPE "+name+" ") {
 				return true
