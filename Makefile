@@ -90,6 +90,8 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
 	@tools/deps.sh opensearch
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
+	@tools/deps.sh vault
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours' ./connectors/lake
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestReload ./internal/e2e

@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg|vault   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -33,6 +33,15 @@ if [ "$what" = iceberg ]; then # it needs Maven, which "tests" installs
   echo "fetching Apache Iceberg's libraries into $cache/iceberg"
   mvn -q -B -f "$here/internal/testenv/parts/iceberg/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/iceberg/lib"
   exec touch "$cache/iceberg/.ok"
+fi
+
+if [ "$what" = vault ]; then # Debian has no Vault
+  [ ! -x "$cache/vault/bin/vault" ] || exit 0
+  if ! command -v micromamba > /dev/null; then
+    echo "please install micromamba, which gets Vault from conda-forge, or put the program at $cache/vault/bin/vault" >&2; exit 1
+  fi
+  echo "installing Vault into $cache/vault"
+  exec micromamba create -q -y -p "$cache/vault" -c conda-forge vault=2.0.1
 fi
 
 packages=()

@@ -3,9 +3,11 @@ package providers
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,15 +24,22 @@ func newAllowedPaths(list string) (allowedPaths, error) {
 			continue
 		}
 		if !filepath.IsAbs(path) {
-			return nil, fmt.Errorf("%s is not an absolute path", path)
+			return nil, fmt.Errorf("allowed.paths: %s is not an absolute path", path)
 		}
 		resolved, err := filepath.EvalSymlinks(path)
 		if err != nil {
-			return nil, fmt.Errorf("following %s: %w", path, err)
+			return nil, fmt.Errorf("allowed.paths: following %s: %w", path, err)
 		}
 		allowed = append(allowed, resolved)
 	}
 	return allowed, nil
+}
+
+func (a allowedPaths) missingLimit() string {
+	if a == nil {
+		return "allowed.paths"
+	}
+	return ""
 }
 
 // contain reports whether a path without links may be read.
@@ -51,10 +60,7 @@ func (a allowedPaths) read(path string) (string, error) {
 	if path == "" {
 		return "", errors.New("it names no path: write ${provider:path:key}")
 	}
-	resolved, err := filepath.EvalSymlinks(path)
-	if err == nil {
-		resolved, err = filepath.Abs(resolved)
-	}
+	resolved, err := realPath(path)
 	if err != nil {
 		return "", fmt.Errorf("following %s: %w", path, err)
 	}
@@ -71,17 +77,49 @@ func (a allowedPaths) read(path string) (string, error) {
 	case info.Size() > maxFileSize:
 		return "", fmt.Errorf("%s has %d bytes, and %d are the most that is read", path, info.Size(), maxFileSize)
 	}
-	content, err := os.ReadFile(resolved)
+
+	file, err := os.Open(resolved)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, maxFileSize+1)) // files in /proc do not tell their size
+	if len(content) > maxFileSize {
+		return "", fmt.Errorf("%s has more than the %d bytes that are read", path, maxFileSize)
+	}
 	return string(content), err
+}
+
+// realPath returns an absolute path without links.
+func realPath(path string) (string, error) {
+	if !filepath.IsAbs(path) {
+		dir, err := os.Getwd()
+		if err != nil {
+			return "", err
+		}
+		path = dir + "/" + path // Join would remove a link before ".." without following it
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+// IsInside reports whether a file exists and is one of some files, or in one of some folders. It follows links.
+func IsInside(file string, places []string) bool {
+	resolved, err := realPath(file)
+	return err == nil && slices.ContainsFunc(places, func(place string) bool {
+		place, err := realPath(place)
+		return err == nil && allowedPaths{place}.contain(resolved)
+	})
 }
 
 // fileProvider is Kafka's FileConfigProvider. The path is that of a properties file, and the key is one of its keys.
 type fileProvider struct{ allowed allowedPaths }
 
-func newFileProvider(allowed string, _ bool) (provider, error) {
-	paths, err := newAllowedPaths(allowed)
+func newFileProvider(parameters map[string]string) (provider, error) {
+	paths, err := newAllowedPaths(parameters["allowed.paths"])
 	return fileProvider{paths}, err
 }
+
+func (p fileProvider) missingLimit() string { return p.allowed.missingLimit() }
 
 func (p fileProvider) get(path, key string) (string, error) {
 	text, err := p.allowed.read(path)
@@ -103,10 +141,12 @@ func (p fileProvider) get(path, key string) (string, error) {
 // there, whose content is the value.
 type directoryProvider struct{ allowed allowedPaths }
 
-func newDirectoryProvider(allowed string, _ bool) (provider, error) {
-	paths, err := newAllowedPaths(allowed)
+func newDirectoryProvider(parameters map[string]string) (provider, error) {
+	paths, err := newAllowedPaths(parameters["allowed.paths"])
 	return directoryProvider{paths}, err
 }
+
+func (p directoryProvider) missingLimit() string { return p.allowed.missingLimit() }
 
 func (p directoryProvider) get(path, key string) (string, error) {
 	isFileName := key != "" && key != "." && key != ".." && key == filepath.Base(key)
@@ -121,12 +161,23 @@ type environmentProvider struct {
 	allowed *regexp.Regexp // nil: all variables
 }
 
-func newEnvironmentProvider(allowlist string, isSet bool) (provider, error) {
+func newEnvironmentProvider(parameters map[string]string) (provider, error) {
+	allowlist, isSet := parameters["allowlist.pattern"]
 	if !isSet {
 		return environmentProvider{}, nil
 	}
 	pattern, err := regexp.Compile("^(?:" + allowlist + ")$")
-	return environmentProvider{pattern}, err
+	if err != nil {
+		return nil, fmt.Errorf("allowlist.pattern: %w", err)
+	}
+	return environmentProvider{pattern}, nil
+}
+
+func (p environmentProvider) missingLimit() string {
+	if p.allowed == nil {
+		return "allowlist.pattern"
+	}
+	return ""
 }
 
 func (p environmentProvider) get(path, key string) (string, error) {

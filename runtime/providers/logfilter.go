@@ -3,6 +3,7 @@ package providers
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -66,18 +67,30 @@ func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 }
 
 func (r *Resolved) secrets(keys *connectapi.ConfigDef) []resolvedText {
-	secrets := slices.Clone(r.resolvedTexts)
-	for key, shown := range keys.Redact(r.Values) {
+	secrets := slices.Concat(r.resolvedTexts, r.secretValues(keys))
+	return slices.DeleteFunc(secrets, func(t resolvedText) bool { return len(t.text) < minLoggedLength })
+}
+
+// secretValues returns the values of secret keys, the passwords inside other values, and the salts in names of keys.
+func (r *Resolved) secretValues(keys *connectapi.ConfigDef) (secrets []resolvedText) {
+	for _, key := range slices.Sorted(maps.Keys(r.Values)) {
 		value := r.Values[key]
-		texts := EmbeddedSecrets(value)
-		if shown != value {
+		_, salt, _ := strings.Cut(key, saltMarker)
+		texts := append(EmbeddedSecrets(value), salt)
+		for _, groups := range secretPart.FindAllStringSubmatch(value, -1) {
+			texts = append(texts, strings.Join(groups[1:], ""))
+		}
+		if hasSecretName(key, keys) {
 			texts = append(texts, strings.Split(value, "\n")...) // a plugin's output arrives line by line
 		}
+
 		for _, text := range texts {
-			secrets = append(secrets, resolvedText{text: strings.TrimSpace(text), reference: connectapi.Hidden})
+			if text = strings.TrimSpace(text); len(text) >= minLoggedLength && !shownReference.MatchString(text) {
+				secrets = append(secrets, resolvedText{text: text, reference: connectapi.Hidden})
+			}
 		}
 	}
-	return slices.DeleteFunc(secrets, func(t resolvedText) bool { return len(t.text) < minLoggedLength })
+	return secrets
 }
 
 // Hide returns a text without the secrets.

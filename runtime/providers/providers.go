@@ -1,17 +1,27 @@
 package providers
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // provider reads values. Its errors hold none (I1).
 type provider interface {
 	get(path, key string) (string, error)
+
+	// missingLimit returns the name of the parameter that would limit what it reads, or "" if it is limited.
+	missingLimit() string
 }
 
 // KeyPrefix begins the worker's configuration keys for providers. The key itself lists their names.
@@ -21,14 +31,17 @@ const javaPackage = "org.apache.kafka.common.config.provider."
 
 // providerClass is a kind of provider, by the name of Kafka's class.
 type providerClass struct {
-	parameter string // the only one that it has
-	new       func(parameter string, isSet bool) (provider, error)
+	parameters []string
+
+	// new makes a provider. Its errors begin with the parameter that is wrong.
+	new func(parameters map[string]string) (provider, error)
 }
 
 var providerClasses = map[string]providerClass{
-	"FileConfigProvider":      {parameter: "allowed.paths", new: newFileProvider},
-	"DirectoryConfigProvider": {parameter: "allowed.paths", new: newDirectoryProvider},
-	"EnvVarConfigProvider":    {parameter: "allowlist.pattern", new: newEnvironmentProvider},
+	"FileConfigProvider":      {[]string{"allowed.paths"}, newFileProvider},
+	"DirectoryConfigProvider": {[]string{"allowed.paths"}, newDirectoryProvider},
+	"EnvVarConfigProvider":    {[]string{"allowlist.pattern"}, newEnvironmentProvider},
+	"VaultConfigProvider":     {vaultParameters, newVaultProvider},
 }
 
 // Providers are the configuration providers of a worker. Nil resolves nothing.
@@ -40,6 +53,9 @@ func New(cfg map[string]string) (*Providers, error) {
 	for name := range strings.SplitSeq(cfg[KeyPrefix], ",") {
 		if name = strings.TrimSpace(name); name == "" {
 			continue
+		}
+		if name == sealedProvider {
+			return nil, fmt.Errorf("%s: the name %s is that of a built-in provider: choose another", KeyPrefix, name)
 		}
 		provider, err := newProvider(cfg, KeyPrefix+"."+name+".")
 		if err != nil {
@@ -60,18 +76,46 @@ func newProvider(cfg map[string]string, prefix string) (provider, error) {
 			prefix, className, known, strings.TrimSuffix(javaPackage, "."))
 	}
 
-	for key := range cfg {
-		if parameter, ok := strings.CutPrefix(key, prefix+"param."); ok && parameter != class.parameter {
-			return nil, fmt.Errorf("%s: %s has no such parameter, only %s", key, className, class.parameter)
+	parameters := map[string]string{}
+	for key, value := range cfg {
+		if parameter, ok := strings.CutPrefix(key, prefix+"param."); ok {
+			if !slices.Contains(class.parameters, parameter) {
+				return nil, fmt.Errorf("%s: %s has no such parameter, only %s", key, className, strings.Join(class.parameters, ", "))
+			}
+			parameters[parameter] = value
 		}
 	}
 
-	parameter, isSet := cfg[prefix+"param."+class.parameter]
-	provider, err := class.new(parameter, isSet)
+	provider, err := class.new(parameters)
 	if err != nil {
-		return nil, fmt.Errorf("%sparam.%s: %w", prefix, class.parameter, err)
+		return nil, fmt.Errorf("%sparam.%w", prefix, err)
 	}
 	return provider, nil
+}
+
+// renewalInterval is how often providers look whether their tokens are due.
+const renewalInterval = 500 * time.Millisecond
+
+// Run renews the tokens of providers until ctx ends.
+func (p *Providers) Run(ctx context.Context, log *slog.Logger) {
+	vaults := map[string]*vaultProvider{}
+	for name, provider := range p.byName {
+		if vault, isVault := provider.(*vaultProvider); isVault {
+			vaults[name] = vault
+			defer vault.client.CloseIdleConnections()
+		}
+	}
+
+	isFailing := map[string]bool{}
+	for len(vaults) > 0 && wait.Sleep(ctx, renewalInterval) {
+		for name, vault := range vaults {
+			err := vault.renew(ctx)
+			if err != nil && !isFailing[name] && ctx.Err() == nil {
+				log.Warn("renewing a token of Vault failed, trying again until it works", "provider", name, "error", err)
+			}
+			isFailing[name] = err != nil
+		}
+	}
 }
 
 // reference is Kafka's pattern for a reference. Its groups are the provider, the path, which is empty if there is only
@@ -91,13 +135,40 @@ func (e *UnresolvedError) Error() string {
 
 func (e *UnresolvedError) Unwrap() error { return e.Err }
 
-// Resolve replaces references in a configuration by their values. References that can't be resolved stay, and the error
-// joins an *UnresolvedError for each.
+// Reference is a reference to a configured provider.
+type Reference struct {
+	Provider, Path, Key string
+}
+
+// Secret returns the name by which rules and the audit log know what a reference reads: provider:path, or provider:key if
+// it has no path.
+func (r Reference) Secret() string { return r.Provider + ":" + cmp.Or(r.Path, r.Key) }
+
+// References returns the references in a configuration that Resolve would read.
+func (p *Providers) References(cfg map[string]string) (references []Reference) {
+	_, _ = p.resolve(cfg, func(_ string, r Reference) (string, error) {
+		references = append(references, r)
+		return "", nil
+	})
+	return slices.DeleteFunc(references, func(r Reference) bool { return r.Provider == sealedProvider })
+}
+
+// Resolve replaces references in the worker's own configuration by their values. References that can't be resolved stay,
+// and the error joins an *UnresolvedError for each.
 func (p *Providers) Resolve(cfg map[string]string) (*Resolved, error) {
+	return p.resolve(cfg, func(_ string, r Reference) (string, error) {
+		if r.Provider == sealedProvider {
+			return "", errors.New("only the secrets of connectors are sealed")
+		}
+		return p.byName[r.Provider].get(r.Path, r.Key)
+	})
+}
+
+func (p *Providers) has(name string) bool { return p != nil && p.byName[name] != nil }
+
+// resolve replaces references by what get returns for them.
+func (p *Providers) resolve(cfg map[string]string, get func(key string, r Reference) (string, error)) (*Resolved, error) {
 	resolved := &Resolved{raw: cfg, Values: maps.Clone(cfg)}
-	if p == nil || len(p.byName) == 0 {
-		return resolved, nil
-	}
 
 	var unresolved []error
 	for _, key := range slices.Sorted(maps.Keys(cfg)) {
@@ -106,18 +177,21 @@ func (p *Providers) Resolve(cfg map[string]string) (*Resolved, error) {
 			continue
 		}
 
-		resolved.Values[key] = reference.ReplaceAllStringFunc(cfg[key], func(ref string) string {
-			groups := reference.FindStringSubmatch(ref)
-			provider, ok := p.byName[groups[1]]
-			if !ok {
-				return ref
+		resolved.Values[key] = reference.ReplaceAllStringFunc(cfg[key], func(text string) string {
+			groups := reference.FindStringSubmatch(text)
+			r, shown := Reference{groups[1], groups[2], groups[3]}, text
+			if r.Provider == sealedProvider {
+				shown = connectapi.Hidden
+			} else if !p.has(r.Provider) {
+				return text
 			}
-			value, err := provider.get(groups[2], groups[3])
+
+			value, err := get(key, r)
 			if err != nil {
-				unresolved = append(unresolved, &UnresolvedError{Key: key, Reference: ref, Err: err})
-				return ref
+				unresolved = append(unresolved, &UnresolvedError{Key: key, Reference: shown, Err: err})
+				return text
 			}
-			resolved.noteValue(key, ref, value)
+			resolved.noteValue(key, shown, value)
 			return value
 		})
 	}

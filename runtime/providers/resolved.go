@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Shorter values than these are not taken for secrets, since they would be found in too many texts.
@@ -17,9 +19,11 @@ const (
 type Resolved struct {
 	Values map[string]string
 
-	raw           map[string]string
-	hasReference  map[string]bool // by key
-	resolvedTexts []resolvedText  // the longest first, since one may contain another
+	raw            map[string]string
+	isFromProvider bool
+	hasReference   map[string]bool // by key
+	resolvedTexts  []resolvedText  // the longest first, since one may contain another
+	literalTexts   []resolvedText  // secrets that are in the configuration itself, sealed or not; the longest first
 }
 
 // resolvedText is a value that must not be seen, and the reference to show in its place.
@@ -34,6 +38,10 @@ func (r *Resolved) noteValue(key, reference, value string) {
 		r.hasReference = map[string]bool{}
 	}
 	r.hasReference[key] = true
+	if reference == connectapi.Hidden {
+		return // it was sealed; noteLiterals finds it
+	}
+	r.isFromProvider = true
 
 	for _, text := range []string{value, strings.TrimSpace(value)} {
 		t := resolvedText{text: text, reference: reference}
@@ -44,14 +52,30 @@ func (r *Resolved) noteValue(key, reference, value string) {
 	slices.SortStableFunc(r.resolvedTexts, func(a, b resolvedText) int { return len(b.text) - len(a.text) })
 }
 
+// noteLiterals notes the secrets that are not from a provider. keys are those of the plugin, and may be nil.
+func (r *Resolved) noteLiterals(keys *connectapi.ConfigDef) {
+	r.literalTexts = r.secretValues(keys)
+	slices.SortStableFunc(r.literalTexts, func(a, b resolvedText) int { return len(b.text) - len(a.text) })
+}
+
+// LiteralSecrets returns a configuration whose references are not resolved, for hiding its other secrets in texts.
+func LiteralSecrets(cfg map[string]string, keys *connectapi.ConfigDef) *Resolved {
+	r := &Resolved{raw: cfg, Values: cfg}
+	r.noteLiterals(keys)
+	return r
+}
+
+// HasReferences reports whether a value has come from a provider. Sealed secrets do not count, since they never change.
+func (r *Resolved) HasReferences() bool { return r.isFromProvider }
+
 // Raw returns the value of a key as the user wrote it, and whether that holds a reference.
 func (r *Resolved) Raw(key string) (value string, hasReference bool) {
 	return r.raw[key], r.hasReference[key]
 }
 
-// Hide replaces values in a text that people see by their references.
+// Hide replaces values in a text that people see by their references, and other secrets by [hidden].
 func (r *Resolved) Hide(text string) string {
-	for _, t := range r.resolvedTexts {
+	for _, t := range slices.Concat(r.resolvedTexts, r.literalTexts) {
 		text = strings.ReplaceAll(text, t.text, t.reference)
 
 		quoted := strconv.Quote(t.text)
@@ -96,7 +120,7 @@ func (r *Resolved) Restore(derived []map[string]string) []map[string]string {
 			isUnchanged := r.hasReference[key] && value == r.Values[key]
 			if isUnchanged {
 				restored[i][key] = r.raw[key]
-			} else {
+			} else if value != r.raw[key] { // what the user wrote is no secret, even if it equals one
 				restored[i][key] = r.restoreText(value)
 			}
 		}

@@ -1,0 +1,93 @@
+package providers
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// maskCases have a key, its value, and what is shown of that. "" is the value itself.
+var maskCases = []struct{ key, value, shown string }{
+	{"pin", "canary", "[hidden]"}, // of type PASSWORD
+	{"unknown.Api-Key", "canary", "[hidden]"},
+	{"s3.access.key", "canary", "[hidden]"},
+	{"value.converter.basic.auth.user.info", "u:canary", "[hidden]"},
+	{"producer.override.sasl.jaas.config", `M required username="u" password="canary";`, "[hidden]"},
+	{"transforms.t.token", "canary", "[hidden]"},
+	{"a.url", "https://u:can/ary@host/", "[hidden]"},
+	{"b.url", "https://canary@host/", "[hidden]"},
+	{"c.url", "jdbc:mysql://host/db?user=u&password=canary", "[hidden]"},
+	{"d.url", "https://${env:USER}:canary@host/", "[hidden]${env:USER}[hidden]"},
+	{"a.password", "canary${env:A}", "[hidden]${env:A}"},
+
+	{"b.password", "${file:/a/b:c}", ""},
+	{"c.password", "", ""},
+	{"e.url", "https://u:${file:/a/b:c}@host/", ""},
+	{"f.url", "https://host:8081/a?b=c", ""},
+	{"consumer.override.sasl.jaas.config", `M required username="u" password="${env:A}";`, ""},
+	{"transforms.maskPassword.fields", "password", ""},
+	{"transforms.m.replacement", "[hidden]", ""},
+	{"value.converter.basic.auth.credentials.source", "USER_INFO", ""},
+}
+
+// configWithSecrets returns a configuration with all cases and two salts, what is shown of it, and the keys of its plugin.
+func configWithSecrets(t *testing.T) (cfg, shown map[string]string, keys *connectapi.ConfigDef) {
+	t.Helper()
+	keys, err := connectapi.NewConfigDef(connectapi.ConfigKey{Name: "pin", Type: connectapi.PasswordConfig})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const hash = "column.mask.hash.SHA-256.with.salt."
+	cfg = map[string]string{hash + "canary2": "db.t.a", hash + "canary1": "db.t.b"}
+	shown = map[string]string{hash + "[hidden]": "db.t.a", hash + "[hidden]2": "db.t.b"}
+	for _, c := range maskCases {
+		cfg[c.key], shown[c.key] = c.value, c.value
+		if c.shown != "" {
+			shown[c.key] = c.shown
+		}
+	}
+	return cfg, shown, keys
+}
+
+func TestMasksHideSecretsAndKeepThem(t *testing.T) {
+	cfg, shown, keys := configWithSecrets(t)
+
+	for name, stored := range map[string]map[string]string{"plain": cfg, "sealed": newKeyring(t).Seal("c", cfg, keys)} {
+		if d := cmp.Diff(shown, Mask(stored, keys)); d != "" {
+			t.Errorf("%s: %s", name, d)
+		}
+		if kept, hasKept, err := Unmask(shown, stored, keys); err != nil || !hasKept || !maps.Equal(kept, stored) {
+			t.Errorf("%s: %v, %v, %s", name, hasKept, err, cmp.Diff(stored, kept))
+		}
+	}
+}
+
+func TestAMaskWithoutAStoredSecretIsRefused(t *testing.T) {
+	cfg, _, keys := configWithSecrets(t)
+	stored := newKeyring(t).Seal("c", cfg, keys)
+
+	for key, value := range map[string]string{
+		"other.password": "[hidden]",
+		"a.url":          "https://u:[hidden]@evil/",
+		"pin":            stored["pin"],
+		"column.mask.hash.MD5.with.salt.[hidden]": "db.t.a",
+	} {
+		if _, _, err := Unmask(map[string]string{key: value}, stored, keys); err == nil {
+			t.Errorf("%s=%s was accepted", key, value)
+		}
+	}
+}
+
+func TestASecretThatAPluginHasMovedIsMasked(t *testing.T) {
+	connector := map[string]string{"user": "canary", "password": "canary"}
+	task := map[string]string{"user": "canary", "dsn": "u/canary/host"}
+
+	want := map[string]string{"user": "canary", "dsn": "u/[hidden]/host"}
+	if d := cmp.Diff(want, MaskTask(task, connector, nil)); d != "" {
+		t.Error(d)
+	}
+}
