@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -91,17 +92,26 @@ func withoutProtocols(addresses []string) []string {
 
 // OfProducers returns clients for the cluster that producers with these overrides write to, with the same credentials.
 func (c *Clients) OfProducers(overrides map[string]string) *Clients {
-	return c.withCluster(c.settingsOf("producer.", overrides))
+	return c.withCluster("producer.", overrides)
 }
 
 // OfConsumers is like OfProducers, for the cluster that consumers read.
 func (c *Clients) OfConsumers(overrides map[string]string) *Clients {
-	return c.withCluster(c.settingsOf("consumer.", overrides))
+	return c.withCluster("consumer.", overrides)
 }
 
-func (c *Clients) withCluster(settings map[string]string) *Clients {
+func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clients {
+	settings := c.settingsOf(prefix, overrides)
 	cfg := c.cfg
 	cfg.Props = withoutReplacedStores(c.cfg.Props, settings)
+	if c.namesOtherServer(prefix, overrides) { // the settings of each kind of client are for the worker's cluster
+		for _, kind := range []string{"producer.", "consumer.", "admin."} {
+			for _, key := range append([]string{"bootstrap.servers"}, securityKeys...) {
+				delete(cfg.Props, kind+key)
+			}
+		}
+	}
+
 	for _, key := range securityKeys {
 		if value, isSet := settings[key]; isSet {
 			cfg.Props[key] = value
@@ -256,7 +266,8 @@ func (c *Clients) ProducerSetting(key string, overrides map[string]string) strin
 	return c.settingsOf("producer.", overrides)[key]
 }
 
-// settingsOf returns the worker's settings below a prefix, and the overrides.
+// settingsOf returns the worker's settings below a prefix, and the overrides. The worker's credentials are empty there if
+// the overrides would send them to another server.
 func (c *Clients) settingsOf(prefix string, overrides map[string]string) map[string]string {
 	settings := map[string]string{}
 	for key, value := range c.cfg.Props {
@@ -264,8 +275,29 @@ func (c *Clients) settingsOf(prefix string, overrides map[string]string) map[str
 			settings[rest] = strings.TrimSpace(value)
 		}
 	}
+	if c.namesOtherServer(prefix, overrides) {
+		for _, key := range credentialKeys {
+			settings[key] = ""
+		}
+	}
 	maps.Copy(settings, overrides)
 	return settings
+}
+
+// namesOtherServer reports whether overrides name a broker or an identity provider that the worker's own settings don't.
+func (c *Clients) namesOtherServer(prefix string, overrides map[string]string) bool {
+	ownBrokers := c.Bootstrap()
+	if servers := SplitList(c.cfg.Props[prefix+"bootstrap.servers"]); len(servers) > 0 {
+		ownBrokers = withoutProtocols(servers)
+	}
+	for _, broker := range withoutProtocols(SplitList(overrides["bootstrap.servers"])) {
+		if !slices.Contains(ownBrokers, broker) {
+			return true
+		}
+	}
+
+	tokenURL := overrides[TokenURLKey]
+	return tokenURL != "" && tokenURL != cmp.Or(c.cfg.Props[prefix+TokenURLKey], c.cfg.Props[TokenURLKey])
 }
 
 // newClient returns a client with the worker's common settings. Of the settings of its role it applies those that say
@@ -332,7 +364,7 @@ func (c *Clients) dialerFor(settings map[string]string, hasOwnCluster bool) (*sp
 	}
 
 	if c.cfg.Dialer == nil || hasOwnCluster {
-		return newSpacedDialer(networkDialer(tlsConfig)), nil
+		return newSpacedDialer(c.networkDialer(settings, tlsConfig)), nil
 	}
 	if tlsConfig != nil {
 		return nil, fmt.Errorf("security.protocol=%s: the bundled broker is reached inside the process, "+
@@ -342,12 +374,16 @@ func (c *Clients) dialerFor(settings map[string]string, hasOwnCluster bool) (*sp
 }
 
 // networkDialer returns a dialer for TCP, with TLS if it gets a configuration for that.
-func networkDialer(tlsConfig *tls.Config) Dialer {
+func (c *Clients) networkDialer(settings map[string]string, tlsConfig *tls.Config) Dialer {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	if tlsConfig == nil {
 		return dialer.DialContext
 	}
-	return (&tls.Dialer{NetDialer: dialer, Config: tlsConfig}).DialContext
+
+	renewed := &renewedTLS{settings: settings, log: c.log, config: tlsConfig}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return (&tls.Dialer{NetDialer: dialer, Config: renewed.current()}).DialContext(ctx, network, address)
+	}
 }
 
 // SplitList splits a comma-separated list. It drops blanks around the parts, and empty parts.

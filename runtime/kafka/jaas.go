@@ -17,28 +17,52 @@ var jaasToken = regexp.MustCompile(`(?s)[\x00- ]+|/\*.*?\*/|/[^\r\n]*|"(?:[^"\\]
 // errLoginModule does not quote the setting (I2).
 var errLoginModule = errors.New(`sasl.jaas.config must have the form: LoginModule required username="…" password="…";`)
 
-// readLoginModule returns user and password of sasl.jaas.config, which configures one Java login module: its class, a
-// flag, options of the form name=value, and a semicolon.
-func readLoginModule(jaas string) (user, password string, err error) {
+// JAASKey is the setting with a client's login module.
+const JAASKey = "sasl.jaas.config"
+
+var knownLoginModules = []string{
+	"org.apache.kafka.common.security.plain.PlainLoginModule",
+	"org.apache.kafka.common.security.scram.ScramLoginModule",
+	"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+}
+
+// CheckLoginModule returns an error unless sasl.jaas.config has exactly one of the modules whose options are read here.
+// No module is ever loaded, but a Java worker that takes the connector over would load it (CVE-2023-25194).
+func CheckLoginModule(jaas string) error {
+	class, _, err := parseLoginModule(jaas)
+	if err == nil && !slices.Contains(knownLoginModules, class) {
+		return errors.New("the login module of sasl.jaas.config must be one of " + strings.Join(knownLoginModules, ", "))
+	}
+	return err
+}
+
+// parseLoginModule reads sasl.jaas.config, which configures one Java login module: its class, a flag, options of the form
+// name=value, and a semicolon.
+func parseLoginModule(jaas string) (class string, options map[string]string, err error) {
 	tokens := slices.DeleteFunc(jaasToken.FindAllString(jaas, -1), func(token string) bool {
 		return token[0] <= ' ' || token[0] == '/'
 	})
 	const beforeOptions, perOption = 2, 3
-	if len(tokens) <= beforeOptions || tokens[len(tokens)-1] != ";" {
-		return "", "", errLoginModule
+	if len(tokens) <= beforeOptions || slices.Index(tokens, ";") != len(tokens)-1 {
+		return "", nil, errLoginModule
 	}
 
-	options := map[string]string{}
+	options = map[string]string{}
 	for option := range slices.Chunk(tokens[beforeOptions:len(tokens)-1], perOption) {
 		if len(option) < perOption || option[1] != "=" {
-			return "", "", errLoginModule
+			return "", nil, errLoginModule
 		}
 		options[unquoteJAAS(option[0])] = unquoteJAAS(option[2])
 	}
+	return tokens[0], options, nil
+}
 
+// readLoginModule returns user and password of sasl.jaas.config.
+func readLoginModule(jaas string) (user, password string, err error) {
+	_, options, err := parseLoginModule(jaas)
 	user, hasUser := options["username"]
 	password, hasPassword := options["password"]
-	if !hasUser || !hasPassword {
+	if err != nil || !hasUser || !hasPassword {
 		return "", "", errLoginModule
 	}
 	return user, password, nil

@@ -3,7 +3,10 @@ package kafka
 import (
 	"crypto/tls"
 	"fmt"
+	"log/slog"
+	"os"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -23,6 +26,40 @@ func tlsSettings(settings map[string]string) (*tls.Config, error) {
 		return nil, fmt.Errorf("invalid value %q for configuration security.protocol: "+
 			"must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
+}
+
+// renewedTLS is a TLS configuration that is made again when one of its files has changed.
+type renewedTLS struct {
+	settings map[string]string
+	log      *slog.Logger
+
+	mu      sync.Mutex
+	config  *tls.Config
+	version string // of the files when they were last read; "": not known
+}
+
+// current returns the configuration for a new connection. While the files can't be read, that is the last good one.
+func (r *renewedTLS) current() *tls.Config {
+	version := ""
+	for _, key := range []string{keystore.KeystoreKey, keystore.TruststoreKey} {
+		if info, err := os.Stat(strings.TrimSpace(r.settings[key])); err == nil {
+			version += fmt.Sprintln(info.ModTime(), info.Size())
+		}
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if version == r.version {
+		return r.config
+	}
+
+	r.version = version
+	if config, err := TLSConfig(r.settings); err == nil {
+		r.config = config
+	} else {
+		r.log.Warn("a changed file of certificates can't be used, so its earlier content is", "error", err)
+	}
+	return r.config
 }
 
 const hostCheckingKey = "ssl.endpoint.identification.algorithm"
@@ -80,7 +117,18 @@ func saslOptions(settings map[string]string) ([]kgo.Opt, error) {
 		return nil, nil
 	}
 
-	user, password, err := readLoginModule(settings["sasl.jaas.config"])
+	if settings["sasl.mechanism"] == "OAUTHBEARER" {
+		mechanism, err := newOAuthMechanism(settings)
+		if err != nil {
+			return nil, err
+		}
+		return []kgo.Opt{kgo.SASL(mechanism)}, nil
+	}
+
+	if settings[JAASKey] == "" {
+		return nil, fmt.Errorf("%w A connector that overrides bootstrap.servers needs its own", errLoginModule)
+	}
+	user, password, err := readLoginModule(settings[JAASKey])
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +141,6 @@ func saslOptions(settings map[string]string) ([]kgo.Opt, error) {
 		return []kgo.Opt{kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}, nil
 	default:
 		return nil, fmt.Errorf("invalid value %q for configuration sasl.mechanism: "+
-			"PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are supported", mechanism)
+			"PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER are supported", mechanism)
 	}
 }

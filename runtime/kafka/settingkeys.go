@@ -17,7 +17,11 @@ import (
 var securityKeys = []string{
 	"security.protocol",
 	"sasl.mechanism",
-	"sasl.jaas.config",
+	JAASKey,
+	TokenURLKey,
+	clientIDKey,
+	clientSecretKey,
+	scopeKey,
 	hostCheckingKey,
 
 	keystore.TruststoreKey,
@@ -31,6 +35,12 @@ var securityKeys = []string{
 	keystore.PrivateKeyKey,
 	keystore.ChainKey,
 	keystore.KeyPasswordKey,
+}
+
+// credentialKeys are the settings by which a client proves who it is.
+var credentialKeys = []string{
+	JAASKey, TokenURLKey, clientIDKey, clientSecretKey,
+	keystore.KeystoreKey, "ssl.keystore.password", keystore.PrivateKeyKey, keystore.ChainKey, keystore.KeyPasswordKey,
 }
 
 // Overrides returns the settings that a connector's configuration has for a kind of client: producer, consumer or

@@ -125,6 +125,11 @@ func TestEverySecurityKeyIsRead(t *testing.T) {
 				continue
 			}
 			overrides := maps.Clone(valid)
+			if key == TokenURLKey {
+				overrides["sasl.mechanism"] = "OAUTHBEARER"
+			} else if strings.HasPrefix(key, "sasl.oauthbearer.") { // only an identity provider can tell that they are wrong
+				continue
+			}
 			overrides[key] = "/wrong"
 
 			_, err := newClient(overrides)
