@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // A plugin's validation can warn, for example of a mask that matches no column. Whoever posts a configuration without
@@ -50,7 +51,7 @@ func (r *Runner) configWarnings(
 	ctx, cancel := context.WithTimeout(ctx, taskConfigsTimeout)
 	defer cancel()
 
-	resolved, err := r.rt.cfg.Providers.Resolve(config)
+	resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
 	if err != nil {
 		return nil, false
 	}
@@ -64,7 +65,7 @@ func (r *Runner) configWarnings(
 	for _, finding := range answer.Findings {
 		isComplete = isComplete && len(finding.Errors) == 0
 		for _, text := range finding.Warnings {
-			warnings = append(warnings, policy.CutAtWord(withKey(finding.Key, resolved.Hide(text)), maxWarningBytes))
+			warnings = append(warnings, policy.CutAtWord(providers.HideSalts(withKey(finding.Key, resolved.Hide(text))), maxWarningBytes))
 		}
 	}
 	return warnings, isComplete

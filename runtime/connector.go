@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/host"
@@ -97,13 +98,16 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 		ctx, cancel := context.WithTimeout(r.ctx, taskConfigsTimeout)
 		defer cancel()
 
-		resolved, err := r.rt.cfg.Providers.Resolve(config)
+		resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
 		var tasks []map[string]string
 		if err == nil {
 			r.logFilter.Add(resolved, class.Config)
 			tasks, err = makeTaskConfigs(ctx, process, class.Name, resolved.Values)
 		}
-		r.schedule(func() { r.handleTaskConfigs(config, resolved.Restore(tasks), resolved.HideInError(err)) })
+		if err == nil {
+			tasks, err = r.rt.cfg.Secrets.Restore(r.name, resolved, tasks, class.Config)
+		}
+		r.schedule(func() { r.handleTaskConfigs(config, tasks, resolved.HideInError(err)) })
 	}()
 }
 
@@ -188,11 +192,13 @@ func (r *Runner) watch(
 		})
 	}
 
+	var followSecrets sync.Once
 	backoff := wait.Backoff{First: time.Second, Max: time.Minute}
 	for {
-		resolved, err := r.rt.cfg.Providers.Resolve(config)
+		resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
 		if err == nil {
 			r.logFilter.Add(resolved, class.Config)
+			followSecrets.Do(func() { go r.restartOnNewSecret(ctx, resolved, func() { r.restartConnector() }) })
 			err = resolved.HideInError(process.Watch(ctx, class.Name, resolved.Values, handleChange))
 		}
 		if err == nil || ctx.Err() != nil {

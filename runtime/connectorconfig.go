@@ -12,11 +12,15 @@ import (
 
 // resolve resolves the references in a connector's configuration, and checks that this worker allows the result.
 func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
-	resolved, err := r.cfg.Providers.Resolve(cfg)
+	resolved, err := r.cfg.Secrets.Resolve(cfg["name"], cfg, r.KeysOf(cfg))
 	if err != nil {
 		return nil, err
 	}
-	return resolved, resolved.HideInError(r.checkAllowed(resolved.Values))
+
+	if err = r.checkAllowed(resolved.Values); err == nil {
+		err = r.rightsOf(cfg["name"], cfg).requireOwnResources(resolved.Values)
+	}
+	return resolved, resolved.HideInError(err)
 }
 
 // frameworkPrefixes begin the keys that say where a connector's records and offsets are, and how records are written.
@@ -30,7 +34,8 @@ var frameworkPrefixes = []string{
 func (r *Runtime) resolveFrameworkKeys(cfg map[string]string) (*providers.Resolved, error) {
 	needed := maps.Clone(cfg)
 	maps.DeleteFunc(needed, func(key, _ string) bool {
-		return !slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+		isIdentity := key == "name" || key == OwnerKey || key == ReloadOfKey
+		return !isIdentity && !slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
 	return r.resolve(needed)
 }
@@ -43,7 +48,7 @@ func (r *Runtime) checkAllowed(cfg map[string]string) error {
 			return err
 		}
 	}
-	return r.cfg.Overrides.check(cfg)
+	return r.checkOverrides(cfg)
 }
 
 // ownTopicKeys name topics that the worker reads and writes for one connector.
@@ -53,7 +58,7 @@ var ownTopicKeys = []string{offsetTopicKey, policy.DeadLetterTopicKey}
 func (r *Runtime) checkOwnTopic(key, topic string) error {
 	topic = strings.TrimSpace(topic)
 	isSharedOffsets := key == offsetTopicKey && topic == r.cfg.OffsetTopic
-	if slices.Contains(r.cfg.InternalTopics, topic) && !isSharedOffsets {
+	if slices.Contains(r.cfg.InternalTopics, topic) && !isSharedOffsets || topic == r.cfg.Secrets.Access.Topic() {
 		return fmt.Errorf("Invalid value %s for configuration %s: this is an internal topic of the workers", topic, key)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
@@ -27,6 +29,7 @@ type DeadLetters struct {
 
 	rt     *Runtime
 	config *providers.Resolved
+	rights *connectorRights
 	isSink bool
 }
 
@@ -43,13 +46,25 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 			fmt.Errorf("connector %s has no dead letter queue: set %s and errors.tolerance=all", connector, policy.DeadLetterTopicKey))
 	}
 
+	// Whoever configures a connector can name any topic as its queue.
+	rights := r.rightsOf(connector, cfg)
+	if err := cmp.Or(rights.require(access.Write, access.Topic, topic), requireOfCaller(ctx, access.Read, topic)); err != nil {
+		return resolved.HideInError(err)
+	}
+
 	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer"))
 	queue, err := deadletter.Open(ctx, cluster, connector, topic, r.cfg.ReplayNotes)
 	if err != nil {
 		return resolved.HideInError(err)
 	}
 	defer queue.Close()
-	return resolved.HideInError(use(&DeadLetters{Queue: queue, rt: r, config: resolved, isSink: r.isSink(cfg)}))
+	return resolved.HideInError(use(&DeadLetters{
+		Queue:  queue,
+		rt:     r,
+		config: resolved,
+		rights: rights,
+		isSink: r.isSink(cfg),
+	}))
 }
 
 // Readable returns a key, a value or a header of a dead letter as JSON.
@@ -92,7 +107,10 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 	exists := map[string]bool{}
 	target.Produce = func(ctx context.Context, record *kgo.Record) error {
 		if !exists[record.Topic] {
-			if _, err := topics.Ensure(ctx, record.Topic); err != nil {
+			if err := d.requireForReplay(ctx, record.Topic); err != nil {
+				return err
+			}
+			if _, err := topics.ensure(ctx, record.Topic); err != nil {
 				return err
 			}
 			exists[record.Topic] = true
@@ -105,6 +123,15 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		outcomes[i].Topic, outcomes[i].Err = d.config.Hide(outcomes[i].Topic), d.config.HideInError(outcomes[i].Err)
 	}
 	return outcomes, err
+}
+
+// requireForReplay checks the rights for a replay to a topic. A source writes there anyway. A sink only reads there, so it is
+// the caller who writes.
+func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error {
+	if d.isSink {
+		return cmp.Or(d.rights.require(access.Read, access.Topic, topic), requireOfCaller(ctx, access.Write, topic))
+	}
+	return d.rights.require(access.Write, access.Topic, topic)
 }
 
 // newPipeline returns the transforms and converters of a source.

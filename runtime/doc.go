@@ -12,6 +12,7 @@
 //   - connector.go: the connector itself, which makes the task configurations
 //   - task.go, taskphase.go and taskbuilder.go: the tasks, whose work packages source and sink do
 //   - taskrestarts.go: automatic restarts of failed tasks; restarts.go: restarts that users ask for
+//   - rights.go: what a connector may read and write; secrets.go: restarts when a secret has changed
 //   - drain.go: waiting until tasks have stopped
 //   - status.go, observe.go, configwarnings.go and metrics.go: what users see of all this
 //
@@ -28,4 +29,5 @@
 //	    process.
 //	I3  After Runner.Close no plugin process and no task of the connector is left.
 //	I4  A failure of one connector never affects another one.
+//	I5  A task uses no topic that its connector may not, and ends when it loses a right that it uses.
 package runtime

@@ -107,7 +107,7 @@ var reloadKey = connectapi.ConfigKey{
 	Order:      10,
 	Width:      connectapi.MediumWidth,
 	Display:    "Reload Action",
-	Doc:        "Accepted for compatibility, without effect: references are resolved anew whenever a task starts.",
+	Doc:        "Whether the connector and its tasks restart when the value of a reference has changed.",
 }
 
 var weightKey = connectapi.ConfigKey{

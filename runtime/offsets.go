@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/sink"
 )
 
@@ -65,7 +66,7 @@ func (r *Runtime) EditOffsets(ctx context.Context, edit OffsetsEdit) (result Edi
 	if r.isSink(edit.Config) {
 		result.Changes, err = r.editSinkOffsets(ctx, edit)
 	} else {
-		result, err = r.editSourceOffsets(ctx, edit)
+		result, err = r.editSourceOffsets(ctx, edit, resolved)
 	}
 	return result, resolved.HideInError(err)
 }
@@ -95,17 +96,19 @@ func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.G
 		return nil, err
 	}
 
-	admin := kadm.NewClient(client)
+	admin, rights := kadm.NewClient(client), r.rightsOf(connector, cfg)
 	return &offsets.Group{
 		Admin:          admin,
 		Name:           r.consumerGroup(connector, cfg),
-		ListTopics:     func(ctx context.Context) ([]string, error) { return sink.ListTopics(ctx, admin, cfg) },
+		ListTopics:     func(ctx context.Context) ([]string, error) { return sink.ListTopics(ctx, admin, cfg, rights.mayRead) },
 		InstancePrefix: r.taskIDPrefix(connector),
 		StartsAtEnd:    r.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",
 	}, nil
 }
 
-func (r *Runtime) editSourceOffsets(ctx context.Context, edit OffsetsEdit) (result EditedOffsets, err error) {
+func (r *Runtime) editSourceOffsets(
+	ctx context.Context, edit OffsetsEdit, config *providers.Resolved,
+) (result EditedOffsets, err error) {
 	store, err := r.openOffsetStore(ctx, edit.Config)
 	if err != nil {
 		return result, err
@@ -120,7 +123,7 @@ func (r *Runtime) editSourceOffsets(ctx context.Context, edit OffsetsEdit) (resu
 	if err != nil {
 		return result, err
 	}
-	process, err := r.plugins.Start(ctx, class, r.connectorLog(edit.Connector).With("plugin", class.Name))
+	process, err := r.plugins.Start(ctx, class, r.pluginLog(edit.Connector, class, config))
 	if err != nil {
 		return result, err
 	}

@@ -1,11 +1,16 @@
 package runtime
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // OverridePolicy says which settings of its Kafka clients a connector may override (KIP-458). The zero value allows
@@ -14,6 +19,10 @@ type OverridePolicy struct {
 	name         string
 	isRestricted bool
 	allowed      []string // the settings that a restricted policy allows
+
+	// These limit what the settings may name, under every policy.
+	AllowedPaths []string // files and folders with certificates and keys
+	AllowedURLs  []string // token endpoints
 }
 
 // principalSettings are the ones that the policy Principal allows: they decide who a client is.
@@ -58,10 +67,60 @@ func (p OverridePolicy) refused(cfg map[string]string) map[string]error {
 	return refused
 }
 
-// check returns all that refused does as one error. Tasks need it because their connector may have been created under
-// another policy.
-func (p OverridePolicy) check(cfg map[string]string) error {
-	refused := p.refused(cfg)
+// refusedOverrides returns an error for each key of a connector's configuration that the policy refuses, or that could make
+// the worker read or load what it should not.
+func (r *Runtime) refusedOverrides(cfg map[string]string) map[string]error {
+	refused := map[string]error{}
+	for key, value := range cfg {
+		if err := r.checkClientSetting(key, strings.TrimSpace(value)); err != nil {
+			refused[key] = err
+		}
+	}
+	maps.Copy(refused, r.cfg.Overrides.refused(cfg))
+	return refused
+}
+
+var (
+	// clientSetting matches a setting of a Kafka client or of a converter's registry client. Its group is the setting.
+	clientSetting = regexp.MustCompile(`^(?:(?:producer|consumer|admin)\.override|(?:key|value|header)\.converter(?:\.schema\.registry)?)\.(.*)$`)
+
+	storeLocation = regexp.MustCompile(`^ssl\..*\.location$`)
+	oauthURL      = regexp.MustCompile(`^sasl\.oauthbearer\..*\.url$`)
+)
+
+func (r *Runtime) checkClientSetting(key, value string) error {
+	const allowed = "connector.client.config.override.allowed"
+	policy, setting := r.cfg.Overrides, ""
+	if groups := clientSetting.FindStringSubmatch(key); groups != nil {
+		setting = groups[1]
+	}
+
+	switch {
+	case strings.HasPrefix(cmp.Or(setting, key), providers.KeyPrefix):
+		return errors.New("only the worker's configuration defines providers: move this key there")
+	case value == "":
+		return nil
+	case setting == kafka.JAASKey:
+		return kafka.CheckLoginModule(value)
+	case oauthURL.MatchString(setting) && !slices.Contains(policy.AllowedURLs, value):
+		return fmt.Errorf("a connector may only name the URLs in the worker's %s.urls", allowed)
+	case !storeLocation.MatchString(setting):
+		return nil
+	case providers.IsInside(value, r.cfg.Secrets.PrivatePaths):
+		return fmt.Errorf("%s belongs to the server's own data, which connectors can't read", value)
+	}
+
+	isLimited := len(policy.AllowedPaths) > 0 || !r.cfg.Secrets.Access.IsOpen()
+	if isLimited && !providers.IsInside(value, policy.AllowedPaths) {
+		return fmt.Errorf("%s does not exist, or is outside the worker's %s.paths", value, allowed)
+	}
+	return nil
+}
+
+// checkOverrides returns all that refusedOverrides does as one error. Tasks need it because their connector may have been
+// created under another policy.
+func (r *Runtime) checkOverrides(cfg map[string]string) error {
+	refused := r.refusedOverrides(cfg)
 	var errs []error
 	for _, key := range slices.Sorted(maps.Keys(refused)) {
 		errs = append(errs, fmt.Errorf("%s: %w", key, refused[key]))

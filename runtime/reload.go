@@ -26,7 +26,8 @@ const (
 	ReloadFinishingKey = "reload.finishing.from" // during the swap: the target state that the sink had before
 )
 
-func isWorkersReloadKey(key string) bool {
+// IsWorkersReloadKey reports whether a key of a loader is one that the worker sets and reads.
+func IsWorkersReloadKey(key string) bool {
 	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey
 }
 
@@ -41,7 +42,10 @@ func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[stri
 			"For an Iceberg table, see penstock lake drop --help; for other sinks, empty the target and reset the offsets", class.Name))
 	}
 
-	cfg := maps.Clone(sink)
+	cfg, err := r.cfg.Secrets.Keyring.Reseal(sink["name"], loader, sink)
+	if err != nil {
+		return nil, err
+	}
 	cfg["name"] = loader
 	delete(cfg, "topics.regex")
 	delete(cfg, consumerGroupKey)
@@ -131,7 +135,7 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 	if err != nil {
 		return err
 	}
-	process, err := r.plugins.Start(ctx, class, r.connectorLog(loader).With("plugin", class.Name))
+	process, err := r.plugins.Start(ctx, class, r.pluginLog(loader, class, resolved))
 	if err != nil {
 		return err
 	}

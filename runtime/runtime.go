@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -26,10 +27,13 @@ type Config struct {
 	SessionTimeout       time.Duration // session.timeout.ms, also of sinks' consumers
 	DrainTimeout         time.Duration // task.shutdown.graceful.timeout.ms
 
-	TopicCreation bool                 // topic.creation.enable
-	ExactlyOnce   bool                 // exactly.once.source.support=enabled
-	Providers     *providers.Providers // resolve references in configurations
-	Overrides     OverridePolicy       // which settings of its clients a connector may override
+	TopicCreation bool           // topic.creation.enable
+	ExactlyOnce   bool           // exactly.once.source.support=enabled
+	Overrides     OverridePolicy // which settings of its clients a connector may override
+
+	// Secrets resolves references in configurations. Its store also has the rights of connectors; nil: an open one.
+	Secrets               providers.Resolver
+	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never
 
 	InternalTopics []string // of the workers, which connectors must not use for other things
 	OffsetTopic    string   // offset.storage.topic
@@ -72,6 +76,9 @@ func New(
 	log *slog.Logger,
 	prom prometheus.Registerer,
 ) *Runtime {
+	if cfg.Secrets.Access == nil {
+		cfg.Secrets.Access = access.NewStore(access.Config{})
+	}
 	return &Runtime{
 		cfg:           cfg,
 		plugins:       registry,

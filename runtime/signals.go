@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -37,6 +38,10 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 
 	prefix := strings.TrimSpace(resolved.Values["topic.prefix"])
 	topic := cmp.Or(strings.TrimSpace(resolved.Values[signalTopicKey]), prefix+"-signal")
+	if err := r.rightsOf(cfg["name"], cfg).require(access.Write, access.Topic, topic); err != nil {
+		return resolved.HideInError(err)
+	}
+
 	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
 	return resolved.HideInError(produceSignal(ctx, cluster, &kgo.Record{Topic: topic, Key: []byte(prefix), Value: value}))
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/pause"
@@ -147,14 +148,27 @@ func (r *Runner) startTask(id int, spec TaskSpec) {
 
 // runTask opens the task and runs it to its end, in a goroutine of its own.
 func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
-	connectorConfig, connectorErr := r.rt.cfg.Providers.Resolve(t.spec.Connector)
-	taskConfig, taskErr := r.rt.cfg.Providers.Resolve(t.spec.Task)
+	connectorConfig, connectorErr := r.rt.cfg.Secrets.Resolve(r.name, t.spec.Connector, t.class.Config)
+	taskConfig, taskErr := r.rt.cfg.Secrets.Resolve(r.name, t.spec.Task, t.class.Config)
 	if err := errors.Join(connectorErr, taskErr); err != nil {
 		return fmt.Errorf("starting the task: %w", err)
 	}
 	defer func() { err = connectorConfig.HideInError(taskConfig.HideInError(err)) }()
 	r.logFilter.Add(connectorConfig, t.class.Config)
 	r.logFilter.Add(taskConfig, t.class.Config)
+
+	rights := r.rt.rightsOf(r.name, t.spec.Connector)
+	ctx, stopWatching := rights.watch(ctx, taskConfig.Values["topics.regex"] != "")
+	defer stopWatching()
+	if err := rights.requireForTask(connectorConfig.Values, taskConfig.Values, t.class.Sink); err != nil {
+		return fmt.Errorf("starting the task: %w", err)
+	}
+	defer func() {
+		if cause := context.Cause(ctx); errors.Is(cause, access.ErrDenied) || errors.Is(cause, errSubscriptionChanged) {
+			err = cause
+		}
+	}()
+	go r.restartOnNewSecret(ctx, connectorConfig, func() { r.restartTask(t.id) })
 
 	log := r.log.With("task", t.id)
 	builder := taskBuilder{
@@ -163,6 +177,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		task:            t,
 		connectorConfig: connectorConfig.Values,
 		taskConfig:      taskConfig.Values,
+		rights:          rights,
 		log:             log,
 		hideSecrets:     connectorConfig.Hide,
 	}
@@ -261,6 +276,10 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 		if !isWanted && !isClosing {
 			r.statuses.forget(t.id)
 		}
+
+	case errors.Is(err, errSubscriptionChanged):
+		r.log.Info("a task starts again", "task", t.id, "why", err)
+		delete(r.tasks, t.id)
 
 	case hasProcessDied:
 		t.handle(eventProcessDied) // the reason is reported with the end of the process

@@ -37,6 +37,7 @@ type taskBuilder struct {
 	task            *task
 	connectorConfig map[string]string // with references resolved
 	taskConfig      map[string]string // with references resolved
+	rights          *connectorRights
 	log             *slog.Logger
 	hideSecrets     func(string) string
 
@@ -187,6 +188,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 
 	return &sourceTopics{
 		groups:   groups,
+		rights:   b.rights,
 		clients:  b.rt.clients.OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
 		producer: producer,
 		creator:  creator,
@@ -230,6 +232,9 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,
 
+		MayRead:       b.rights.mayRead,
+		OnlyForbidden: b.onlyForbiddenTopic(),
+
 		Transforms:      b.transforms,
 		KeyConverter:    b.converters.key,
 		ValueConverter:  b.converters.value,
@@ -248,6 +253,14 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		return nil, err
 	}
 	return task, nil
+}
+
+// onlyForbiddenTopic returns the one topic that no sink may read while there are no users, and "" once there are some.
+func (b *taskBuilder) onlyForbiddenTopic() string {
+	if store := b.rt.cfg.Secrets.Access; store.IsOpen() && b.connectorConfig[OwnerKey] == "" {
+		return store.Topic()
+	}
+	return ""
 }
 
 const consumerGroupKey = "consumer.override.group.id"

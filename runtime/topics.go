@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
@@ -24,6 +25,7 @@ const topicCreationPrefix = "topic.creation."
 // them. It also reads topics for the task's plugin. It implements source.Topics.
 type sourceTopics struct {
 	groups   topicGroups
+	rights   *connectorRights
 	clients  *kafka.Clients
 	producer *kgo.Client
 	creator  *kadm.Client // creates topics
@@ -167,6 +169,14 @@ func (g topicGroups) specOf(topic string) (kafka.TopicSpec, bool) {
 // Ensure creates a topic, by the topic creation group that includes it or else by the broker's own settings, and returns
 // which records the topic takes.
 func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRules, error) {
+	if err := t.rights.require(access.Write, access.Topic, topic); err != nil {
+		return nil, err
+	}
+	return t.ensure(ctx, topic)
+}
+
+// ensure is Ensure for a caller that has checked the rights.
+func (t *sourceTopics) ensure(ctx context.Context, topic string) (*kafka.TopicRules, error) {
 	if spec, ok := t.groups.specOf(topic); ok {
 		if _, err := kafka.EnsureTopic(ctx, t.creator, spec); err != nil {
 			return nil, err
@@ -181,6 +191,9 @@ func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRu
 func (t *sourceTopics) EnsureRaw(
 	ctx context.Context, topic string, settings map[string]string,
 ) (*kafka.TopicRules, error) {
+	if err := t.rights.require(access.Write, access.Topic, topic); err != nil {
+		return nil, err
+	}
 	spec, err := rawTopicSpec(topic, settings)
 	if err != nil {
 		return nil, err

@@ -48,7 +48,7 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		if isWorkersReloadKey(name) {
+		if IsWorkersReloadKey(name) || name == OwnerKey {
 			continue
 		}
 

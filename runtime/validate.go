@@ -84,23 +84,12 @@ func withKey(key, text string) string {
 //
 // The configuration may hold references. The result shows these, and never the values that they stand for.
 func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validation, error) {
-	className := cfg[connectorClassKey]
-	if className == "" {
-		return nil, ErrNoClass
-	}
-	if len(cfg) > maxKeys {
-		return nil, &TooManyKeysError{len(cfg)}
-	}
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
-	versionErr, hasUnknownVersion := errors.AsType[*plugins.UnknownVersionError](err)
-	if hasUnknownVersion { // the newest version checks the other keys
-		class, err = r.plugins.Find(ctx, plugins.Selector{Class: className})
-	}
+	class, err := r.ClassOf(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 
-	resolved, resolveErr := r.cfg.Providers.Resolve(cfg)
+	resolved, resolveErr := r.cfg.Secrets.Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
 	v := &Validation{Class: class}
@@ -116,17 +105,35 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, resolved.HideInError(err)
 	}
 
-	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(className)
-	if hasUnknownVersion {
-		v.addError(plugins.VersionKey, versionErr.Error())
+	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(cfg[connectorClassKey])
+	if wanted := plugins.SelectorOf(cfg); r.plugins.Select(wanted) == nil {
+		if _, err := r.plugins.Find(ctx, wanted); err != nil {
+			v.addError(plugins.VersionKey, err.Error())
+		}
 	}
 	v.addUnresolved(resolveErr)
 	for _, key := range secretLists {
 		v.addError(key, fmt.Sprintf("configuration %s must hold the names themselves and no reference: "+
 			"they become parts of other keys, which are shown", key))
 	}
-	v.hideValues(resolved)
+	v.hideValues(resolved, providers.Mask(cfg, class.Config))
 	return v, nil
+}
+
+// ClassOf returns the class that validates a configuration: the newest version, if the one that it asks for is missing.
+func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.ConnectorClass, error) {
+	if cfg[connectorClassKey] == "" {
+		return nil, ErrNoClass
+	}
+	if len(cfg) > maxKeys {
+		return nil, &TooManyKeysError{len(cfg)}
+	}
+
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	if _, hasUnknownVersion := errors.AsType[*plugins.UnknownVersionError](err); hasUnknownVersion {
+		return r.plugins.Find(ctx, plugins.Selector{Class: cfg[connectorClassKey]})
+	}
+	return class, err
 }
 
 // validateKeys checks the configuration against the keys that the framework, the transforms and the plugin define, and
@@ -151,7 +158,7 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 	}
 	r.addOverrides(v, cfg)
 	v.warnOfUnknownProviders(cfg)
-	for key, err := range r.cfg.Overrides.refused(cfg) {
+	for key, err := range r.refusedOverrides(cfg) {
 		v.addError(key, err.Error())
 	}
 	for _, unused := range unusedKeys(cfg, v.Class) {
@@ -184,7 +191,7 @@ func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
 		}
 
 		// This reads the files that the settings name, which the worker's policy may forbid.
-		if overrides["security.protocol"] != "" && r.cfg.Overrides.check(cfg) == nil {
+		if overrides["security.protocol"] != "" && r.checkOverrides(cfg) == nil {
 			if err := r.clients.CheckOverrides(client, overrides); err != nil {
 				v.addError(client+".override.security.protocol", err.Error())
 			}
@@ -217,10 +224,7 @@ func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
 // validateWithPlugin starts the plugin and lets it check the configuration.
 func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
 	cfg := resolved.Values
-	var filter providers.LogFilter
-	filter.Add(resolved, v.Class.Config)
-
-	process, err := r.plugins.Start(ctx, v.Class, filter.Logger(r.connectorLog(cfg["name"])).With("plugin", v.Class.Name))
+	process, err := r.plugins.Start(ctx, v.Class, r.pluginLog(cfg["name"], v.Class, resolved))
 	if err != nil {
 		return err
 	}
@@ -475,22 +479,24 @@ func removeSecretLists(resolved *providers.Resolved) []string {
 // quotedPattern matches errors of package regexp, which quote the regular expression.
 var quotedPattern = regexp.MustCompile("(?s)(error parsing regexp: [^`]*): `.*`")
 
-// hideValues puts references back where the result would show their values.
-func (v *Validation) hideValues(resolved *providers.Resolved) {
+// hideValues puts references back where the result would show their values, and masks in place of other secrets.
+func (v *Validation) hideValues(resolved *providers.Resolved, masked map[string]string) {
 	for i := range v.Items {
 		item := &v.Items[i]
 		raw, hasReference := resolved.Raw(item.Value.Name)
 		isPassword := item.Key != nil && item.Key.Type == connectapi.PasswordConfig
-		if hasReference {
+		shown, isSet := masked[item.Value.Name]
+		if hasReference || isSet && shown != raw {
 			item.Value.Value = nil
+			if !isPassword {
+				item.Text = &shown
+			}
 		}
-		if hasReference && !isPassword {
-			item.Text = &raw
-		}
+		item.Value.Name = providers.HideSalts(item.Value.Name)
 
 		for _, texts := range [][]string{item.Value.Errors, item.Value.Warnings, item.Value.Recommended} {
 			for j := range texts {
-				texts[j] = resolved.Hide(texts[j])
+				texts[j] = providers.HideSalts(resolved.Hide(texts[j]))
 				if hasReference {
 					texts[j] = quotedPattern.ReplaceAllString(texts[j], "$1")
 				}

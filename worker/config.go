@@ -40,6 +40,10 @@ type Config struct {
 	ClientOverrides  runtime.OverridePolicy
 	InterWorkerCalls peer.Signing
 
+	KeyFile               string // secrets.key.file
+	SecretRefreshInterval time.Duration
+	ShowsSecrets          bool
+
 	// Properties has all keys that were given, and the classes of the default converters. Kafka clients and converters
 	// read their settings from it.
 	Properties map[string]string
@@ -129,6 +133,10 @@ func ParseConfig(properties map[string]string) (Config, error) {
 			Accepted:     values.AcceptedAlgorithms,
 		},
 
+		KeyFile:               values.KeyFile,
+		SecretRefreshInterval: values.SecretRefreshInterval.duration(),
+		ShowsSecrets:          values.ShowsSecrets,
+
 		Properties: maps.Clone(properties),
 	}
 
@@ -136,6 +144,7 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("reading the worker's configuration: %w", err)
 	}
+	c.ClientOverrides.AllowedPaths, c.ClientOverrides.AllowedURLs = values.OverridePaths, values.OverrideURLs
 
 	for _, key := range []string{"key.converter", "value.converter"} {
 		if properties[key] == "" {
@@ -180,6 +189,10 @@ func (c *Config) validate() error {
 			return fmt.Errorf("inter.worker.verification.algorithms: %s is not one of %s",
 				algorithm, strings.Join(peer.Algorithms(), ", "))
 		}
+	}
+
+	if slices.ContainsFunc(c.ClientOverrides.AllowedURLs, func(url string) bool { return !strings.HasPrefix(url, "https://") }) {
+		return errors.New("connector.client.config.override.allowed.urls: each must begin with https://")
 	}
 
 	areTopicsDifferent := c.ConfigTopic.Name != c.OffsetTopic.Name &&

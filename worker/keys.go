@@ -217,6 +217,23 @@ type configValues struct {
 	// The settings that the policy Allowlist allows.
 	OverrideAllowlist []string `connect:"connector.client.config.override.allowlist,default="`
 
+	// Files and folders that a connector's ssl.*.location may name, in overrides and in converters. Without any, it may
+	// name all files while there are no users, and none afterwards.
+	OverridePaths []string `connect:"connector.client.config.override.allowed.paths,default="`
+
+	// The https URLs that a connector's overrides may name as sasl.oauthbearer.token.endpoint.url.
+	OverrideURLs []string `connect:"connector.client.config.override.allowed.urls,default="`
+
+	// File with the key that seals the secrets of connectors in the config topic. All workers of a group need the same.
+	// Without it, a server uses keys/secrets.key in its data directory once there are users.
+	KeyFile string `connect:"secrets.key.file,default="`
+
+	// Time after which the values of references are read again; 0: never. A connector restarts if one has changed.
+	SecretRefreshInterval millis `connect:"secrets.refresh.interval.ms,default=60000,min=0"`
+
+	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
+	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
+
 	// Algorithm of the key that signs calls between workers. Keys adds the default.
 	KeyAlgorithm string `connect:"inter.worker.key.generation.algorithm"`
 

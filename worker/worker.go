@@ -47,6 +47,10 @@ type Options struct {
 	// AccessTopic makes the worker fill Access. nil: somebody else has done that.
 	AccessTopic *AccessTopic
 
+	// DataDir is the data directory of the server in which the worker runs, or "". The worker keeps its key there, and lets no
+	// connector's reference read it.
+	DataDir string
+
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
 	NodeCheck func() error
@@ -70,7 +74,7 @@ type Worker struct {
 
 	plugins      *plugins.Registry
 	clients      *kafka.Clients
-	providers    *providers.Providers
+	secrets      providers.Resolver
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
 
@@ -96,7 +100,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	w.Herder = herder.New(w.logger("worker.herder"))
 
 	var err error
-	if w.providers, err = providers.New(cfg.Properties); err != nil {
+	if w.secrets, err = newResolver(cfg, opts); err != nil {
 		return nil, err
 	}
 	clientConfig := kafka.Config{
@@ -135,6 +139,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	scanCtx, stopScan := context.WithCancel(ctx)
 	defer stopScan()
 	pluginScan.Go(func() { w.plugins.Run(scanCtx) })
+	defer w.renewTokens(ctx)()
 
 	topics, err := w.openTopics(ctx)
 	if err != nil {
@@ -186,6 +191,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		Offsets:      topics.offsets,
 		Runtime:      w.newRuntime(topics, member, defaults),
 		FencerClient: topics.fencer,
+		Secrets:      w.secrets,
+		AlwaysSeals:  w.cfg.KeyFile != "",
+		ShowsSecrets: w.cfg.ShowsSecrets,
 		Signing:      w.cfg.InterWorkerCalls,
 		PeerTLS:      w.opts.PeerTLS,
 		ExactlyOnce:  w.cfg.ExactlyOnce != Disabled,
@@ -242,10 +250,12 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		DrainTimeout:         w.cfg.DrainTimeout,
 		TopicCreation:        w.cfg.TopicCreation,
 		ExactlyOnce:          w.cfg.ExactlyOnce == Enabled,
-		Providers:            w.providers,
 		Overrides:            w.cfg.ClientOverrides,
 		CheckLease:           member.Lease,
 		Schemas:              w.schemas,
+
+		Secrets:               w.secrets,
+		SecretRefreshInterval: w.cfg.SecretRefreshInterval,
 
 		InternalTopics:  []string{w.cfg.ConfigTopic.Name, w.cfg.OffsetTopic.Name, w.cfg.StatusTopic.Name, w.cfg.SchemaTopic.Name},
 		OffsetTopic:     w.cfg.OffsetTopic.Name,

@@ -244,6 +244,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		useOneReplica(properties)
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
+		options.DataDir = n.settings.get("data-dir", defaultDataDir)
 		options.NewGroupConverters = newGroupConverters()
 	} else {
 		options.AccessTopic = n.accessTopic()

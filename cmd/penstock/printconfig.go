@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/broker"
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker"
 )
@@ -18,7 +17,7 @@ import (
 func (s *settings) print(w io.Writer, p parts) error {
 	defaults := defaultValues(p)
 	defaults["audit.dir"] = s.auditDir()
-	given := new(connectapi.ConfigDef).Redact(s.values)
+	given := providers.Mask(s.values, nil)
 	keys := maps.Clone(defaults)
 	maps.Copy(keys, given)
 	converterKeys := s.converterKeys()

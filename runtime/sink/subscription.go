@@ -28,16 +28,22 @@ func Reads(cfg map[string]string, topic string) bool {
 	return isMatch || slices.Contains(kafka.SplitList(cfg["topics"]), topic)
 }
 
-// ListTopics returns the existing topics that a sink with this configuration reads.
-func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string) ([]string, error) {
+// ListTopics returns the existing topics that a sink with this configuration reads. mayRead is as in [Config].
+func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string, mayRead func(string) bool) ([]string, error) {
 	existing, err := admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}
 	if patternOf(cfg) == "" {
-		return slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return !existing.Has(topic) }), nil
+		topics := slices.DeleteFunc(kafka.SplitList(cfg["topics"]), func(topic string) bool { return !existing.Has(topic) })
+		return readable(topics, mayRead), nil
 	}
-	return matchingTopics(patternOf(cfg), existing.Names())
+	topics, err := matchingTopics(patternOf(cfg), existing.Names())
+	return readable(topics, mayRead), err
+}
+
+func readable(topics []string, mayRead func(string) bool) []string {
+	return slices.DeleteFunc(topics, func(topic string) bool { return mayRead != nil && !mayRead(topic) })
 }
 
 func matchingTopics(regex string, existing []string) ([]string, error) {
@@ -64,7 +70,8 @@ func matchingTopics(regex string, existing []string) ([]string, error) {
 var differsInGo = regexp.MustCompile(`\[[^\]]*\[|&&|\(\?[^:]|\\[0-9]`)
 
 // subscription returns the options by which the client finds the task's topics. There are none for a pattern that Go
-// does not read as Java does, such as one with a lookahead. Then discoverTopics finds the topics.
+// does not read as Java does, such as one with a lookahead, or if rules decide which topics it may read.
+// Then discoverTopics finds the topics.
 func (t *Task) subscription() []kgo.Opt {
 	pattern := patternOf(t.cfg.TaskConfig)
 	if pattern == "" {
@@ -75,7 +82,11 @@ func (t *Task) subscription() []kgo.Opt {
 	if _, err := regexp.Compile(whole); err != nil || differsInGo.MatchString(pattern) {
 		return nil
 	}
-	return []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(whole)}
+	if t.cfg.MayRead != nil && t.cfg.OnlyForbidden == "" {
+		return nil
+	}
+	forbidden := "^" + regexp.QuoteMeta(t.cfg.OnlyForbidden) + "$"
+	return []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(whole), kgo.ConsumeExcludeTopics(forbidden)}
 }
 
 // A task looks for new topics often until it has partitions, but only for a while: a source that was just created will
@@ -113,7 +124,7 @@ func (t *Task) discoverTopics(ctx context.Context) {
 }
 
 func (t *Task) subscribeToMatches(ctx context.Context) {
-	topics, err := ListTopics(ctx, kadm.NewClient(t.client), t.cfg.TaskConfig)
+	topics, err := ListTopics(ctx, kadm.NewClient(t.client), t.cfg.TaskConfig, t.cfg.MayRead)
 	if err != nil && ctx.Err() == nil {
 		t.cfg.Log.Warn("looking for new topics failed, trying again", "error", err)
 	}
@@ -129,7 +140,7 @@ func (t *Task) reportMissingTopics(ctx context.Context) {
 			continue // a broker that is away shows elsewhere
 		}
 
-		warning := describeMissingTopics(t.cfg.TaskConfig, existing.Names())
+		warning := describeMissingTopics(t.cfg.TaskConfig, readable(existing.Names(), t.cfg.MayRead))
 		if t.missingTopics.Swap(&warning) == nil && warning != "" {
 			t.cfg.Log.Warn(warning)
 		}

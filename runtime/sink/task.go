@@ -38,6 +38,12 @@ type Config struct {
 	InstanceID        string            // group.instance.id; by it a task takes the place of one that crashed
 	SessionTimeout    time.Duration     // unless the settings for consumers have another
 
+	// MayRead reports whether the task may read a topic. topics.regex leaves the others out. Nil allows all.
+	MayRead func(topic string) bool
+
+	// OnlyForbidden is set if MayRead refuses this topic and no other. Then the client can find the topics by itself.
+	OnlyForbidden string
+
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter
 	ValueConverter  convert.Converter

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -26,7 +27,7 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	if err := h.validate(ctx, config); err != nil {
+	if config, err = h.accept(ctx, config, nil); err != nil {
 		return api.ConnectorInfo{}, err
 	}
 
@@ -73,11 +74,15 @@ func (h *Herder) PutConfig(
 			"Connector name configuration (%s) doesn't match connector name in the URL (%s)", given, name)
 	}
 	full["name"] = name
-	if err := h.validate(ctx, full); err != nil {
-		return api.ConnectorInfo{}, false, err
-	}
 
-	created, err = h.writeIfChanged(ctx, name, full)
+	created, err = h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+		if caller := h.limitedCaller(ctx); caller != nil && stored != nil { // it may have been created during the call
+			if err := caller.Require(access.AlterConfigs, access.Connector, name); err != nil {
+				return nil, err
+			}
+		}
+		return h.accept(ctx, full, stored)
+	})
 	if err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
@@ -87,7 +92,12 @@ func (h *Herder) PutConfig(
 
 // PatchConfig changes some keys of a connector's configuration.
 func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
-	err := h.updateConfig(ctx, name, func(config map[string]string) error {
+	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+		if stored == nil {
+			return nil, notFoundError(name)
+		}
+
+		config := h.shownConfig(name, stored)
 		for key, value := range patch {
 			if value == nil {
 				delete(config, key)
@@ -96,7 +106,7 @@ func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) 
 			}
 		}
 		config["name"] = name
-		return h.validate(ctx, config)
+		return h.accept(ctx, config, stored)
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, err
@@ -104,64 +114,71 @@ func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) 
 	return h.Info(name)
 }
 
-// updateConfig lets edit change a copy of a connector's configuration, and writes the result.
-//
-// edit runs outside the write gate, since it may wait for a plugin. If another call changes or deletes the connector
-// meanwhile, nothing is written and updateConfig starts over.
+// accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid.
+func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
+	config, err := h.configToStore(ctx, given, stored)
+	if err != nil {
+		return nil, err
+	}
+	if err := h.validate(ctx, config); err != nil {
+		return nil, err
+	}
+	return config, h.checkSealed(config)
+}
+
+// updateConfig lets edit change a copy of a connector's stored configuration, and writes the result; see replaceConfig.
 func (h *Herder) updateConfig(ctx context.Context, name string, edit func(config map[string]string) error) error {
-	for {
-		before, exists := h.cfg.Configs.Get(name)
-		if !exists {
-			return notFoundError(name)
+	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+		if stored == nil {
+			return nil, notFoundError(name)
 		}
-		config := maps.Clone(before.Config)
-		if err := edit(config); err != nil {
-			return err
+		config := maps.Clone(stored)
+		return config, edit(config)
+	})
+	return err
+}
+
+// replaceConfig writes the configuration that replace makes from a connector's stored one, which is nil if there is no such
+// connector.
+//
+// replace runs outside the write gate, since it may wait for a plugin. If another call changes, creates or deletes the connector
+// meanwhile, nothing is written and replaceConfig starts over.
+//
+// A record that changes nothing is not written, since it would do harm. It would come after the commit record of the connector's
+// tasks, which are not committed again then. Compaction would remove the earlier record of the connector, and a worker that starts
+// later would ignore the tasks, because they were committed for a connector that it does not know yet.
+func (h *Herder) replaceConfig(
+	ctx context.Context, name string, replace func(stored map[string]string) (map[string]string, error),
+) (created bool, err error) {
+	for {
+		before, existed := h.cfg.Configs.Get(name)
+		config, err := replace(before.Config)
+		if err != nil {
+			return false, err
 		}
 
 		isStale := false
-		err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		err = h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
 			now, exists := h.cfg.Configs.Get(name)
-			isStale = !exists || !maps.Equal(now.Config, before.Config)
-			if isStale || maps.Equal(config, before.Config) { // writeIfChanged says why an equal one must not be written
+			isStale = exists != existed || !maps.Equal(now.Config, before.Config)
+			if isStale || exists && maps.Equal(config, before.Config) {
 				return nil
 			}
 			if err := w.PutConnector(ctx, name, config, nil); err != nil {
 				return err
 			}
-			h.log.Info("connector configuration changed", "connector", name)
+
+			if exists {
+				h.log.Info("connector configuration changed", "connector", name)
+			} else {
+				h.log.Info("connector created", "connector", name, "class", config["connector.class"])
+			}
 			return nil
 		})
 		if err != nil || !isStale {
-			return err
+			return err == nil && !existed, err
 		}
 	}
-}
-
-// writeIfChanged writes the configuration of a connector, unless the connector has this configuration already.
-//
-// A record that changes nothing would do harm. It would come after the commit record of the connector's tasks, which are
-// not committed again then. Compaction would remove the earlier record of the connector, and a worker that starts later
-// would ignore the tasks, because they were committed for a connector that it does not know yet.
-func (h *Herder) writeIfChanged(ctx context.Context, name string, config map[string]string) (created bool, err error) {
-	err = h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		before, exists := h.cfg.Configs.Get(name)
-		if exists && maps.Equal(before.Config, config) {
-			return nil
-		}
-		if err := w.PutConnector(ctx, name, config, nil); err != nil {
-			return err
-		}
-
-		created = !exists
-		if created {
-			h.log.Info("connector created", "connector", name, "class", config["connector.class"])
-		} else {
-			h.log.Info("connector configuration changed", "connector", name)
-		}
-		return nil
-	})
-	return created, err
 }
 
 func notFoundError(name string) error {
@@ -175,7 +192,7 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 	if err != nil {
 		return validationError(err)
 	}
-	validation.AddConflicts(config, h.configsExcept(config["name"]))
+	validation.AddConflicts(config, h.configsExcept(ctx, config["name"]))
 
 	problems := validation.Errors()
 	if len(problems) == 0 {
@@ -189,11 +206,13 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 		len(problems), strings.Join(problems, "\n"))
 }
 
-// configsExcept returns the configurations of all connectors but one, by name.
-func (h *Herder) configsExcept(name string) map[string]map[string]string {
+// configsExcept returns the configurations of all connectors but one that the caller may see, by name.
+func (h *Herder) configsExcept(ctx context.Context, name string) map[string]map[string]string {
+	caller := h.limitedCaller(ctx)
 	configs := map[string]map[string]string{}
 	for _, other := range h.cfg.Configs.Names() {
-		if connector, exists := h.cfg.Configs.Get(other); exists && other != name {
+		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, other)
+		if connector, exists := h.cfg.Configs.Get(other); exists && other != name && isVisible {
 			configs[other] = connector.Config
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -32,6 +34,12 @@ type Config struct {
 	FencerClient *kgo.Client  // sends the requests that fence producers
 	Signing      peer.Signing // of calls between workers
 	PeerTLS      *tls.Config  // of calls to other workers; nil: the system's authorities
+
+	// Secrets has the providers, the keyring, and the users and rules. The keyring seals secrets once there are users, or from
+	// the start with AlwaysSeals.
+	Secrets      providers.Resolver
+	AlwaysSeals  bool
+	ShowsSecrets bool // rest.secrets.plain
 
 	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced. It is
 	// also set while exactly-once support is only preparing.
@@ -59,6 +67,8 @@ type Herder struct {
 	queueReaders *semaphore.Weighted // calls that read dead letters
 	replaying    wait.Mutex
 	reloads      *reloadTracker
+
+	unsealedWarning sync.Once
 
 	// The fields below belong to the goroutine of loop.
 	units      unitSet // the connectors and tasks that are assigned to this worker

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -32,7 +33,7 @@ func (h *Herder) Info(name string) (api.ConnectorInfo, error) {
 
 	info := api.ConnectorInfo{
 		Name:   name,
-		Config: connector.Config,
+		Config: h.shownConfig(name, connector.Config),
 		Tasks:  []api.TaskID{},
 		Type:   h.typeOf(connector.Config),
 	}
@@ -70,7 +71,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			State:       api.State(status.State),
 			WorkerID:    status.WorkerID,
 			Version:     cmp.Or(status.Version, installed),
-			Trace:       valueOrEmpty(status.Trace),
+			Trace:       h.shownTrace(status.Trace, connector.Config),
 			NextRestart: formatTime(status.NextRestart),
 		},
 		Tasks: []api.TaskState{},
@@ -80,7 +81,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 		info.Connector.RestartAttempts = strconv.Itoa(status.RestartAttempts)
 	}
 	for _, unused := range h.cfg.Runtime.UnusedKeys(connector.Config) {
-		info.Warnings = append(info.Warnings, unused.Text)
+		info.Warnings = append(info.Warnings, providers.HideSalts(unused.Text))
 	}
 	if status.Warning != "" {
 		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
@@ -96,7 +97,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			State:           api.State(task.State),
 			WorkerID:        task.WorkerID,
 			Version:         cmp.Or(task.Version, installed),
-			Trace:           valueOrEmpty(task.Trace),
+			Trace:           h.shownTrace(task.Trace, connector.Config),
 			RestartAttempts: task.RestartAttempts,
 			NextRestart:     formatTime(task.NextRestart),
 			WaitingFor:      task.WaitingFor,
@@ -108,13 +109,6 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	}
 	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
 	return info, nil
-}
-
-func valueOrEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // formatTime returns a time, given in Unix milliseconds, as the REST interface shows it. 0 is no time.
@@ -134,6 +128,7 @@ func (h *Herder) Tasks(name string) ([]api.TaskInfo, error) {
 
 	tasks := []api.TaskInfo{}
 	for id, config := range connector.Tasks {
+		config = h.shownTaskConfig(name, config, connector.AppliedConfig)
 		tasks = append(tasks, api.TaskInfo{ID: api.TaskID{Connector: name, Task: id}, Config: config})
 	}
 	return tasks, nil

@@ -52,11 +52,17 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 			"Included connector type %s does not match request type %s", given, class)
 	}
 
+	stored, _ := h.cfg.Configs.Get(config["name"])
+	config, err := h.configToStore(ctx, config, stored.Config)
+	if err != nil {
+		return api.ConfigInfos{}, err
+	}
+
 	validation, err := h.cfg.Runtime.Validate(ctx, config)
 	if err != nil {
 		return api.ConfigInfos{}, validationError(err)
 	}
-	validation.AddConflicts(config, h.configsExcept(config["name"]))
+	validation.AddConflicts(config, h.configsExcept(ctx, config["name"]))
 
 	infos := api.ConfigInfos{
 		Name:       given,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -120,6 +121,11 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		return r, nil, err
 	}
 
+	if caller := h.limitedCaller(ctx); caller != nil { // the source gets a signal
+		if err := caller.Require(access.Alter, access.Connector, request.FromSnapshot); err != nil {
+			return r, nil, err
+		}
+	}
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
 	signal, err := h.snapshotSignal(r)
 	return r, signal, err

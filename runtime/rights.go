@@ -1,0 +1,235 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/kafka"
+)
+
+// All connectors of a worker use its connections, so no broker can tell them apart. The runtime checks their rights itself.
+
+// OwnerKey is the key of a stored configuration that says whose rights the connector has. Users can neither set nor see it.
+const OwnerKey = "penstock.owner"
+
+// FormatOwner returns the value of OwnerKey for a user. It escapes all that could be taken for a reference.
+func FormatOwner(user access.Identity) string {
+	return url.Values{"user": {user.User}, "role": slices.Sorted(slices.Values(user.Roles))}.Encode()
+}
+
+// OwnerOf returns the owner of a connector. Its User is "" if there is none.
+func OwnerOf(cfg map[string]string) access.Identity {
+	values, _ := url.ParseQuery(cfg[OwnerKey])
+	if cfg[OwnerKey] != "" && values.Get("user") == "" { // a damaged value must not give the rights of having no owner
+		return access.Identity{User: access.Anonymous}
+	}
+	return access.Identity{User: values.Get("user"), Roles: values["role"]}
+}
+
+// right is an operation on a resource.
+type right struct {
+	op       access.Operation
+	resource access.ResourceType
+	name     string
+}
+
+// errSubscriptionChanged ends a sink task that has to find its topics anew. That is no failure.
+var errSubscriptionChanged = errors.New("the topics that the sink may read have changed")
+
+// connectorRights checks what a connector may do. It remembers what it has allowed, so that a task can be ended when a right
+// is taken away. It is safe for concurrent use.
+type connectorRights struct {
+	rt        *Runtime
+	connector string
+	session   *access.Session
+
+	mu      sync.Mutex
+	granted map[right]bool  // true: the task fails without it; false: it only leaves a topic out
+	onLoss  func(why error) // nil: nobody watches
+}
+
+func (r *Runtime) rightsOf(connector string, cfg map[string]string) *connectorRights {
+	subject := connector
+	if sink := cfg[ReloadOfKey]; sink != "" { // only a super user can set that
+		subject = sink
+	}
+	return &connectorRights{
+		rt:        r,
+		connector: connector,
+		session:   r.cfg.Secrets.Access.ConnectorSession(subject, OwnerOf(cfg)),
+		granted:   map[right]bool{},
+	}
+}
+
+// isReserved reports whether no rule can give a right.
+func (c *connectorRights) isReserved(wanted right) bool {
+	isInternal := slices.Contains(c.rt.cfg.InternalTopics, wanted.name)
+	return wanted.resource == access.Topic &&
+		(wanted.name == c.rt.cfg.Secrets.Access.Topic() || isInternal && c.session.User != "")
+}
+
+func (c *connectorRights) has(wanted right) bool {
+	return !c.isReserved(wanted) && c.session.IsAllowed(wanted.op, wanted.resource, wanted.name)
+}
+
+// check returns an error that says how to get a right, unless the connector has it. A denial goes into the audit log.
+func (c *connectorRights) check(wanted right) error {
+	isAllowed := c.session.Check("", wanted.op, wanted.resource, wanted.name)
+	switch {
+	case c.isReserved(wanted):
+		return &deniedError{fmt.Sprintf("connector %s can't use topic %s, which is an internal one of the workers: "+
+			"name another topic", c.connector, wanted.name)}
+	case isAllowed:
+		return nil
+	}
+
+	lack := fmt.Sprintf("connector %s lacks the right %s on %s %s", c.connector, wanted.op, wanted.resource, wanted.name)
+	if rule := c.session.Explain(wanted.op, wanted.resource, wanted.name).Rule; rule != nil {
+		return &deniedError{fmt.Sprintf("%s, because the rule %s denies it: %s", lack, rule.ID(), rule)}
+	}
+
+	subject := "--connector " + shellWord(strings.TrimPrefix(c.session.Principal(), access.ConnectorPrefix))
+	if owner := c.session.User; owner != "" {
+		lack += ", as does its owner " + owner
+		subject = "--user " + shellWord(owner)
+	}
+	return &deniedError{fmt.Sprintf("%s. To allow it, run: penstock acl add --allow %s --%s %s --op %s",
+		lack, subject, wanted.resource, shellWord(wanted.name), wanted.op)}
+}
+
+var plainWord = regexp.MustCompile(`^[\w.:@/-]+$`)
+
+// shellWord quotes a name for a command that an administrator will copy.
+func shellWord(name string) string {
+	if plainWord.MatchString(name) {
+		return name
+	}
+	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+}
+
+// deniedError is an error of the kind access.ErrDenied.
+type deniedError struct{ message string }
+
+func (e *deniedError) Error() string { return e.message }
+func (e *deniedError) Unwrap() error { return access.ErrDenied }
+
+// require is check for a right that the connector goes on using. A denial also ends the task, whatever the caller does with
+// the error.
+func (c *connectorRights) require(op access.Operation, resource access.ResourceType, name string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	wanted := right{op, resource, name}
+	err := c.check(wanted)
+	if err == nil {
+		c.granted[wanted] = true
+	} else if c.onLoss != nil {
+		c.onLoss(err)
+	}
+	return err
+}
+
+// mayRead reports whether a sink may read a topic that it can do without.
+func (c *connectorRights) mayRead(topic string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	wanted := right{access.Read, access.Topic, topic}
+	isAllowed := c.has(wanted)
+	if isAllowed && !c.granted[wanted] {
+		c.granted[wanted] = false
+	}
+	return isAllowed
+}
+
+// requireOwnResources checks the consumer group and the offset topic that a connector has chosen.
+func (c *connectorRights) requireOwnResources(cfg map[string]string) error {
+	group := strings.TrimSpace(cfg[consumerGroupKey])
+	if group != "" && group != "connect-"+c.connector {
+		if err := c.require(access.Read, access.Group, group); err != nil {
+			return err
+		}
+	}
+
+	topic := strings.TrimSpace(cfg[offsetTopicKey])
+	if topic == "" || topic == c.rt.cfg.OffsetTopic {
+		return nil
+	}
+	return errors.Join(c.require(access.Read, access.Topic, topic), c.require(access.Write, access.Topic, topic))
+}
+
+// requireForTask checks all that is known before a task starts. The topics of a source are not.
+func (c *connectorRights) requireForTask(connector, task map[string]string, isSink bool) error {
+	problems := []error{c.requireOwnResources(connector)}
+	if topic := deadletter.TopicOf(connector); topic != "" {
+		problems = append(problems, c.require(access.Write, access.Topic, topic))
+	}
+	if isSink {
+		for _, topic := range kafka.SplitList(task["topics"]) {
+			problems = append(problems, c.require(access.Read, access.Topic, topic))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// watch returns a context for a task, which ends with ctx or when the task lacks a right. Its cause then says which.
+//
+// While there are no users, a sink with topics.regex leaves it to its client to find topics. So it is also ended, with
+// errSubscriptionChanged, when the first user is created.
+func (c *connectorRights) watch(ctx context.Context, hasPattern bool) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	c.onLoss = cancel
+
+	store := c.rt.cfg.Secrets.Access
+	changed, wasOpen := store.Changed(), store.IsOpen()
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-changed:
+			}
+
+			changed = store.Changed()
+			if err := c.findLoss(); err != nil {
+				cancel(err)
+			} else if hasPattern && wasOpen && !store.IsOpen() {
+				cancel(errSubscriptionChanged)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// findLoss returns an error if the connector no longer has a right that it had.
+func (c *connectorRights) findLoss() (loss error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for used, isNeeded := range c.granted {
+		if c.has(used) {
+			continue
+		}
+		if isNeeded {
+			return c.check(used)
+		}
+		loss = errSubscriptionChanged
+	}
+	return loss
+}
+
+// requireOfCaller checks a right of the user who has asked for some work, if there is one.
+func requireOfCaller(ctx context.Context, op access.Operation, topic string) error {
+	if caller := access.FromContext(ctx); caller != nil {
+		return caller.Require(op, access.Topic, topic)
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package runtime
+
+import (
+	"context"
+	"log/slog"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+const reloadActionKey = "config.action.reload"
+
+// KeysOf returns the keys of a connector's plugin, or nil if that is missing. It never starts a plugin.
+func (r *Runtime) KeysOf(cfg map[string]string) *connectapi.ConfigDef {
+	if class := r.plugins.Select(plugins.SelectorOf(cfg)); class != nil {
+		return class.Config
+	}
+	if class := r.plugins.Lookup(cfg[connectorClassKey]); class != nil { // another version
+		return class.Config
+	}
+	return nil
+}
+
+// pluginLog returns the logger for a plugin process that is started for one call.
+func (r *Runtime) pluginLog(connector string, class *plugins.ConnectorClass, config *providers.Resolved) *slog.Logger {
+	var filter providers.LogFilter
+	filter.Add(config, class.Config)
+	return filter.Logger(r.connectorLog(connector)).With("plugin", class.Name)
+}
+
+// restartOnNewSecret reads the values of a configuration's references now and then, until ctx ends. If one has changed, it
+// has the loop call restart. While they can't be read, the connector goes on with those that it has.
+func (r *Runner) restartOnNewSecret(ctx context.Context, config *providers.Resolved, restart func()) {
+	interval := r.rt.cfg.SecretRefreshInterval
+	if interval == 0 || !config.HasReferences() || policy.Is(config.Values[reloadActionKey], "none") {
+		return
+	}
+
+	isFailing := false
+	for wait.Sleep(ctx, interval) {
+		hasChanged, err := r.rt.cfg.Secrets.HasChanged(r.name, config)
+		if err != nil && !isFailing {
+			r.log.Warn("secrets can't be read again, so the connector goes on with those that it has", "error", err)
+		}
+		isFailing = err != nil
+
+		if hasChanged {
+			r.log.Info("the value of a reference has changed, restarting")
+			r.schedule(func() {
+				if ctx.Err() == nil {
+					restart()
+				}
+			})
+			return
+		}
+	}
+}

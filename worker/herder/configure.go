@@ -1,0 +1,188 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/worker/errs"
+)
+
+// A configuration is stored with its owner and with its secrets sealed. Users see it without the one, and with masks in place of
+// the others. This file has the way from each form to the other.
+
+// shownConfig returns a stored configuration as users see it.
+func (h *Herder) shownConfig(name string, stored map[string]string) map[string]string {
+	if h.cfg.ShowsSecrets {
+		return h.plainConfig(name, stored)
+	}
+	return h.maskedConfig(stored)
+}
+
+func (h *Herder) maskedConfig(stored map[string]string) map[string]string {
+	masked := providers.Mask(stored, h.cfg.Runtime.KeysOf(stored))
+	delete(masked, runtime.OwnerKey)
+	return masked
+}
+
+func (h *Herder) plainConfig(name string, stored map[string]string) map[string]string {
+	plain, err := h.cfg.Secrets.Keyring.Unseal(name, stored)
+	if err != nil { // the connector's status says why
+		return h.maskedConfig(stored)
+	}
+	delete(plain, runtime.OwnerKey)
+	return plain
+}
+
+// shownTaskConfig returns the configuration of a task as users see it. connector is the one from which it was made.
+func (h *Herder) shownTaskConfig(name string, task, connector map[string]string) map[string]string {
+	if h.cfg.ShowsSecrets {
+		return h.plainConfig(name, task)
+	}
+	masked := providers.MaskTask(task, connector, h.cfg.Runtime.KeysOf(connector))
+	delete(masked, runtime.OwnerKey)
+	return masked
+}
+
+// shownTrace returns the trace of a failure without secrets. A Java worker, or an earlier version, may have written it.
+func (h *Herder) shownTrace(trace *string, stored map[string]string) string {
+	if trace == nil {
+		return ""
+	}
+	return providers.LiteralSecrets(stored, h.cfg.Runtime.KeysOf(stored)).Hide(*trace)
+}
+
+// limitedCaller returns the session of the user who has made a call, or nil if the caller may do everything.
+func (h *Herder) limitedCaller(ctx context.Context) *access.Session {
+	caller := access.FromContext(ctx)
+	if caller == nil || caller.IsSuper() || h.cfg.Secrets.Access.IsOpen() {
+		return nil
+	}
+	return caller
+}
+
+// keyring returns what seals new secrets, or nil if they are stored as they are.
+func (h *Herder) keyring() *providers.Keyring {
+	if !h.cfg.AlwaysSeals && h.cfg.Secrets.Access.IsOpen() {
+		return nil
+	}
+	return h.cfg.Secrets.Keyring
+}
+
+// configToStore returns the form in which a configuration that a user has sent is stored, if the user may configure that. It
+// resolves nothing, and starts no plugin for it. stored is nil for a new connector.
+func (h *Herder) configToStore(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
+	name, caller := given["name"], h.limitedCaller(ctx)
+	if _, isSet := given[runtime.OwnerKey]; isSet {
+		return nil, errs.Errorf(errs.Invalid, "configuration %s: only a worker sets this key: remove it", runtime.OwnerKey)
+	}
+	class, err := h.cfg.Runtime.ClassOf(ctx, given)
+	if err != nil {
+		return nil, validationError(err)
+	}
+
+	if caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
+		stored = nil // whoever may only create a connector learns nothing of one that has its name
+	}
+	config, hasKeptSecrets, err := providers.Unmask(given, stored, h.cfg.Runtime.KeysOf(stored))
+	if err != nil {
+		return nil, errs.Errorf(errs.Invalid, "%v", err)
+	}
+	config = h.keyring().Seal(name, config, class.Config)
+	if owner, hasOwner := stored[runtime.OwnerKey]; hasOwner {
+		config[runtime.OwnerKey] = owner
+	}
+	if caller == nil {
+		return config, nil
+	}
+
+	changed := changedKeys(h.keyring().Seal(name, stored, class.Config), config)
+	if err := errors.Join(h.checkRights(caller, class, config), checkChanges(changed, hasKeptSecrets)); err != nil {
+		return nil, err
+	}
+	if len(changed) > 0 || runtime.OwnerOf(stored).User == caller.User { // the roles of the owner's token may be new
+		config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
+	}
+	return config, nil
+}
+
+// checkRights returns an error unless a user may use the plugin and the secrets of a configuration.
+func (h *Herder) checkRights(caller *access.Session, class *plugins.ConnectorClass, config map[string]string) error {
+	if err := caller.Require(access.Describe, access.Plugin, class.Name); err != nil {
+		return err
+	}
+
+	for _, reference := range h.cfg.Secrets.Providers.References(config) {
+		// A rule for the prefix /shop/ must not give /shop/../bank.
+		if p := reference.Path; p != "" && (path.Clean(p) != p || slices.Contains(strings.Split(p, "/"), "..")) {
+			return errs.Errorf(errs.Invalid, "the path of the secret %.300s must be written without . and .., "+
+				"and without a slash too many", reference.Secret())
+		}
+		if err := caller.Require(access.Read, access.Secret, reference.Secret()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func changedKeys(before, after map[string]string) (changed []string) {
+	both := map[string]string{}
+	maps.Copy(both, before)
+	maps.Copy(both, after)
+
+	for _, key := range slices.Sorted(maps.Keys(both)) {
+		old, wasSet := before[key]
+		if now, isSet := after[key]; old != now || wasSet != isSet {
+			changed = append(changed, key)
+		}
+	}
+	return changed
+}
+
+// harmlessKey matches the keys that can't decide where a secret is sent. A list of those that can would never be complete,
+// since each plugin has its own.
+var harmlessKey = regexp.MustCompile(`^(?:tasks\.(?:max|weight)|topics(?:\.regex)?|snapshot\.mode|errors\..*|` +
+	`(?:transforms|predicates)(?:\..*)?|(?:database|table|column)\.(?:in|ex)clude\.list|.*\.(?:ms|size))$`)
+
+// checkChanges returns an error for changes that only a super user may make.
+func checkChanges(changed []string, hasKeptSecrets bool) error {
+	for _, key := range changed {
+		if runtime.IsWorkersReloadKey(key) {
+			return fmt.Errorf("%w: configuration %s: only a reload sets this key", access.ErrDenied, key)
+		}
+		if hasKeptSecrets && !harmlessKey.MatchString(key) {
+			return fmt.Errorf("%w: a change of %s could send the connector's stored secrets elsewhere: send all of them "+
+				"again with this change, or ask a super user to make it", access.ErrDenied, providers.HideSalts(key))
+		}
+	}
+	return nil
+}
+
+// checkSealed is called before a configuration is stored. A worker that can't seal its secrets refuses it if other workers
+// do seal theirs. Otherwise it warns, once.
+func (h *Herder) checkSealed(config map[string]string) error {
+	if h.cfg.Secrets.Keyring != nil || !providers.HasLiteralSecrets(config, h.cfg.Runtime.KeysOf(config)) {
+		return nil
+	}
+
+	for _, name := range h.cfg.Configs.Names() {
+		if connector, _ := h.cfg.Configs.Get(name); providers.HasSealed(connector.Config) {
+			return errs.Errorf(errs.Failed, "nothing was changed: this group seals its secrets, and its leader %s has no key: "+
+				"set secrets.key.file there to a copy of the other workers' file", h.cfg.WorkerID)
+		}
+	}
+	h.unsealedWarning.Do(func() {
+		h.log.Warn("secrets of connectors are stored in the config topic as they are, as in Kafka Connect: " +
+			"set secrets.key.file to seal them, or use references")
+	})
+	return nil
+}
