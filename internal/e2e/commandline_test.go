@@ -185,8 +185,8 @@ func changeAndPruneFilePipeline(sh shell) {
 	sh.expect(0, "connector restart in --task 0")
 	sh.expect(0, "connector restart in out --only-failed")
 	sh.expect(0, "connector stop out --wait 1m")
-	add(sh.t, sh.path("files/out.properties"), "\nmy.password=hunter2")
-	sh.expect(0, "connector apply -f files", "+ my.password = [hidden]", "in unchanged out updated")
+	add(sh.t, sh.path("files/out.properties"), "\nmy.password=hunter2\nmy.token=hunter3")
+	sh.expect(0, "connector apply -f files", "+ my.token = [hidden]", "in unchanged out updated")
 
 	os.Mkdir(sh.path("empty"), 0o755)
 	sh.expect(2, "connector apply --prune --yes -f empty", "has no file")

@@ -22,6 +22,7 @@ func (s *session) diffCommand() *cobra.Command {
 			return err
 		}
 
+		s.noteUncompared(p)
 		differences := p.differences()
 		if err := s.printPlan(differences); err != nil || len(differences) == 0 {
 			return err
@@ -69,6 +70,7 @@ then makes the changes. With --prune it deletes connectors last, and only if eve
 		if err != nil {
 			return err
 		}
+		s.noteUncompared(p)
 		if *isDryRun {
 			return errors.Join(s.printPlan(p.differences()), s.validatePlan(ctx, p))
 		}
@@ -91,7 +93,7 @@ then makes the changes. With --prune it deletes connectors last, and only if eve
 // validatePlan returns an error if the worker would refuse one of the new configurations.
 func (s *session) validatePlan(ctx context.Context, p plan) error {
 	var problems []string
-	for _, st := range p.only(createConnector, updateConnector) {
+	for _, st := range p.toSend() {
 		findings, err := s.validate(ctx, st.wanted)
 		if err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
@@ -154,6 +156,11 @@ func (s *session) takeStep(ctx context.Context, st step) (result string, err err
 		return "updated", err
 	case deleteConnector:
 		return "deleted", s.worker.Delete(ctx, st.Name)
+	}
+
+	if len(st.Uncompared) > 0 {
+		_, err = s.worker.PutConfig(ctx, st.Name, st.wanted.Config)
+		return "secrets sent, otherwise unchanged", err
 	}
 	return "unchanged", nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -108,7 +109,7 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 func (s *session) getCommand() *cobra.Command {
 	command := s.commandForConnectors("get [CONNECTOR...]", "Print configurations; without a name, all", cobra.ArbitraryArgs)
 	command.Example = "  penstock connector get orders\n  penstock connector get --show-secrets -o yaml > connectors.yaml"
-	showsSecrets := command.Flags().Bool("show-secrets", false, "print passwords as they are stored")
+	showsSecrets := command.Flags().Bool("show-secrets", false, "print passwords, if the worker shows them (rest.secrets.plain=true)")
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
 		names, err := s.namesOrAll(ctx, args)
@@ -126,6 +127,8 @@ func (s *session) getCommand() *cobra.Command {
 			d := definition{Name: name, Config: info.Config}
 			if !*showsSecrets {
 				d.Config = s.findSecrets(ctx, d).hideInConfig(d.Config)
+			} else if strings.Contains(fmt.Sprint(d.Config), connectapi.Hidden) {
+				s.notef("%s: the worker shows secrets only with rest.secrets.plain=true", oneLine(name))
 			}
 
 			definitions = append(definitions, definition{Name: name, Config: escapeEnvironment(d.Config)})

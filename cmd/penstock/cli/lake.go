@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -51,7 +52,7 @@ type lakeFlags struct {
 func addLakeFlags(command *cobra.Command) *lakeFlags {
 	f := &lakeFlags{}
 	command.Flags().StringVar(&f.plugin, "plugin", "", "the Iceberg plugin (default: the one in the folder plugins beside this program)")
-	command.Flags().StringToStringVar(&f.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a referenced secret")
+	command.Flags().StringToStringVar(&f.overrides, "set", nil, "KEY=VALUE in place of the connector's, such as a secret")
 	return f
 }
 
@@ -164,6 +165,9 @@ func checkLakeConfig(connector string, config map[string]string) error {
 	for key, value := range config {
 		if strings.HasPrefix(key, "iceberg.") && strings.Contains(value, "${") {
 			return usageErrorf("%s is a reference, which only workers can resolve: give its value with --set %[1]s=VALUE", key)
+		}
+		if strings.HasPrefix(key, "iceberg.") && strings.Contains(value, connectapi.Hidden) {
+			return usageErrorf("%s is a secret, which the worker does not show: give its value with --set %[1]s=VALUE", key)
 		}
 	}
 	return nil

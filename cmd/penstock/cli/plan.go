@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // operation is what apply does to a connector.
@@ -31,6 +33,9 @@ type step struct {
 	Name      string      `json:"name"`
 	Operation operation   `json:"operation"`
 	Changes   []keyChange `json:"changes,omitempty"`
+
+	// Uncompared are the keys whose secrets the worker does not show, so that nobody can tell whether they differ.
+	Uncompared []string `json:"uncompared,omitempty"`
 
 	wanted  definition
 	secrets secrets
@@ -114,14 +119,21 @@ func newStep(current api.Config, wanted definition, secrets secrets) step {
 		secrets:   secrets,
 	}
 
+	wanted.Config = withShownNames(wanted.Config, current)
+	masked := providers.Mask(wanted.Config, nil)
 	both := maps.Clone(wanted.Config)
 	maps.Copy(both, current)
 	shownOld, shownNew := secrets.hideInConfig(current), secrets.hideInConfig(wanted.Config)
 	for _, key := range slices.Sorted(maps.Keys(both)) {
 		before, after := valueOf(current, key), valueOf(wanted.Config, key)
 		isSame := before != nil && after != nil && *before == *after
-		if !isSame && key != nameKey {
-			st.Changes = append(st.Changes, keyChange{key, valueOf(shownOld, key), valueOf(shownNew, key)})
+		isMasked := before != nil && after != nil && !isSame && isMaskOf(*before, *after, masked[key])
+		_, isInFile := st.wanted.Config[key]
+
+		if isMasked || isSame && !isInFile { // the latter has a salt in its name
+			st.Uncompared = append(st.Uncompared, key)
+		} else if !isSame && key != nameKey {
+			st.Changes = append(st.Changes, keyChange{providers.HideSalts(key), valueOf(shownOld, key), valueOf(shownNew, key)})
 		}
 	}
 
@@ -131,6 +143,23 @@ func newStep(current api.Config, wanted definition, secrets secrets) step {
 		st.Operation = updateConnector
 	}
 	return st
+}
+
+// withShownNames returns a configuration with the salts in its keys masked, where the worker shows them so.
+func withShownNames(config, current api.Config) api.Config {
+	renamed := api.Config{}
+	for key, shownKey := range providers.MaskedNames(config) {
+		if _, isShownSo := current[shownKey]; !isShownSo {
+			shownKey = key
+		}
+		renamed[shownKey] = config[key]
+	}
+	return renamed
+}
+
+// isMaskOf reports whether a worker might show a value so. masked is the value as it is shown if its name tells that it is secret.
+func isMaskOf(shown, value, masked string) bool {
+	return shown == masked || shown == connectapi.Hidden && value != "" && !providerReference.MatchString(value)
 }
 
 func valueOf(config api.Config, key string) *string {
@@ -143,6 +172,23 @@ func valueOf(config api.Config, key string) *string {
 // only returns the steps with one of the operations.
 func (p plan) only(operations ...operation) plan {
 	return slices.DeleteFunc(slices.Clone(p), func(st step) bool { return !slices.Contains(operations, st.Operation) })
+}
+
+// toSend returns the steps whose configurations are sent to the worker.
+func (p plan) toSend() plan {
+	return slices.DeleteFunc(slices.Clone(p), func(st step) bool {
+		return st.Operation == deleteConnector || st.Operation == keepConnector && len(st.Uncompared) == 0
+	})
+}
+
+// noteUncompared tells the user of the secrets that a plan can't compare.
+func (s *session) noteUncompared(p plan) {
+	for _, st := range p {
+		if len(st.Uncompared) > 0 {
+			s.notef("%s: not compared, since the worker shows no secrets: %s. Apply sends them, and the connector restarts "+
+				"only if one differs", oneLine(st.Name), oneLine(strings.Join(st.Uncompared, ", ")))
+		}
+	}
 }
 
 func (p plan) differences() plan { return p.only(createConnector, updateConnector, deleteConnector) }

@@ -72,7 +72,8 @@ func (s *session) passwordKeysOf(ctx context.Context, class string) (names []str
 func (s secrets) hideInConfig(config api.Config) api.Config {
 	hidden := maps.Clone(config)
 	for key, value := range config {
-		if s.keys[key] && value != "" && !providerReference.MatchString(value) {
+		isMasked := strings.Contains(value, connectapi.Hidden) // by the worker, which leaves references in it
+		if s.keys[key] && value != "" && !isMasked && !providerReference.MatchString(value) {
 			hidden[key] = connectapi.Hidden
 		}
 	}

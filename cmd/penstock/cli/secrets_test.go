@@ -32,3 +32,21 @@ func TestADifferenceShowsThatSecretsChangeButNotHow(t *testing.T) {
 		t.Errorf("got\n%s", text)
 	}
 }
+
+func TestSecretsThatTheWorkerHidesAreNotComparedButSent(t *testing.T) {
+	const salted = "column.mask.hash.MD5.with.salt."
+	s := &session{passwordKeys: map[string][]string{"c": {"pin"}}}
+	current := api.Config{classKey: "c", "pin": "[hidden]", "url": "[hidden]${env:A}", salted + "[hidden]": "t.a"}
+	wanted := definition{Config: api.Config{classKey: "c", "pin": "hunter", "url": "http://u:hunter@${env:A}", salted + "hunter": "t.a"}}
+	stepFor := func() step { return newStep(current, wanted, s.findSecrets(t.Context(), wanted)) }
+
+	st := stepFor()
+	if st.Operation != keepConnector || len(st.Uncompared) != 3 || len(plan{st}.toSend()) != 1 || st.wanted.Config[salted+"hunter"] == "" {
+		t.Errorf("got %+v", st)
+	}
+
+	wanted.Config["pin"] = "${env:PIN}"
+	if st := stepFor(); st.Operation != updateConnector {
+		t.Errorf("a reference in place of a secret: %+v", st)
+	}
+}
