@@ -132,6 +132,11 @@ func HideSalts(text string) string {
 	return saltInText.ReplaceAllLiteralString(text, saltMarker+connectapi.Hidden)
 }
 
+// IsOwnText reports whether [hidden] in a key is the user's own text and no mask, as in the replacement of MaskField.
+func IsOwnText(key string) bool {
+	return strings.HasPrefix(key, "transforms.") && strings.HasSuffix(key, ".replacement")
+}
+
 // Unmask returns a configuration that a user has sent, with the stored secrets in place of its masks. It reports whether
 // it has kept any. stored is nil for a new connector.
 func Unmask(given, stored map[string]string, keys *connectapi.ConfigDef) (_ map[string]string, hasKept bool, err error) {
@@ -156,9 +161,10 @@ func Unmask(given, stored map[string]string, keys *connectapi.ConfigDef) (_ map[
 		}
 
 		storedValue, isStored := stored[key]
-		isOwnText := strings.HasPrefix(key, "transforms.") && strings.HasSuffix(key, ".replacement") // of MaskField
+		shown := maskValue(key, storedValue, keys)
+		isOwnText := IsOwnText(key) && shown == storedValue
 		if strings.Contains(value, connectapi.Hidden) && !isOwnText {
-			if !isStored || value != connectapi.Hidden && value != maskValue(key, storedValue, keys) {
+			if !isStored || value != connectapi.Hidden && value != shown {
 				return nil, false, fmt.Errorf("configuration %s: %s stands for a stored secret, and none is stored "+
 					"for this value: send the secret itself", HideSalts(key), connectapi.Hidden)
 			}

@@ -15,7 +15,6 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -185,9 +184,6 @@ func (d *definition) complete() (err error) {
 
 	d.fromEnvironment = map[string][]string{}
 	for key, value := range d.Config {
-		if value == connectapi.Hidden {
-			return fmt.Errorf("%s is %s: write its value, or export the connector with --show-secrets", key, value)
-		}
 		if d.Config[key], d.fromEnvironment[key], err = expandEnvironment(value); err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}

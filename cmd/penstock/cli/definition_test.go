@@ -42,7 +42,6 @@ func TestErrorsInFilesAreExplainedWithoutValues(t *testing.T) {
 		start + "password: *hunter2":       "quotes",
 		start + "password: !hunter2":       "quotes",
 		start + "password: [hunter2]":      "quotes",
-		start + "password: '[hidden]'":     "--show-secrets",
 		start + "password: ${ENV:NOT_SET}": "variable NOT_SET",
 	} {
 		_, err := parseDefinitions("a.yaml", []byte(content))

@@ -98,6 +98,9 @@ func (s *session) makePlan(ctx context.Context, definitions []definition, prune 
 				return nil, err
 			}
 		}
+		if err := checkMasks(wanted, current.Config); err != nil {
+			return nil, err
+		}
 		p = append(p, newStep(current.Config, wanted, s.findSecrets(ctx, wanted, definition{Config: current.Config})))
 	}
 
@@ -108,6 +111,16 @@ func (s *session) makePlan(ctx context.Context, definitions []definition, prune 
 		}
 	}
 	return p, nil
+}
+
+// checkMasks returns an error if a definition has a mask that the worker has not made. Kafka Connect would take it for the secret.
+func checkMasks(wanted definition, current api.Config) error {
+	for key, value := range wanted.Config {
+		if value == connectapi.Hidden && !strings.Contains(current[key], connectapi.Hidden) && !providers.IsOwnText(key) {
+			return usageErrorf("%s: %s is %s: write its value, or export the connector with --show-secrets", wanted.Name, key, value)
+		}
+	}
+	return nil
 }
 
 // newStep compares a connector with its definition. current is nil if the connector does not exist.

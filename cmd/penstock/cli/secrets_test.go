@@ -50,3 +50,16 @@ func TestSecretsThatTheWorkerHidesAreNotComparedButSent(t *testing.T) {
 		t.Errorf("a reference in place of a secret: %+v", st)
 	}
 }
+
+func TestAMaskIsSentOnlyToAWorkerThatHasMadeIt(t *testing.T) {
+	wanted := definition{Config: api.Config{"password": "[hidden]"}}
+
+	if err := checkMasks(wanted, api.Config{"password": "[hidden]"}); err != nil {
+		t.Error(err)
+	}
+	for _, current := range []api.Config{nil, {"password": "hunter"}} {
+		if checkMasks(wanted, current) == nil {
+			t.Errorf("the mask would replace %v", current)
+		}
+	}
+}
