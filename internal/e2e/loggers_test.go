@@ -67,7 +67,8 @@ func TestLoggers(t *testing.T) {
 
 	// With everything logged, a secret is not.
 	out := filepath.Join(t.TempDir(), "out")
-	cfg := `{"name":"out","connector.class":"file-sink","file":"` + out + `","topics":"numbers","tasks.max":"2","consumer.override.sasl.jaas.config":"` + secret + `","password":"` + secret + `"}`
+	jaas := "org.apache.kafka.common.security.plain.PlainLoginModule required username=u password='" + secret + "';"
+	cfg := `{"name":"out","connector.class":"file-sink","file":"` + out + `","topics":"numbers","tasks.max":"2","consumer.override.sasl.jaas.config":"` + jaas + `","password":"` + secret + `"}`
 	want(t, a, 201, "PUT", "/connectors/out/config", cfg)
 	running(t, b, "out", 2)
 	want(t, b, 204, "PUT", "/connectors/out/stop", "")
