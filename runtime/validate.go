@@ -191,9 +191,13 @@ func (r *Runtime) addOverrides(v *Validation, cfg map[string]string) {
 		}
 
 		// This reads the files that the settings name, which the worker's policy may forbid.
-		if overrides["security.protocol"] != "" && r.checkOverrides(cfg) == nil {
+		setting := "security.protocol"
+		if overrides[setting] == "" {
+			setting = "bootstrap.servers" // another cluster needs other credentials
+		}
+		if overrides[setting] != "" && r.checkOverrides(cfg) == nil {
 			if err := r.clients.CheckOverrides(client, overrides); err != nil {
-				v.addError(client+".override.security.protocol", err.Error())
+				v.addError(client+".override."+setting, err.Error())
 			}
 		}
 	}
