@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -144,5 +146,38 @@ func TestLargeConfigurationsAreRefused(t *testing.T) {
 	}
 	if a := post(t, s, "keys", cfg); a.code != 400 || !strings.Contains(a.body, "at most 3000 are allowed") {
 		t.Errorf("100,000 keys: %d %.1000s", a.code, a.body)
+	}
+}
+
+func TestASealedSaltReachesThePluginAndNothingElse(t *testing.T) {
+	t.Parallel()
+	db := testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE salted; CREATE TABLE salted.t (id INT PRIMARY KEY, a VARCHAR(64)); INSERT INTO salted.t VALUES (1, 'x')")
+	s := newServer(t, "mysql")
+	write(t, filepath.Join(s.Dir, "key"), strings.Repeat("A", 43)+"=")
+	write(t, filepath.Join(s.Dir, "penstock.properties"), "secrets.key.file=key")
+	s.Start(t)
+
+	const key = "column.mask.hash.v2.SHA-256.with.salt."
+	s.Create(t, "salted", mysqlSource(db, "salted", "salted", config{key + "5ecret-salt": "salted.t.a"}))
+
+	row := newTap(t, s, "salted.salted.t").count(t, time.Minute, 1)[0]
+	if hash := fmt.Sprintf("%x", sha256.Sum256([]byte("5ecret-saltx"))); !strings.Contains(string(row.Value), hash) {
+		t.Errorf("the row lacks %s: %s", hash, row.Value)
+	}
+
+	shown := want(t, s, 200, "GET", "/connectors/salted/config", "").body
+	seen := []string{shown, want(t, s, 200, "PUT", "/connector-plugins/mysql/config/validate", shown).body, s.Log()}
+	for _, path := range []string{"/status", "/tasks"} {
+		seen = append(seen, want(t, s, 200, "GET", "/connectors/salted"+path, "").body)
+	}
+	hasCommit := func(records []*kgo.Record) bool {
+		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return string(r.Key) == "commit-salted" })
+	}
+	for _, record := range newTap(t, s, "connect-configs").until(t, time.Minute, "the tasks are committed", hasCommit) {
+		seen = append(seen, string(record.Value))
+	}
+	if all := strings.Join(seen, "\n"); strings.Contains(all, "5ecret") || !strings.Contains(shown, key+"[hidden]") {
+		t.Error(all)
 	}
 }
