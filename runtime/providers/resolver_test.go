@@ -153,3 +153,16 @@ func TestConnectorsReadLessThanTheWorker(t *testing.T) {
 	_, err = r.Restore("c", from, []map[string]string{{"joined": "${file:" + dir + "/other:a}"}}, nil)
 	wantError(t, err, "but the connector's configuration does not")
 }
+
+// A change of the expected text changes the format in docs/formats/secrets.md, and makes stored secrets unreadable.
+func TestTheFormatOfSealedSecretsStays(t *testing.T) {
+	ring, err := ReadKeyring(writeFile(t, filepath.Join(t.TempDir(), "key"), strings.Repeat("A", 43)+"="))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "${sealed:47f404d6:NP4XxvzpIwm9KNHmk8UjH_yd_llO-aZZAsw8VMivEFgtKQ}"
+	if got := ring.seal("orders", "database.password", "secret"); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
