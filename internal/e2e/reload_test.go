@@ -47,9 +47,11 @@ func plainSearchSink(es *testenv.Elasticsearch, topic string) map[string]string 
 func TestReloadRebuildsAnIndexFromItsTopic(t *testing.T) {
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
-	s := server(t, "elasticsearch")
+	s := newSealingServer(t, "elasticsearch")
 	produceInTransaction(t, s, value("rebuilt", `{"n":1}`), value("rebuilt", `{"n":2}`)) // the topic ends with a marker
-	s.Create(t, "out", plainSearchSink(es, "rebuilt"))
+	sink := plainSearchSink(es, "rebuilt")
+	sink["connection.username"], sink["connection.password"] = "anybody", "sealed anew for the loader"
+	s.Create(t, "out", sink)
 	awaitHits(t, es, "rebuilt", "*", 2)
 	addStrayDocument(t, es, "rebuilt")
 	const path = "/api/v1/connectors/out/reload"

@@ -149,14 +149,21 @@ func TestLargeConfigurationsAreRefused(t *testing.T) {
 	}
 }
 
+// newSealingServer starts a server that seals secrets although it has no users.
+func newSealingServer(t *testing.T, plugins ...string) *testenv.Penstock {
+	t.Helper()
+	s := newServer(t, plugins...)
+	write(t, filepath.Join(s.Dir, "key"), strings.Repeat("A", 43)+"=")
+	write(t, filepath.Join(s.Dir, "penstock.properties"), "secrets.key.file=key\noffset.flush.interval.ms=200\n")
+	s.Start(t)
+	return s
+}
+
 func TestASealedSaltReachesThePluginAndNothingElse(t *testing.T) {
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE salted; CREATE TABLE salted.t (id INT PRIMARY KEY, a VARCHAR(64)); INSERT INTO salted.t VALUES (1, 'x')")
-	s := newServer(t, "mysql")
-	write(t, filepath.Join(s.Dir, "key"), strings.Repeat("A", 43)+"=")
-	write(t, filepath.Join(s.Dir, "penstock.properties"), "secrets.key.file=key")
-	s.Start(t)
+	s := newSealingServer(t, "mysql")
 
 	const key = "column.mask.hash.v2.SHA-256.with.salt."
 	s.Create(t, "salted", mysqlSource(db, "salted", "salted", config{key + "5ecret-salt": "salted.t.a"}))
