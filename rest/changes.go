@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // maxAuditedBody is the size up to which the body of a call is copied into the audit log.
@@ -56,7 +57,7 @@ func (g *guardedCall) withoutSecrets(config map[string]string) map[string]string
 		isPassword[key.Name] = key.Type == "PASSWORD"
 	}
 
-	shown := new(connectapi.ConfigDef).Redact(config)
+	shown := new(connectapi.ConfigDef).Redact(providers.Mask(config, nil))
 	for key, value := range shown {
 		isInDoubt := err != nil && key != "connector.class" && key != "name"
 		if isInDoubt || isPassword[key] || valueWithSecret.MatchString(value) {
