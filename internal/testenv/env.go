@@ -128,7 +128,7 @@ func start(logFile string, cmd *exec.Cmd) (*process, error) {
 	cmd.Stdout, cmd.Stderr = f, f
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(e string) bool { // variables for tests must not configure a server
-		return strings.HasPrefix(e, "PENSTOCK_")
+		return strings.HasPrefix(e, "PENSTOCK_") && slices.Contains(os.Environ(), e)
 	})
 	if err := cmd.Start(); err != nil {
 		return nil, err

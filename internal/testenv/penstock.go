@@ -76,6 +76,7 @@ type Penstock struct {
 	Broker     string // host:port
 	PluginPath string
 	Args       []string
+	Env        []string // KEY=VALUE, besides the variables of the test
 
 	command []string // server or worker, with the flags that only this command has
 	process *process
@@ -142,7 +143,7 @@ func (s *Penstock) TryStart() error {
 	args := slices.Concat(s.command, []string{"--plugin-path", s.PluginPath, "--rest-listen", restAddress}, s.Args)
 
 	cmd := exec.Command(filepath.Join(bin, "penstock"), args...)
-	cmd.Dir = s.Dir
+	cmd.Dir, cmd.Env = s.Dir, append(os.Environ(), s.Env...)
 	if s.process, err = start(filepath.Join(s.Dir, "log"), cmd); err != nil {
 		return err
 	}
