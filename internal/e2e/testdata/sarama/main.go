@@ -202,6 +202,11 @@ func admin(servers []string, group, topic string, n int) error {
 }
 
 func main() {
+	if os.Args[1] == "logins" {
+		tryLogins()
+		return
+	}
+
 	servers := strings.Split(os.Args[1], ",")
 	n, err := strconv.Atoi(os.Args[2])
 	if err != nil {
