@@ -71,6 +71,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run TestAClientKeepsItsThroughput ./internal/e2e
 	cd connectors/iceberg && $(GO) test -race -timeout 30m -count 1 ./...
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 

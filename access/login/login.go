@@ -54,9 +54,12 @@ type proof struct {
 const (
 	proofTime = time.Minute
 	maxProofs = 10_000
+
+	maxGuessPause = 20 * time.Millisecond
 )
 
-// hashing limits how many passwords are checked at a time, so that wrong ones can't take more than half the CPUs.
+// hashing limits how many passwords are checked at a time, to half the CPUs. A wrong one keeps its turn for ten times as long
+// as its check took, so that guesses can't take more than a twentieth of the CPUs.
 var hashing = semaphore.NewWeighted(int64(max(runtime.GOMAXPROCS(0)/2, 1)))
 
 // New returns an authenticator.
@@ -94,7 +97,9 @@ func (a *Authenticator) Password(
 	if len(user.Credentials) > 0 {
 		credential = user.Credentials[0]
 	}
+	began := time.Now()
 	if len(password) > access.MaxPasswordBytes || !credential.Matches(password) {
+		time.Sleep(min(9*time.Since(began), maxGuessPause)) // not ended by ctx, or a guesser would hang up to skip it
 		if a.cfg.LimitsFailures {
 			a.failures.add(from.Address, name)
 		}

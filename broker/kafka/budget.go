@@ -17,6 +17,7 @@ import (
 //
 //   - A share may only grow if half of its new size is still free afterwards. So large shares can't take the memory
 //     that small ones need.
+//   - So must a third of what the other shares of its user hold. So one user can't take more than three quarters.
 //   - A share that can't grow waits. When memory is released, the shares that will be smallest are served first.
 //   - While a share waits, all shares beyond the allowance are asked again and again to make room: see
 //     share.makeRoom.
@@ -32,6 +33,7 @@ type budget struct {
 
 	mu           sync.Mutex
 	used         int64               // what all shares use, as computed by counted
+	usedBy       map[string]int64    // the same by user, for those who have logged in
 	holders      map[*share]struct{} // shares beyond the allowance
 	waiters      []*waiter
 	lastMakeRoom time.Time
@@ -41,7 +43,8 @@ type budget struct {
 // share is what one connection holds of a budget.
 type share struct {
 	budget *budget
-	held   int64 // bytes; guarded by budget.mu
+	held   int64  // bytes; guarded by budget.mu
+	user   string // empty: none; guarded by budget.mu
 
 	// makeRoom is called again and again while others wait for memory and this share is beyond the allowance. It should
 	// end whatever keeps memory without making progress. It must not block.
@@ -65,6 +68,7 @@ func newBudget(size, allowance int64) *budget {
 		makeRoomInterval: 500 * time.Millisecond,
 		deadlockTimeout:  5 * time.Second,
 		maxWait:          30 * time.Second,
+		usedBy:           map[string]int64{},
 		holders:          map[*share]struct{}{},
 	}
 }
@@ -83,16 +87,42 @@ func (b *budget) counted(held int64) int64 {
 
 // canGrow reports whether a share may grow by n bytes now. The caller holds mu.
 func (b *budget) canGrow(s *share, n int64) bool {
-	after := b.counted(s.held + n)
-	growth := after - b.counted(s.held)
-	return growth == 0 || b.used+growth+after/2 <= b.size
+	growth := b.counted(s.held+n) - b.counted(s.held)
+	return growth == 0 || b.used+growth+b.mustStayFree(s, n) <= b.size
+}
+
+// mustStayFree returns how many bytes must be free after a share has grown by n bytes. The caller holds mu.
+func (b *budget) mustStayFree(s *share, n int64) int64 {
+	free := b.counted(s.held+n) / 2
+	if s.user != "" {
+		free += (b.usedBy[s.user] - b.counted(s.held)) / 3
+	}
+	return free
+}
+
+// setUser makes a share count for a user.
+func (s *share) setUser(user string) {
+	b := s.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	held := s.held
+	b.resize(s, -held)
+	s.user = user
+	b.resize(s, held)
 }
 
 // resize changes what a share holds by n bytes. The caller holds mu.
 func (b *budget) resize(s *share, n int64) {
-	b.used -= b.counted(s.held)
+	growth := b.counted(s.held+n) - b.counted(s.held)
 	s.held += n
-	b.used += b.counted(s.held)
+	b.used += growth
+
+	if s.user != "" && growth != 0 {
+		if b.usedBy[s.user] += growth; b.usedBy[s.user] == 0 {
+			delete(b.usedBy, s.user)
+		}
+	}
 
 	if b.counted(s.held) > 0 {
 		b.holders[s] = struct{}{}
@@ -215,8 +245,8 @@ func (b *budget) makeRoom() {
 // smallest one. The caller holds mu.
 func (b *budget) refuseLargest() {
 	b.sortWaiters()
-	smallest := b.counted(b.waiters[0].sizeAfter())
-	missing := b.used + smallest + smallest/2 - b.size
+	smallest := b.waiters[0]
+	missing := b.used + b.counted(smallest.sizeAfter()) + b.mustStayFree(smallest.share, smallest.n) - b.size
 
 	for i := len(b.waiters) - 1; i > 0 && missing > 0; i-- {
 		w := b.waiters[i]

@@ -45,6 +45,31 @@ func TestLargeSharesLeaveRoomForSmallOnes(t *testing.T) {
 	}
 }
 
+func TestOneUserLeavesRoomForOthers(t *testing.T) {
+	b := newBudget(1<<20, 0)
+	shareOf := func(user string) *share {
+		s := b.newShare(ignoreMakeRoom)
+		s.setUser(user)
+		return s
+	}
+
+	var shares []*share
+	for s := shareOf("mallory"); b.canGrow(s, 1<<10); s = shareOf("mallory") {
+		b.resize(s, 1<<10)
+		shares = append(shares, s)
+	}
+	if !b.canGrow(shareOf("ann"), 150<<10) {
+		t.Errorf("one user holds %d of %d bytes", b.used, b.size)
+	}
+
+	for _, s := range shares {
+		s.close()
+	}
+	if len(b.usedBy) > 0 {
+		t.Errorf("the budget still counts %v", b.usedBy)
+	}
+}
+
 func TestShareLargerThanTheBudgetFitsAlone(t *testing.T) {
 	b := newBudget(1<<20, 0)
 	if !b.canGrow(b.newShare(ignoreMakeRoom), 1<<30) {

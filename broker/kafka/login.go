@@ -174,6 +174,8 @@ func (c *conn) setIdentity(identified *access.Session) error {
 		if err := c.server.addConnOfUser(c, identified.User); err != nil {
 			return err
 		}
+		c.requestShare.setUser(identified.User)
+		c.responseShare.setUser(identified.User)
 	}
 
 	c.session = &session{Session: identified, peer: c.session.peer, clientID: c.session.clientID}
