@@ -233,7 +233,10 @@ func (h *stateLog) since() []stateRecord {
 	recs := h.tap.toEnd(h.t, "connect-status")
 	var out []stateRecord
 	for _, r := range recs[h.at:] {
-		out = append(out, asStateRecord(h.t, r))
+		// A task that has run for a while writes its state again with this warning. That is no change of its state.
+		if !strings.Contains(string(r.Value), "these topics do not exist") {
+			out = append(out, asStateRecord(h.t, r))
+		}
 	}
 	h.at = len(recs)
 	return out
