@@ -39,6 +39,9 @@ type Origin struct {
 // Fail reports that this record can't be written, while the others can. The error policy in the connector's
 // configuration decides what happens with it. Fail must be called before Write returns. A [Committer] may also call
 // it later, until a Commit returns that includes the record.
+//
+// Unless errors.tolerance is all, the task fails, and the record comes again after a restart. So a sink that stores offsets
+// with its data must not store one beyond that record.
 func (r *Record) Fail(err error) {
 	if r.onFail != nil {
 		r.onFail(r, err)

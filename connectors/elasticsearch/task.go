@@ -38,6 +38,8 @@ type task struct {
 	seed      maphash.Seed                       // for choosing a lane
 	lines     []byte                             // of the last record
 
+	rowSchemas map[string]*connectapi.Schema // the last of each topic, see checkStaleFields
+
 	lanes  []*lane
 	track  *tracker
 	budget *budget
@@ -124,6 +126,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
 	t.warnings = &warnings{host: host, bySubject: map[string]string{}}
 	t.unmatched = newUnmatchedEntries(t)
+	t.rowSchemas = map[string]*connectapi.Schema{}
 	t.bulkBytes.Store(set.BulkBytes)
 
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
@@ -235,6 +238,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
+		t.checkStaleFields(r.Original.Topic, a.index, r.Value.Schema())
 	}
 
 	history, err := t.historyOf(ctx, r, &a)

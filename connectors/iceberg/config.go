@@ -105,6 +105,7 @@ type settings struct {
 	router    *router
 
 	createsTables, evolves bool
+	skipsFailures          bool // the worker goes on after a record that has failed
 }
 
 func newSettings(cfg Config) (*settings, error) {
@@ -124,6 +125,8 @@ func (s *settings) applyDefaults() {
 		mode, isEnabled = appendMode, "false"
 	}
 	s.createsTables, s.evolves = cmp.Or(s.AutoCreate, isEnabled) == "true", cmp.Or(s.EvolveSchema, isEnabled) == "true"
+
+	s.skipsFailures = strings.EqualFold(strings.TrimSpace(s.Raw["errors.tolerance"]), "all")
 
 	s.Mode = cmp.Or(s.Mode, mode)
 	if s.IsUpsert || s.CDCField != "" {

@@ -37,6 +37,7 @@ func newLake(t testing.TB, more config) *lake {
 	t.Helper()
 	l := &lake{TB: t, config: config{
 		"name":                       "lake",
+		"errors.tolerance":           "all",
 		"iceberg.catalog.type":       "folder",
 		"iceberg.catalog.warehouse":  testenv.TempDir("pswarehouse"),
 		"iceberg.index.dir":          t.TempDir(),

@@ -144,6 +144,23 @@ func TestTableThatWasDroppedIsNotReplacedInSilence(t *testing.T) {
 	task.wantWarning("created at offset 1")
 }
 
+func TestARecordThatHasFailedTheTaskIsWrittenOnceTheCauseIsMended(t *testing.T) {
+	l := newLake(t, config{"errors.tolerance": "none"})
+	records := numbered(0, jsonRecord(`{"id":1}`), jsonRecord(`{"id":2,"n":1}`), jsonRecord(`{"id":3}`), jsonRecord(`{"id":4}`))
+
+	task := l.start(config{"iceberg.tables.evolve-schema-enabled": "false"})
+	must(t, task.tryWrite(records[:3]...))
+	must(t, task.tryWrite(records[3]))
+	offsets, err := task.Commit(t.Context(), true)
+	if must(t, err); len(task.failures) != 1 || offsets[connectapi.TopicPartition{Topic: topic}] != 1 {
+		t.Fatalf("the failures are %v, and the offsets %v", task.failures, offsets)
+	}
+	task.crash()
+
+	l.resumeAt(1).commit(records[1:]...)
+	l.wantRows("1|NULL", "2|1", "3|NULL", "4|NULL")
+}
+
 func TestPropertiesKeepTheirFormat(t *testing.T) {
 	l := newLake(t, nil)
 	r := fruit.insert(1, "kiwi").at(2, 41, 1700000000000)

@@ -67,6 +67,10 @@ type task struct {
 	timer         *time.Timer                              // asks for a commit when the oldest buffer is due
 	isTimerSet    bool
 
+	// isFailing is set when a record has failed for which the worker ends the task. No later record is taken, since a table
+	// that has one would leave the failed one out after the restart.
+	isFailing bool
+
 	hasWarnedOfTombstones, hasSeenFlatUpsert bool // see route.go
 
 	// These are used again for each record:
@@ -128,17 +132,21 @@ func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
 	now := time.Now()
 	for record := range records.All() {
 		p := t.partitionOf(record.Original)
-		if p.covers(record.Original.Offset, record.Original.History) {
+		if t.isFailing || p.covers(record.Original.Offset, record.Original.History) {
 			continue
 		}
 
 		err := t.write(ctx, record, now)
 		if blamed, ok := errors.AsType[recordError](err); ok {
 			record.Fail(connectapi.DataError(blamed.error))
+			t.isFailing = !t.settings.skipsFailures
 		} else if err != nil {
 			return classify(err)
 		}
-		p.position = position{record.Original.Offset + 1, record.Original.History}
+
+		if !t.isFailing {
+			p.position = position{record.Original.Offset + 1, record.Original.History}
+		}
 	}
 
 	if !t.isTimerSet {

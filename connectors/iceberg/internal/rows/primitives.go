@@ -247,5 +247,6 @@ func appendExactDecimal(dst []byte, d connectapi.Decimal, column iceberg.Decimal
 			return appendDecimal(dst, n), nil
 		}
 	}
-	return nil, fmt.Errorf("%.80s does not fit into the type %s", d, column)
+	return nil, fmt.Errorf("%.80s does not fit into the type %s. If the source's column has got another scale, set "+
+		"iceberg.tables.on-type-change=replace", d, column)
 }
