@@ -265,6 +265,11 @@ func (s *Session) RecordChange(operation, resource string, before, after any) er
 	event := s.event(audit.Change)
 	event.Operation, event.Resource, event.OK = operation, resource, true
 	event.Before, event.After = before, after
+	if !s.IsSuper() {
+		if err := s.store.auditShares.take(event); err != nil {
+			return err
+		}
+	}
 	if err := s.store.cfg.Audit.Write(event); err != nil {
 		return fmt.Errorf("the change was not made: %w", err)
 	}

@@ -41,6 +41,8 @@ type Store struct {
 	changing wait.Mutex    // is held from the checks of a change until it is applied
 	version  atomic.Uint64 // grows with each change
 
+	auditShares auditShares
+
 	mu            sync.RWMutex
 	log           Log
 	changed       chan struct{} // is closed and replaced at each change

@@ -304,6 +304,25 @@ func TestTheBrokerFollowsWhatASuperUserWritesToItsTopic(t *testing.T) {
 	}
 }
 
+func TestALongNameIsNotRepeatedForEachPartition(t *testing.T) {
+	const partitions = 1000
+	c := startSecuredBroker(t, nil).dialAs(t, "shop")
+	name := strings.Repeat("\x01", 32_000)
+
+	produce := newProduceRequest(8, 1, name, nil)
+	describe := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: name}}}
+	for i := range int32(partitions) {
+		produce.Topics[0].Partitions = append(produce.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: 1 + i})
+		describe.Topics[0].Partitions = append(describe.Topics[0].Partitions, i)
+	}
+
+	for _, req := range []kmsg.Request{produce, describe} {
+		if size := len(c.mustRequest(req).AppendTo(nil)); size > len(name)+400*partitions {
+			t.Errorf("the answer to %s has %d bytes", kmsg.NameForKey(req.Key()), size)
+		}
+	}
+}
+
 func TestChangesAndDenialsAreAudited(t *testing.T) {
 	b := startSecuredBroker(t, nil)
 	admin := kadm.NewClient(b.client(t, "SASL_PLAINTEXT", as("admin")))

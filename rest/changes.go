@@ -2,9 +2,12 @@ package rest
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
+	"net/http"
 	"regexp"
 
+	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -28,7 +31,12 @@ func (g *guardedCall) recordChange() error {
 		}
 		g.after = call
 	}
-	return g.session.RecordChange(g.right.change, g.resource, g.before, g.after)
+
+	err := g.session.RecordChange(g.right.change, g.resource, g.before, g.after)
+	if errors.Is(err, access.ErrTooMuchToAudit) {
+		return api.Errorf(http.StatusTooManyRequests, "%v", err)
+	}
+	return err
 }
 
 // noteConfigs says that the call changes the configuration of a connector. One that does not exist is nil.

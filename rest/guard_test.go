@@ -228,6 +228,24 @@ func TestChangesAreAuditedWithoutSecrets(t *testing.T) {
 	testenv.Eventually(t, 10*time.Second, "the failure is audited", func() bool { return strings.Contains(readAuditLog(t, cfg), "status 404") })
 }
 
+func TestOneUserCannotEraseTheAuditLog(t *testing.T) {
+	cfg := newSecuredConfig(t)
+	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Connector, "*", access.AlterConfigs)
+	s := New(cfg, &fakeWorker{isReady: true})
+	put := func(user string, keyBytes, status int, text string) {
+		t.Helper()
+		body := `{"` + strings.Repeat("<", keyBytes) + `":""}` // each takes six bytes in the log
+		expectAnswer(t, s, requestAs(user, "PUT "+existingPath+"/config", body), status, text)
+	}
+
+	put("shop", 1<<20, 429, "and the limit is")
+	for range 5 {
+		put("shop", 1<<19, 200, "")
+	}
+	put("shop", 1<<19, 429, "too many changes")
+	put("admin", 1<<19, 200, "")
+}
+
 func TestNothingButHealthIsServedUntilTheUsersAreKnown(t *testing.T) {
 	cfg := newConfig(t)
 	cfg.Security.KnowsAccess = func() bool { return false }

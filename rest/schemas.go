@@ -249,8 +249,39 @@ func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, err
 	if isLatestOnly {
 		versions = latestVersions(versions)
 	}
-	versions, err = page(c, versions)
-	return answerVersions(versions), err
+	if versions, err = page(c, versions); err != nil {
+		return nil, err
+	}
+	return answerVersions(versions), checkListSize(versions)
+}
+
+// These bound what a client can make the registry hold and send. Tests change them.
+var (
+	maxRegistryBytes = 128 << 20 // beyond which only super users register schemas
+	maxListBytes     = 32 << 20
+)
+
+func checkListSize(versions []schemas.Version) error {
+	size := 0
+	for i, v := range versions {
+		if size += len(v.Text); size > maxListBytes {
+			return api.Errorf(http.StatusUnprocessableEntity, "the schemas take more than %d bytes. Ask for %d at a time, with "+
+				"the query parameters limit and offset", maxListBytes, i)
+		}
+	}
+	return nil
+}
+
+// checkRoom returns an error if the registry is too full for a new version from this caller.
+func (h schemaServer) checkRoom(ctx context.Context, c *gin.Context, schema schemas.Schema, normalize bool) error {
+	if sessionOf(c).IsSuper() || h.registry.Bytes() < maxRegistryBytes {
+		return nil
+	}
+	if _, err := h.registry.FindSchema(ctx, subjectParam(c), schema, registry.LookupOptions{Normalize: normalize}); err == nil {
+		return nil // producers register their schema at each start
+	}
+	return api.Errorf(http.StatusForbidden, "the registry holds more than %d bytes, so only super users may add schemas. "+
+		"Delete subjects that are not needed, with permanent=true", maxRegistryBytes)
 }
 
 // latestVersions returns the last version of each subject. The versions are sorted.
@@ -484,6 +515,10 @@ func (h schemaServer) registerSchema(ctx context.Context, c *gin.Context) (any, 
 	}
 	normalize, err := optionQuery(c, "normalize")
 	if err != nil {
+		return nil, err
+	}
+
+	if err := h.checkRoom(ctx, c, schema, normalize); err != nil {
 		return nil, err
 	}
 

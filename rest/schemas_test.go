@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
@@ -122,6 +124,27 @@ func TestSchemaCalls(t *testing.T) {
 			t.Errorf("%s %s: got %d %s, want %d with %s", step.call, step.body, answer.Code, answer.Body, step.status, step.want)
 		}
 	}
+}
+
+func TestTheRegistryAndItsListsAreBounded(t *testing.T) {
+	defer func(registry, list int) { maxRegistryBytes, maxListBytes = registry, list }(maxRegistryBytes, maxListBytes)
+	maxRegistryBytes, maxListBytes = 1, len(`"int"`)
+
+	_, clients := kafkatest.NewCluster(t)
+	cfg := newSecuredConfig(t)
+	cfg.Schemas = registry.New(clients, kafka.TopicSpec{Name: registry.DefaultTopic, Replication: 1}, slog.New(slog.DiscardHandler))
+	t.Cleanup(cfg.Schemas.Close)
+	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Topic, "*", access.Read, access.Write)
+	s := New(cfg, &fakeWorker{isReady: true, isStarted: true})
+	const schema = `{"schema":"\"int\""}`
+
+	expectAnswer(t, s, requestAs("shop", "POST /subjects/a/versions", schema), 200, "")
+	expectAnswer(t, s, requestAs("shop", "POST /subjects/a/versions", schema), 200, "")
+	expectAnswer(t, s, requestAs("shop", "POST /subjects/b/versions", schema), 403, "only super users")
+	expectAnswer(t, s, requestAs("admin", "POST /subjects/b/versions", schema), 200, "")
+
+	expectAnswer(t, s, requestAs("shop", "GET /schemas", ""), 422, "Ask for 1 at a time")
+	expectAnswer(t, s, requestAs("shop", "GET /schemas?limit=1&offset=1", ""), 200, `"subject":"b"`)
 }
 
 // TestClientLeavesLevelsAsTheyWere: a converter that accepts incompatible schemas must not turn the check off for others.

@@ -76,6 +76,7 @@ func basicKeys() []connectapi.ConfigKey {
 			Type:       connectapi.IntConfig,
 			Default:    new("1"),
 			Min:        new(1.0),
+			Max:        new(10_000.0),
 			Importance: connectapi.High,
 			Group:      commonGroup,
 			Order:      3,

@@ -3,6 +3,7 @@ package audit
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 )
@@ -139,6 +140,7 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	if l == nil {
 		return
 	}
+	event.Resource, event.Why = shorten(event.Resource), shorten(event.Why)
 	key := noteKey{event.Kind, event.Source, event.Who, event.Operation, event.Resource, event.Why, event.OK}
 
 	l.mu.Lock()
@@ -160,6 +162,15 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	if l.timer == nil {
 		l.timer = time.AfterFunc(noteInterval, l.writeDueNotes)
 	}
+}
+
+// shorten cuts a text that a client may have chosen.
+func shorten(text string) string {
+	const maxBytes = 400
+	if len(text) <= maxBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxBytes], "") + "…"
 }
 
 func (l *Log) writeDueNotes() {

@@ -36,6 +36,7 @@ type Coordinator struct {
 
 	expiredMembersLog lograte.Limiter
 	usedMemory        atomic.Int64 // bytes that all groups take
+	shares            userShares
 
 	mu             sync.Mutex
 	groups         map[string]*group
@@ -151,7 +152,7 @@ func (c *Coordinator) lockOrCreateGroup(id string) *group {
 		if g == nil {
 			g = newGroup(c, id)
 			c.groups[id] = g
-			c.usedMemory.Add(g.memory())
+			c.countMemory(g, g.memory())
 		}
 		c.mu.Unlock()
 		if g.lockUnlessDead() {
@@ -168,7 +169,7 @@ func (c *Coordinator) removeGroup(g *group) {
 	defer c.mu.Unlock()
 	if c.groups[g.id] == g {
 		delete(c.groups, g.id)
-		c.usedMemory.Add(-g.memory())
+		c.countMemory(g, -g.memory())
 	}
 }
 
@@ -181,7 +182,7 @@ func (c *Coordinator) restoreGroup(g *group) {
 
 	if c.groups[g.id] == nil {
 		c.groups[g.id], g.state = g, Empty
-		c.usedMemory.Add(g.memory())
+		c.countMemory(g, g.memory())
 	}
 }
 

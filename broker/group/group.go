@@ -60,8 +60,9 @@ type group struct {
 	// Unknown fields of members are lost.
 	unknownFields []byte
 
-	memberMemory int64 // bytes that members take
-	offsetMemory int64 // bytes that offsets take, pending ones too
+	owner        string // the user for whom its memory counts; see shares.go
+	memberMemory int64  // bytes that members take
+	offsetMemory int64  // bytes that offsets take, pending ones too
 }
 
 func newGroup(c *Coordinator, id string) *group {

@@ -17,6 +17,7 @@ type Client struct {
 
 // JoinRequest is a JoinGroup request.
 type JoinRequest struct {
+	User             string // empty for a super user; see shares.go
 	Group            string
 	MemberID         string // empty if the client has none yet
 	InstanceID       string // group.instance.id, empty for a dynamic member
@@ -131,6 +132,7 @@ func (g *group) checkJoin(r JoinRequest) error {
 	if existing != nil {
 		added -= existing.memoryWithoutAssignment() // a static member that comes back keeps its assignment
 	}
+	g.claim(r.User)
 	return g.checkMemberMemory(added)
 }
 

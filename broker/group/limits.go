@@ -119,7 +119,7 @@ func (g *group) addOffsetMemory(n int64) {
 // under way may still change it. A group that is being decoded has no coordinator yet.
 func (g *group) addCoordinatorMemory(n int64) {
 	if g.coordinator != nil && g.state != Dead {
-		g.coordinator.usedMemory.Add(n)
+		g.coordinator.countMemory(g, n)
 	}
 }
 
@@ -150,20 +150,21 @@ func (g *group) checkMemberMemory(added int64) error {
 		return fmt.Errorf("%w: the members of group %q take %d bytes and would take %d more, above %d: %w",
 			ErrLimit, g.id, g.memberMemory, added, maxGroupBytes, kerr.GroupMaxSizeReached)
 	}
-	return g.coordinator.checkMemory(added, kerr.GroupMaxSizeReached)
+	return g.checkMemory(added, kerr.GroupMaxSizeReached)
 }
 
 // checkOffsetMemory returns an error if there is no memory for the offsets of a commit. current holds the group's
 // committed offsets, or the pending ones of a transaction. A commit that takes no more memory than the offsets it
 // replaces there is always possible.
-func checkOffsetMemory[O interface{ memory() int64 }](
-	c *Coordinator, offsets []PartitionOffset, current partitionMap[O],
-) error {
+func checkOffsetMemory[O interface{ memory() int64 }](g *group, r CommitRequest, current partitionMap[O]) error {
+	g.claim(r.User)
+
+	offsets := r.Offsets
 	var total int64
 	for i := range offsets {
 		total += offsets[i].memory()
 	}
-	if c.hasMemoryFor(total) {
+	if g.checkMemory(total, kerr.InvalidCommitOffsetSize) == nil {
 		return nil // there is enough even if the commit replaces nothing
 	}
 
@@ -184,18 +185,5 @@ func checkOffsetMemory[O interface{ memory() int64 }](
 	if added <= 0 {
 		return nil
 	}
-	return c.checkMemory(added, kerr.InvalidCommitOffsetSize)
-}
-
-// checkMemory returns an error that wraps kafkaErr if the groups can't take that many bytes more.
-func (c *Coordinator) checkMemory(added int64, kafkaErr error) error {
-	if c.hasMemoryFor(added) {
-		return nil
-	}
-	return fmt.Errorf("%w: all groups take %d bytes and would take %d more, above group.memory.max.bytes=%d: %w",
-		ErrLimit, c.usedMemory.Load(), added, c.cfg.MaxMemory, kafkaErr)
-}
-
-func (c *Coordinator) hasMemoryFor(added int64) bool {
-	return c.cfg.MaxMemory <= 0 || c.usedMemory.Load()+added <= c.cfg.MaxMemory
+	return g.checkMemory(added, kerr.InvalidCommitOffsetSize)
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 func checkMemory(t *testing.T, c *Coordinator) {
 	t.Helper()
 	var total int64
+	byUser := map[string]int64{}
 	for _, g := range c.allGroups() {
 		g.mu.Lock()
 		counted := g.offsetMemory
@@ -36,11 +38,42 @@ func checkMemory(t *testing.T, c *Coordinator) {
 		}
 
 		total += g.memory()
+		if g.owner != "" {
+			byUser[g.owner] += g.memory()
+		}
 		g.mu.Unlock()
 	}
 
 	if counted := c.usedMemory.Load(); counted != total {
 		t.Errorf("groups take %d bytes, %d were counted", total, counted)
+	}
+	if !maps.Equal(byUser, c.shares.byUser) {
+		t.Errorf("the groups of users take %v, %v were counted", byUser, c.shares.byUser)
+	}
+}
+
+func TestUsersLeaveMemoryForOthersAndForSuperUsers(t *testing.T) {
+	cfg := testConfig()
+	cfg.MaxMemory = 100 << 10
+	c, _ := open(t, t.TempDir(), cfg)
+
+	groups := 0
+	fill := func(user string) (created int) {
+		for ; ; created++ {
+			groups++
+			offset := PartitionOffset{Topic: topic.ID{1}, OffsetAndMetadata: OffsetAndMetadata{Metadata: strings.Repeat("m", 4000)}}
+			wait, err := c.CommitOffsets(CommitRequest{
+				User: user, Group: fmt.Sprint("g", groups), Generation: -1, Offsets: []PartitionOffset{offset},
+			})
+			if err != nil || wait() != nil {
+				return created
+			}
+		}
+	}
+
+	first, second, third, super := fill("mallory"), fill("ann"), fill("bob"), fill("")
+	if first != 9 || second == 0 || third != 0 || super == 0 || !c.IsNearlyFull() {
+		t.Errorf("three users got %d, %d and %d groups, and a super user %d", first, second, third, super)
 	}
 }
 

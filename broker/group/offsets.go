@@ -37,6 +37,7 @@ type committedOffset struct {
 // CommitRequest is an OffsetCommit or a TxnOffsetCommit request. Generation is -1 if it does not come from a member of
 // the group, or does not say so.
 type CommitRequest struct {
+	User       string // empty for a super user; see shares.go
 	Group      string
 	Generation int32
 	MemberID   string
@@ -71,7 +72,7 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	if err := g.admitCommit(r); err != nil {
 		return nil, err
 	}
-	if err := checkOffsetMemory(c, r.Offsets, g.offsets); err != nil {
+	if err := checkOffsetMemory(g, r, g.offsets); err != nil {
 		return nil, err
 	}
 	if len(r.Offsets) == 0 {

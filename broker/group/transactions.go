@@ -34,7 +34,7 @@ func (c *Coordinator) CommitTransactionalOffsets(
 		return nil, err
 	}
 	// The committed offsets stay beside the pending ones until the transaction ends.
-	if err := checkOffsetMemory(c, r.Offsets, g.pendingOffsets[producerID]); err != nil {
+	if err := checkOffsetMemory(g, r, g.pendingOffsets[producerID]); err != nil {
 		return nil, err
 	}
 	if len(r.Offsets) == 0 {

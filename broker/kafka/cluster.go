@@ -194,11 +194,11 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 		for _, partition := range req.Topics[i].Partitions {
 			_, _, err := s.lookUpPartition(name, partition)
 			if err == nil {
-				err = fmt.Errorf("topic %q, partition %d: %w", name, partition, kerr.ElectionNotNeeded)
+				err = fmt.Errorf("topic %.250q, partition %d: %w", name, partition, kerr.ElectionNotNeeded)
 			}
 			p := kmsg.NewElectLeadersResponseTopicPartition()
 			p.Partition = partition
-			p.ErrorCode, p.ErrorMessage = errorCode(err), errorMessage(err)
+			p.ErrorCode, p.ErrorMessage = errorCode(err), partitionErrorMessage(err)
 			respTopic.Partitions = append(respTopic.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, respTopic)

@@ -101,20 +101,20 @@ func (s *Server) describeResource(
 	switch resource.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if !r.isAllowed(access.DescribeConfigs, access.Topic, name) {
-			return nil, fmt.Errorf("describing topic %q: %w", name, kerr.TopicAuthorizationFailed)
+			return nil, fmt.Errorf("describing topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 		}
 		t := s.topics.Get(name)
 		if t == nil {
-			return nil, fmt.Errorf("describing topic %q: %w", name, kerr.UnknownTopicOrPartition)
+			return nil, fmt.Errorf("describing topic %.250q: %w", name, kerr.UnknownTopicOrPartition)
 		}
 		return s.describeTopicSettings(req, t), nil
 
 	case kmsg.ConfigResourceTypeBroker:
 		if !r.isAllowedOnCluster(access.DescribeConfigs) {
-			return nil, fmt.Errorf("describing broker %q: %w", name, kerr.ClusterAuthorizationFailed)
+			return nil, fmt.Errorf("describing broker %.250q: %w", name, kerr.ClusterAuthorizationFailed)
 		}
 		if !s.isThisBroker(name) {
-			return nil, fmt.Errorf("describing broker %q: this is broker %d: %w",
+			return nil, fmt.Errorf("describing broker %.250q: this is broker %d: %w",
 				name, s.config.NodeID, kerr.InvalidRequest)
 		}
 		return s.describeBrokerSettings(req), nil
@@ -227,7 +227,7 @@ func (s *Server) alterConfigs(r *request) kmsg.Response {
 			clear(settings)
 			for _, config := range reqResource.Configs {
 				if config.Value == nil {
-					return fmt.Errorf("setting %q is null: %w", config.Name, kerr.InvalidRequest)
+					return fmt.Errorf("setting %.250q is null: %w", config.Name, kerr.InvalidRequest)
 				}
 				settings[config.Name] = *config.Value
 			}
@@ -274,7 +274,7 @@ func (s *Server) changeSettings(
 	for _, change := range changes {
 		name := change.Name
 		if seen[name] {
-			return fmt.Errorf("setting %q is named twice: %w", name, kerr.InvalidRequest)
+			return fmt.Errorf("setting %.250q is named twice: %w", name, kerr.InvalidRequest)
 		}
 		seen[name] = true
 
@@ -283,7 +283,7 @@ func (s *Server) changeSettings(
 			continue
 		}
 		if change.Value == nil {
-			return fmt.Errorf("setting %q is null: %w", name, kerr.InvalidRequest)
+			return fmt.Errorf("setting %.250q is null: %w", name, kerr.InvalidRequest)
 		}
 		if change.Op == kmsg.IncrementalAlterConfigOpSet {
 			settings[name] = *change.Value
@@ -297,11 +297,11 @@ func (s *Server) changeSettings(
 		case kmsg.IncrementalAlterConfigOpSubtract:
 			changeList = subtractFromList
 		default:
-			return fmt.Errorf("setting %q: there is no operation %d: %w", name, change.Op, kerr.InvalidRequest)
+			return fmt.Errorf("setting %.250q: there is no operation %d: %w", name, change.Op, kerr.InvalidRequest)
 		}
 		key := topic.LookupKey(name)
 		if key == nil || key.Type != topic.List {
-			return fmt.Errorf("setting %q is no list, so nothing can be appended or subtracted: %w",
+			return fmt.Errorf("setting %.250q is no list, so nothing can be appended or subtracted: %w",
 				name, kerr.InvalidConfig)
 		}
 		list, isSet := settings[name]
@@ -355,14 +355,14 @@ func (a *alteration) alter(
 	s, r := a.server, a.request
 	resource := configResource{resourceType, name}
 	if a.altered[resource] {
-		return fmt.Errorf("%q is named twice in one request: %w", name, kerr.InvalidRequest)
+		return fmt.Errorf("%.250q is named twice in one request: %w", name, kerr.InvalidRequest)
 	}
 	a.altered[resource] = true
 
 	switch resourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if !r.isAllowed(access.AlterConfigs, access.Topic, name) {
-			return fmt.Errorf("changing settings of topic %q: %w", name, kerr.TopicAuthorizationFailed)
+			return fmt.Errorf("changing settings of topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 		}
 		if err := s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), a.audited(name, change)); err != nil {
 			return err

@@ -34,13 +34,13 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 			if err == nil {
 				producers, err = s.store.Producers(q)
 			}
-			if !r.reserveResponse(int64(len(producers)) * producerBytes) {
+			if !r.reserveResponse(partitionErrorBytes + int64(len(producers))*producerBytes) {
 				return resp // nothing is sent: the connection ends
 			}
 
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
 			p.Partition = partition
-			p.ErrorCode, p.ErrorMessage = errorCode(err), errorMessage(err)
+			p.ErrorCode, p.ErrorMessage = errorCode(err), partitionErrorMessage(err)
 			p.ActiveProducers = make([]kmsg.DescribeProducersResponseTopicPartitionActiveProducer, len(producers))
 			for i, producer := range producers {
 				p.ActiveProducers[i] = describeProducer(producer)

@@ -89,3 +89,16 @@ func errorMessage(err error) *string {
 	}
 	return &message
 }
+
+// partitionErrorMessage is errorMessage for one of many partitions. It leaves out the middle of a long message, which may
+// quote a name from the request.
+func partitionErrorMessage(err error) *string {
+	const maxBytes = 320
+
+	message := errorMessage(err)
+	if message == nil || len(*message) <= maxBytes {
+		return message
+	}
+	head, tail := (*message)[:maxBytes/2], (*message)[len(*message)-maxBytes/2:]
+	return new(strings.ToValidUTF8(head+"…"+tail, ""))
+}

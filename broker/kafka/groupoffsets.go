@@ -32,7 +32,7 @@ func (s *Server) findOffsetTopic(r *request, op access.Operation, id topic.ID, n
 	case !r.isAllowed(op, access.Topic, name):
 		return nil, kerr.TopicAuthorizationFailed
 	case t == nil:
-		return nil, fmt.Errorf("topic %q: %w", name, kerr.UnknownTopicOrPartition)
+		return nil, fmt.Errorf("topic %.250q: %w", name, kerr.UnknownTopicOrPartition)
 	}
 	return t, nil
 }
@@ -45,6 +45,7 @@ func (s *Server) offsetCommit(r *request) response {
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 
 	commit := group.CommitRequest{
+		User:       r.session.limitedUser(),
 		Group:      req.Group,
 		Generation: req.Generation,
 		MemberID:   req.MemberID,

@@ -24,7 +24,7 @@ func stringOrEmpty(s *string) string {
 // checkGroup returns an error if the client may not do an operation on a group.
 func (s *Server) checkGroup(r *request, op access.Operation, groupID string) error {
 	if !r.isAllowed(op, access.Group, groupID) {
-		return fmt.Errorf("group %q: %w", groupID, kerr.GroupAuthorizationFailed)
+		return fmt.Errorf("group %.250q: %w", groupID, kerr.GroupAuthorizationFailed)
 	}
 	return nil
 }
@@ -77,6 +77,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 // newJoinRequest copies everything that the group needs, so that the memory of the request can be released.
 func newJoinRequest(session *session, req *kmsg.JoinGroupRequest) group.JoinRequest {
 	join := group.JoinRequest{
+		User:                       session.limitedUser(),
 		Group:                      req.Group,
 		MemberID:                   req.MemberID,
 		InstanceID:                 stringOrEmpty(req.InstanceID),
@@ -235,7 +236,7 @@ func (s *Server) describeGroup(
 
 	description, exists := s.groups.Describe(id)
 	if !exists && req.Version >= 6 { // older clients get the state "Dead" without an error (KIP-1043)
-		err := fmt.Errorf("group %q: %w", id, kerr.GroupIDNotFound)
+		err := fmt.Errorf("group %.250q: %w", id, kerr.GroupIDNotFound)
 		respGroup.ErrorCode, respGroup.ErrorMessage = errorCode(err), errorMessage(err)
 	}
 	respGroup.State = string(description.State)
@@ -318,4 +319,12 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 		resp.Groups = append(resp.Groups, respGroup)
 	}
 	return resp
+}
+
+// limitedUser returns the user for whose share of memory a group counts, or "" for a super user.
+func (s *session) limitedUser() string {
+	if s.IsSuper() {
+		return ""
+	}
+	return s.User
 }

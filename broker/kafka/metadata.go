@@ -193,7 +193,7 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 			continue
 		}
 		if !r.isVisible(access.Topic, *name) || !s.isCreationAllowed(r, *name) {
-			errs[i] = fmt.Errorf("creating topic %q: %w", *name, kerr.TopicAuthorizationFailed)
+			errs[i] = fmt.Errorf("creating topic %.250q: %w", *name, kerr.TopicAuthorizationFailed)
 			continue
 		}
 		specs = append(specs, topic.Spec{Name: *name, Partitions: s.config.DefaultPartitions})

@@ -18,7 +18,7 @@ func (s *Server) findPartition(
 	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
 	if !r.isAllowed(op, access.Topic, topicName) {
-		return nil, 0, fmt.Errorf("topic %q: %w", topicName, kerr.TopicAuthorizationFailed)
+		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.TopicAuthorizationFailed)
 	}
 	return s.lookUpPartition(topicName, partition)
 }
@@ -27,11 +27,11 @@ func (s *Server) findPartition(
 func (s *Server) lookUpPartition(topicName string, partition int32) (*topic.Topic, queue.ID, error) {
 	t := s.topics.Get(topicName)
 	if t == nil {
-		return nil, 0, fmt.Errorf("topic %q: %w", topicName, kerr.UnknownTopicOrPartition)
+		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.UnknownTopicOrPartition)
 	}
 	q, ok := t.Queue(partition)
 	if !ok {
-		return nil, 0, fmt.Errorf("topic %q, partition %d: %w", topicName, partition, kerr.UnknownTopicOrPartition)
+		return nil, 0, fmt.Errorf("topic %.250q, partition %d: %w", topicName, partition, kerr.UnknownTopicOrPartition)
 	}
 	return t, q, nil
 }
@@ -246,7 +246,7 @@ func (s *Server) deletePartitionRecords(
 		return -1, err
 	}
 	if !t.Config.Delete {
-		return -1, fmt.Errorf("deleting records of topic %q: its %s is not delete: %w",
+		return -1, fmt.Errorf("deleting records of topic %.250q: its %s is not delete: %w",
 			topicName, topic.CleanupPolicy, kerr.PolicyViolation)
 	}
 
@@ -258,7 +258,7 @@ func (s *Server) deletePartitionRecords(
 		before = bounds.HighWatermark
 	}
 	if before < 0 || before > bounds.HighWatermark {
-		return -1, fmt.Errorf("deleting records of topic %q, partition %d, before %d: the end is %d: %w",
+		return -1, fmt.Errorf("deleting records of topic %.250q, partition %d, before %d: the end is %d: %w",
 			topicName, partition, before, bounds.HighWatermark, kerr.OffsetOutOfRange)
 	}
 	if before > bounds.LogStart {

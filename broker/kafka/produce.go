@@ -128,13 +128,13 @@ func (s *Server) topicToProduce(
 	}
 
 	if id := req.TransactionID; id != nil && !r.isAllowed(access.Write, access.TransactionalID, *id) {
-		return nil, fmt.Errorf("transactional id %q: %w", *id, kerr.TransactionalIDAuthorizationFailed)
+		return nil, fmt.Errorf("transactional id %.250q: %w", *id, kerr.TransactionalIDAuthorizationFailed)
 	}
 	if !r.isAllowed(access.Write, access.Topic, name) {
-		return nil, fmt.Errorf("producing to topic %q: %w", name, kerr.TopicAuthorizationFailed)
+		return nil, fmt.Errorf("producing to topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 	if t == nil {
-		return nil, fmt.Errorf("producing to topic %q: %w", name, kerr.UnknownTopicOrPartition)
+		return nil, fmt.Errorf("producing to topic %.250q: %w", name, kerr.UnknownTopicOrPartition)
 	}
 	return t, nil
 }
@@ -144,7 +144,7 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 	partition := respPartition.Partition
 	q, ok := t.Queue(partition)
 	if !ok {
-		p.refuse(respPartition, fmt.Errorf("topic %q has %d partitions, no partition %d: %w",
+		p.refuse(respPartition, fmt.Errorf("topic %.250q has %d partitions, no partition %d: %w",
 			t.Name, t.Partitions(), partition, kerr.UnknownTopicOrPartition))
 		return
 	}
@@ -192,7 +192,7 @@ func (p *produceRequest) batchRules(t *topic.Topic) batch.Rules {
 func (p *produceRequest) checkTransactionalID(producerID int64) error {
 	id := *p.transactionalID
 	if owner, ok := p.server.txns.TransactionalIDOf(producerID); ok && owner != id {
-		return fmt.Errorf("producer %d belongs to transactional id %q, not to %q: %w",
+		return fmt.Errorf("producer %d belongs to transactional id %.250q, not to %.250q: %w",
 			producerID, owner, id, kerr.InvalidProducerIDMapping)
 	}
 	return nil
@@ -285,7 +285,7 @@ func (p *produceRequest) refuseAll(a produceAppend, err error) {
 // refuse fills in an error for one partition.
 func (p *produceRequest) refuse(respPartition *kmsg.ProduceResponseTopicPartition, err error) {
 	p.hasError = true
-	respPartition.ErrorCode, respPartition.ErrorMessage = errorCode(err), errorMessage(err)
+	respPartition.ErrorCode, respPartition.ErrorMessage = errorCode(err), partitionErrorMessage(err)
 	if p.response.Version >= firstAbortableVersion && errors.Is(err, txn.ErrPartitionNotAdded) {
 		respPartition.ErrorCode = kerr.TransactionAbortable.Code
 	}

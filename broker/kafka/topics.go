@@ -141,13 +141,13 @@ func (s *Server) newTopicSpec(r *request, reqTopic *kmsg.CreateTopicsRequestTopi
 	name := reqTopic.Topic
 	spec := topic.Spec{Name: name, Partitions: reqTopic.NumPartitions, Settings: map[string]string{}}
 	if !s.isCreationAllowed(r, name) {
-		return spec, fmt.Errorf("creating topic %q: %w", name, kerr.TopicAuthorizationFailed)
+		return spec, fmt.Errorf("creating topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 
 	replicas := int(reqTopic.ReplicationFactor)
 	if len(reqTopic.ReplicaAssignment) > 0 {
 		if reqTopic.NumPartitions != -1 || reqTopic.ReplicationFactor != -1 {
-			return spec, fmt.Errorf("topic %q: give an assignment of replicas or numbers of partitions and replicas: %w",
+			return spec, fmt.Errorf("topic %.250q: give an assignment of replicas or numbers of partitions and replicas: %w",
 				name, kerr.InvalidRequest)
 		}
 		assigned, err := countAssignedReplicas(reqTopic)
@@ -165,10 +165,10 @@ func (s *Server) newTopicSpec(r *request, reqTopic *kmsg.CreateTopicsRequestTopi
 
 	for _, config := range reqTopic.Configs {
 		if _, isRepeated := spec.Settings[config.Name]; isRepeated {
-			return spec, fmt.Errorf("topic %q: setting %q is given twice: %w", name, config.Name, kerr.InvalidRequest)
+			return spec, fmt.Errorf("topic %.250q: setting %.250q is given twice: %w", name, config.Name, kerr.InvalidRequest)
 		}
 		if config.Value == nil {
-			return spec, fmt.Errorf("topic %q: setting %q is null: %w", name, config.Name, kerr.InvalidConfig)
+			return spec, fmt.Errorf("topic %.250q: setting %.250q is null: %w", name, config.Name, kerr.InvalidConfig)
 		}
 		spec.Settings[config.Name] = *config.Value
 	}
@@ -185,7 +185,7 @@ func countAssignedReplicas(reqTopic *kmsg.CreateTopicsRequestTopic) (int, error)
 		partition := assignment.Partition
 		isInRange := partition >= 0 && int(partition) < partitions
 		if !isInRange || seen[partition] || len(assignment.Replicas) == 0 {
-			return 0, fmt.Errorf("topic %q: the assignment doesn't name partitions 0 to %d once each: %w",
+			return 0, fmt.Errorf("topic %.250q: the assignment doesn't name partitions 0 to %d once each: %w",
 				reqTopic.Topic, partitions-1, kerr.InvalidReplicaAssignment)
 		}
 		seen[partition] = true
@@ -201,11 +201,11 @@ func (s *Server) checkReplicationFactor(topicName string, replicas int) error {
 		return nil
 	}
 	if replicas < 1 {
-		return fmt.Errorf("topic %q: there is no replication factor %d: %w",
+		return fmt.Errorf("topic %.250q: there is no replication factor %d: %w",
 			topicName, replicas, kerr.InvalidReplicationFactor)
 	}
 	if !s.config.ClampReplicationFactor {
-		return fmt.Errorf("topic %q: replication factor %d on one broker (replication.factor.clamp would make it 1): %w",
+		return fmt.Errorf("topic %.250q: replication factor %d on one broker (replication.factor.clamp would make it 1): %w",
 			topicName, replicas, kerr.InvalidReplicationFactor)
 	}
 
@@ -270,7 +270,7 @@ func (s *Server) topicToDelete(r *request, reqTopic *kmsg.DeleteTopicsRequestTop
 			return nil, fmt.Errorf("deleting topic %s: %w", id, kerr.UnknownTopicID)
 		}
 		if !r.isAllowed(access.Delete, access.Topic, t.Name) {
-			return nil, fmt.Errorf("deleting topic %q: %w", id.String(), kerr.TopicAuthorizationFailed)
+			return nil, fmt.Errorf("deleting topic %.250q: %w", id.String(), kerr.TopicAuthorizationFailed)
 		}
 		return t, nil
 	}
@@ -279,9 +279,9 @@ func (s *Server) topicToDelete(r *request, reqTopic *kmsg.DeleteTopicsRequestTop
 	t := s.topics.Get(name)
 	switch isVisible := r.isVisible(access.Topic, name); {
 	case t == nil && isVisible:
-		return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.UnknownTopicOrPartition)
+		return nil, fmt.Errorf("deleting topic %.250q: %w", name, kerr.UnknownTopicOrPartition)
 	case !r.isAllowed(access.Delete, access.Topic, name) || !isVisible:
-		return nil, fmt.Errorf("deleting topic %q: %w", name, kerr.TopicAuthorizationFailed)
+		return nil, fmt.Errorf("deleting topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 	return t, nil
 }
@@ -309,14 +309,14 @@ func (s *Server) growTopic(ctx context.Context, r *request, reqTopic *kmsg.Creat
 	req := r.body.(*kmsg.CreatePartitionsRequest)
 	name := reqTopic.Topic
 	if !r.isAllowed(access.Alter, access.Topic, name) {
-		return fmt.Errorf("growing topic %q: %w", name, kerr.TopicAuthorizationFailed)
+		return fmt.Errorf("growing topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 	}
 
 	t := s.topics.Get(name)
 	if t != nil && reqTopic.Assignment != nil {
 		added := reqTopic.Count - t.Partitions()
 		if int(added) != len(reqTopic.Assignment) {
-			return fmt.Errorf("growing topic %q: %d assignments for %d new partitions: %w",
+			return fmt.Errorf("growing topic %.250q: %d assignments for %d new partitions: %w",
 				name, len(reqTopic.Assignment), added, kerr.InvalidReplicaAssignment)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // authorizeTransactionalID returns an error if the client may not do an operation on a transactional id.
 func (s *Server) authorizeTransactionalID(r *request, op access.Operation, id string) error {
 	if !r.isAllowed(op, access.TransactionalID, id) {
-		return fmt.Errorf("transactional id %q: %w", id, kerr.TransactionalIDAuthorizationFailed)
+		return fmt.Errorf("transactional id %.250q: %w", id, kerr.TransactionalIDAuthorizationFailed)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (s *Server) txnOffsetCommit(r *request) response {
 	resp.Version = req.Version
 	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))
 
-	commit := group.CommitRequest{Group: req.Group, Generation: -1}
+	commit := group.CommitRequest{User: r.session.limitedUser(), Group: req.Group, Generation: -1}
 	if req.Version >= 3 {
 		commit.Generation, commit.MemberID = req.Generation, req.MemberID
 		commit.InstanceID = stringOrEmpty(req.InstanceID)

@@ -15,6 +15,7 @@ type Record = smt.Record
 // Each router can multiply the length of a topic, by as much as its settings are long.
 const (
 	maxTopicBytes   = 1 << 10
+	maxPatternBytes = 1 << 10 // of a setting from which names are made
 	maxSettingBytes = 64 << 10
 )
 

@@ -98,8 +98,8 @@ func configure[T any](r *configReader, c catalog[T], alias string) (instance T) 
 
 	keys := r.keysUnder(prefix)
 	for key, value := range keys {
-		if len(value) > maxSettingBytes {
-			r.addProblem(prefix+key, fmt.Errorf("configuration %s%s is longer than %d bytes", prefix, key, maxSettingBytes))
+		if limit := maxBytesOf(key); len(value) > limit {
+			r.addProblem(prefix+key, fmt.Errorf("configuration %s%s is longer than %d bytes", prefix, key, limit))
 			return instance
 		}
 	}
@@ -146,4 +146,14 @@ func (r *configReader) keysUnder(prefix string) map[string]string {
 		}
 	}
 	return keys
+}
+
+// maxBytesOf returns how long a setting may be. Those that are repeated in the names which a transform makes must be short.
+func maxBytesOf(key string) int {
+	for _, suffix := range []string{"format", "replacement", "delimiter", "prefix"} {
+		if strings.HasSuffix(key, suffix) {
+			return maxPatternBytes
+		}
+	}
+	return maxSettingBytes
 }

@@ -76,6 +76,11 @@ func TestExpensiveExpressionsStop(t *testing.T) {
 	}
 }
 
+func TestPatternsThatMultiplyANameAreRefused(t *testing.T) {
+	expect(t, "TimestampRouter; topic.format="+strings.Repeat("${timestamp}", 100), "order", "longer than 1024 bytes")
+	expect(t, "RegexRouter; regex=.*; replacement="+strings.Repeat("$0", 600), "order", "longer than 1024 bytes")
+}
+
 func TestUncertainScriptsAreRefused(t *testing.T) {
 	for _, script := range []string{
 		`value.id / 2 == 1`, `value.id == 010`, `value.name == "$topic"`, `value?.id == 1`, `!value.name`, `!!value.name`,

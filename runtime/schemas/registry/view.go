@@ -36,6 +36,7 @@ type contextView struct {
 
 	byID   map[int]*storedSchema
 	lastID int // the highest that was ever given
+	bytes  int // of all versions
 
 	// A hash or a GUID has several entries only if the same schema was imported with several ids.
 	byHash        map[schemaHash][]*storedSchema
@@ -67,6 +68,23 @@ type storedSchema struct {
 	foreignGUID string // given by another registry; otherwise it is empty, and the hash is the GUID
 
 	versionCount int // guarded by view.mu; everything else never changes
+}
+
+// bytesOfAVersion estimates the memory of a version with this schema, as if no other one shared it.
+func (s *storedSchema) bytesOfAVersion() int {
+	const overhead = 500
+	return overhead + len(s.Text)
+}
+
+// Bytes estimates the memory of all versions that the registry has read so far.
+func (r *Registry) Bytes() (total int) {
+	r.view.mu.RLock()
+	defer r.view.mu.RUnlock()
+
+	for _, c := range r.view.contexts {
+		total += c.bytes
+	}
+	return total
 }
 
 func newView(log *slog.Logger) *view {
@@ -319,6 +337,7 @@ func (c *contextView) store(value schemaValue) *storedSchema {
 		}
 	}
 	stored.versionCount++
+	c.bytes += stored.bytesOfAVersion()
 	return stored
 }
 
@@ -341,6 +360,7 @@ func (v *view) removeVersion(name subjectName, number int) {
 // release drops one version's use of a schema, and removes the schema when no version uses it.
 func (c *contextView) release(s *storedSchema) {
 	s.versionCount--
+	c.bytes -= s.bytesOfAVersion()
 	if s.versionCount > 0 {
 		return
 	}
