@@ -2,6 +2,7 @@ package servertls
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -32,7 +33,7 @@ type Server struct {
 	current  atomic.Pointer[loaded]
 
 	mu      sync.Mutex
-	files   string // their sizes and times when they were last read
+	files   string // their hashes when they were last read
 	problem error  // why they could not be used then
 }
 
@@ -142,8 +143,9 @@ func (s *Server) describeFiles() string {
 
 	var description strings.Builder
 	for _, path := range paths {
-		if info, err := os.Stat(strings.TrimPrefix(strings.TrimSpace(path), "file:")); err == nil {
-			fmt.Fprintln(&description, path, info.Size(), info.ModTime().UnixNano())
+		// A new file can have the size and the time of the old one.
+		if content, err := os.ReadFile(strings.TrimPrefix(strings.TrimSpace(path), "file:")); err == nil {
+			fmt.Fprintf(&description, "%s %x\n", path, sha256.Sum256(content))
 		}
 	}
 	return description.String()
