@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -42,8 +43,8 @@ type renewedTLS struct {
 func (r *renewedTLS) current() *tls.Config {
 	version := ""
 	for _, key := range []string{keystore.KeystoreKey, keystore.TruststoreKey} {
-		if info, err := os.Stat(strings.TrimSpace(r.settings[key])); err == nil {
-			version += fmt.Sprintln(info.ModTime(), info.Size())
+		if content, err := os.ReadFile(strings.TrimSpace(r.settings[key])); err == nil {
+			version += fmt.Sprintf("%x", sha256.Sum256(content))
 		}
 	}
 
