@@ -262,6 +262,9 @@ func (b *Broker) Warnings() (warnings []string) {
 			warnings = append(warnings, "broker listener "+l.Name+": "+l.served.TLS.Warning())
 		}
 	}
+	if b.txns.IsNearlyFull() {
+		warnings = append(warnings, "there are so many transactional ids that only super users may add more")
+	}
 	if b.groups.IsNearlyFull() {
 		warnings = append(warnings, "consumer groups take most of broker.group.memory.max.bytes: delete some, or raise it")
 	}

@@ -1,6 +1,12 @@
 package rest
 
-import "golang.org/x/sync/semaphore"
+import (
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/access"
+)
 
 // smallBodySize is the size up to which bodies don't count for the budget. So small calls are still served when large
 // ones have used it up.
@@ -26,10 +32,13 @@ var (
 type bodyBudget struct {
 	size int64
 	free *semaphore.Weighted
+
+	mu     sync.Mutex
+	byUser map[string]int64
 }
 
 func newBodyBudget(size int64) *bodyBudget {
-	return &bodyBudget{size: size, free: semaphore.NewWeighted(size)}
+	return &bodyBudget{size: size, free: semaphore.NewWeighted(size), byUser: map[string]int64{}}
 }
 
 // reserve takes memory for a body out of the budget, until release is called. If there is not enough, it returns false
@@ -43,4 +52,31 @@ func (b *bodyBudget) reserve(size int64) (release func(), fits bool) {
 		return func() {}, false
 	}
 	return func() { b.free.Release(size) }, true
+}
+
+// reserveFor is reserve for a caller, which may be nil. One that is no super user gets no more once it holds a quarter.
+func (b *bodyBudget) reserveFor(caller *access.Session, size int64) (release func(), fits bool) {
+	if caller == nil || caller.IsSuper() || size <= smallBodySize {
+		return b.reserve(size)
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.byUser[caller.User] >= b.size/4 {
+		return func() {}, false
+	}
+	releaseMemory, fits := b.reserve(size)
+	if !fits {
+		return releaseMemory, false
+	}
+
+	b.byUser[caller.User] += size
+	return func() {
+		releaseMemory()
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.byUser[caller.User] -= size; b.byUser[caller.User] == 0 {
+			delete(b.byUser, caller.User)
+		}
+	}, true
 }

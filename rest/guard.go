@@ -108,14 +108,14 @@ func (g *guardedCall) readBody() (release func(), err error) {
 		return release, api.Errorf(http.StatusUnsupportedMediaType, "A body needs the header Content-Type: application/json")
 	}
 
-	size, budget := r.ContentLength, bodies
+	size, budget, caller := r.ContentLength, bodies, g.session
 	if size < 0 || size > maxBodySize {
 		size = maxBodySize
 	}
 	if !g.isLoggedIn {
-		budget = unverifiedBodies
+		budget, caller = unverifiedBodies, nil
 	}
-	release, fits := budget.reserve(size)
+	release, fits := budget.reserveFor(caller, size)
 	if !fits {
 		s.countRefusal(noBodyMemory)
 		g.c.Header("Retry-After", "5")

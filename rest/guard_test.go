@@ -246,6 +246,24 @@ func TestOneUserCannotEraseTheAuditLog(t *testing.T) {
 	put("admin", 1<<19, 200, "")
 }
 
+func TestOneUserLeavesMemoryForTheBodiesOfOthers(t *testing.T) {
+	store, budget := newSecuredConfig(t).Security.Access, newBodyBudget(16*maxBodySize)
+	reserve := func(user string) (release func(), fits bool) {
+		return budget.reserveFor(store.NewSession(access.Origin{}, access.Identity{User: user}), maxBodySize)
+	}
+
+	for i := range 5 {
+		release, fits := reserve("shop")
+		defer release()
+		if fits != (i < 4) {
+			t.Errorf("body %d fits: %v", i, fits)
+		}
+	}
+	if _, fits := reserve("ann"); !fits {
+		t.Error("another user's body does not fit")
+	}
+}
+
 func TestNothingButHealthIsServedUntilTheUsersAreKnown(t *testing.T) {
 	cfg := newConfig(t)
 	cfg.Security.KnowsAccess = func() bool { return false }

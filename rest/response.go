@@ -72,7 +72,7 @@ func abort(c *gin.Context, err *api.Error) {
 func writeJSON(c *gin.Context, status int, v any) {
 	encoders <- struct{}{}
 	body, err := encode(v)
-	release, fits := bodies.reserve(int64(len(body)))
+	release, fits := bodies.reserveFor(sessionOf(c), int64(len(body)))
 	<-encoders
 
 	defer release()
@@ -84,7 +84,7 @@ func writeJSON(c *gin.Context, status int, v any) {
 
 // writeBody sends a body. If the budget for large bodies has no room for it, it sends an error with the status 503 instead.
 func writeBody(c *gin.Context, status int, contentType string, body []byte) {
-	release, fits := bodies.reserve(int64(len(body)))
+	release, fits := bodies.reserveFor(sessionOf(c), int64(len(body)))
 	defer release()
 	writeReserved(c, status, contentType, body, fits)
 }

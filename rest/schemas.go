@@ -264,7 +264,7 @@ var (
 func checkListSize(versions []schemas.Version) error {
 	size := 0
 	for i, v := range versions {
-		if size += len(v.Text); size > maxListBytes {
+		if size += v.Size(); size > maxListBytes {
 			return api.Errorf(http.StatusUnprocessableEntity, "the schemas take more than %d bytes. Ask for %d at a time, with "+
 				"the query parameters limit and offset", maxListBytes, i)
 		}

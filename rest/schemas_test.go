@@ -145,6 +145,10 @@ func TestTheRegistryAndItsListsAreBounded(t *testing.T) {
 
 	expectAnswer(t, s, requestAs("shop", "GET /schemas", ""), 422, "Ask for 1 at a time")
 	expectAnswer(t, s, requestAs("shop", "GET /schemas?limit=1&offset=1", ""), 200, `"subject":"b"`)
+
+	const withReference = `{"schema":"\"int\"","references":[{"name":"x","subject":"a","version":1}]}`
+	expectAnswer(t, s, requestAs("admin", "POST /subjects/c/versions", withReference), 200, "")
+	expectAnswer(t, s, requestAs("shop", "GET /schemas?offset=2", ""), 422, "")
 }
 
 // TestClientLeavesLevelsAsTheyWere: a converter that accepts incompatible schemas must not turn the check off for others.

@@ -64,8 +64,13 @@ func parseTopicGroups(cfg map[string]string) (topicGroups, error) {
 	}
 	defaultGroup.isDefault = true
 
+	names := kafka.SplitList(keys["groups"])
+	if err := checkTopicGroupCount(names, keys); err != nil {
+		return nil, err
+	}
+
 	var groups topicGroups
-	for _, name := range kafka.SplitList(keys["groups"]) {
+	for _, name := range names {
 		group, err := newTopicGroup(name, keysUnder(keys, name+"."), &defaultGroup.spec)
 		if err != nil {
 			return nil, err
@@ -73,6 +78,20 @@ func parseTopicGroups(cfg map[string]string) (topicGroups, error) {
 		groups = append(groups, group)
 	}
 	return append(groups, defaultGroup), nil
+}
+
+// checkTopicGroupCount returns an error if groups have more patterns than are worth their memory.
+func checkTopicGroupCount(names []string, keys map[string]string) error {
+	const maxGroups, maxPatterns = 100, 2000
+
+	patterns := 0
+	for _, name := range names[:min(len(names), maxGroups)] {
+		patterns += 1 + strings.Count(keys[name+".include"], ",") + strings.Count(keys[name+".exclude"], ",")
+	}
+	if len(names) > maxGroups || patterns > maxPatterns {
+		return fmt.Errorf("configuration %sgroups can have %d groups with %d patterns in all", topicCreationPrefix, maxGroups, maxPatterns)
+	}
+	return nil
 }
 
 // newTopicGroup reads the keys of one group. Partitions and replication factor that it does not have come from

@@ -71,3 +71,17 @@ func TestTopicsAreCreatedWithAdminOverrides(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTopicGroupsAndTheirPatternsAreBounded(t *testing.T) {
+	for groups, patterns := range map[int]int{101: 1, 3: 1000} {
+		_, err := parseTopicGroups(map[string]string{
+			"topic.creation.default.partitions":         "1",
+			"topic.creation.default.replication.factor": "1",
+			"topic.creation.groups":                     strings.Repeat("a,", groups),
+			"topic.creation.a.include":                  strings.Repeat("a,", patterns),
+		})
+		if err == nil || !strings.Contains(err.Error(), "can have 100 groups") {
+			t.Errorf("%d groups with %d patterns each: %v", groups, patterns, err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"time"
@@ -124,6 +125,9 @@ func (s *Server) describeTransaction(
 // maxPatternLength limits the regular expression of ListTransactions, which is compared with all transactional ids.
 const maxPatternLength = 1024
 
+// maxListingTime bounds the work that a pattern can cause.
+const maxListingTime = 5 * time.Second
+
 // listTransactions returns the transactional ids that pass all filters of the request.
 func (s *Server) listTransactions(r *request) kmsg.Response {
 	req := r.body.(*kmsg.ListTransactionsRequest)
@@ -147,9 +151,16 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	if !r.reserveResponse(int64(len(records)) * listedNameBytes) {
 		return resp // nothing is sent: the connection ends
 	}
+	ctx, cancel := context.WithTimeout(r.ctx, maxListingTime)
+	defer cancel()
 	for i := range records {
+		if ctx.Err() != nil {
+			resp.ErrorCode, resp.TransactionStates = kerr.RequestTimedOut.Code, resp.TransactionStates[:0]
+			return resp
+		}
+
 		record := &records[i]
-		if !filter.matches(record) || !r.isVisible(access.TransactionalID, record.TransactionalID) {
+		if !r.isVisible(access.TransactionalID, record.TransactionalID) || !filter.matches(record) {
 			continue
 		}
 		state := kmsg.NewListTransactionsResponseTransactionState()

@@ -62,12 +62,18 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	}
 
 	id := *req.TransactionalID
-	if err := s.authorizeTransactionalID(r, access.Write, id); err != nil {
+	err := s.authorizeTransactionalID(r, access.Write, id)
+	if err == nil && !r.session.IsSuper() {
+		err = s.txns.CheckRoomForUser(id)
+	}
+	if err != nil {
+		s.logReachedLimit(r, err)
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
+
 	producer := newProducer(id, req.ProducerID, req.ProducerEpoch)
-	producer, err := s.txns.InitProducerID(r.ctx, producer, req.TransactionTimeoutMillis)
+	producer, err = s.txns.InitProducerID(r.ctx, producer, req.TransactionTimeoutMillis)
 	if err != nil {
 		s.logReachedLimit(r, err)
 		resp.ErrorCode = txnErrorCode(r, err)

@@ -39,6 +39,29 @@ func (c *Coordinator) checkTransactionalIDLimit() error {
 	return nil
 }
 
+// CheckRoomForUser returns an error if an id is new, and the room that is left is for super users. The workers and the schema
+// registry need that.
+func (c *Coordinator) CheckRoomForUser(id string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.transactions[id] == nil && c.isNearlyFull() {
+		return fmt.Errorf("%w: there are %d transactional ids, and only super users may add more: %w",
+			ErrLimit, len(c.transactions), kerr.PolicyViolation)
+	}
+	return nil
+}
+
+// IsNearlyFull reports whether only super users may add transactional ids.
+func (c *Coordinator) IsNearlyFull() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.isNearlyFull()
+}
+
+func (c *Coordinator) isNearlyFull() bool {
+	return len(c.transactions)+len(c.creating) >= c.cfg.MaxTransactionalIDs-c.cfg.MaxTransactionalIDs/8
+}
+
 // checkTransactionLimits returns an error if so many partitions and groups can't be added to a transaction.
 func (c *Coordinator) checkTransactionLimits(t *transaction, addedPartitions, addedGroups int) error {
 	if n := c.appendCheck.openPartitionCount(); n+addedPartitions > maxOpenPartitions {

@@ -9,6 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
+func TestTheLastTransactionalIDsAreForSuperUsers(t *testing.T) {
+	b := mustStart(t, newTestDisk(), Config{MaxTransactionalIDs: 8})
+	defer b.mustClose(t)
+	for i := range 7 {
+		b.mustInitProducer(t, newcomer(fmt.Sprint(i)), 1000)
+	}
+
+	if known, unknown := b.txns.CheckRoomForUser("0"), b.txns.CheckRoomForUser("new"); known != nil || !errors.Is(unknown, ErrLimit) {
+		t.Errorf("an id that exists: %v; a new one: %v", known, unknown)
+	}
+	b.mustInitProducer(t, newcomer("new"), 1000)
+}
+
 func TestTransactionalIDsAreBounded(t *testing.T) {
 	b := mustStart(t, newTestDisk(), Config{MaxTransactionalIDs: 3})
 	defer b.mustClose(t)

@@ -2,6 +2,7 @@ package providers
 
 import (
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -89,5 +90,13 @@ func TestASecretThatAPluginHasMovedIsMasked(t *testing.T) {
 	want := map[string]string{"user": "canary", "dsn": "u/[hidden]/host"}
 	if d := cmp.Diff(want, MaskTask(task, connector, nil)); d != "" {
 		t.Error(d)
+	}
+}
+
+func TestASecretThatIsPartOfTheMaskDoesNotMultiplyAText(t *testing.T) {
+	secrets := LiteralSecrets(map[string]string{"x.password": strings.Repeat("hidden\n", 30)}, nil)
+
+	if got := secrets.Hide("it is hidden"); got != "it is [hidden]" {
+		t.Errorf("got %.200q", got)
 	}
 }

@@ -75,15 +75,27 @@ func (r *Resolved) Raw(key string) (value string, hasReference bool) {
 
 // Hide replaces values in a text that people see by their references, and other secrets by [hidden].
 func (r *Resolved) Hide(text string) string {
-	for _, t := range slices.Concat(r.resolvedTexts, r.literalTexts) {
-		text = strings.ReplaceAll(text, t.text, t.reference)
-
+	all := slices.Concat(r.resolvedTexts, r.literalTexts)
+	for _, t := range all {
 		quoted := strconv.Quote(t.text)
-		if inQuotes := quoted[1 : len(quoted)-1]; inQuotes != t.text {
-			text = strings.ReplaceAll(text, inQuotes, t.reference)
-		}
+		all = append(all, resolvedText{quoted[1 : len(quoted)-1], t.reference})
 	}
-	return text
+	return replaceTexts(text, all, minHiddenLength)
+}
+
+// replaceTexts replaces in one pass, the longest first. A reference may contain another secret, so several passes could
+// multiply the text again and again.
+func replaceTexts(text string, texts []resolvedText, minLength int) string {
+	texts = slices.DeleteFunc(slices.Clone(texts), func(t resolvedText) bool {
+		return len(t.text) < minLength || !strings.Contains(text, t.text)
+	})
+	slices.SortStableFunc(texts, func(a, b resolvedText) int { return len(b.text) - len(a.text) })
+
+	var pairs []string
+	for _, t := range texts {
+		pairs = append(pairs, t.text, t.reference)
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
 }
 
 // hiddenError is an error whose text holds references in place of values.
@@ -121,18 +133,9 @@ func (r *Resolved) Restore(derived []map[string]string) []map[string]string {
 			if isUnchanged {
 				restored[i][key] = r.raw[key]
 			} else if value != r.raw[key] { // what the user wrote is no secret, even if it equals one
-				restored[i][key] = r.restoreText(value)
+				restored[i][key] = replaceTexts(value, r.resolvedTexts, minRestoredLength)
 			}
 		}
 	}
 	return restored
-}
-
-func (r *Resolved) restoreText(text string) string {
-	for _, t := range r.resolvedTexts {
-		if len(t.text) >= minRestoredLength {
-			text = strings.ReplaceAll(text, t.text, t.reference)
-		}
-	}
-	return text
 }

@@ -28,6 +28,17 @@ type Schema struct {
 	RuleSet  json.RawMessage
 }
 
+// Size estimates how many bytes the schema takes, in memory and as JSON.
+func (s Schema) Size() int {
+	const referenceOverhead = 50
+
+	size := len(s.Text) + len(s.Metadata) + len(s.RuleSet)
+	for _, r := range s.References {
+		size += referenceOverhead + len(r.Name) + len(r.Subject)
+	}
+	return size
+}
+
 // HasDomainRules reports whether clients must change or check data by rules when they write and read it.
 func (s Schema) HasDomainRules() bool {
 	var rules struct {

@@ -24,6 +24,9 @@ var parsers = map[schemas.Type]func(text string, dependencies []schemas.Dependen
 	},
 }
 
+// parsing limits how many schemas are parsed at a time. A short one can take much memory, through the schemas that it uses.
+var parsing = make(chan struct{}, 2)
+
 // Types returns the types of schemas that can be registered.
 func Types() []schemas.Type { return []schemas.Type{schemas.JSON, schemas.Protobuf, schemas.Avro} }
 
@@ -48,6 +51,8 @@ func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, erro
 	if err != nil {
 		return nil, err
 	}
+	parsing <- struct{}{}
+	defer func() { <-parsing }()
 	parsed, err := parse(s.Text, dependencies)
 	if err != nil {
 		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", s.Type, err)

@@ -73,7 +73,7 @@ type storedSchema struct {
 // bytesOfAVersion estimates the memory of a version with this schema, as if no other one shared it.
 func (s *storedSchema) bytesOfAVersion() int {
 	const overhead = 500
-	return overhead + len(s.Text)
+	return overhead + s.Size()
 }
 
 // Bytes estimates the memory of all versions that the registry has read so far.
