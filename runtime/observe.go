@@ -216,7 +216,7 @@ func (o *observer) warningsOf(text string) (warnings []string) {
 
 	for _, warn := range o.otherWarnings {
 		if warning := warn(); warning != "" {
-			warnings = append(warnings, warning)
+			warnings = append(warnings, strings.Split(warning, "\n")...)
 		}
 	}
 	return warnings

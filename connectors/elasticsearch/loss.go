@@ -99,8 +99,8 @@ func (a *admin) putLoss(ctx context.Context, index string, l *loss) error {
 }
 
 // rebuildAdvice tells users how to get a complete index again.
-const rebuildAdvice = "To rebuild it from the topic, run `penstock connector reload`. " +
-	"If retention has removed records from the topic, add --from-snapshot, which loads the table again"
+const rebuildAdvice = "To rebuild it, run `penstock connector reload`. For the table of a database, add --from-snapshot: " +
+	"the topic may have lost records to retention, or still have truncated rows and dropped columns"
 
 // warnOfLoss shows a loss in the log and in the task's status, unless it is nil or accepted. It is safe for concurrent use.
 func (t *task) warnOfLoss(l *loss) {

@@ -99,8 +99,33 @@ func (a *admin) successorOf(ctx context.Context, served string, chosen chosenTyp
 	delete(ownMeta(meta), keysNote)
 	delete(ownMeta(meta), lossNote)
 
+	if old.Mappings, err = a.set.noteSnapshot(served, old.Mappings); err != nil {
+		return indexDefinition{}, err
+	}
+
 	chosen.apply(served, "", propertiesOf(old.Mappings))
 	return indexDefinition{Mappings: old.Mappings, Settings: settings}, nil
+}
+
+// snapshotNote is in the _meta of an index that was rebuilt from a snapshot.
+const snapshotNote = "from_snapshot"
+
+// noteSnapshot returns the mapping for the successor of an index. A snapshot removes what the topic still has, such as truncated
+// rows, so it returns an error if a reload from the topic is to follow one.
+func (s *settings) noteSnapshot(served string, m mapping) (mapping, error) {
+	meta, _ := m["_meta"].(map[string]any)
+
+	switch {
+	case s.Raw[snapshotSourceKey] != "":
+		noted := mapping{}
+		maps.Copy(noted, m)
+		noted["_meta"] = withNote(meta, snapshotNote, true)
+		return noted, nil
+	case ownMeta(meta)[snapshotNote] != nil && !s.ReloadForce:
+		return nil, connectapi.ConfigError("reload.force", fmt.Errorf("index %s was rebuilt from a snapshot, and its topic may "+
+			"still have rows or columns that are gone: cancel the reload, and start it again from a snapshot, or with force", served))
+	}
+	return m, nil
 }
 
 // checkAllTopicsAreReloaded returns an error if the mapping of an index notes a topic that the reload does not read.

@@ -77,6 +77,19 @@ func TestReloadRefusesToLoseTheDocumentsOfAnotherTopic(t *testing.T) {
 	contains(t, fmt.Sprint(err), "also has documents of topic other")
 }
 
+func TestReloadFromTheTopicDoesNotUndoOneFromASnapshot(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	fromSnapshot := reloadConfig(es.URL, ix, "snapshot")
+	fromSnapshot[snapshotSourceKey] = "source"
+	newRun(t, ix, es.URL, fromSnapshot).writeRow(t, 1)
+	mustFinishReload(t, fromSnapshot)
+
+	r := newRun(t, ix, es.URL, reloadConfig(es.URL, ix, "topic"))
+	err := r.Write(t.Context(), r.records(t, rec{key: text("a"), value: jsonValue(`{}`)}))
+
+	contains(t, fmt.Sprint(err), "was rebuilt from a snapshot")
+}
+
 func TestReloadDropsRecordsOnlyIfAskedTo(t *testing.T) {
 	for maySkip, wantFailed := range map[string]int{"false": 2, "true": 0} {
 		refusing := newFake(t, until(1, fault{item: refuse(400, "mapper_parsing_exception", nil)}))

@@ -164,6 +164,9 @@ func TestForeignFile(t *testing.T) {
 		t.Fatalf("durable: %d", got)
 	}
 	wantNames(t, dir, "t/partition=0/t+0+0000000000-0000000002.parquet", "t/partition=0/t+0+0000000000.parquet")
+	if !strings.Contains(h.host.activity, "was taken by another file") {
+		t.Errorf("the task reports %q", h.host.activity)
+	}
 	if text, err := os.ReadFile(path); err != nil || string(text) != "not ours" {
 		t.Fatalf("%q %v", text, err)
 	}

@@ -2,8 +2,11 @@ package lake
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // endFiles publishes all open files of a partition. It may be called again after an error.
@@ -35,6 +38,11 @@ func (t *task) publish(ctx context.Context, f *file) error {
 	if err := f.publish(ctx, t.store); err != nil {
 		t.metrics.add(topic, counts{publishErrors: 1})
 		return err
+	}
+	if f.name.uniqueTag != "" {
+		t.host.ReportActivity(fmt.Sprintf("%s%sthe name of file %s was taken by another file, which may have some of its "+
+			"records too. That happens after a copy without extended attributes, or with a second writer",
+			connectapi.WarningPrefix, connectapi.LastingPrefix, f.pathOf(f.parts[0])))
 	}
 	t.metrics.add(topic, counts{files: int64(len(f.parts)), rows: int64(f.rows), bytes: f.size()})
 	return nil

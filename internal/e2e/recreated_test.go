@@ -135,6 +135,9 @@ func TestSinkGoesOnInAChangedTopic(t *testing.T) {
 				t.Fatal(err)
 			}
 			want(t, s, 202, "PUT", "/connectors/"+topic+"/resume", "")
+			testenv.Eventually(t, time.Minute, "the status names the records that were missed", func() bool {
+				return strings.Contains(call(t, s, "GET", "/connectors/"+topic+"/status", "").body, "the offsets 200 to 249")
+			})
 			return numberedLines("kept", 0, 50)
 		}},
 	} {

@@ -129,6 +129,9 @@ func (t *Task) checkCommittedOffsets(ctx context.Context, committed map[string]m
 			slog.String("reason", problem))
 		if p.committed < p.logStart && p.committedTopicID == p.topicID {
 			t.cfg.Metrics.missed.Add(float64(p.logStart - p.committed))
+			t.missedRecords.CompareAndSwap(nil, new(fmt.Sprintf("%sthe offsets %d to %d of topic %s, partition %d, were removed "+
+				"before the sink read them, so the target may lack these changes. The log names further partitions. Have the "+
+				"source send the rows again", connectapi.LastingPrefix, p.committed, p.logStart-1, tp.Topic, tp.Partition)))
 		}
 		changed[tp] = start
 	}

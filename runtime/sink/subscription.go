@@ -173,8 +173,11 @@ func describeMissingTopics(cfg map[string]string, existing []string) string {
 
 // Warning returns what the task itself warns of, or "".
 func (t *Task) Warning() string {
-	if warning := t.missingTopics.Load(); warning != nil {
-		return *warning
+	var warnings []string
+	for _, warning := range []*string{t.missedRecords.Load(), t.missingTopics.Load()} {
+		if warning != nil && *warning != "" {
+			warnings = append(warnings, *warning)
+		}
 	}
-	return ""
+	return strings.Join(warnings, "\n")
 }
