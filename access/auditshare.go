@@ -29,7 +29,7 @@ type auditShares struct {
 	byUser map[string]*rate.Limiter
 }
 
-// take takes the room for an event from the share of its user.
+// take subtracts the size of an event from the share of its user, or returns an error if too little is left.
 func (a *auditShares) take(event audit.Event) error {
 	line, err := json.Marshal(event)
 	if err != nil {

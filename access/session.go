@@ -255,8 +255,8 @@ func (s *Session) Principal() string {
 	return UserPrefix + s.User
 }
 
-// RecordChange writes an administrative change into the audit log. The caller makes the change afterwards, and only if there is no
-// error. before and after must not have secrets. While the store is open, nothing is recorded.
+// RecordChange writes an administrative change into the audit log. The caller makes the change afterwards, and only if there
+// is no error. before and after must not have secrets. While the store is open, nothing is recorded.
 func (s *Session) RecordChange(operation, resource string, before, after any) error {
 	if s.rights().isOpen {
 		return nil

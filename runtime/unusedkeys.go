@@ -34,7 +34,22 @@ func (r *Runtime) UnusedKeys(cfg map[string]string) []UnusedKey {
 	if class == nil {
 		return nil
 	}
-	return unusedKeys(cfg, class)
+
+	unused := unusedKeys(cfg, class)
+	if !class.Sink && !r.cfg.ExactlyOnce {
+		unused = append(unused, idleTransactionKeys(cfg)...)
+		slices.SortFunc(unused, func(a, b UnusedKey) int { return strings.Compare(a.Name, b.Name) })
+	}
+	return unused
+}
+
+// idleTransactionKeys returns the keys that ask for transactions of a source, for a worker that makes none.
+func idleTransactionKeys(cfg map[string]string) []UnusedKey {
+	if policy.Is(cfg[transactionBoundaryKey], "") || policy.Is(cfg[transactionBoundaryKey], "poll") {
+		return nil
+	}
+	text := transactionBoundaryKey + " has no effect unless the workers have exactly.once.source.support=enabled"
+	return []UnusedKey{{Name: transactionBoundaryKey, Text: text}}
 }
 
 func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {

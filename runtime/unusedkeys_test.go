@@ -81,3 +81,11 @@ func TestUnusedKeys(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyABoundaryThatIsNotTheDefaultIsIdleWithoutTransactions(t *testing.T) {
+	for boundary, want := range map[string]int{"": 0, "poll": 0, "interval": 1, "connector": 1} {
+		if got := idleTransactionKeys(map[string]string{transactionBoundaryKey: boundary}); len(got) != want {
+			t.Errorf("%q: %v", boundary, got)
+		}
+	}
+}

@@ -127,8 +127,9 @@ func TestValidConverters(t *testing.T) {
 
 func TestIgnoredKeysAreNamed(t *testing.T) {
 	got := IgnoredKeys(map[string]string{
-		"plugin.discovery": "1",
 		"admin.listeners.https.ssl.keystore.location": "x",
+
+		"plugin.discovery":          "1",
 		"config.providers":          "file",
 		"session.timeout.ms":        "1",
 		"metrics.num.samples":       "2",
