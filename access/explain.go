@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Decision says whether an operation is allowed, and why.
+// Decision is the result of a check, with its reason.
 type Decision struct {
 	IsAllowed bool   `json:"allowed"`
 	Reason    string `json:"reason"`

@@ -2,7 +2,7 @@ package access
 
 import "fmt"
 
-// FirstUserAdvice says how a server that is not running gets its first user.
+// FirstUserAdvice is the part of an error that tells how to create the first user before a server runs.
 const FirstUserAdvice = "set PENSTOCK_BOOTSTRAP_USER and PENSTOCK_BOOTSTRAP_PASSWORD_FILE to create the first user"
 
 // OpenWarning is the warning for a listener that other machines can reach while the store is open.

@@ -24,8 +24,8 @@ const (
 	IPEntity     = "ip"
 )
 
-// Entity says whom a quota is for: a user, a client id, both, or an IP address. A name that is nil stands for everybody
-// who has no quota of their own.
+// Entity is the owner of a quota: a user, a client id, both, or an IP address. With a nil name, the quota is the default
+// for all who have none of their own.
 type Entity map[string]*string
 
 // Quota has the limits of an entity, by their keys.

@@ -102,22 +102,28 @@ func (s *Store) Apply(records ...Record) {
 
 func (s *Store) removeLocked(key string) {
 	delete(s.unreadable, key)
+
 	switch name := key[strings.IndexByte(key, '/')+1:]; {
 	case strings.HasPrefix(key, userKey):
 		delete(s.users, name)
 	case strings.HasPrefix(key, quotaKey):
 		delete(s.quotas, name)
 	case strings.HasPrefix(key, ruleKey):
-		subject, exists := s.subjectOfRule[name]
-		if !exists {
-			return
-		}
-		delete(s.subjectOfRule, name)
-		delete(s.subjects[subject].rules, name)
-		s.subjects[subject].index.Store(nil)
-		if len(s.subjects[subject].rules) == 0 {
-			delete(s.subjects, subject)
-		}
+		s.removeRuleLocked(name)
+	}
+}
+
+func (s *Store) removeRuleLocked(id string) {
+	subject, exists := s.subjectOfRule[id]
+	if !exists {
+		return
+	}
+
+	delete(s.subjectOfRule, id)
+	delete(s.subjects[subject].rules, id)
+	s.subjects[subject].index.Store(nil)
+	if len(s.subjects[subject].rules) == 0 {
+		delete(s.subjects, subject)
 	}
 }
 

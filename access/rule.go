@@ -133,7 +133,7 @@ func withoutSeparators(name string) string {
 // ClusterName is the name of the only resource of type Cluster.
 const ClusterName = "kafka-cluster"
 
-// Any stands for every resource of a type, for every user or connector, and for every address.
+// Any is the wildcard of rules. It matches every resource of a type, every user or connector, and every address.
 const Any = "*"
 
 // The beginnings of subjects.

@@ -21,7 +21,7 @@ type ruleIndex struct {
 	hasAllows bool
 }
 
-// node stands for a name: that of its parent, followed by its label.
+// node is a node of the tree of names. Its name is that of its parent, followed by its label.
 type node struct {
 	label    span // of labels
 	children span // of nodes

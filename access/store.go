@@ -96,7 +96,7 @@ func ParseSuperUsers(list string) ([]string, error) {
 	return names, nil
 }
 
-// SetLog says where changes are stored. Until it is called, all changes fail.
+// SetLog sets the log to which changes are appended. Until it is called, all changes fail.
 func (s *Store) SetLog(log Log) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -64,7 +64,7 @@ type network struct {
 	rate          *rate.Limiter
 }
 
-// Ticket stands for a connection that was admitted.
+// Ticket is the gate's record of an admitted connection. The connection counts for the limits until Close.
 type Ticket struct {
 	gate     *Gate
 	network  *network
@@ -170,8 +170,8 @@ func (g *Gate) networkLocked(from netip.Addr, perSecond rate.Limit, burst int) *
 	return n
 }
 
-// BeginLogin says that the connection has yet to log in. If too many have, one of them is closed: the oldest of the
-// address that has the most.
+// BeginLogin counts the connection as one that has not logged in yet. If there are too many of those, it closes the
+// oldest one of the address that has the most.
 func (t *Ticket) BeginLogin() {
 	g := t.gate
 	g.mu.Lock()
@@ -191,7 +191,7 @@ func (t *Ticket) BeginLogin() {
 	}
 }
 
-// EndLogin says that the connection has logged in.
+// EndLogin stops counting the connection as one that has not logged in yet.
 func (t *Ticket) EndLogin() {
 	t.gate.mu.Lock()
 	defer t.gate.mu.Unlock()
@@ -205,7 +205,7 @@ func (t *Ticket) endLoginLocked() {
 	}
 }
 
-// Close says that the connection has ended. Further calls do nothing.
+// Close stops counting the connection for the limits. Further calls do nothing.
 func (t *Ticket) Close() {
 	t.gate.mu.Lock()
 	defer t.gate.mu.Unlock()

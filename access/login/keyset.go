@@ -29,7 +29,7 @@ const (
 	// fetchPause is the least time between two fetches, since any client can send a token with an unknown key.
 	fetchPause = 30 * time.Second
 
-	// firstFetchPause takes its place until one has succeeded.
+	// firstFetchPause is the pause between fetches until the first one has succeeded.
 	firstFetchPause = 2 * time.Second
 )
 

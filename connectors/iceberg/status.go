@@ -180,11 +180,12 @@ func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset 
 
 // resumed warns if the connector has gone on at a later offset than the one at which a table ends.
 func (s *status) resumed(table string, tp connectapi.TopicPartition, stored position, span *span) {
+	if s.task.receipts.hasLost[table] {
+		return // lostRecords has warned of the same gap
+	}
+
 	p, settings := s.task.partitions[tp], s.task.settings
 	mayLeaveOut := settings.RouteField != "" || settings.Raw["predicates"] != ""
-	if s.task.receipts.hasLost[table] {
-		return
-	}
 
 	// A single offset may be a tombstone, or the end of a transaction.
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History && !mayLeaveOut {

@@ -92,6 +92,7 @@ func readCredentials(t target) (c credentials, err error) {
 			return c, usageErrorf("user %s has no password: set %s, or give a --password-file", t.User, passwordVariable)
 		}
 	}
+
 	c.user = t.User
 	return c, err
 }
