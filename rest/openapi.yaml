@@ -996,6 +996,7 @@ components:
       properties:
         message: {type: string}
         changes: {type: array, items: {$ref: "#/components/schemas/OffsetChange"}}
+        warnings: {type: array, items: {type: string}}
 
     OffsetChange:
       type: object
@@ -1047,6 +1048,7 @@ components:
         state: {enum: [SNAPSHOTTING, LOADING, FAILING, DONE, CANCELLED]}
         backlog: {type: integer, description: About how many records the loader has yet to write}
         problem: {type: string}
+        warnings: {type: array, items: {type: string}, description: Only in the answer that starts a reload}
 
     Replay:
       type: object

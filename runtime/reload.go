@@ -31,13 +31,23 @@ func IsWorkersReloadKey(key string) bool {
 	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey
 }
 
+// CanReload reports whether a connector is a sink whose class takes part in reloads.
+func (r *Runtime) CanReload(ctx context.Context, cfg map[string]string) bool {
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	if err != nil || !class.Sink {
+		return false
+	}
+	_, hasKey := class.Config.Key(ReloadIDKey)
+	return hasKey
+}
+
 // LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys above.
 func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[string]string) (map[string]string, error) {
 	class, err := r.plugins.Find(ctx, plugins.SelectorOf(sink))
 	if err != nil {
 		return nil, err
 	}
-	if _, hasKey := class.Config.Key(ReloadIDKey); !hasKey || !class.Sink {
+	if !r.CanReload(ctx, sink) {
 		return nil, connectapi.ConfigError(connectorClassKey, fmt.Errorf("connectors of the class %s can't be reloaded. "+
 			"For an Iceberg table, see penstock lake drop --help; for other sinks, empty the target and reset the offsets", class.Name))
 	}

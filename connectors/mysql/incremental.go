@@ -267,7 +267,6 @@ func (n *incremental) awaitVisibility() (lockClause string, err error) {
 func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendingChunk) error {
 	if chunk.err != nil {
 		n.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %w", job.Table, chunk.err))
-		n.offset.countForReload(job.SignalID, 0)
 		n.finishJob("SQL_EXCEPTION")
 		return n.flush(ctx)
 	}
@@ -288,7 +287,7 @@ func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendin
 
 	if job.After = chunk.last; chunk.last == nil {
 		n.log.Info("incremental snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
-		n.offset.countForReload(job.SignalID, 1)
+		n.offset.countForReload(reloadCount{Signal: job.SignalID, Sent: 1})
 		n.finishJob("SUCCEEDED")
 	}
 	return n.flush(ctx)

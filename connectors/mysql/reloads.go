@@ -16,34 +16,41 @@ const reloadSignalPrefix = "reload-"
 // maxReloadCounts is how many of the last reloads an offset remembers.
 const maxReloadCounts = 16
 
-// reloadCount is the number of tables that were sent completely for a signal.
+// reloadCount says how many tables a signal has asked for, and how many of them were sent completely.
 type reloadCount struct {
 	Signal string `json:"signal"`
-	Tables int    `json:"tables"`
+	Asked  int    `json:"asked,omitempty"`
+	Sent   int    `json:"tables"`
 }
 
-// countForReload adds to the tables that were sent for a signal, if it belongs to a reload.
-func (o *offset) countForReload(signal string, tables int) {
-	if !strings.HasPrefix(signal, reloadSignalPrefix) {
+// countForReload adds to the counts of a signal, if it belongs to a reload.
+func (o *offset) countForReload(added reloadCount) {
+	if !strings.HasPrefix(added.Signal, reloadSignalPrefix) {
 		return
 	}
 
 	var others []reloadCount // new memory, because copies of the offset share the old
 	for _, count := range o.Reloads {
-		if count.Signal == signal {
-			tables += count.Tables
+		if count.Signal == added.Signal {
+			added.Asked += count.Asked
+			added.Sent += count.Sent
 		} else {
 			others = append(others, count)
 		}
 	}
-	o.Reloads = append(others[max(len(others)+1-maxReloadCounts, 0):], reloadCount{signal, tables})
+	o.Reloads = append(others[max(len(others)+1-maxReloadCounts, 0):], added)
 }
 
 // reloadFields returns the names and values of the offset's fields for the reloads that have no job left.
 func (o *offset) reloadFields() (pairs []any) {
 	for _, count := range o.Reloads {
-		if !slices.ContainsFunc(o.incrementalJobs, func(job cdc.Job) bool { return job.SignalID == count.Signal }) {
-			pairs = append(pairs, "penstock_loaded:"+count.Signal, int64(count.Tables))
+		if slices.ContainsFunc(o.incrementalJobs, func(job cdc.Job) bool { return job.SignalID == count.Signal }) {
+			continue
+		}
+
+		pairs = append(pairs, "penstock_loaded:"+count.Signal, int64(count.Sent))
+		if count.Sent < count.Asked {
+			pairs = append(pairs, "penstock_missed:"+count.Signal, int64(count.Asked-count.Sent))
 		}
 	}
 	return pairs

@@ -10,15 +10,15 @@ import (
 func TestOffsetTellsOfAReloadWhenItsLastJobHasEnded(t *testing.T) {
 	o := offset{incrementalJobs: cdc.Jobs{{SignalID: "reload-1"}}}
 
-	o.countForReload("of a user", 1)
-	o.countForReload("reload-1", 1)
+	o.countForReload(reloadCount{Signal: "of a user", Sent: 1})
+	o.countForReload(reloadCount{Signal: "reload-1", Asked: 3})
+	o.countForReload(reloadCount{Signal: "reload-1", Sent: 1})
 	if fields := o.reloadFields(); len(fields) > 0 {
 		t.Errorf("while a job is left, the offset has %v", fields)
 	}
 
-	o.countForReload("reload-1", 0) // the job is given up
-	o.incrementalJobs = nil
-	if fields := fmt.Sprint(o.reloadFields()); fields != "[penstock_loaded:reload-1 1]" {
+	o.incrementalJobs = nil // the other jobs are given up or stopped
+	if fields := fmt.Sprint(o.reloadFields()); fields != "[penstock_loaded:reload-1 1 penstock_missed:reload-1 2]" {
 		t.Errorf("the offset has %s", fields)
 	}
 }

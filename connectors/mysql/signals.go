@@ -214,6 +214,7 @@ func (s *stream) addJobs(signal *cdc.Signal) error {
 	queue := &s.offset.snapshotJobs
 	if !signal.IsBlocking() {
 		queue = &s.offset.incrementalJobs
+		s.offset.countForReload(reloadCount{Signal: jobs[0].SignalID, Asked: len(jobs)})
 		s.incremental.notify(jobs[0].SignalID, "STARTED", map[string]string{"data_collections": jobs.Names()})
 	}
 	for _, job := range jobs {

@@ -220,6 +220,51 @@ func TestReloadMendsAnIndexAfterThePrimaryKeyHasChanged(t *testing.T) {
 	}
 }
 
+func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("set PENSTOCK_SLOW=1 to run it")
+	}
+	t.Parallel()
+	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
+	db.Exec(t, `CREATE DATABASE shards; CREATE TABLE shards.t (id INT PRIMARY KEY); CREATE TABLE shards.t2 LIKE shards.t;
+		CREATE TABLE shards.t3 LIKE shards.t; INSERT INTO shards.t VALUES (1); INSERT INTO shards.t2 VALUES (2);
+		INSERT INTO shards.t3 VALUES (3)`)
+	s := server(t, "mysql", "elasticsearch")
+	sh := newShell(t, s.REST, s.Broker)
+	const merged = "shards.shards.t" // also the usual name for one of the tables
+	s.Create(t, "shards", mysqlSource(db, "shards", "shards", config{
+		"key.converter.schemas.enable":   "true",
+		"value.converter.schemas.enable": "true",
+		"transforms":                     "route",
+		"transforms.route.type":          "RegexRouter",
+		"transforms.route.regex":         merged + "[0-9]",
+		"transforms.route.replacement":   merged,
+	}))
+	s.Create(t, "search", map[string]string{
+		"connector.class":     "elasticsearch",
+		"connection.url":      es.URL,
+		"topics":              merged,
+		"key.converter":       jsonConverter,
+		"value.converter":     jsonConverter,
+		"transforms":          "row",
+		"transforms.row.type": "ExtractNewRecordState",
+	})
+	awaitHits(t, es, merged, "*", 3)
+	db.Exec(t, "TRUNCATE shards.t3")
+
+	sh.expect(0, "connector reload search --yes --from-snapshot shards --wait 2m", "all of its tables", "DONE")
+	awaitHits(t, es, merged, "*", 2)
+
+	const advice = "reload search --from-snapshot shards"
+	sh.expect(0, "connector offsets reset search --dry-run", "truncated", advice, "is not written again")
+	sh.expect(0, "connector reload search --yes --force --wait 2m", "truncated", advice)
+
+	// A table that can't be read again must not leave the index without its rows.
+	db.Exec(t, "CREATE TABLE shards.t4 (id INT)")
+	sh.expect(4, "connector reload search --yes --from-snapshot shards --wait 2m", "shards.t4")
+	awaitHits(t, es, merged, "*", 3)
+}
+
 func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {
 	if os.Getenv("PENSTOCK_SLOW") != "1" {
 		t.Skip("set PENSTOCK_SLOW=1 to run it")

@@ -32,8 +32,10 @@ type OffsetsOptions struct {
 type OffsetsResult struct {
 	Message string `json:"message"`
 
-	// Not in Kafka Connect. It is left out unless the call used something that Kafka Connect does not have.
-	Changes []OffsetChange `json:"changes,omitempty"`
+	// Not in Kafka Connect. They are left out unless the call used something that Kafka Connect does not have. The
+	// message has the warnings then.
+	Changes  []OffsetChange `json:"changes,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
 }
 
 // OffsetChange is what happens to the offset of one partition. Old or New is null if there is no offset.

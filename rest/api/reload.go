@@ -34,6 +34,8 @@ type ReloadInfo struct {
 	State   ReloadState `json:"state"`
 	Backlog int64       `json:"backlog"` // about how many records the loader has yet to write
 	Problem string      `json:"problem,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"` // only in the answer that starts a reload
 }
 
 // StartReload begins to build the target of a sink anew.

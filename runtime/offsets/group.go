@@ -95,11 +95,15 @@ func (g *Group) Plan(ctx context.Context, request Request) ([]Change, error) {
 				tp.Topic, tp.Partition, to, log.end)
 		}
 
+		distance := g.firstRead(log, to) - g.firstRead(log, from)
 		change := Change{
 			Partition: formatPartition(tp),
 			Old:       formatOffset(from),
 			New:       formatOffset(to),
-			Effect:    sinkEffect(g.firstRead(log, to) - g.firstRead(log, from)),
+			Effect:    sinkEffect(distance),
+		}
+		if distance < 0 {
+			change.RereadTopic = tp.Topic
 		}
 		if log.start > 0 && g.firstRead(log, to) == log.start {
 			change.IsIncomplete = true

@@ -34,6 +34,9 @@ type Change struct {
 
 	// IsIncomplete is set if a sink will read the partition from its start, but its first records were removed.
 	IsIncomplete bool
+
+	// RereadTopic is the topic of the partition if a sink will read records of it again.
+	RereadTopic string
 }
 
 const noEffect = "nothing changes"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,28 +55,29 @@ func (h *Herder) EditOffsets(
 		return api.OffsetsResult{}, blameRequest(err)
 	}
 
-	result := api.OffsetsResult{Message: editMessage(request, edited), Changes: describeChanges(edited.Changes)}
+	result := api.OffsetsResult{
+		Message:  editMessage(request, edited),
+		Changes:  describeChanges(edited.Changes),
+		Warnings: h.rereadWarnings(ctx, name, connector.Config, edited.Changes),
+	}
 	switch {
 	case options.DryRun:
 		result.Message = "This was a dry run: nothing was changed."
 	case options.Stop:
 		result.Message = fmt.Sprintf("The offsets were changed. The connector's target state is %s.", connector.Target)
 	case request.To == offsets.Given || request.To == offsets.Deleted:
-		result.Changes = nil // clients of Kafka Connect may refuse members that they do not know
-	}
-	if hasIncomplete(edited.Changes) {
-		result.Message = strings.TrimSuffix(result.Message, ".") + ". " + incompleteWarning
+		return onlyMessage(result), nil
 	}
 	return result, nil
 }
 
-const incompleteWarning = "Warning: the first offset of a topic is above 0, so records were removed from it, as by retention. " +
-	"An index or a table that is rebuilt from it may lack rows. " +
-	"To get all rows, load the source's table again with `penstock connector snapshot`, " +
-	"or with `penstock connector reload --from-snapshot`."
-
-func hasIncomplete(changes []offsets.Change) bool {
-	return slices.ContainsFunc(changes, func(c offsets.Change) bool { return c.IsIncomplete })
+// onlyMessage returns an answer for clients of Kafka Connect, which may refuse members that they do not know.
+func onlyMessage(result api.OffsetsResult) api.OffsetsResult {
+	message := result.Message
+	for _, warning := range result.Warnings {
+		message = strings.TrimSuffix(message, ".") + ". Warning: " + warning
+	}
+	return api.OffsetsResult{Message: message}
 }
 
 // currentConnector returns a connector, even if another worker has only just created or changed it.

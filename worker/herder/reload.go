@@ -1,6 +1,7 @@
 package herder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -82,7 +83,10 @@ func (h *Herder) StartReload(ctx context.Context, name string, request api.Reloa
 		return api.ReloadInfo{}, errors.Join(blameRequest(err), h.Delete(context.WithoutCancel(ctx), r.loader()))
 	}
 	h.log.Info("reload started", "connector", name, "id", r.id(), "topics", r.config["topics"], "source", r.source())
-	return r.firstInfo(), nil
+
+	info := r.firstInfo()
+	info.Warnings = h.reloadWarnings(ctx, r)
+	return info, nil
 }
 
 // planReload checks a request, and returns the reload for it. The signal is nil unless a snapshot is needed.
@@ -167,18 +171,63 @@ func (h *Herder) snapshotSignal(r reload) (*api.Signal, error) {
 		return nil, errs.Errorf(errs.Invalid, "there is no source connector %.300q", r.source())
 	}
 
-	prefix := strings.TrimSpace(source.Config["topic.prefix"]) + "."
+	tables, areNamed := tablesOfTopics(source.Config, r.topics())
+	if !areNamed {
+		if err := h.checkSnapshotFills(r, source.Config); err != nil {
+			return nil, err
+		}
+	}
+
 	signal := &api.Signal{ID: r.signalID(), Type: "execute-snapshot"}
-	for _, topic := range r.topics() {
+	signal.Data.Tables = tables
+	return signal, nil
+}
+
+// tablesOfTopics returns regular expressions for the tables that a source writes to some topics. If the topics are not
+// simply named after them, it returns one for all tables.
+func tablesOfTopics(source map[string]string, topics []string) (tables []string, areNamed bool) {
+	allTables := []string{".*"}
+	if findTransform(source, "Router") != "" {
+		return allTables, false
+	}
+
+	prefix := strings.TrimSpace(source["topic.prefix"]) + "."
+	for _, topic := range topics {
 		table, hasPrefix := strings.CutPrefix(topic, prefix)
 		if !hasPrefix {
-			return nil, errs.Errorf(errs.Invalid, "the table of topic %s is not known, since its name does not begin "+
-				"with the topic.prefix of %s. Instead stop the sink, delete its index, set its offsets to latest, resume it, and "+
-				"run penstock connector snapshot; the index is incomplete meanwhile", topic, r.source())
+			return allTables, false
 		}
-		signal.Data.Tables = append(signal.Data.Tables, regexp.QuoteMeta(table))
+		tables = append(tables, regexp.QuoteMeta(table))
 	}
-	return signal, nil
+	return tables, true
+}
+
+// findTransform returns the type of the first transform of a connector whose type has the given suffix, or "".
+func findTransform(config map[string]string, suffix string) string {
+	for alias := range strings.SplitSeq(config["transforms"], ",") {
+		if class := strings.TrimSpace(config["transforms."+strings.TrimSpace(alias)+".type"]); strings.HasSuffix(class, suffix) {
+			return class
+		}
+	}
+	return ""
+}
+
+// checkSnapshotFills returns an error unless a snapshot of all tables of the source puts all rows into a reload's topics.
+func (h *Herder) checkSnapshotFills(r reload, source map[string]string) error {
+	// An outbox is emptied, and a timestamp sends the rows to new topics.
+	if class := cmp.Or(findTransform(source, "EventRouter"), findTransform(source, "TimestampRouter")); class != "" {
+		return errs.Errorf(errs.Invalid, "a snapshot does not send all rows to the topics again, because %s has the "+
+			"transform %s. Reload from the topics instead", r.source(), class)
+	}
+
+	written := h.ActiveTopics(r.source())
+	for _, topic := range r.topics() {
+		if !slices.Contains(written, topic) {
+			return errs.Errorf(errs.Invalid, "connector %s is not known to write topic %s. Name only topics that "+
+				"GET /connectors/%[1]s/topics lists; a topic is added there with its next record", r.source(), topic)
+		}
+	}
+	return nil
 }
 
 // createLoader creates the loader as a stopped connector.

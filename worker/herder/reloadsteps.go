@@ -271,14 +271,20 @@ func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, prob
 		return false, "", err
 	}
 
+	tables, _ := tablesOfTopics(source.Config, r.topics())
 	for _, position := range positions {
 		fields, _ := position.Offset.Fields() // without fields, there is no count
-		if count, err := strconv.Atoi(fmt.Sprint(fields["penstock_loaded:"+r.signalID()])); err == nil {
-			if count >= len(r.topics()) {
-				return true, "", nil
-			}
-			problem = fmt.Sprintf("connector %s has sent only %d of %d tables, see its log", r.source(), count, len(r.topics()))
+		sent, err := strconv.Atoi(fmt.Sprint(fields["penstock_loaded:"+r.signalID()]))
+		if err != nil {
+			continue
 		}
+
+		missed, _ := strconv.Atoi(fmt.Sprint(fields["penstock_missed:"+r.signalID()])) // only there if it is above 0
+		wanted := max(sent+missed, len(tables))
+		if sent == wanted {
+			return true, "", nil
+		}
+		problem = fmt.Sprintf("connector %s has sent only %d of %d tables, see its log", r.source(), sent, wanted)
 	}
 
 	status, _ := h.Status(r.source()) // a new connector has none

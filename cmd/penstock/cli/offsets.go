@@ -120,11 +120,13 @@ func (s *session) editOffsets(ctx context.Context, edit *offsetsEdit) error {
 		preview, change = s.previewInClient, s.changeInClient
 	}
 
-	if edit.isDryRun || !s.isConfirmed {
+	showsPreview := edit.isDryRun || !s.isConfirmed
+	if showsPreview {
 		result, err := preview(ctx, edit)
 		if err != nil {
 			return err
 		}
+		s.noteWarnings(result.Warnings)
 		if edit.isDryRun {
 			return s.printOffsetChanges(result)
 		}
@@ -139,7 +141,16 @@ func (s *session) editOffsets(ctx context.Context, edit *offsetsEdit) error {
 	if err != nil {
 		return err
 	}
+	if !showsPreview {
+		s.noteWarnings(result.Warnings)
+	}
 	return s.printOffsetChanges(result)
+}
+
+func (s *session) noteWarnings(warnings []string) {
+	for _, warning := range warnings {
+		s.notef("Warning: %s", warning)
+	}
 }
 
 func (s *session) previewOnWorker(ctx context.Context, edit *offsetsEdit) (api.OffsetsResult, error) {

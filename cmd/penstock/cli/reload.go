@@ -69,6 +69,7 @@ func (s *session) startReload(ctx context.Context, name string, request api.Relo
 
 	info, err := s.worker.StartReload(ctx, name, request)
 	if err == nil {
+		s.noteWarnings(info.Warnings)
 		s.notef("Connector %s writes the new indices. To see how far it is: penstock connector reload %s --status", info.Loader, name)
 	}
 	return info, err

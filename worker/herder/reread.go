@@ -1,0 +1,96 @@
+package herder
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/offsets"
+)
+
+// Users have a sink read its topics again to get a target that equals the source. But a topic may have lost rows, and it
+// may still have rows and columns that the source has lost. The warnings here say so in the answer to the call.
+
+// rereadWarnings returns the warnings for a change of a connector's offsets.
+func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[string]string, changes []offsets.Change) []string {
+	var reread []string
+	isIncomplete := false
+	for _, change := range changes {
+		isIncomplete = isIncomplete || change.IsIncomplete
+		if change.RereadTopic != "" {
+			reread = append(reread, change.RereadTopic)
+		}
+	}
+
+	var warnings []string
+	if isIncomplete {
+		warnings = append(warnings, "the first offset of a topic is above 0, so records were removed from it, as by "+
+			"retention. An index or a table that is rebuilt from it may lack rows. To get all rows, load the source's table "+
+			"again with `penstock connector snapshot`.")
+	}
+	if len(reread) == 0 {
+		return warnings
+	}
+
+	canReload := h.cfg.Runtime.CanReload(ctx, config)
+	if canReload {
+		warnings = append(warnings, fmt.Sprintf("a document that is as new as its record is not written again, even if the "+
+			"transforms have changed. To rebuild the indices, run `penstock connector reload %s`.", sink))
+	}
+
+	source := h.changeSourceOf(ctx, reread)
+	switch {
+	case source == "":
+		return warnings
+	case canReload:
+		return append(warnings, outdatedRecordsWarning(source)+snapshotReloadAdvice(sink, source))
+	}
+	return append(warnings, outdatedRecordsWarning(source)+fmt.Sprintf("For the tables as they are now, empty the target, "+
+		"set the offsets to latest, and run `penstock connector snapshot %s`.", source))
+}
+
+// reloadWarnings returns the warnings for the start of a reload.
+func (h *Herder) reloadWarnings(ctx context.Context, r reload) []string {
+	if r.source() == "" {
+		if source := h.changeSourceOf(ctx, r.topics()); source != "" {
+			return []string{outdatedRecordsWarning(source) + snapshotReloadAdvice(r.sink, source)}
+		}
+		return nil
+	}
+
+	source, _ := h.cfg.Configs.Get(r.source())
+	if _, areNamed := tablesOfTopics(source.Config, r.topics()); !areNamed {
+		return []string{fmt.Sprintf("%s sends all of its tables again, because its topics are not named after them.", r.source())}
+	}
+	return nil
+}
+
+func outdatedRecordsWarning(source string) string {
+	return fmt.Sprintf("the topics of %s keep the rows of tables that were truncated or dropped, and the values of columns "+
+		"that were excluded, masked or dropped later. If there are any, they come back now. ", source)
+}
+
+func snapshotReloadAdvice(sink, source string) string {
+	return fmt.Sprintf("For the tables as they are now, run `penstock connector reload %s --from-snapshot %s`.", sink, source)
+}
+
+// changeSourceOf returns a connector that writes the changes of a database to one of the topics, or "" if the caller
+// can see none. All of these have Debezium's key topic.prefix.
+func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
+	caller := h.limitedCaller(ctx)
+	slices.Sort(topics)
+	isAsked := func(topic string) bool {
+		_, isFound := slices.BinarySearch(topics, topic)
+		return isFound
+	}
+
+	for _, name := range h.cfg.Configs.Names() {
+		connector, _ := h.cfg.Configs.Get(name)
+		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, name)
+		if isVisible && connector.Config["topic.prefix"] != "" && slices.ContainsFunc(h.ActiveTopics(name), isAsked) {
+			return name
+		}
+	}
+	return ""
+}
