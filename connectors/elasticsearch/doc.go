@@ -35,7 +35,8 @@
 // # Lost and rebuilt indices
 //
 // A task notices that an index was deleted, before it writes (replaced.go) and while no record comes (watch.go). The next
-// record creates the index again, and its mapping notes the loss, so that later tasks warn too (loss.go).
+// record creates the index again, and its mapping notes the loss, so that later tasks warn too (loss.go). The same
+// goes for an index that was restored from a snapshot (restored.go).
 //
 // In a reload, a copy of the connector writes new indices, which then replace the old ones (reload.go). An index also
 // needs that when ids are made from other fields of the key than before, and tasks warn until then (keychange.go).

@@ -45,8 +45,9 @@ type indexState struct {
 	// schemas has the schemas that were compared with the mapping. The value is nil, or the error for their records.
 	schemas  map[schemaUse]*recordError
 	identity identity
-	round    int   // of the last check
-	loss     *loss // what the index must note; nil if this task has seen none
+	noted    identity // the last one that the mapping was seen to note
+	round    int      // of the last check
+	loss     *loss    // what the index must note; nil if this task has seen none
 }
 
 // These limits bound a task's memory. What it has forgotten is looked up again.
@@ -105,6 +106,7 @@ func (x *indices) ensure(ctx context.Context, need indexNeed) error {
 		if !state.identity.exists() {
 			state.identity = x.identify(ctx, index)
 		}
+		x.checkRestored(ctx, index, state)
 		x.noteLoss(ctx, index, state)
 		makeRoom(state.schemas, maxSchemasOfIndex)
 		state.schemas[use] = refusal

@@ -23,7 +23,8 @@ const (
 	identifyTimeout   = 2 * time.Second
 )
 
-// identity is what the name of an index stands for: a uuid, or one of the constants.
+// identity is what the name of an index stands for. It is one of the constants, or the time at which the index was
+// created, its uuid and the uuid of its history, with slashes between them.
 type identity string
 
 const (
@@ -31,7 +32,7 @@ const (
 	identityMissing   identity = "missing"
 	identityForbidden identity = "forbidden" // the user may not read it
 
-	// aliasPrefix goes before the uuid of the newest index of an alias or a data stream.
+	// aliasPrefix goes before the identity of the newest index of an alias or a data stream.
 	aliasPrefix = "alias of "
 )
 
@@ -78,11 +79,13 @@ func (x *indices) recheck(ctx context.Context, index string, state *indexState) 
 	x.t.keys.forget(index)
 
 	switch {
+	case current.isRestoredFrom(before):
+		x.recordLoss(index, wasRestored)
 	case current.isAlias(): // a rollover or a reload is no loss
 	case current == identityMissing:
 		x.recordLoss(index, "was deleted: earlier documents are missing")
 	default:
-		x.recordLoss(index, "was replaced: earlier documents are missing unless they were restored, "+
+		x.recordLoss(index, "was replaced: earlier documents are missing unless they were copied, "+
 			"and Elasticsearch may have guessed the types of its fields")
 	}
 }
@@ -117,7 +120,7 @@ func (x *indices) identify(ctx context.Context, index string) identity {
 	set := x.t.set
 	status, reply, err := x.t.client.do(ctx, min(set.ReadTimeout, identifyTimeout), esapi.IndicesGetSettingsRequest{
 		Index:        inPath(index),
-		Name:         []string{"index.uuid"},
+		Name:         []string{"index.creation_date", "index.uuid", "index.history.uuid"},
 		FlatSettings: esapi.BoolPtr(true),
 	})
 	switch {
@@ -132,14 +135,18 @@ func (x *indices) identify(ctx context.Context, index string) identity {
 	}
 
 	var byName map[string]struct {
-		Settings map[string]identity `json:"settings"`
+		Settings map[string]string `json:"settings"`
 	}
 	if status != http.StatusOK || json.Unmarshal(reply, &byName) != nil || len(byName) == 0 {
 		return identityUnknown
 	}
 	if found, isIndex := byName[index]; isIndex {
-		return found.Settings["index.uuid"]
+		return identityOf(found.Settings)
 	}
 	newest := slices.Max(slices.Collect(maps.Keys(byName)))
-	return aliasPrefix + byName[newest].Settings["index.uuid"]
+	return aliasPrefix + identityOf(byName[newest].Settings)
+}
+
+func identityOf(settings map[string]string) identity {
+	return identity(settings["index.creation_date"] + "/" + settings["index.uuid"] + "/" + settings["index.history.uuid"])
 }

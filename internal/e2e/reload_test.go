@@ -261,7 +261,8 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 
 	// A table that can't be read again must not leave the index without its rows.
 	db.Exec(t, "CREATE TABLE shards.t4 (id INT)")
-	sh.expect(4, "connector reload search --yes --from-snapshot shards --wait 2m", "shards.t4")
+	sh.expect(4, "connector reload search --yes --from-snapshot shards --wait 2m")
+	awaitAnswer(t, s, "/api/v1/connectors/search/reload", "shards.t4 is given up")
 	awaitHits(t, es, merged, "*", 3)
 }
 

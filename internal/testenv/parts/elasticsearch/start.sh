@@ -38,7 +38,7 @@ flock -u 9; exec 9>&-
 [ -z "${ES_ONLY_FETCH:-}" ] || exit 0
 [ -n "${ES_KEEP_DATA:-}" ] || rm -rf "$DIR/data"
 rm -rf "$DIR/logs" "$DIR/tmp" "$DIR/config"
-mkdir -p "$DIR/data" "$DIR/logs" "$DIR/tmp"
+mkdir -p "$DIR/data" "$DIR/snapshots" "$DIR/logs" "$DIR/tmp"
 cp -r "$H/config" "$DIR/config"
 sed -i '/-Xlog:gc/d; /HeapDump/d; /ErrorFile/d' "$DIR/config/jvm.options"   # no gc log, no heap dumps
 cat > "$DIR/config/elasticsearch.yml" <<Y
@@ -50,6 +50,7 @@ http.port: $PORT
 transport.host: 127.0.0.1
 transport.port: 0
 path.data: $DIR/data
+path.repo: $DIR/snapshots
 path.logs: $DIR/logs
 node.processors: 2
 cluster.routing.allocation.disk.threshold_enabled: false
@@ -68,7 +69,7 @@ fi
 [ -z "${ES_EXTRA_YML:-}" ] || printf '%s\n' "$ES_EXTRA_YML" >> "$DIR/config/elasticsearch.yml"
 RUN=()
 if [ "$(id -u)" = 0 ]; then   # Elasticsearch refuses to run as root
-  chown -R nobody "$DIR/data" "$DIR/logs" "$DIR/tmp" "$DIR/config"
+  chown -R nobody "$DIR/data" "$DIR/snapshots" "$DIR/logs" "$DIR/tmp" "$DIR/config"
   RUN=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
 fi
 cd "$DIR"
