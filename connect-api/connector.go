@@ -193,6 +193,12 @@ type SinkContext interface {
 
 	// RequestCommit asks the worker to call Commit soon, before the commit interval is over.
 	RequestCommit()
+
+	// AwaitFailures returns when the worker has dealt with all records that have failed so far: they are logged, or in the
+	// dead letter queue. If it ends the task for one of them instead, AwaitFailures returns an error. A sink that stores
+	// offsets with its data calls it before it stores one beyond a failed record. It may only be called from within Write
+	// and Commit, and costs nothing if no record has failed.
+	AwaitFailures() error
 }
 
 // Definition is a connector in its general form. [Source] and [Sink] are converted into it, so that their

@@ -40,8 +40,8 @@ type Origin struct {
 // configuration decides what happens with it. Fail must be called before Write returns. A [Committer] may also call
 // it later, until a Commit returns that includes the record.
 //
-// Unless errors.tolerance is all, the task fails, and the record comes again after a restart. So a sink that stores offsets
-// with its data must not store one beyond that record.
+// The task may fail or be killed before the record is dealt with, and the record then comes again. So a sink that stores
+// offsets with its data calls AwaitFailures of its [SinkContext] before it stores one beyond that record.
 func (r *Record) Fail(err error) {
 	if r.onFail != nil {
 		r.onFail(r, err)

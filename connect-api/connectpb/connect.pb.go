@@ -2254,6 +2254,7 @@ type Open struct {
 	MaxMessageBytes uint64                 `protobuf:"varint,7,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`   // of one gRPC message
 	Shared          *Shared                `protobuf:"bytes,8,opt,name=shared,proto3" json:"shared,omitempty"`                                               // sink; absent: all rows come in batches
 	RetryMaxDelayMs int64                  `protobuf:"varint,9,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"` // the longest pause between two attempts; 0: a minute
+	ConfirmsFailed  bool                   `protobuf:"varint,10,opt,name=confirms_failed,json=confirmsFailed,proto3" json:"confirms_failed,omitempty"`       // sink: the host answers confirm_failed
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2349,6 +2350,13 @@ func (x *Open) GetRetryMaxDelayMs() int64 {
 		return x.RetryMaxDelayMs
 	}
 	return 0
+}
+
+func (x *Open) GetConfirmsFailed() bool {
+	if x != nil {
+		return x.ConfirmsFailed
+	}
+	return false
 }
 
 // ReadTopic asks the host for the records of a topic, from its start. The host answers with TopicRecords of the same id.
@@ -2981,6 +2989,7 @@ type ToSink struct {
 	//	*ToSink_Batch
 	//	*ToSink_Flush
 	//	*ToSink_Stop
+	//	*ToSink_FailedConfirmed
 	Msg           isToSink_Msg `protobuf_oneof:"msg"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3104,6 +3113,15 @@ func (x *ToSink) GetStop() *Done {
 	return nil
 }
 
+func (x *ToSink) GetFailedConfirmed() *Done {
+	if x != nil {
+		if x, ok := x.Msg.(*ToSink_FailedConfirmed); ok {
+			return x.FailedConfirmed
+		}
+	}
+	return nil
+}
+
 type isToSink_Msg interface {
 	isToSink_Msg()
 }
@@ -3144,6 +3162,10 @@ type ToSink_Stop struct {
 	Stop *Done `protobuf:"bytes,9,opt,name=stop,proto3,oneof"`
 }
 
+type ToSink_FailedConfirmed struct {
+	FailedConfirmed *Done `protobuf:"bytes,10,opt,name=failed_confirmed,json=failedConfirmed,proto3,oneof"` // answers confirm_failed
+}
+
 func (*ToSink_Open) isToSink_Msg() {}
 
 func (*ToSink_Assign) isToSink_Msg() {}
@@ -3162,6 +3184,8 @@ func (*ToSink_Flush) isToSink_Msg() {}
 
 func (*ToSink_Stop) isToSink_Msg() {}
 
+func (*ToSink_FailedConfirmed) isToSink_Msg() {}
+
 type FromSink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Msg:
@@ -3178,6 +3202,7 @@ type FromSink struct {
 	//	*FromSink_Assigned
 	//	*FromSink_Revoked
 	//	*FromSink_RequestCommit
+	//	*FromSink_ConfirmFailed
 	Msg           isFromSink_Msg `protobuf_oneof:"msg"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3328,6 +3353,15 @@ func (x *FromSink) GetRequestCommit() *Done {
 	return nil
 }
 
+func (x *FromSink) GetConfirmFailed() *Done {
+	if x != nil {
+		if x, ok := x.Msg.(*FromSink_ConfirmFailed); ok {
+			return x.ConfirmFailed
+		}
+	}
+	return nil
+}
+
 type isFromSink_Msg interface {
 	isFromSink_Msg()
 }
@@ -3380,6 +3414,10 @@ type FromSink_RequestCommit struct {
 	RequestCommit *Done `protobuf:"bytes,14,opt,name=request_commit,json=requestCommit,proto3,oneof"` // asks for a flush before the commit interval is over
 }
 
+type FromSink_ConfirmFailed struct {
+	ConfirmFailed *Done `protobuf:"bytes,15,opt,name=confirm_failed,json=confirmFailed,proto3,oneof"` // asks for an answer when all earlier failed records are dealt with
+}
+
 func (*FromSink_Opened) isFromSink_Msg() {}
 
 func (*FromSink_Credit) isFromSink_Msg() {}
@@ -3403,6 +3441,8 @@ func (*FromSink_Assigned) isFromSink_Msg() {}
 func (*FromSink_Revoked) isFromSink_Msg() {}
 
 func (*FromSink_RequestCommit) isFromSink_Msg() {}
+
+func (*FromSink_ConfirmFailed) isFromSink_Msg() {}
 
 type Offsets struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3738,7 +3778,7 @@ const file_connect_proto_rawDesc = "" +
 	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x8a\x03\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xb3\x03\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -3748,7 +3788,9 @@ const file_connect_proto_rawDesc = "" +
 	"\tcommitted\x18\x06 \x03(\v2\x1d.penstock.connect.v1.PositionR\tcommitted\x12*\n" +
 	"\x11max_message_bytes\x18\a \x01(\x04R\x0fmaxMessageBytes\x123\n" +
 	"\x06shared\x18\b \x01(\v2\x1b.penstock.connect.v1.SharedR\x06shared\x12+\n" +
-	"\x12retry_max_delay_ms\x18\t \x01(\x03R\x0fretryMaxDelayMs\"a\n" +
+	"\x12retry_max_delay_ms\x18\t \x01(\x03R\x0fretryMaxDelayMs\x12'\n" +
+	"\x0fconfirms_failed\x18\n" +
+	" \x01(\bR\x0econfirmsFailed\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
@@ -3785,7 +3827,7 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"read_topic\x18\b \x01(\v2\x1e.penstock.connect.v1.ReadTopicH\x00R\treadTopic\x125\n" +
 	"\x06credit\x18\t \x01(\v2\x1b.penstock.connect.v1.CreditH\x00R\x06creditB\x05\n" +
-	"\x03msg\"\xe8\x03\n" +
+	"\x03msg\"\xb0\x04\n" +
 	"\x06ToSink\x12/\n" +
 	"\x04open\x18\x01 \x01(\v2\x19.penstock.connect.v1.OpenH\x00R\x04open\x126\n" +
 	"\x06assign\x18\x02 \x01(\v2\x1c.penstock.connect.v1.OffsetsH\x00R\x06assign\x126\n" +
@@ -3795,8 +3837,10 @@ const file_connect_proto_rawDesc = "" +
 	"\x05route\x18\x06 \x01(\v2\x1a.penstock.connect.v1.RouteH\x00R\x05route\x122\n" +
 	"\x05batch\x18\a \x01(\v2\x1a.penstock.connect.v1.BatchH\x00R\x05batch\x122\n" +
 	"\x05flush\x18\b \x01(\v2\x1a.penstock.connect.v1.FlushH\x00R\x05flush\x12/\n" +
-	"\x04stop\x18\t \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x04stopB\x05\n" +
-	"\x03msg\"\xc5\x05\n" +
+	"\x04stop\x18\t \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x04stop\x12F\n" +
+	"\x10failed_confirmed\x18\n" +
+	" \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x0ffailedConfirmedB\x05\n" +
+	"\x03msg\"\x89\x06\n" +
 	"\bFromSink\x123\n" +
 	"\x06opened\x18\x01 \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x06opened\x125\n" +
 	"\x06credit\x18\x02 \x01(\v2\x1b.penstock.connect.v1.CreditH\x00R\x06credit\x128\n" +
@@ -3809,7 +3853,8 @@ const file_connect_proto_rawDesc = "" +
 	"\x06closed\x18\t \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x06closed\x12:\n" +
 	"\bassigned\x18\f \x01(\v2\x1c.penstock.connect.v1.OffsetsH\x00R\bassigned\x128\n" +
 	"\arevoked\x18\r \x01(\v2\x1c.penstock.connect.v1.OffsetsH\x00R\arevoked\x12B\n" +
-	"\x0erequest_commit\x18\x0e \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\rrequestCommitB\x05\n" +
+	"\x0erequest_commit\x18\x0e \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\rrequestCommit\x12B\n" +
+	"\x0econfirm_failed\x18\x0f \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\rconfirmFailedB\x05\n" +
 	"\x03msgJ\x04\b\n" +
 	"\x10\vJ\x04\b\v\x10\f\"O\n" +
 	"\aOffsets\x12D\n" +
@@ -3953,42 +3998,44 @@ var file_connect_proto_depIdxs = []int32{
 	26, // 55: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
 	37, // 56: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
 	36, // 57: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	36, // 58: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	29, // 59: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	43, // 60: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	44, // 61: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	43, // 62: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	36, // 63: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	31, // 64: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	32, // 65: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	36, // 66: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	43, // 67: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	43, // 68: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	36, // 69: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	28, // 70: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	28, // 71: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	31, // 72: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	7,  // 73: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	13, // 74: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	16, // 75: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	13, // 76: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	19, // 77: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	21, // 78: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	39, // 79: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	41, // 80: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 81: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 82: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 83: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 84: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 85: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	22, // 86: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	40, // 87: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	42, // 88: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	81, // [81:89] is the sub-list for method output_type
-	73, // [73:81] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	36, // 58: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	36, // 59: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	29, // 60: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	43, // 61: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	44, // 62: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	43, // 63: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	36, // 64: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	31, // 65: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	32, // 66: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	36, // 67: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	43, // 68: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	43, // 69: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	36, // 70: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	36, // 71: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	28, // 72: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	28, // 73: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	31, // 74: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	7,  // 75: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	13, // 76: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	16, // 77: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	13, // 78: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	19, // 79: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	21, // 80: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	39, // 81: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	41, // 82: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	8,  // 83: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	14, // 84: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	17, // 85: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	18, // 86: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	20, // 87: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	22, // 88: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	40, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	42, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	83, // [83:91] is the sub-list for method output_type
+	75, // [75:83] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -4030,6 +4077,7 @@ func file_connect_proto_init() {
 		(*ToSink_Batch)(nil),
 		(*ToSink_Flush)(nil),
 		(*ToSink_Stop)(nil),
+		(*ToSink_FailedConfirmed)(nil),
 	}
 	file_connect_proto_msgTypes[35].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
@@ -4044,6 +4092,7 @@ func file_connect_proto_init() {
 		(*FromSink_Assigned)(nil),
 		(*FromSink_Revoked)(nil),
 		(*FromSink_RequestCommit)(nil),
+		(*FromSink_ConfirmFailed)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

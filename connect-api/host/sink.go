@@ -54,6 +54,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 			Shared:          s.slots.create(p.log),
+			ConfirmsFailed:  true,
 		}}})
 	if err != nil {
 		s.slots.closeFile()
@@ -98,6 +99,8 @@ func (s *Sink) handle(f *connectpb.Frame) error {
 		return s.queue(&Seek{To: wire.DecodeOffsets(m.Seek)})
 	case *connectpb.FromSink_RequestCommit:
 		return s.queue(&CommitRequested{})
+	case *connectpb.FromSink_ConfirmFailed:
+		return s.queue(&confirmationRequested{})
 
 	case *connectpb.FromSink_Failure:
 		return wire.DecodeError(m.Failure)
@@ -129,12 +132,20 @@ func (s *Sink) queue(e SinkEvent) error {
 }
 
 // Recv returns the next event. Some goroutine must always be in Recv, since the stream also receives credit
-// only as long as events are taken.
+// only as long as events are taken. The caller must have dealt with a [Failed] for good before it calls Recv again.
 //
 // It returns io.EOF when the plugin has closed the task after Stop, a [*connectapi.Error] when the task has
 // failed, an [*ExitError] when the process has ended, and the cause of ctx's end.
 func (s *Sink) Recv(ctx context.Context) (SinkEvent, error) {
-	return receiveNext(ctx, s.events, &s.taskStream)
+	for {
+		event, err := receiveNext(ctx, s.events, &s.taskStream)
+		if _, isForUs := event.(*confirmationRequested); !isForUs {
+			return event, err
+		}
+
+		// If the stream is broken, the next round returns why.
+		_ = s.send(&connectpb.ToSink{Msg: &connectpb.ToSink_FailedConfirmed{FailedConfirmed: &connectpb.Done{}}})
+	}
 }
 
 // Send waits until the plugin has granted credit, sends the batch, and empties it. nextOffsets are the

@@ -52,6 +52,31 @@ func TestSinkReportsDurableAndFailedRecords(t *testing.T) {
 	}
 }
 
+func TestSinkWaitsUntilAFailedRecordIsDealtWith(t *testing.T) {
+	dir := t.TempDir()
+	s, _ := openFiles(t, start(t), map[string]string{"dir": dir}, 0)
+
+	// The later batches reach the plugin before the confirmation does.
+	const batches = 40
+	b := s.NewBatch()
+	appendRecord(t, b, 0, "awaited")
+	for offset := int64(1); offset <= batches; offset++ {
+		appendRecord(t, b, offset, "x")
+		send(t, s, b, offset+1)
+	}
+
+	nextEvent[*host.Failed](t, s)
+	if files, _ := os.ReadDir(dir); len(files) > 0 {
+		t.Errorf("the task has written %d records before the failed one was dealt with", len(files))
+	}
+
+	for nextEvent[*host.Durable](t, s).Offsets[sinkPartition] <= batches {
+	}
+	if files, _ := os.ReadDir(dir); len(files) != batches {
+		t.Errorf("the task has written %d records, want %d", len(files), batches)
+	}
+}
+
 func TestSinkFlushesAndStops(t *testing.T) {
 	s, _ := openFiles(t, start(t), map[string]string{"dir": t.TempDir()}, 10)
 

@@ -32,6 +32,11 @@ type Seek struct{ To connectapi.Offsets }
 // CommitRequested asks for a Flush before the commit interval is over.
 type CommitRequested struct{}
 
+// confirmationRequested asks whether the Failed before it are dealt with. Recv answers it, and does not return it.
+type confirmationRequested struct{}
+
+func (*confirmationRequested) isSinkEvent() {}
+
 func (*Assigned) isSinkEvent()        {}
 func (*Durable) isSinkEvent()         {}
 func (*Failed) isSinkEvent()          {}

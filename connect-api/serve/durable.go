@@ -25,9 +25,10 @@ type durableReporter struct {
 	timer       *time.Timer // sends pending
 	isScheduled bool        // the timer runs
 
-	failedMu  sync.Mutex
-	failed    []*connectpb.Failed        // not sent yet
-	hasFailed map[connectapi.Origin]bool // since beginBatch; a method that is retried may fail a record again
+	failedMu      sync.Mutex
+	failed        []*connectpb.Failed        // not sent yet
+	isUnconfirmed bool                       // a record has failed since the last takeUnconfirmed
+	hasFailed     map[connectapi.Origin]bool // since beginBatch; a method that is retried may fail a record again
 }
 
 func (r *durableReporter) init(t *taskStream) {
@@ -106,7 +107,18 @@ func (r *durableReporter) addFailed(record *connectapi.Record, err error) {
 	if !r.hasFailed[origin] {
 		r.hasFailed[origin] = true
 		r.failed = append(r.failed, failed)
+		r.isUnconfirmed = true
 	}
+}
+
+// takeUnconfirmed reports whether a record has failed since the last call.
+func (r *durableReporter) takeUnconfirmed() bool {
+	r.failedMu.Lock()
+	defer r.failedMu.Unlock()
+
+	isUnconfirmed := r.isUnconfirmed
+	r.isUnconfirmed = false
+	return isUnconfirmed
 }
 
 // send sends offsets. The failed records below them come first, since the worker has to handle them before it

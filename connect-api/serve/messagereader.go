@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
@@ -24,7 +25,8 @@ const maxReadAhead = 16
 type messageReader struct {
 	task     *taskStream
 	newFrame func() *connectpb.Frame
-	frame    *connectpb.Frame // that next reads into
+	frame    *connectpb.Frame   // that next reads into
+	skipped  []*connectpb.Frame // messages that next returns first; credit bounds them
 
 	streamLock     sync.Mutex            // held by the goroutine that reads the stream
 	readAhead      chan *connectpb.Frame // messages that next returns before it reads the stream
@@ -46,6 +48,29 @@ func (r *messageReader) close() {
 // next returns the next message, which is valid until the next call. It returns nil when the stream has ended, or the
 // process should end.
 func (r *messageReader) next() *connectpb.Frame {
+	if len(r.skipped) == 0 {
+		return r.read()
+	}
+
+	f := r.skipped[0]
+	r.skipped = slices.Delete(r.skipped, 0, 1)
+	return f
+}
+
+// skipTo reads messages until the wanted one has come, or the stream has ended. It keeps the others for next. It is
+// called while a message is handled, which stays valid.
+func (r *messageReader) skipTo(isWanted func(*connectpb.Frame) bool) {
+	for {
+		r.frame = r.newFrame()
+		f := r.read()
+		if f == nil || isWanted(f) {
+			return
+		}
+		r.skipped = append(r.skipped, f)
+	}
+}
+
+func (r *messageReader) read() *connectpb.Frame {
 	r.busy.beginWait()
 	f := r.waitForMessage()
 	r.busy.endWait()

@@ -126,6 +126,26 @@ func (t *sinkTask) RequestCommit() {
 	_ = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_RequestCommit{RequestCommit: &connectpb.Done{}}})
 }
 
+// AwaitFailures sends the failed records, and waits until the worker confirms them. A worker that ends the task for one
+// of them ends the stream instead.
+func (t *sinkTask) AwaitFailures() error {
+	if !t.durable.takeUnconfirmed() || !t.options.ConfirmsFailed {
+		return t.ctx.Err()
+	}
+
+	err := t.durable.send(nil)
+	if err == nil {
+		err = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_ConfirmFailed{ConfirmFailed: &connectpb.Done{}}})
+	}
+	if err != nil {
+		t.cancel() // so that a second call does not succeed
+		return err
+	}
+
+	t.messages.skipTo(func(f *connectpb.Frame) bool { return f.Msg.(*connectpb.ToSink).GetFailedConfirmed() != nil })
+	return t.ctx.Err()
+}
+
 // handleMessages runs the message loop until the task ends, or the process should end. In the second case the
 // loop may still wait for a message of the worker, which is why it has a goroutine of its own. It ends with
 // the stream.

@@ -19,6 +19,14 @@ import (
 func (w *writer) commit(ctx context.Context) error {
 	defer w.task.status.wait("the commit to table " + w.name)()
 
+	// The table would leave a failed record out if it came again, so it must be in the dead letter queue first. A record
+	// that ends the task is behind all that is committed here.
+	if w.task.settings.skipsFailures {
+		if err := w.task.host.AwaitFailures(); err != nil {
+			return err
+		}
+	}
+
 	w.task.receipts.check(ctx, w.name) // before the commit hides a gap
 	t, err := w.load(ctx)
 	if err != nil {

@@ -65,6 +65,29 @@ func snapshotsOf(t *testing.T, table icebergTable) []icebergSnapshot {
 	return metadata.Snapshots
 }
 
+// A table leaves out what lies below its offsets, so it must not pass a record that is not in the dead letter queue yet.
+func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
+	t.Parallel()
+	s := server(t, "iceberg")
+	sh := newShell(t, s.REST, s.Broker)
+	sh.expect(0, "topic create letters --config max.message.bytes=100")
+	produce(t, s, value("t", `{"n":1}`), value("t", `{"n":"`+strings.Repeat("x", 200)+`"}`), value("t", `{"n":3}`))
+	sink := icebergSink(s, "t")
+	sink["value.converter"], sink["value.converter.schemas.enable"] = jsonConverter, "false"
+	sink["errors.tolerance"], sink["errors.deadletterqueue.topic.name"] = "all", "letters"
+	sink["errors.deadletterqueue.context.headers.enable"] = "true"
+	s.Create(t, "out", sink)
+	awaitAnswer(t, s, "/connectors/out/status", "MESSAGE_TOO_LARGE")
+
+	expect(t, s, `PATCH /connectors/out/config {"errors.deadletterqueue.topic.name":"larger"}`, 200)
+
+	testenv.Eventually(t, time.Minute, "all records are committed", func() bool { return committed(t, s, "connect-out", "t") == 3 })
+	expect(t, s, "GET /api/v1/connectors/out/dlq", 200, `"id":"0:0"`)
+	if table := lakeTable(sh, "tables", "out"); table.Rows != 2 {
+		t.Errorf("the table has %d rows, want 2", table.Rows)
+	}
+}
+
 // It holds case C063. Then the table is dropped and filled again, as the remedies of the sink say.
 func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	t.Parallel()

@@ -64,7 +64,7 @@ func retryWithout(file string) error {
 }
 
 // writeRecord writes a record into a file that is named after its offset. The values "bad" and "panic" have
-// the effect that they name.
+// the effect that they name, and "awaited" is a bad record for which the task waits.
 func (s *filesTask) writeRecord(record *connectapi.Record) error {
 	value, err := record.Value.AppendText(nil)
 	if err != nil {
@@ -74,6 +74,9 @@ func (s *filesTask) writeRecord(record *connectapi.Record) error {
 	case "bad":
 		record.Fail(errors.New("a bad record"))
 		return nil
+	case "awaited":
+		record.Fail(errors.New("a bad record"))
+		return s.ctx.AwaitFailures()
 	case "panic":
 		panic("a record told it to")
 	}
