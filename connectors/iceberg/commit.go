@@ -118,6 +118,9 @@ func (c *commit) nextProgress(t *tables.Table) (*progress, error) {
 
 	for tp, span := range c.buffer.spans {
 		c.task.status.resumed(c.name, tp, next.of(tp), span)
+		if c.buffer.key == nil {
+			c.task.status.checkRepeated(c.name, tp, next.of(tp), span)
+		}
 		next.set(tp, span.position)
 	}
 	return next, nil

@@ -104,6 +104,7 @@ func TestRecordsOfARecreatedTopicAreNew(t *testing.T) {
 	task.commit(again)
 
 	l.wantRows("0", "1", "7")
+	task.wantWarning("has them twice")
 }
 
 func TestTableThatWasRolledBackStopsTheTask(t *testing.T) {

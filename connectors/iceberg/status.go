@@ -195,6 +195,14 @@ func (s *status) resumed(table string, tp connectapi.TopicPartition, stored posi
 	}
 }
 
+// checkRepeated warns if rows are appended from offsets that the table already has from another history of the topic.
+func (s *status) checkRepeated(table string, tp connectapi.TopicPartition, stored position, span *span) {
+	if stored.History != span.History && span.first < stored.Next {
+		s.warn("topic %s was restored from a backup or created again. If its source sends rows a second time, table %s has "+
+			"them twice, since they are only appended", tp.Topic, table)
+	}
+}
+
 func (s *status) altered(table string, a alteration) {
 	if a.schema != nil {
 		s.task.host.Log().Info("changed the schema of a table", "table", table, "schema", a.schema.String())

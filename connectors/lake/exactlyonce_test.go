@@ -180,10 +180,14 @@ func TestRecordsThatAFileLacksAreNotLeftOutInSilence(t *testing.T) {
 func TestLinesOfARecreatedTopicAreNew(t *testing.T) {
 	dir := t.TempDir()
 
-	for _, history := range []string{"first", "second", "second", "first"} {
+	for i, history := range []string{"first", "second", "second", "first"} {
 		h := newHarness(t, "location", dir, "format.class", "JsonFormat")
 		h.write(rec{topic: "t", history: history, schema: connectapi.StringSchema, value: history})
 		h.commit(true)
+
+		if hasWarned := strings.Contains(h.host.activity, "is there twice"); hasWarned != (i == 1) {
+			t.Errorf("in run %d the status says %q", i, h.host.activity)
+		}
 	}
 
 	wantNames(t, dir, "t/partition=0/t+0+0000000000+second.json", "t/partition=0/t+0+0000000000.json")

@@ -19,7 +19,8 @@ type file struct {
 	firstRowAt time.Time
 	endOffset  int64 // the file must end with this record; -1 if it need not
 
-	laterStarts []int64 // offsets at which published files may begin, in ascending order; set with the name
+	laterStarts    []int64 // offsets at which published files may begin, in ascending order; set with the name
+	repeatsOffsets bool    // a file from another history of the topic begins at the same offset
 
 	stagedRows int   // since the last drain
 	isInBatch  bool  // it is in the task's batchFiles

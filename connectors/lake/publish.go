@@ -32,7 +32,7 @@ func (f *file) publish(ctx context.Context, s store) error {
 		}
 
 		hasOtherOrigin := taken.other != nil && !taken.other.hasOriginOf(f.contents)
-		if hasOtherOrigin && f.addHistoryToName() {
+		if hasOtherOrigin && f.addHistoryToName(taken.other) {
 			continue
 		}
 		if !f.addUniqueTagToName() {
@@ -42,7 +42,10 @@ func (f *file) publish(ctx context.Context, s store) error {
 }
 
 // addHistoryToName adds the history of the topic to the file's name, and reports whether that has changed the name.
-func (f *file) addHistoryToName() bool {
+// other is the file that has the name.
+func (f *file) addHistoryToName(other *publishedFile) bool {
+	f.repeatsOffsets = f.repeatsOffsets || other.origin == f.origin && other.history != ""
+
 	isChanged := f.name.history != f.history
 	f.name.history = f.history
 	return isChanged

@@ -73,7 +73,7 @@ func (f *file) findEarlier(ctx context.Context, s store, p *part) (*publishedFil
 		if err != nil || other == nil || other.hasOriginOf(f.contents) {
 			return other, err
 		}
-		if !f.addHistoryToName() {
+		if !f.addHistoryToName(other) {
 			return nil, nil
 		}
 	}

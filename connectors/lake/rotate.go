@@ -39,13 +39,24 @@ func (t *task) publish(ctx context.Context, f *file) error {
 		t.metrics.add(topic, counts{publishErrors: 1})
 		return err
 	}
-	if f.name.uniqueTag != "" {
-		t.host.ReportActivity(fmt.Sprintf("%s%sthe name of file %s was taken by another file, which may have some of its "+
-			"records too. That happens after a copy without extended attributes, or with a second writer",
-			connectapi.WarningPrefix, connectapi.LastingPrefix, f.pathOf(f.parts[0])))
+	if warning := f.duplicatesWarning(); warning != "" {
+		t.host.ReportActivity(connectapi.WarningPrefix + connectapi.LastingPrefix + warning)
 	}
 	t.metrics.add(topic, counts{files: int64(len(f.parts)), rows: int64(f.rows), bytes: f.size()})
 	return nil
+}
+
+// duplicatesWarning returns why other files may have the data of a published one, or "".
+func (f *file) duplicatesWarning() string {
+	switch {
+	case f.name.uniqueTag != "":
+		return fmt.Sprintf("the name of file %s was taken by another file, which may have some of its records too. "+
+			"That happens after a copy without extended attributes, or with a second writer", f.pathOf(f.parts[0]))
+	case f.repeatsOffsets:
+		return fmt.Sprintf("topic %s was restored from a backup or created again, and the files already have other records "+
+			"with its offsets. Whatever its source sends a second time is there twice", f.origin.Topic)
+	}
+	return ""
 }
 
 // isFull reports whether the files of a partition must end because of the records that they have.

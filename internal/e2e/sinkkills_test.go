@@ -76,6 +76,7 @@ func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
 	sink["value.converter"], sink["value.converter.schemas.enable"] = jsonConverter, "false"
 	sink["errors.tolerance"], sink["errors.deadletterqueue.topic.name"] = "all", "letters"
 	sink["errors.deadletterqueue.context.headers.enable"] = "true"
+	sink["iceberg.control.commit.interval-ms"] = "1" // the first flush commits
 	s.Create(t, "out", sink)
 	awaitAnswer(t, s, "/connectors/out/status", "MESSAGE_TOO_LARGE")
 
