@@ -8,6 +8,8 @@ CGO_ENABLED=0 go run ./bench/idle
 echo; echo "== whole path: MySQL through the broker into Parquet files and into Elasticsearch"
 CGO_ENABLED=0 go build -trimpath -o bin/bench-path ./bench/path
 bin/bench-path
+echo; echo "== the Elasticsearch sink, against a bare bulk loop with the same documents; each runs twice, which shows the noise (A/A)"
+ES_JAVA_OPTS="-Xms2g -Xmx2g" CGO_ENABLED=0 go test -run '^$' -bench Documents -benchtime 300x ./connectors/elasticsearch | grep '^Benchmark'
 echo; echo "== the lake's Parquet writer, against pyarrow on the same rows (x-arrow: our time divided by its)"
 CGO_ENABLED=0 go test -run '^$' -bench AgainstArrow -benchtime 3x ./connectors/lake | grep '^Benchmark'
 echo; echo "== start of the schema registry"
