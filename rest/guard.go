@@ -49,6 +49,13 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 			return
 		}
 
+		endTurn, err := g.awaitTurn()
+		if err != nil {
+			g.refuse(err)
+			return
+		}
+		defer endTurn()
+
 		release, err := g.readBody()
 		defer release()
 		if err != nil {

@@ -238,7 +238,7 @@ func TestOneUserCannotEraseTheAuditLog(t *testing.T) {
 		expectAnswer(t, s, requestAs(user, "PUT "+existingPath+"/config", body), status, text)
 	}
 
-	put("shop", 1<<20, 429, "and the limit is")
+	put("shop", 3<<18, 429, "and the limit is")
 	for range 5 {
 		put("shop", 1<<19, 200, "")
 	}

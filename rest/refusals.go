@@ -19,6 +19,8 @@ const (
 	tooFastAnonymous = "request_rate_before_login"
 	bodyTooLarge     = "body_size"
 	noBodyMemory     = "body_memory"
+	tooManyUserBytes = "body_rate_per_user"
+	tooManyUserCalls = "calls_per_user"
 	jsonTooDeep      = "json_depth"
 	jsonDuplicateKey = "json_duplicate_key"
 )
@@ -32,7 +34,8 @@ func newRefusalCounter() *prometheus.CounterVec {
 	for _, reason := range []string{
 		admission.TooManyConnections, admission.TooManyFromAddress, admission.TooFastFromAddress, admission.TooFast,
 		admission.TooManyPending, badHandshake, badHeaders, badHost, badOrigin, badContentType, badLogin, badForwarding,
-		tooManyFailures, tooFastAnonymous, bodyTooLarge, noBodyMemory, jsonTooDeep, jsonDuplicateKey,
+		tooManyFailures, tooFastAnonymous, bodyTooLarge, noBodyMemory, tooManyUserBytes, tooManyUserCalls,
+		jsonTooDeep, jsonDuplicateKey,
 	} {
 		refusals.WithLabelValues(reason) // so that the first refusal shows as an increase
 	}

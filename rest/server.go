@@ -76,10 +76,11 @@ type Server struct {
 	peers     *http.Client // for calls to other workers; nil without a worker
 	endpoints []*endpoint
 
-	access    *access.Store
-	logins    *login.Authenticator
-	forwarded *peer.Verifier
-	refusals  *prometheus.CounterVec
+	access     *access.Store
+	logins     *login.Authenticator
+	forwarded  *peer.Verifier
+	refusals   *prometheus.CounterVec
+	userLimits userLimits
 
 	running context.Context // ends with Shutdown
 	stop    context.CancelFunc

@@ -44,6 +44,8 @@ type Config struct {
 	SecretRefreshInterval time.Duration
 	ShowsSecrets          bool
 
+	MaxUserConnectors, MaxUserTasks int
+
 	// Properties has all keys that were given, and the classes of the default converters. Kafka clients and converters
 	// read their settings from it.
 	Properties map[string]string
@@ -136,6 +138,9 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		KeyFile:               values.KeyFile,
 		SecretRefreshInterval: values.SecretRefreshInterval.duration(),
 		ShowsSecrets:          values.ShowsSecrets,
+
+		MaxUserConnectors: int(values.MaxUserConnectors),
+		MaxUserTasks:      int(values.MaxUserTasks),
 
 		Properties: maps.Clone(properties),
 	}

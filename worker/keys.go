@@ -231,6 +231,12 @@ type configValues struct {
 	// Time after which the values of references are read again; 0: never. A connector restarts if one has changed.
 	SecretRefreshInterval millis `connect:"secrets.refresh.interval.ms,default=60000,min=0"`
 
+	// How many connectors a user who is no super user may own. Each is a process.
+	MaxUserConnectors int32 `connect:"max.connectors.per.user,default=50,min=1"`
+
+	// The limit for the sum of their tasks.max.
+	MaxUserTasks int32 `connect:"max.tasks.per.user,default=200,min=1"`
+
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 

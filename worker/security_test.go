@@ -201,6 +201,25 @@ func TestConfiguringNeedsRightsOnThePluginAndTheSecrets(t *testing.T) {
 	}
 }
 
+func TestAUserOwnsOnlySoManyConnectorsAndTasks(t *testing.T) {
+	w := startSecuredWorker(t)
+	w.stop()
+	w.start(w.path("data"), map[string]string{"max.connectors.per.user": "2", "max.tasks.per.user": "3"})
+	put := func(ctx context.Context, name, tasks string) error {
+		return w.put(ctx, name, "file-sink", "topics", "shop.a", "file", w.path(name), "tasks.max", tasks)
+	}
+	w.check(errors.Join(put(w.shop, "a", "1"), put(w.shop, "b", "1"), put(w.shop, "b", "2"), put(w.admin, "c", "4")))
+
+	for want, err := range map[string]error{
+		"max.connectors.per.user is 2": put(w.shop, "d", "1"),
+		"up to 4 tasks":                put(w.shop, "a", "2"),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
 func TestAKeptSecretCannotBeSentElsewhere(t *testing.T) {
 	w := startSecuredWorker(t)
 	w.check(w.put(w.admin, "c", "file-sink", "topics", "shop.a", "db.host", "db", "db.password", "canary"))

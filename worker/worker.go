@@ -194,6 +194,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Secrets:      w.secrets,
 		AlwaysSeals:  w.cfg.KeyFile != "",
 		ShowsSecrets: w.cfg.ShowsSecrets,
+		UserLimits:   herder.UserLimits{Connectors: w.cfg.MaxUserConnectors, Tasks: w.cfg.MaxUserTasks},
 		Signing:      w.cfg.InterWorkerCalls,
 		PeerTLS:      w.opts.PeerTLS,
 		ExactlyOnce:  w.cfg.ExactlyOnce != Disabled,

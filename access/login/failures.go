@@ -64,7 +64,8 @@ func (f *failures) add(address netip.Addr, user string) {
 	}
 }
 
-func (f *failures) areTooMany(address netip.Addr, user string) bool {
+// areTooMany reports which of its two limits an address has reached.
+func (f *failures) areTooMany(address netip.Addr, user string) (hasReachedForUser, hasReachedForAll bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -72,5 +73,5 @@ func (f *failures) areTooMany(address netip.Addr, user string) bool {
 		return f.counts[key].n >= limit && time.Now().Before(f.counts[key].until)
 	}
 	forUser, forAll := keysOf(address, user)
-	return reaches(forUser, maxFailuresForUser) || reaches(forAll, maxFailures)
+	return reaches(forUser, maxFailuresForUser), reaches(forAll, maxFailures)
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/netip"
 	"runtime"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/audit"
 )
 
@@ -49,6 +51,7 @@ type Authenticator struct {
 type proof struct {
 	hash  []byte
 	until time.Time
+	from  netip.Prefix
 }
 
 const (
@@ -106,12 +109,25 @@ func (a *Authenticator) Password(
 		return nil, a.failPassword(from, identity)
 	}
 
-	a.addProof(name, hash)
+	a.addProof(name, hash, from)
 	return a.begin(from, identity)
 }
 
+// isBlocked reports whether an address has sent too many wrong passwords. Guesses for other names don't lock out a user who
+// has logged in from there before.
 func (a *Authenticator) isBlocked(from access.Origin, name string) bool {
-	return a.cfg.LimitsFailures && a.failures.areTooMany(from.Address, name)
+	if !a.cfg.LimitsFailures {
+		return false
+	}
+	forUser, forAll := a.failures.areTooMany(from.Address, name)
+	return forUser || forAll && !a.hasLoggedIn(from, name)
+}
+
+func (a *Authenticator) hasLoggedIn(from access.Origin, name string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p, exists := a.proofs[name]
+	return exists && p.from == admission.NetworkOf(from.Address)
 }
 
 func (a *Authenticator) hasProof(name string, hash []byte) bool {
@@ -121,13 +137,13 @@ func (a *Authenticator) hasProof(name string, hash []byte) bool {
 	return time.Now().Before(p.until) && hmac.Equal(p.hash, hash)
 }
 
-func (a *Authenticator) addProof(name string, hash []byte) {
+func (a *Authenticator) addProof(name string, hash []byte, from access.Origin) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.proofs) >= maxProofs {
 		clear(a.proofs)
 	}
-	a.proofs[name] = proof{hash, time.Now().Add(proofTime)}
+	a.proofs[name] = proof{hash, time.Now().Add(proofTime), admission.NetworkOf(from.Address)}
 }
 
 // Token logs a user in with a JSON Web Token. The mechanism is for the audit log.

@@ -184,8 +184,11 @@ func TestAnAddressThatGuessesIsRefusedAlsoWithTheRightPassword(t *testing.T) {
 	for i := range maxFailures {
 		a.failures.add(from.Address, fmt.Sprint(i))
 	}
-	if err := try(from, "bob", "bob-secret"); !errors.Is(err, ErrTooManyFailures) {
+	if err := try(from, "eve", "guess"); !errors.Is(err, ErrTooManyFailures) {
 		t.Errorf("after guesses for many users: %v", err)
+	}
+	if err := try(from, "bob", "bob-secret"); err != nil {
+		t.Errorf("as a user who has logged in from there before: %v", err)
 	}
 }
 

@@ -111,6 +111,7 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 	}
 	if len(changed) > 0 || runtime.OwnerOf(stored).User == caller.User { // the roles of the owner's token may be new
 		config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
+		return config, h.checkUserLimits(caller.User, config)
 	}
 	return config, nil
 }

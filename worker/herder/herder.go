@@ -41,6 +41,8 @@ type Config struct {
 	AlwaysSeals  bool
 	ShowsSecrets bool // rest.secrets.plain
 
+	UserLimits UserLimits
+
 	// ExactlyOnce makes new tasks of a source wait until the producers of the earlier ones have been fenced. It is
 	// also set while exactly-once support is only preparing.
 	ExactlyOnce bool

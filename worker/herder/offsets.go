@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -203,8 +202,7 @@ func (h *Herder) fenceFormerTasks(ctx context.Context, name string, connector to
 	}
 
 	const mostTasks = 100 // tasks.max may be far above the real number; fenceRemovedTasks knows that, and fences the rest
-	maxTasks, _ := strconv.Atoi(strings.TrimSpace(connector.Config["tasks.max"]))
-	for task := range max(1, min(maxTasks, mostTasks), connector.FencedTasks) {
+	for task := range max(min(maxTasksOf(connector.Config), mostTasks), connector.FencedTasks) {
 		if err := h.fenceTask(ctx, name, task); err != nil {
 			return err
 		}

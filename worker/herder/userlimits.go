@@ -1,0 +1,45 @@
+package herder
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
+)
+
+// UserLimits says how many connectors and tasks a user may own who is no super user.
+type UserLimits struct{ Connectors, Tasks int }
+
+// checkUserLimits returns an error if a user would own too much with a configuration. Calls that come at the same time don't
+// see each other, but package rest lets only a few of one user pass at once.
+func (h *Herder) checkUserLimits(user string, config map[string]string) error {
+	if strings.Contains(config["tasks.max"], "${") {
+		return errs.Errorf(errs.Invalid, "configuration tasks.max: only a super user may use a reference here: write the number")
+	}
+
+	connectors, tasks := 1, maxTasksOf(config)
+	for _, name := range h.cfg.Configs.Names() {
+		other, _ := h.cfg.Configs.Get(name)
+		if name != config["name"] && runtime.OwnerOf(other.Config).User == user {
+			connectors++
+			tasks += maxTasksOf(other.Config)
+		}
+	}
+
+	switch limits := h.cfg.UserLimits; {
+	case connectors > limits.Connectors:
+		return errs.Errorf(errs.Forbidden, "user %s would own %d connectors, and max.connectors.per.user is %d: "+
+			"delete one, or have the workers' setting raised", user, connectors, limits.Connectors)
+	case tasks > limits.Tasks:
+		return errs.Errorf(errs.Forbidden, "the connectors of user %s would have up to %d tasks, and max.tasks.per.user is %d: "+
+			"lower tasks.max, or have the workers' setting raised", user, tasks, limits.Tasks)
+	}
+	return nil
+}
+
+// maxTasksOf returns tasks.max. Validation refuses a value that is no number.
+func maxTasksOf(config map[string]string) int {
+	tasks, _ := strconv.ParseInt(strings.TrimSpace(config["tasks.max"]), 10, 32)
+	return max(int(tasks), 1)
+}
