@@ -105,6 +105,10 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 		return "its group is not in the list topic.creation.groups"
 	case strings.HasPrefix(name, "errors.deadletterqueue.") && policy.Is(cfg[policy.DeadLetterTopicKey], "") && name != policy.DeadLetterTopicKey:
 		return "there is no " + policy.DeadLetterTopicKey
+	case name == policy.ContextHeadersKey && !class.Sink && policy.Is(cfg[name], "false"):
+		return "a source always adds the headers, since a replay needs them"
+	case name == policy.LogContentKey && policy.Is(cfg[name], "true") && !policy.LogsFailures(cfg):
+		return "records that fail are not logged without errors.log.enable=true"
 	case name == "predicates" && !usesPredicates(cfg):
 		return "no transform names one with its key predicate"
 	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:

@@ -47,6 +47,7 @@ func TestUnusedKeys(t *testing.T) {
 		{key: "key.converter.schemas.enable", text: "without key.converter"},
 		{key: "value.converter.use.latest.version", text: "auto.register.schemas=false"},
 		{key: "errors.deadletterqueue.topic.name", text: "without errors.tolerance=all"},
+		{key: "errors.log.include.messages", text: "without errors.log.enable=true"},
 		{key: "linger.ms", text: "write producer.override.linger.ms"},
 		{key: "producer.acks", text: "write producer.override.acks"},
 		{key: "batch.size", text: "sizes batches itself"},

@@ -32,7 +32,7 @@ func EnsureTopic(ctx context.Context, cfg map[string]string, clients *kafka.Clie
 		AllowFewerReplicas: true,
 		Settings:           map[string]string{"max.message.bytes": strconv.Itoa(maxLetterBytes), "cleanup.policy": "delete"},
 	}
-	if n, err := strconv.ParseInt(strings.TrimSpace(cfg["errors.deadletterqueue.topic.replication.factor"]), 10, 16); err == nil {
+	if n, err := strconv.ParseInt(strings.TrimSpace(cfg[policy.DeadLetterReplicasKey]), 10, 16); err == nil {
 		spec.Replication, spec.AllowFewerReplicas = int16(n), false
 	}
 

@@ -5,8 +5,13 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// DeadLetterTopicKey names the topic for records that failed.
-const DeadLetterTopicKey = "errors.deadletterqueue.topic.name"
+// The keys that other packages read, too.
+const (
+	DeadLetterTopicKey    = "errors.deadletterqueue.topic.name"
+	DeadLetterReplicasKey = "errors.deadletterqueue.topic.replication.factor"
+	ContextHeadersKey     = "errors.deadletterqueue.context.headers.enable"
+	LogContentKey         = "errors.log.include.messages"
+)
 
 // Keys returns the configuration keys of the error policy.
 func Keys() []connectapi.ConfigKey {
@@ -45,15 +50,15 @@ func Keys() []connectapi.ConfigKey {
 			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Errors",
-			Doc:     "Whether each tolerated failure is logged. Without a dead letter queue that has context headers it always is.",
+			Doc:     "Whether each record that fails is logged. A skipped one always is, unless a dead letter with context headers has it.",
 		},
 		{
-			Name:    "errors.log.include.messages",
+			Name:    LogContentKey,
 			Type:    connectapi.BooleanConfig,
 			Default: new("false"),
 			Width:   connectapi.ShortWidth,
 			Display: "Log Error Details",
-			Doc:     "Whether the log line of a source's tolerated failure has the beginning of the key and the value.",
+			Doc:     "Whether the log line of a record that fails has its timestamp, and the first 1,000 bytes of its key, value and headers.",
 		},
 	}
 	keys = append(keys, deadLetterQueueKeys()...)
@@ -76,14 +81,14 @@ func deadLetterQueueKeys() []connectapi.ConfigKey {
 			Doc:        "Topic for records that failed; empty: none.",
 		},
 		{
-			Name:    "errors.deadletterqueue.topic.replication.factor",
+			Name:    DeadLetterReplicasKey,
 			Type:    connectapi.ShortConfig,
 			Default: new("3"),
 			Display: "Dead Letter Queue Topic Replication Factor",
 			Doc:     "Replication factor the topic is created with.",
 		},
 		{
-			Name:    "errors.deadletterqueue.context.headers.enable",
+			Name:    ContextHeadersKey,
 			Type:    connectapi.BooleanConfig,
 			Default: new("false"),
 			Display: "Enable Error Context Headers",

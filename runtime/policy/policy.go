@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -37,7 +36,7 @@ type Policy struct {
 	Retry Retry
 
 	skipsFailures bool   // errors.tolerance=all
-	logsFailures  bool   // errors.log.enable, or no dead letter says why they failed
+	logsFailures  bool   // see LogsFailures
 	logsContent   bool   // errors.log.include.messages
 	advice        string // where to find the skipped records
 	hasQueue      bool   // for dead letters
@@ -52,7 +51,6 @@ type Policy struct {
 
 // New returns the policy that a connector's validated configuration describes.
 func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task string) *Policy {
-	hasReasons := !Is(cfg[DeadLetterTopicKey], "") && Is(cfg["errors.deadletterqueue.context.headers.enable"], "true")
 	advice := "To see which: penstock connector logs " + connector
 	if !Is(cfg[DeadLetterTopicKey], "") {
 		advice = "See penstock dlq list " + connector + ", mend the cause, and replay them"
@@ -61,8 +59,8 @@ func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task st
 	return &Policy{
 		Retry:         retryOf(cfg),
 		skipsFailures: Is(cfg["errors.tolerance"], "all"),
-		logsFailures:  Is(cfg["errors.log.enable"], "true") || !hasReasons,
-		logsContent:   Is(cfg["errors.log.include.messages"], "true"),
+		logsFailures:  LogsFailures(cfg),
+		logsContent:   Is(cfg[LogContentKey], "true"),
 		advice:        advice,
 		hasQueue:      !Is(cfg[DeadLetterTopicKey], ""),
 		log:           log,
@@ -94,6 +92,9 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 
 	p.failures.Inc()
 	if !p.skipsFailures {
+		if p.logsFailures {
+			p.logFailure("a record failed", stage, origin, err, content)
+		}
 		return connectapi.DataError(fmt.Errorf("%s failed for the record of %s: %w%s",
 			stage, Location(origin), err, ToleranceHint))
 	}
@@ -102,16 +103,30 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 	p.skippedCount.Add(1)
 	p.lastReason.Store(new(fmt.Sprintf("%s: %s", stage, CutAtWord(p.Describe(err), maxReasonBytes))))
 	if p.logsFailures {
-		args := []any{"stage", string(stage), "error", p.Describe(err), "topic", origin.Topic}
-		if hasOffset(origin) {
-			args = append(args, "partition", origin.Partition, "offset", origin.Offset)
-		}
-		if p.logsContent {
-			args = append(args, content...)
-		}
-		p.log.Log(context.Background(), slog.LevelWarn, "a record failed and was skipped", args...)
+		p.logFailure("a record failed and was skipped", stage, origin, err, content)
 	}
 	return nil
+}
+
+// LogsContent reports whether Handle writes the content of a record to the log.
+func (p *Policy) LogsContent() bool { return p.logsFailures && p.logsContent }
+
+func (p *Policy) logFailure(message string, stage Stage, origin connectapi.Origin, err error, content []any) {
+	args := []any{"stage", string(stage), "error", p.Describe(err), "topic", origin.Topic}
+	if hasOffset(origin) {
+		args = append(args, "partition", origin.Partition, "offset", origin.Offset)
+	}
+	if p.logsContent {
+		args = append(args, content...)
+	}
+	p.log.Warn(message, args...)
+}
+
+// LogsFailures reports whether the records that fail in a connector are logged. They are if the user has asked for that,
+// and if nothing else would say why they were skipped.
+func LogsFailures(cfg map[string]string) bool {
+	hasReasons := !Is(cfg[DeadLetterTopicKey], "") && Is(cfg[ContextHeadersKey], "true")
+	return Is(cfg["errors.log.enable"], "true") || Is(cfg["errors.tolerance"], "all") && !hasReasons
 }
 
 // Skipped describes the records that were skipped, for the task's status. It returns "" if there are none.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -53,6 +54,36 @@ func TestLongReasonIsCutAtAWord(t *testing.T) {
 
 		if !strings.Contains(p.Skipped(), want) {
 			t.Errorf("the warning %q lacks %q", p.Skipped(), want)
+		}
+	}
+}
+
+func TestRecordIsLoggedAsTheKeysSay(t *testing.T) {
+	record := &kgo.Record{
+		Value:   append([]byte("\xffé"), strings.Repeat("x", 5000)...),
+		Headers: []kgo.RecordHeader{{Key: "from", Value: []byte("shop")}},
+	}
+	for _, test := range []struct {
+		tolerance, enable, include string
+		hasLine, hasContent        bool
+	}{
+		{tolerance: "none", include: "true"},
+		{tolerance: "none", enable: "true", hasLine: true},
+		{tolerance: "none", enable: "true", include: "true", hasLine: true, hasContent: true},
+		{tolerance: "all", hasLine: true},
+		{tolerance: "all", include: "true", hasLine: true, hasContent: true},
+	} {
+		var out bytes.Buffer
+		cfg := map[string]string{"errors.tolerance": test.tolerance, "errors.log.enable": test.enable, LogContentKey: test.include}
+		p := New(cfg, slog.New(slog.NewTextHandler(&out, nil)), NewMetrics(prometheus.NewRegistry()), "c", "0")
+
+		_ = p.Handle(TaskPut, connectapi.Origin{}, errors.New("bad value"), p.Content(record)...)
+
+		line := out.String()
+		hasContent := strings.Contains(line, `key=null value="\\xfféxx`) &&
+			strings.Contains(line, `x [and 4006 bytes more]" headers="from=shop"`)
+		if (line != "") != test.hasLine || hasContent != test.hasContent {
+			t.Errorf("%+v: the log has %q", test, line)
 		}
 	}
 }

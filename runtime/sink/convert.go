@@ -101,22 +101,6 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	return nil
 }
 
-// handleFailed writes a failed record to the dead letter queue, if there is one, and lets the error policy decide
-// whether the task fails.
-func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) error {
-	if !policy.IsRecordAtFault(cause) {
-		return cause
-	}
-	if t.cfg.DeadLetterQueue != nil {
-		if err := t.cfg.DeadLetterQueue.Write(t.work, r, stage, t.cfg.ErrorPolicy.Describe(cause)); err != nil {
-			return err
-		}
-	}
-
-	origin := connectapi.Origin{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
-	return t.cfg.ErrorPolicy.Handle(stage, origin, cause)
-}
-
 // route returns the route of the current record. Records with the same topics, partition, schemas and topic
 // history share one. The history lets a plugin tell a recreated topic from the old one, see [kafka.TopicHistory].
 func (c *recordConverter) route(restoreEpoch int32) *connectapi.Route {

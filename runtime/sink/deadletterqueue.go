@@ -5,13 +5,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -22,11 +20,8 @@ type DeadLetterQueue struct {
 	topic     string
 	connector string
 	task      int
-	clients   *kafka.Clients
 	producer  *kgo.Client
 	cluster   *kafka.Clients // that has the queue
-
-	consumerOverrides map[string]string // of the consumer whose records are read again
 
 	addsContext bool // to the headers: what failed, where and why
 
@@ -66,14 +61,12 @@ func OpenDeadLetterQueue(
 		return nil, err
 	}
 	return &DeadLetterQueue{
-		topic:             topic,
-		connector:         connector,
-		task:              task,
-		clients:           clients,
-		producer:          producer,
-		consumerOverrides: kafka.Overrides(cfg, "consumer"),
-		addsContext:       policy.Is(cfg["errors.deadletterqueue.context.headers.enable"], "true"),
-		cluster:           clients.OfProducers(kafka.Overrides(cfg, "producer")),
+		topic:       topic,
+		connector:   connector,
+		task:        task,
+		producer:    producer,
+		addsContext: policy.Is(cfg[policy.ContextHeadersKey], "true"),
+		cluster:     clients.OfProducers(kafka.Overrides(cfg, "producer")),
 	}, nil
 }
 
@@ -151,41 +144,5 @@ func (q *DeadLetterQueue) notePartitionsAssigned() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.earlier = nil
-	}
-}
-
-const (
-	readAgainTimeout    = 30 * time.Second
-	readAgainRetryPause = 10 * time.Millisecond
-)
-
-// ReadAgain reads one record from its topic again.
-func (q *DeadLetterQueue) ReadAgain(ctx context.Context, origin connectapi.Origin) (*kgo.Record, error) {
-	from := map[string]map[int32]kgo.Offset{
-		origin.Topic: {origin.Partition: kgo.NewOffset().At(origin.Offset)},
-	}
-	client, err := q.clients.ConsumerCluster("dead-letter-fetch", q.consumerOverrides, kgo.ConsumePartitions(from))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-
-	ctx, cancel := context.WithTimeout(ctx, readAgainTimeout)
-	defer cancel()
-	for {
-		fetches := client.PollRecords(ctx, 1)
-		if err := fetches.Err(); err != nil && (ctx.Err() != nil || !kafka.IsTransient(err)) {
-			return nil, fmt.Errorf("reading the failed record of %s again: %w", policy.Location(origin), err)
-		}
-
-		records := fetches.Records()
-		if len(records) == 0 {
-			wait.Sleep(ctx, readAgainRetryPause)
-			continue
-		}
-		if records[0].Offset != origin.Offset {
-			return nil, fmt.Errorf("the failed record of %s is no longer in its topic", policy.Location(origin))
-		}
-		return records[0], nil
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"io"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
-	"github.com/penstockio/penstock/runtime/policy"
 )
 
 // eventLoop handles what the plugin reports until its stream ends, and returns why. It never returns nil.
@@ -53,25 +51,4 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 		t.commitRequested.Set()
 	}
 	return nil
-}
-
-// handleRejected handles a record that the plugin could not write. The plugin reports it before any durable offset that
-// passes it (I1). For the dead letter queue it is read again, because its bytes are gone.
-func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
-	if !policy.IsRecordAtFault(e.Err) {
-		return e.Err
-	}
-
-	origin := connectapi.Origin{Topic: e.Record.Topic, Partition: e.Record.Partition, Offset: e.Offset}
-	if queue := t.cfg.DeadLetterQueue; queue != nil {
-		record, err := queue.ReadAgain(ctx, origin)
-		if err != nil {
-			return err
-		}
-		if err := queue.Write(ctx, record, policy.TaskPut, t.cfg.ErrorPolicy.Describe(e.Err)); err != nil {
-			return err
-		}
-	}
-
-	return t.cfg.ErrorPolicy.Handle(policy.TaskPut, origin, e.Err)
 }

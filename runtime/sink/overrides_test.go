@@ -93,16 +93,12 @@ func TestFailedRecordIsReadAgainFromItsOwnCluster(t *testing.T) {
 	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("bad")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	queue, err := OpenDeadLetterQueue(t.Context(), map[string]string{
-		"errors.deadletterqueue.topic.name":   "failed",
-		"consumer.override.bootstrap.servers": strings.Join(other.Bootstrap(), ","),
-	}, newTestClients(t, nil), "c", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer queue.Close()
+	task := &Task{cfg: Config{
+		Clients:           newTestClients(t, nil),
+		ConsumerOverrides: map[string]string{"bootstrap.servers": strings.Join(other.Bootstrap(), ",")},
+	}}
 
-	record, err := queue.ReadAgain(t.Context(), connectapi.Origin{Topic: "t"})
+	record, err := task.readAgain(t.Context(), connectapi.Origin{Topic: "t"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"time"
 
@@ -51,7 +50,7 @@ func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, place 
 
 	failed.err = place.addTo(failed.err)
 	origin := connectapi.Origin{Topic: row.Route.Topic, Partition: row.Route.Partition, Offset: -1}
-	err := t.cfg.ErrorPolicy.Handle(failed.stage, origin, failed.err, "key", loggedValue(row.Key), "value", loggedValue(row.Value))
+	err := t.cfg.ErrorPolicy.Handle(failed.stage, origin, failed.err, t.loggedContent(row)...)
 	if err != nil || t.cfg.DeadLetterTopic == "" {
 		return nil, err
 	}
@@ -91,13 +90,24 @@ func (t *Task) markOrder(record *kgo.Record) {
 	}
 }
 
-// loggedValue is a key or a value that is only turned into text if it is logged.
-type loggedValue connectapi.Value
+// loggedContent returns the attributes that show a row in the log, if the user has asked for them.
+func (t *Task) loggedContent(row *connectapi.RawRow) []any {
+	if !t.cfg.ErrorPolicy.LogsContent() {
+		return nil
+	}
+	asText := func(value connectapi.Value) []byte {
+		text, _ := value.AppendText([]byte{}) // what could be read is better than nothing
+		return text
+	}
 
-func (v loggedValue) LogValue() slog.Value {
-	const maxLength = 1000
-	text, _ := connectapi.Value(v).AppendText(nil) // what could be read is better than nothing
-	return slog.StringValue(string(text[:min(len(text), maxLength)]))
+	record := &kgo.Record{Key: asText(row.Key), Value: asText(row.Value)}
+	if row.Millis != connectapi.NoTime {
+		record.Timestamp = time.UnixMilli(row.Millis)
+	}
+	for header := range row.Headers.All() {
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: header.Name, Value: asText(header.Value)})
+	}
+	return t.cfg.ErrorPolicy.Content(record)
 }
 
 func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failure deadletter.Failure) *kgo.Record {

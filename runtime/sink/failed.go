@@ -1,0 +1,70 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/policy"
+)
+
+// handleFailed writes a failed record to the dead letter queue, if there is one, and lets the error policy decide
+// whether the task fails.
+func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) error {
+	if !policy.IsRecordAtFault(cause) {
+		return cause
+	}
+	if t.cfg.DeadLetterQueue != nil {
+		if err := t.cfg.DeadLetterQueue.Write(t.work, r, stage, t.cfg.ErrorPolicy.Describe(cause)); err != nil {
+			return err
+		}
+	}
+
+	origin := connectapi.Origin{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
+	return t.cfg.ErrorPolicy.Handle(stage, origin, cause, t.cfg.ErrorPolicy.Content(r)...)
+}
+
+// handleRejected handles a record that the plugin could not write. The plugin reports it before any durable offset that
+// passes it (I1). Its bytes are gone, so it is read again if they are needed. Only the dead letter queue can't do without.
+func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
+	if !policy.IsRecordAtFault(e.Err) {
+		return e.Err
+	}
+
+	origin := connectapi.Origin{Topic: e.Record.Topic, Partition: e.Record.Partition, Offset: e.Offset}
+	hasQueue := t.cfg.DeadLetterQueue != nil
+	if !hasQueue && !t.cfg.ErrorPolicy.LogsContent() {
+		return t.cfg.ErrorPolicy.Handle(policy.TaskPut, origin, e.Err)
+	}
+
+	record, err := t.readAgain(ctx, origin)
+	switch {
+	case err == nil:
+		return t.handleFailed(policy.TaskPut, record, e.Err)
+	case hasQueue:
+		return err
+	}
+	return t.cfg.ErrorPolicy.Handle(policy.TaskPut, origin, e.Err, "content_error", err.Error())
+}
+
+const readAgainTimeout = 30 * time.Second
+
+// readAgain reads one record from its topic again.
+func (t *Task) readAgain(ctx context.Context, origin connectapi.Origin) (*kgo.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, readAgainTimeout)
+	defer cancel()
+
+	connect := func(opts ...kgo.Opt) (*kgo.Client, error) {
+		return t.cfg.Clients.ConsumerCluster("failed-record-fetch", t.cfg.ConsumerOverrides, opts...)
+	}
+	record, err := kafka.ReadRecord(ctx, connect, origin)
+	if err != nil {
+		return nil, fmt.Errorf("reading the failed record of %s again: %w", policy.Location(origin), err)
+	}
+	return record, nil
+}
