@@ -937,6 +937,7 @@ components:
         waiting_for: {type: string}
         waiting_since: {type: string}
         activity: {type: string}
+        failed_record: {type: string, description: "The record at which a sink task has failed, as errors.skip.records takes it"}
         warning: {type: string}
         outdated: {type: boolean}
 

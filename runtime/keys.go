@@ -34,6 +34,9 @@ func FrameworkKeys(isSink bool) []connectapi.ConfigKey {
 	keys = append(keys, reloadKey)
 	keys = append(keys, transformKeys()...)
 	keys = append(keys, policy.Keys()...)
+	if isSink {
+		keys = append(keys, policy.SkipKey())
+	}
 	keys = append(keys, weightKey)
 	keys = append(keys, RestartKeys()...)
 	if !isSink {

@@ -3,6 +3,7 @@ package runtime
 import (
 	"log/slog"
 
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -33,6 +34,9 @@ type Status struct {
 	Trace       string // the reason, and whether the unit is started again
 	Attempts    int    // how often it was, or will be, started again by itself since it last worked
 	NextRestart int64  // when it is started again by itself, in Unix ms; 0: never
+
+	// FailedRecord is the id of the record at which a sink task has failed, if it has.
+	FailedRecord string
 
 	// Of a running task that makes no progress:
 	WaitingFor   string
@@ -80,6 +84,11 @@ func (s *statusReporter) setFailed(unit int, trace string, retry retrySchedule) 
 		status.NextRestart = retry.next.UnixMilli()
 	}
 	s.report(status)
+}
+
+// setFailedAtRecord reports that a sink task has failed at a record. Such a task is not started again by itself.
+func (s *statusReporter) setFailedAtRecord(task int, trace string, record policy.RecordID) {
+	s.report(Status{Task: task, State: Failed, Trace: trace, FailedRecord: record.String()})
 }
 
 // setConfigWarnings reports the warnings about the configuration, with this and all later states of the connector.

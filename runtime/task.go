@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -286,13 +287,24 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 
 	case err != nil:
 		t.handle(eventFailed)
-		next := r.planRestart(t, err)
-		r.log.Error("a task failed", "task", t.id, "error", err, "next", next)
-		trace := fmt.Sprintf("%v\nconnector %s, task %d\n%s", err, r.name, t.id, next)
-		r.statuses.setFailed(t.id, trace, r.taskRetries[t.id])
+		r.reportTaskFailure(t, err)
 
 	default:
 		t.handle(eventFinished)
 		r.statuses.setState(t.id, Unassigned)
+	}
+}
+
+// reportTaskFailure plans what happens next to a task that has failed, and tells the user.
+func (r *Runner) reportTaskFailure(t *task, err error) {
+	next := r.planRestart(t, err)
+	r.log.Error("a task failed", "task", t.id, "error", err, "next", next)
+	trace := fmt.Sprintf("%v\nconnector %s, task %d\n%s", err, r.name, t.id, next)
+
+	if failed, ok := errors.AsType[*policy.RecordError](err); ok {
+		trace += "\nTo go on without this one record: penstock connector skip " + r.name
+		r.statuses.setFailedAtRecord(t.id, trace, failed.Record)
+	} else {
+		r.statuses.setFailed(t.id, trace, r.taskRetries[t.id])
 	}
 }

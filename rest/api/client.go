@@ -34,6 +34,12 @@ func (c *Client) PutConfig(ctx context.Context, name string, config Config) (inf
 	return info, err
 }
 
+// PatchConfig changes some keys of a connector's configuration.
+func (c *Client) PatchConfig(ctx context.Context, name string, patch Patch) (info ConnectorInfo, err error) {
+	err = c.do(ctx, http.MethodPatch, connectorPath(name)+"/config", patch, &info)
+	return info, err
+}
+
 // Connectors returns the names of all connectors.
 func (c *Client) Connectors(ctx context.Context) (names []string, err error) {
 	err = c.do(ctx, http.MethodGet, "/connectors", nil, &names)

@@ -80,6 +80,9 @@ type TaskState struct {
 	RestartAttempts int    `json:"restart_attempts,omitempty"`
 	NextRestart     string `json:"next_restart,omitempty"`
 
+	// Not in Kafka Connect: the record at which a sink task has failed, in the form that errors.skip.records takes.
+	FailedRecord string `json:"failed_record,omitempty"`
+
 	// Not in Kafka Connect: what a running task waits for if it makes no progress, and since when (RFC 3339).
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince string `json:"waiting_since,omitempty"`

@@ -13,6 +13,9 @@ const (
 	LogContentKey         = "errors.log.include.messages"
 )
 
+// keyGroup is the group under which forms show the keys.
+const keyGroup = "Error Handling"
+
 // Keys returns the configuration keys of the error policy.
 func Keys() []connectapi.ConfigKey {
 	keys := []connectapi.ConfigKey{
@@ -65,7 +68,7 @@ func Keys() []connectapi.ConfigKey {
 
 	for i := range keys {
 		keys[i].Importance = connectapi.Medium
-		keys[i].Group = "Error Handling"
+		keys[i].Group = keyGroup
 	}
 	return keys
 }

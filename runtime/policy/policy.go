@@ -42,6 +42,8 @@ type Policy struct {
 	hasQueue      bool   // for dead letters
 	log           *slog.Logger
 
+	listed map[RecordID]bool // errors.skip.records
+
 	failures prometheus.Counter
 	skipped  prometheus.Counter
 
@@ -64,6 +66,7 @@ func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task st
 		advice:        advice,
 		hasQueue:      !Is(cfg[DeadLetterTopicKey], ""),
 		log:           log,
+		listed:        listedRecords(cfg),
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
 	}
@@ -107,6 +110,9 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 	}
 	return nil
 }
+
+// SkipsFailures reports whether a task goes on after a record that fails.
+func (p *Policy) SkipsFailures() bool { return p.skipsFailures }
 
 // LogsContent reports whether Handle writes the content of a record to the log.
 func (p *Policy) LogsContent() bool { return p.logsFailures && p.logsContent }

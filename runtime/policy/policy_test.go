@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -84,6 +85,28 @@ func TestRecordIsLoggedAsTheKeysSay(t *testing.T) {
 			strings.Contains(line, `x [and 4006 bytes more]" headers="from=shop"`)
 		if (line != "") != test.hasLine || hasContent != test.hasContent {
 			t.Errorf("%+v: the log has %q", test, line)
+		}
+	}
+}
+
+func TestOnlyTheListedRecordIsSkipped(t *testing.T) {
+	listed := kgo.Record{Topic: "a.b", Partition: 1, Offset: 7, Timestamp: time.UnixMilli(1000)}
+	cfg := map[string]string{SkipRecordsKey: "other:0:0@-1, " + IDOf(&listed).String()}
+	p := New(cfg, slog.New(slog.DiscardHandler), NewMetrics(prometheus.NewRegistry()), "c", "0")
+
+	if !p.SkipIfListed(&listed) {
+		t.Error("the listed record is not skipped")
+	}
+	for name, change := range map[string]func(*kgo.Record){
+		"topic":     func(r *kgo.Record) { r.Topic = "other" },
+		"partition": func(r *kgo.Record) { r.Partition = 0 },
+		"offset":    func(r *kgo.Record) { r.Offset++ },
+		"timestamp": func(r *kgo.Record) { r.Timestamp = time.UnixMilli(2000) },
+	} {
+		other := listed
+		change(&other)
+		if p.SkipIfListed(&other) {
+			t.Errorf("a record with another %s is skipped", name)
 		}
 	}
 }

@@ -47,6 +47,10 @@ func newRecordConverter() recordConverter {
 // convert adds a record to the batch. One that can't be converted goes to the dead letter queue and the error policy. While
 // a schema registry can't be reached, convert waits, until ctx ends or the policy's time is over.
 func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) error {
+	if t.cfg.ErrorPolicy.SkipIfListed(r) {
+		return nil
+	}
+
 	err := t.tryConvert(ctx, batch, r)
 	if !convert.IsRegistryUnavailable(err) {
 		return err

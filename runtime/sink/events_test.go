@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/runtime/pause"
+	"github.com/penstockio/penstock/runtime/policy"
 )
 
 func TestLateAnswerIsNotTakenForThatOfTheNextRequest(t *testing.T) {
@@ -66,7 +67,7 @@ func TestRecordThatIsNotAtFaultIsNoDeadLetter(t *testing.T) {
 }
 
 func TestPanicOfAConverterFailsOnlyTheTask(t *testing.T) {
-	task := &Task{} // its converters are nil
+	task := &Task{cfg: Config{ErrorPolicy: &policy.Policy{}}} // its converters are nil
 
 	err := task.convert(t.Context(), nil, &kgo.Record{})
 

@@ -25,12 +25,16 @@ func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) erro
 		}
 	}
 
-	origin := connectapi.Origin{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
-	return t.cfg.ErrorPolicy.Handle(stage, origin, cause, t.cfg.ErrorPolicy.Content(r)...)
+	id := policy.IDOf(r)
+	if err := t.cfg.ErrorPolicy.Handle(stage, id.Origin(), cause, t.cfg.ErrorPolicy.Content(r)...); err != nil {
+		return &policy.RecordError{Record: id, Err: err}
+	}
+	return nil
 }
 
 // handleRejected handles a record that the plugin could not write. The plugin reports it before any durable offset that
-// passes it (I1). Its bytes are gone, so it is read again if they are needed. Only the dead letter queue can't do without.
+// passes it (I1). The task has not kept it, so it is read again for the dead letter queue, for the log, or for the id in the
+// status of the failed task. Only the queue can't do without it.
 func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
 	if !policy.IsRecordAtFault(e.Err) {
 		return e.Err
@@ -38,7 +42,8 @@ func (t *Task) handleRejected(ctx context.Context, e *host.Failed) error {
 
 	origin := connectapi.Origin{Topic: e.Record.Topic, Partition: e.Record.Partition, Offset: e.Offset}
 	hasQueue := t.cfg.DeadLetterQueue != nil
-	if !hasQueue && !t.cfg.ErrorPolicy.LogsContent() {
+	needsRecord := hasQueue || t.cfg.ErrorPolicy.LogsContent() || !t.cfg.ErrorPolicy.SkipsFailures()
+	if !needsRecord {
 		return t.cfg.ErrorPolicy.Handle(policy.TaskPut, origin, e.Err)
 	}
 

@@ -3,6 +3,7 @@ package herder
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -100,6 +101,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			Trace:           h.shownTrace(task.Trace, connector.Config),
 			RestartAttempts: task.RestartAttempts,
 			NextRestart:     formatTime(task.NextRestart),
+			FailedRecord:    task.FailedRecord,
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
@@ -107,8 +109,24 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			IsOutdated:      task.IsOutdated || awaitsNewTasks,
 		})
 	}
+	explainSharedFailures(info.Tasks)
 	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
 	return info, nil
+}
+
+// explainSharedFailures adds a line to the traces of tasks that have failed at the same record.
+func explainSharedFailures(tasks []api.TaskState) {
+	failures := map[string]int{}
+	for _, task := range tasks {
+		failures[task.FailedRecord]++
+	}
+
+	for i, task := range tasks {
+		if count := failures[task.FailedRecord]; task.FailedRecord != "" && count > 1 {
+			tasks[i].Trace += fmt.Sprintf("\nThis one record has failed %d tasks, since the partitions of a failed task "+
+				"go to the others. The skip brings all of them back.", count)
+		}
+	}
 }
 
 // formatTime returns a time, given in Unix milliseconds, as the REST interface shows it. 0 is no time.

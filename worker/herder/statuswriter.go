@@ -115,6 +115,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		Generation:      w.generation,
 		RestartAttempts: s.Attempts,
 		NextRestart:     s.NextRestart,
+		FailedRecord:    s.FailedRecord,
 		WaitingFor:      shorten(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
 		Activity:        s.Activity,

@@ -39,6 +39,9 @@ type Status struct {
 	RestartAttempts int   `json:"restart_attempts,omitempty"`
 	NextRestart     int64 `json:"next_restart_ms,omitempty"`
 
+	// For a sink task that has failed at a record: the id of that.
+	FailedRecord string `json:"failed_record,omitempty"`
+
 	// For a running task that makes no progress: what it waits for, and since when (Unix ms).
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince int64  `json:"waiting_since_ms,omitempty"`

@@ -30,6 +30,7 @@ func (s *session) connectorCommand() *cobra.Command {
 		s.targetStateCommand("resume", "Resume paused or stopped connectors", api.Running),
 		s.targetStateCommand("stop", "Stop connectors; their tasks end", api.Stopped),
 		s.restartCommand(),
+		s.skipCommand(),
 		s.statusCommand(),
 		s.acknowledgeCommand(),
 		s.logsCommand(),
