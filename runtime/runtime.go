@@ -31,6 +31,9 @@ type Config struct {
 	ExactlyOnce   bool           // exactly.once.source.support=enabled
 	Overrides     OverridePolicy // which settings of its clients a connector may override
 
+	// HasBundledBroker is set if the worker uses the broker of its own process, which keeps one replica of each topic.
+	HasBundledBroker bool
+
 	// Secrets resolves references in configurations. Its store also has the rights of connectors; nil: an open one.
 	Secrets               providers.Resolver
 	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never

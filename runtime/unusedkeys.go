@@ -34,13 +34,18 @@ func (r *Runtime) UnusedKeys(cfg map[string]string) []UnusedKey {
 	if class == nil {
 		return nil
 	}
+	return r.unusedKeysHere(cfg, class)
+}
 
-	unused := unusedKeys(cfg, class)
+// unusedKeysHere returns the keys that have no effect on any worker, and those that have none on this one.
+func (r *Runtime) unusedKeysHere(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {
+	unused := slices.Concat(unusedKeys(cfg, class), r.unmetTopicKeys(cfg))
 	if !class.Sink && !r.cfg.ExactlyOnce {
 		unused = append(unused, idleTransactionKeys(cfg)...)
-		slices.SortFunc(unused, func(a, b UnusedKey) int { return strings.Compare(a.Name, b.Name) })
 	}
-	return unused
+
+	slices.SortStableFunc(unused, func(a, b UnusedKey) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(unused, func(a, b UnusedKey) bool { return a.Name == b.Name }) // one reason is enough
 }
 
 // idleTransactionKeys returns the keys that ask for transactions of a source, for a worker that makes none.
@@ -76,6 +81,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			unused = append(unused, UnusedKey{Name: name, Text: text})
 		} else if reason := whyIdle(name, cfg, class); reason != "" {
 			unused = append(unused, UnusedKey{Name: name, Text: name + " has no effect: " + reason})
+		} else if key, isUnknown := unknownTopicKey(name, cfg); isUnknown {
+			unused = append(unused, key)
 		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
 			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class); isUnused {
@@ -93,16 +100,17 @@ func hasIdleQueue(cfg map[string]string, class *plugins.ConnectorClass) bool {
 // whyIdle returns why a key for new topics or for a client is not read for this connector, and "" for other keys.
 func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) string {
 	rest, isForTopics := strings.CutPrefix(name, topicCreationPrefix)
-	isInGroup := func(group string) bool { return strings.HasPrefix(rest, group+".") }
-	groups := append(kafka.SplitList(cfg[topicCreationPrefix+"groups"]), "default")
+	group, setting, isInGroup := splitTopicKey(name, cfg)
 
 	switch {
 	case isForTopics && class.Sink:
 		return "a sink creates no topics"
 	case isForTopics && rest == "enable":
 		return "it is a key of the worker, where it is true by default"
-	case isForTopics && rest != "groups" && !slices.ContainsFunc(groups, isInGroup):
+	case isForTopics && rest != "groups" && !isInGroup:
 		return "its group is not in the list topic.creation.groups"
+	case group == "default" && (setting == "include" || setting == "exclude"):
+		return "the group default has all topics that no other group includes"
 	case strings.HasPrefix(name, "errors.deadletterqueue.") && policy.Is(cfg[policy.DeadLetterTopicKey], "") && name != policy.DeadLetterTopicKey:
 		return "there is no " + policy.DeadLetterTopicKey
 	case name == policy.ContextHeadersKey && !class.Sink && policy.Is(cfg[name], "false"):
@@ -302,7 +310,7 @@ func (s configSection) unknownKey(nameInSection string) UnusedKey {
 		known[i] = k.Name
 	}
 	nearest, edits := connectapi.Nearest(nameInSection, known)
-	if isClose := nearest != "" && edits <= max(2, len(nameInSection)/5); isClose {
+	if nearest != "" && isTypo(nameInSection, edits) {
 		key.Text += fmt.Sprintf("; did you mean %s%s?", s.prefix, nearest)
 		key.IsRefused = s.keys[s.find(nearest)].SelectsData
 	}
@@ -316,6 +324,9 @@ func (s configSection) unknownKey(nameInSection string) UnusedKey {
 	}
 	return key
 }
+
+// isTypo reports whether a name that differs from a known one by some edits was probably meant to be that.
+func isTypo(name string, edits int) bool { return edits <= max(2, len(name)/5) }
 
 // compiledPatterns holds the patterns of plugins by their text. There are only as many as plugins describe.
 var compiledPatterns sync.Map

@@ -35,6 +35,8 @@ func TestUnusedKeys(t *testing.T) {
 		{key: "errors.tolerance"},
 		{key: "producer.override.linger.ms"},
 		{key: "topic.creation.default.retention.ms"},
+		{key: "topic.creation.default.retenton.ms", text: "did you mean topic.creation.default.retention.ms?"},
+		{key: "topic.creation.default.include", text: "has all topics that no other group includes"},
 		{key: "topic.creation.big.partitions", text: "not in the list topic.creation.groups"},
 		{key: "consumer.override.auto.offset.reset", text: "a source has no consumer"},
 		{key: "transforms.unwrap.predicate"},

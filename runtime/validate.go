@@ -161,7 +161,7 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 	for key, err := range r.refusedOverrides(cfg) {
 		v.addError(key, err.Error())
 	}
-	for _, unused := range unusedKeys(cfg, v.Class) {
+	for _, unused := range r.unusedKeysHere(cfg, v.Class) {
 		if unused.IsRefused {
 			v.addError(unused.Name, unused.Text)
 		} else {

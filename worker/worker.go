@@ -51,6 +51,9 @@ type Options struct {
 	// connector's reference read it.
 	DataDir string
 
+	// HasBundledBroker is set if the worker uses the broker of its own process.
+	HasBundledBroker bool
+
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
 	NodeCheck func() error
@@ -252,6 +255,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		TopicCreation:        w.cfg.TopicCreation,
 		ExactlyOnce:          w.cfg.ExactlyOnce == Enabled,
 		Overrides:            w.cfg.ClientOverrides,
+		HasBundledBroker:     w.opts.HasBundledBroker,
 		CheckLease:           member.Lease,
 		Schemas:              w.schemas,
 

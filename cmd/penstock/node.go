@@ -242,6 +242,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
 		useOneReplica(properties)
+		options.HasBundledBroker = true
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.get("data-dir", defaultDataDir)
