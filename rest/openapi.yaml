@@ -938,7 +938,7 @@ components:
         waiting_since: {type: string}
         activity: {type: string}
         failed_record: {type: string, description: "The record at which a sink task has failed, as errors.skip.records takes it"}
-        warning: {type: string}
+        warning: {type: string, description: One warning in each line}
         outdated: {type: boolean}
 
     Topics:
@@ -1132,6 +1132,7 @@ components:
         errors: {type: array, items: {type: string}}
         visible: {type: boolean}
         warnings: {type: array, items: {type: string}}
+        harmless: {type: boolean, description: The only warning is that Penstock does without this key of Kafka Connect}
 
     Validation:
       type: object

@@ -200,7 +200,7 @@ func (o *observer) reportActivity(text string, now time.Time) {
 		_, text, _ = strings.Cut(text, connectapi.ActivitySeparator)
 	}
 
-	current := activity{text: o.forStatus(text), warning: o.forStatus(strings.Join(warnings, "; "))}
+	current := activity{text: o.forStatus(text), warning: o.forStatus(strings.Join(warnings, "\n"))}
 	if current != o.reportedActivity && now.Sub(o.activityReportedAt) >= activityInterval {
 		o.reportedActivity, o.activityReportedAt = current, now
 		o.onActivity(current)

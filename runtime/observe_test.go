@@ -137,7 +137,7 @@ func TestPluginReportsAWarningAndAnActivityTogether(t *testing.T) {
 
 	o.reportActivity("warning: two\nlines\nactivity: streaming", time.Now())
 
-	if got != (activity{text: "streaming", warning: "two; lines"}) {
+	if got != (activity{text: "streaming", warning: "two\nlines"}) {
 		t.Errorf("reported %+v", got)
 	}
 }

@@ -25,6 +25,9 @@ type UnusedKey struct {
 	Name      string
 	Text      string // why it has no effect, and what to use instead
 	IsRefused bool   // the configuration must not be used with it
+
+	// IsHarmless is set for a key that Kafka Connect or a Java connector has, and that Penstock knowingly does without.
+	IsHarmless bool
 }
 
 // UnusedKeys returns the keys of a connector's configuration that have no effect, ordered by name. It returns none if
@@ -80,7 +83,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			text := name + " has no effect in a source without errors.tolerance=all: a record that fails ends the task"
 			unused = append(unused, UnusedKey{Name: name, Text: text})
 		} else if reason := whyIdle(name, cfg, class); reason != "" {
-			unused = append(unused, UnusedKey{Name: name, Text: name + " has no effect: " + reason})
+			isHarmless := name == topicCreationPrefix+"enable" && policy.Is(cfg[name], "true")
+			unused = append(unused, UnusedKey{Name: name, Text: name + " has no effect: " + reason, IsHarmless: isHarmless})
 		} else if key, isUnknown := unknownTopicKey(name, cfg); isUnknown {
 			unused = append(unused, key)
 		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
@@ -243,7 +247,7 @@ func (s configSections) check(name string, class *plugins.ConnectorClass) (key U
 
 	if client, isOverride := strings.CutSuffix(section.prefix, ".override."); isOverride {
 		if slices.Contains(javaOnlySettings[client], nameInSection) {
-			return UnusedKey{Name: name, Text: name + " has no effect: Penstock sizes batches itself"}, true
+			return UnusedKey{Name: name, Text: name + " has no effect: Penstock sizes batches itself", IsHarmless: true}, true
 		}
 	}
 
@@ -292,7 +296,7 @@ func checkOtherKey(name string, other connectapi.OtherKey) (key UnusedKey, isUnu
 	case other.Refused != "":
 		return UnusedKey{Name: name, Text: fmt.Sprintf("%s cannot be used: %s", name, other.Refused), IsRefused: true}, true
 	case other.Ignored != "":
-		return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect: %s", name, other.Ignored)}, true
+		return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect: %s", name, other.Ignored), IsHarmless: true}, true
 	}
 	return UnusedKey{}, false
 }

@@ -78,6 +78,9 @@ func TestUnusedKeys(t *testing.T) {
 			if len(unused) != 1 || unused[0].Name != c.key {
 				t.Fatalf("got %+v, want only %s", unused, c.key)
 			}
+			if unused[0].IsHarmless != (c.key == "poll.interval.ms") {
+				t.Errorf("got %+v, but only what the plugin knowingly ignores is harmless", unused[0])
+			}
 			if unused[0].IsRefused != c.isRefused || !strings.Contains(unused[0].Text, c.text) {
 				t.Errorf("got %+v, want refused %v and %q", unused[0], c.isRefused, c.text)
 			}

@@ -43,6 +43,8 @@ type Item struct {
 	Key   *connectapi.ConfigKey // nil: the key is not known
 	Value connectapi.ConfigValue
 	Text  *string // the value as text, or a placeholder for a secret; nil: null
+
+	IsHarmless bool // see [UnusedKey]
 }
 
 // Errors returns all errors, in the order of the keys. Each names its key.
@@ -167,6 +169,7 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 		} else {
 			item := v.item(unused.Name)
 			item.Value.Warnings = append(item.Value.Warnings, unused.Text)
+			item.IsHarmless = unused.IsHarmless
 		}
 	}
 	return nil

@@ -106,8 +106,8 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 	dlq(t, s, "list out", "has no dead letter queue")
 
 	sh := newShell(t, s.REST, s.Broker)
-	sh.await("connector list", "warning: task 0: skipped 1 record(s)")
-	sh.expect(0, "connector status", "Warning for out: task 0: skipped", "penstock connector logs out")
+	sh.await("connector list", "\n- task 0: skipped 1 record(s)")
+	sh.expect(0, "connector status", "Warnings for out: - task 0: skipped", "penstock connector logs out")
 	sh.expect(0, "doctor", "connector out warn task 0: skipped")
 }
 

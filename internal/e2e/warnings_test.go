@@ -39,7 +39,8 @@ func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T
 	const lost = "in no dead letter queue"
 
 	await("the task warns, and only the task", func(status api.StateInfo, warning string) bool {
-		hasBoth := strings.Contains(warning, lost) && strings.Contains(warning, "do not exist, and are read when they do: liness")
+		hasBoth := strings.Contains(warning, lost) &&
+			strings.Contains(warning, "\nthese topics do not exist, and are read when they do: liness")
 		return hasBoth && len(status.EarlierWarnings) == 0
 	})
 	if err := s.Stop(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -90,7 +91,8 @@ type TaskState struct {
 	// Not in Kafka Connect: what a running task is doing, in the words of its connector.
 	Activity string `json:"activity,omitempty"`
 
-	// Not in Kafka Connect: what went wrong since the task's start without making it fail, and what to do.
+	// Not in Kafka Connect: what went wrong since the task's start without making it fail, and what to do. Each warning
+	// has a line of its own.
 	Warning string `json:"warning,omitempty"`
 
 	// Not in Kafka Connect: the state is that of a task from before a restart or a change of the configuration.
@@ -279,6 +281,21 @@ type ConfigValue struct {
 
 	// Not in Kafka Connect.
 	Warnings []string `json:"warnings,omitempty"`
+
+	// Not in Kafka Connect: the only warning is that Penstock does without this key of Kafka Connect or a Java connector.
+	IsHarmless bool `json:"harmless,omitempty"`
+}
+
+// HarmlessKeysWarning returns the one warning that stands for those of all harmless keys.
+func HarmlessKeysWarning(keys []string) string {
+	const maxNamed = 5
+
+	keys = slices.Sorted(slices.Values(keys))
+	list := strings.Join(keys[:min(len(keys), maxNamed)], ", ")
+	if len(keys) > maxNamed {
+		list += fmt.Sprintf(" and %d more", len(keys)-maxNamed)
+	}
+	return "ignored keys of Kafka Connect: " + list + " (penstock connector validate says why)"
 }
 
 // OffsetsInfo is the answer to GET /connectors/{name}/offsets.

@@ -53,7 +53,7 @@ func (c *Chain) Warning() string {
 			}
 		}
 	}
-	return strings.Join(warnings, "; ")
+	return strings.Join(warnings, "\n")
 }
 
 // Apply changes a record. keep is false if a transform has dropped it.

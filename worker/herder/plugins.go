@@ -78,6 +78,7 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 			Errors:            emptyIfNil(item.Value.Errors),
 			Visible:           item.Value.Visible,
 			Warnings:          item.Value.Warnings,
+			IsHarmless:        item.IsHarmless && len(item.Value.Warnings) == 1,
 		}}
 		if item.Key != nil {
 			info.Definition = describeKey(item.Key)

@@ -98,7 +98,7 @@ func (s *session) validatePlan(ctx context.Context, p plan) error {
 		if err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
-		for _, f := range findings {
+		for _, f := range gatherHarmless(st.Name, findings) {
 			if f.Severity == severityFail {
 				problems = append(problems, st.Name+": "+f.Message)
 			} else {

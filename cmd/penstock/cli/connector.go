@@ -96,13 +96,15 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 
 		problem := c.Problem
 		if len(c.Warnings) > 0 {
-			problem = cmp.Or(problem, "warning: "+c.Warnings[0])
+			problem = cmp.Or(problem, "see its warnings below")
 		}
-		if len(c.Warnings)+len(status.Warnings) > 0 {
-			t.footer = "\nThere are warnings. To see them in full, with what to do: penstock connector status\n"
-		}
+		t.footer += listWarnings(status, summary)
 		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]
 		t.add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), summary(problem))
+	}
+
+	if t.footer != "" {
+		t.footer += "\nTo see them in full, with what to do: penstock connector status\n"
 	}
 	return s.print(connectors, t)
 }

@@ -68,7 +68,7 @@ func (s *session) doctorCommand() *cobra.Command {
 }
 
 func (d *doctor) report(subject string, severity severity, format string, args ...any) {
-	d.findings = append(d.findings, finding{subject, severity, fmt.Sprintf(format, args...)})
+	d.findings = append(d.findings, finding{Subject: subject, Severity: severity, Message: fmt.Sprintf(format, args...)})
 }
 
 // reportMeasure reports something that was measured. If it is bad, it becomes a warning with the advice.
@@ -231,7 +231,7 @@ func (d *doctor) checkConnectors(ctx context.Context) {
 		if err != nil {
 			d.report(subject, severityFail, "%v", err)
 		}
-		for _, f := range findings {
+		for _, f := range gatherHarmless(name, findings) {
 			d.report(subject, f.Severity, "%s", f.Message)
 		}
 	}

@@ -134,23 +134,43 @@ func statusTable(statuses []api.StateInfo) *table {
 		t.add(status.Name, "", c.State, c.WorkerID, describeRestart(c.NextRestart))
 		addTrace("Connector "+status.Name, c.Trace)
 
+		firstFailedAt := map[string]int{} // tasks, by record
 		for _, task := range status.Tasks {
 			details := cmp.Or(describeRestart(task.NextRestart), describeWait(task), task.Activity)
 			t.add(status.Name, task.ID, task.State, task.WorkerID, details)
+
+			if first, isShared := firstFailedAt[task.FailedRecord]; isShared && task.FailedRecord != "" {
+				t.footer += fmt.Sprintf("\nTask %d of %s has failed at the same record as task %d.\n", task.ID, status.Name, first)
+				continue
+			}
+			firstFailedAt[task.FailedRecord] = task.ID
 			addTrace("Task "+strconv.Itoa(task.ID)+" of "+status.Name, task.Trace)
 		}
-		for _, warning := range slices.Concat(taskWarnings(status), status.Warnings) {
-			t.footer += fmt.Sprintf("\nWarning for %s: %s\n", status.Name, warning)
-		}
+		t.footer += listWarnings(status, oneLine)
 	}
 	return t
+}
+
+// listWarnings returns a paragraph with all warnings of a connector, or "" if it has none. toLine makes the line of each.
+func listWarnings(status api.StateInfo, toLine func(string) string) string {
+	warnings := slices.Concat(taskWarnings(status), status.Warnings)
+	if len(warnings) == 0 {
+		return ""
+	}
+
+	var text strings.Builder
+	fmt.Fprintf(&text, "\nWarnings for %s:\n", status.Name)
+	for _, warning := range warnings {
+		fmt.Fprintf(&text, "- %s\n", toLine(warning))
+	}
+	return text.String()
 }
 
 // taskWarnings returns what went wrong in the tasks of a connector without making them fail.
 func taskWarnings(status api.StateInfo) (warnings []string) {
 	for _, task := range status.Tasks {
-		if task.Warning != "" {
-			warnings = append(warnings, fmt.Sprintf("task %d: %s", task.ID, task.Warning))
+		for line := range strings.Lines(task.Warning) {
+			warnings = append(warnings, fmt.Sprintf("task %d: %s", task.ID, strings.TrimSpace(line)))
 		}
 	}
 	return append(warnings, status.EarlierWarnings...)

@@ -26,6 +26,25 @@ type finding struct {
 	Subject  string   `json:"subject"`
 	Severity severity `json:"result"`
 	Message  string   `json:"message"`
+
+	harmlessKey string // the key, if the finding only says that Penstock does without it
+}
+
+// gatherHarmless replaces the findings about a connector's harmless keys by one, which comes last.
+func gatherHarmless(connector string, findings []finding) (gathered []finding) {
+	var keys []string
+	for _, f := range findings {
+		if f.harmlessKey != "" {
+			keys = append(keys, f.harmlessKey)
+		} else {
+			gathered = append(gathered, f)
+		}
+	}
+
+	if len(keys) > 0 {
+		gathered = append(gathered, finding{Subject: connector, Severity: severityWarn, Message: api.HarmlessKeysWarning(keys)})
+	}
+	return gathered
 }
 
 // printFindings prints findings, and returns an error if one of them is a failure.
@@ -56,7 +75,7 @@ func (s *session) validateCommand() *cobra.Command {
 				return err
 			}
 			if len(findings) == 0 {
-				findings = []finding{{d.Name, severityOK, "the configuration is valid"}}
+				findings = []finding{{Subject: d.Name, Severity: severityOK, Message: "the configuration is valid"}}
 			}
 			all = append(all, findings...)
 		}
@@ -72,7 +91,7 @@ func (s *session) validate(ctx context.Context, d definition) (findings []findin
 			if !strings.Contains(message, key) {
 				message = key + ": " + message
 			}
-			findings = append(findings, finding{d.Name, severity, secrets.hideInText(message)})
+			findings = append(findings, finding{Subject: d.Name, Severity: severity, Message: secrets.hideInText(message)})
 		}
 	}
 
@@ -84,9 +103,15 @@ func (s *session) validate(ctx context.Context, d definition) (findings []findin
 	}
 
 	for _, item := range result.Configs {
-		if item.Value != nil {
-			add(severityFail, item.Value.Name, item.Value.Errors...)
-			add(severityWarn, item.Value.Name, item.Value.Warnings...)
+		value := item.Value
+		if value == nil {
+			continue
+		}
+
+		add(severityFail, value.Name, value.Errors...)
+		add(severityWarn, value.Name, value.Warnings...)
+		if value.IsHarmless && len(value.Warnings) == 1 {
+			findings[len(findings)-1].harmlessKey = value.Name
 		}
 	}
 	return findings, nil
