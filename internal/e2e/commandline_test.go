@@ -323,3 +323,26 @@ func TestLogsComeFromAllWorkersOnceAndWithoutSecrets(t *testing.T) {
 	group[1].Kill()
 	sh.expect(0, "connector logs out --limit 1", "the lines of worker "+workerID(group[1])+" are missing")
 }
+
+func TestStatusShowsWarningsInLinesAndGoesOnAfterAMissingName(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	sh := newShell(t, s.Client().Base, s.Broker)
+	write(t, sh.path("in.txt"), "")
+	write(t, sh.path("in.properties"), "name=in\nconnector.class=file-source\ntopic=lines\nfile="+sh.path("in.txt")+`
+topic.creation.enable=true
+topic.creation.default.partitions=1
+topic.creation.default.replication.factor=3
+producer.override.batch.size=1000`)
+	const replicas = "topic.creation.default.replication.factor=3 has no effect"
+	const ignored = "ignored keys of Kafka Connect: producer.override.batch.size, topic.creation.enable"
+
+	sh.expect(0, "connector validate -f in.properties", replicas, "sizes batches itself")
+	sh.expect(0, "connector create -f in.properties", replicas, ignored)
+	sh.await("connector status in", "\n- "+ignored)
+
+	sh.expect(0, "connector list", "Warnings for in: - "+replicas)
+	sh.expect(3, "connector status gone in", "Warnings for in: - "+replicas, "not found: gone")
+	sh.expect(3, "connector get in gone", "in topic lines", "not found: gone")
+	sh.expect(3, "connector status gone -o json", "not found: gone")
+}

@@ -55,6 +55,43 @@ func (s *session) namesOrAll(ctx context.Context, names []string) ([]string, err
 	return names, err
 }
 
+// readEach calls read for the named connectors, or for all. It goes on after those that do not exist, and returns their
+// names. If none of the named ones exists, that is an error.
+func readEach[T any](
+	ctx context.Context, s *session, named []string, read func(context.Context, string) (T, error),
+) (results []T, missing []string, err error) {
+	names, err := s.namesOrAll(ctx, named)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	results = []T{}
+	for _, name := range names {
+		result, err := read(ctx, name)
+		switch {
+		case err == nil:
+			results = append(results, result)
+		case exitCodeOf(err) != exitNotFound:
+			return nil, nil, err
+		case len(named) > 0: // otherwise it has just been deleted
+			missing = append(missing, name)
+		}
+	}
+
+	if len(results) == 0 {
+		err = missingError(missing)
+	}
+	return results, missing, err
+}
+
+// missingError returns the error for connectors that do not exist, or nil if there are no names.
+func missingError(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return exitErrorf(exitNotFound, "not found: %s; see penstock connector list", strings.Join(names, ", "))
+}
+
 // listedConnector is a connector in the result of `connector list`.
 type listedConnector struct {
 	Name         string    `json:"name"`
@@ -115,18 +152,15 @@ func (s *session) getCommand() *cobra.Command {
 	showsSecrets := command.Flags().Bool("show-secrets", false, "print passwords, if the worker shows them (rest.secrets.plain=true)")
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
-		names, err := s.namesOrAll(ctx, args)
+		infos, missing, err := readEach(ctx, s, args, s.worker.Connector)
 		if err != nil {
 			return err
 		}
 
 		definitions := []definition{}
 		t := newTable("NAME", "KEY", "VALUE")
-		for _, name := range names {
-			info, err := s.worker.Connector(ctx, name)
-			if err != nil {
-				return err
-			}
+		for _, info := range infos {
+			name := info.Name
 			d := definition{Name: name, Config: info.Config}
 			if !*showsSecrets {
 				d.Config = s.findSecrets(ctx, d).hideInConfig(d.Config)
@@ -139,7 +173,7 @@ func (s *session) getCommand() *cobra.Command {
 				t.add(name, key, d.Config[key])
 			}
 		}
-		return s.print(oneOrList(args, definitions), t)
+		return cmp.Or(s.print(oneOrList(args, definitions), t), missingError(missing))
 	})
 }
 

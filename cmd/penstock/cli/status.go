@@ -24,7 +24,7 @@ const (
 
 func (s *session) statusCommand() *cobra.Command {
 	command := s.commandForConnectors("status [CONNECTOR...]",
-		"Show the states of connectors and tasks; exit with 1 if one is unhealthy", cobra.ArbitraryArgs)
+		"Show the states of connectors and tasks; exit with 1 if one is unhealthy, 3 if one is missing", cobra.ArbitraryArgs)
 	watches := command.Flags().BoolP("watch", "w", false, "print every change until you press Ctrl-C")
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
@@ -32,7 +32,7 @@ func (s *session) statusCommand() *cobra.Command {
 			return s.watchStatuses(ctx, args)
 		}
 
-		statuses, err := s.readStatuses(ctx, args)
+		statuses, missing, err := readEach(ctx, s, args, s.readStatus)
 		if err != nil {
 			return err
 		}
@@ -47,22 +47,25 @@ func (s *session) statusCommand() *cobra.Command {
 			}
 		}
 		if len(unhealthy) > 0 {
-			return exitErrorf(exitFinding, "not healthy: %s", strings.Join(unhealthy, ", "))
+			err = exitErrorf(exitFinding, "not healthy: %s", strings.Join(unhealthy, ", "))
 		}
-		return nil
+		return errors.Join(missingError(missing), err) // the first decides the exit code
 	})
 }
 
 func (s *session) watchStatuses(ctx context.Context, args []string) error {
 	var printed []api.StateInfo
 	return s.watch(ctx, func() error {
-		statuses, err := s.readStatuses(ctx, args)
+		statuses, missing, err := readEach(ctx, s, args, s.readStatus)
 		if err != nil || reflect.DeepEqual(statuses, printed) {
 			return err
 		}
 		printed = statuses
 
 		s.notef("\n%s", time.Now().Format(time.TimeOnly))
+		if len(missing) > 0 {
+			s.notef("%v", missingError(missing))
+		}
 		s.beginDocument()
 		return s.print(oneOrList(args, statuses), statusTable(statuses))
 	})
@@ -91,20 +94,10 @@ func (s *session) watch(ctx context.Context, poll func() error) error {
 	return nil
 }
 
-// readStatuses returns the states of the named connectors, or of all.
+// readStatuses returns the states of the named connectors, or of all. It fails if one is missing.
 func (s *session) readStatuses(ctx context.Context, names []string) ([]api.StateInfo, error) {
-	names, err := s.namesOrAll(ctx, names)
-	if err != nil {
-		return nil, err
-	}
-
-	statuses := make([]api.StateInfo, len(names))
-	for i, name := range names {
-		if statuses[i], err = s.readStatus(ctx, name); err != nil {
-			return nil, err
-		}
-	}
-	return statuses, nil
+	statuses, missing, err := readEach(ctx, s, names, s.readStatus)
+	return statuses, cmp.Or(err, missingError(missing))
 }
 
 func (s *session) readStatus(ctx context.Context, name string) (api.StateInfo, error) {
