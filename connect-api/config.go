@@ -85,6 +85,23 @@ func (Password) MarshalText() ([]byte, error) {
 	return []byte(Hidden), nil
 }
 
+// Effect is what a change of a key's value alters. When a source is reconfigured, the worker tells its user what that means
+// for the records that were sent before.
+type Effect string
+
+// The effects are part of the plugin protocol. Most keys have none.
+const (
+	// AffectsConnection marks the keys that say where and how to connect. While the other system is away, a connector may be
+	// reconfigured only if they stay as they are.
+	AffectsConnection Effect = "connection"
+
+	AffectsRows    Effect = "rows"    // which tables, rows or changes are sent
+	AffectsColumns Effect = "columns" // which columns are left out, masked or cut
+	AffectsValues  Effect = "values"  // the names, types and formats of fields
+	AffectsKeys    Effect = "keys"    // the keys of records
+	AffectsTopics  Effect = "topics"  // the topics of records
+)
+
 // ConfigKey defines a configuration key. Connectors usually don't make ConfigKeys: [ConfigOf] does, from the
 // tags of a struct.
 type ConfigKey struct {
@@ -116,6 +133,9 @@ type ConfigKey struct {
 	// warning.
 	SelectsData bool
 
+	// Affects is what a change of the value alters; empty: nothing that users have to be told.
+	Affects Effect
+
 	// OldName is an earlier name of the key. Its value is used if a configuration does not have Name. A password
 	// can't have one.
 	OldName string
@@ -132,6 +152,7 @@ type OtherKey struct {
 	Pattern string // a regular expression that matches whole names, such as `column\.mask\.with\.\d+\.chars`
 	Refused string // why a configuration with such a key is refused; empty: it is accepted
 	Ignored string // why the key has no effect, or what to use in its place
+	Affects Effect // see [ConfigKey]
 }
 
 // ConfigDef defines the keys of a configuration. When all keys are defined, it is safe for concurrent use.

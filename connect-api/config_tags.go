@@ -27,6 +27,7 @@ import (
 //	secret               the value of a string is a password; fields of type Password always are
 //	internal             set by Tasks, not by users
 //	selects              see ConfigKey.SelectsData
+//	affects=EFFECT       connection, rows, columns, values, keys or topics; see [Effect]
 //	old_name=NAME        see ConfigKey.OldName
 //	class                the value of a string is the name of a class
 //	importance=high      or medium, low; the default is high for required keys, and else medium
@@ -178,6 +179,15 @@ func (k *ConfigKey) setOption(name, value string) error {
 		k.SelectsData = true
 	case "old_name":
 		k.OldName = value
+	case "affects":
+		k.Affects, err = parseName(value, map[string]Effect{
+			"connection": AffectsConnection,
+			"rows":       AffectsRows,
+			"columns":    AffectsColumns,
+			"values":     AffectsValues,
+			"keys":       AffectsKeys,
+			"topics":     AffectsTopics,
+		})
 
 	case "secret":
 		k.Type = PasswordConfig

@@ -1,6 +1,10 @@
 package connectapi
 
-import "errors"
+import (
+	"context"
+	"errors"
+	"net"
+)
 
 // ConfigValue is the result of the validation of one key.
 type ConfigValue struct {
@@ -19,6 +23,10 @@ type Finding struct {
 	Warnings    []string
 	Recommended []string
 	Hidden      bool // a form does not show the key
+
+	// IsUnreachable says that the errors only mean that the other system is away. A connector that exists may be
+	// reconfigured all the same; see [AffectsConnection].
+	IsUnreachable bool
 }
 
 // Validate returns the result for every defined key, in the order of the keys.
@@ -82,7 +90,7 @@ func (w *ConfigWarning) Error() string {
 
 // FindingsOf returns the findings that an error of a Validate function stands for. The error may join several. Each
 // [ConfigError], [ConfigProblem] and [ConfigWarning] becomes a finding. If there is any other error, FindingsOf returns
-// it, because the validation itself has failed.
+// it, because the validation itself has failed. See [IsUnreachable] for a ConfigError that only means an outage.
 func FindingsOf(err error) ([]Finding, error) {
 	if err == nil {
 		return nil, nil
@@ -111,9 +119,22 @@ func FindingsOf(err error) ([]Finding, error) {
 		return []Finding{{Key: problem.Key, Errors: []string{problem.Error()}}}, nil
 	}
 	if e := AsError(err); e.Kind == Config {
-		return []Finding{{Key: e.Key, Errors: []string{e.Error()}}}, nil
+		return []Finding{{Key: e.Key, Errors: []string{e.Error()}, IsUnreachable: IsUnreachable(err)}}, nil
 	}
 	return nil, err
+}
+
+// IsUnreachable reports whether an error means that another system is away. That is so if it wraps a
+// [NotConnectedError], a failure to open a network connection, or the end of a deadline.
+func IsUnreachable(err error) bool {
+	for e, ok := errors.AsType[*Error](err); ok; e, ok = errors.AsType[*Error](e.Err) {
+		if e.Kind == NotConnected {
+			return true
+		}
+	}
+
+	netErr, isOfNetwork := errors.AsType[*net.OpError](err)
+	return isOfNetwork && netErr.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
 }
 
 // joinedErrors returns the errors that err joins, even if the join was wrapped. It returns nil if there is no join, or if

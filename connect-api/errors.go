@@ -75,7 +75,7 @@ func DataError(err error) error {
 }
 
 // NotConnectedError returns an error for a system that can't be reached. The task fails and is opened anew; use [Retry]
-// if it can connect again by itself.
+// if it can connect again by itself. If Open returns it, the status shows a task that waits, and not one that has failed.
 func NotConnectedError(err error) error {
 	return &Error{Kind: NotConnected, Err: err}
 }

@@ -880,6 +880,10 @@ components:
         config: {$ref: "#/components/schemas/StoredConfig"}
         tasks: {type: array, items: {$ref: "#/components/schemas/TaskID"}}
         type: {$ref: "#/components/schemas/ConnectorType"}
+        warnings:
+          description: Only in the answer to a change. What it means for the records that were sent before, and what could not be checked.
+          type: array
+          items: {type: string}
 
     Expanded:
       type: object

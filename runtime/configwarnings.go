@@ -3,9 +3,11 @@ package runtime
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -27,8 +29,23 @@ func (r *Runner) showConfigWarnings(
 	ctx context.Context, process *host.Process, class *plugins.ConnectorClass, config map[string]string,
 ) {
 	backoff := wait.Backoff{First: 5 * time.Second, Max: 5 * time.Minute}
+	wasAway := false
 	for {
-		warnings, isComplete := r.configWarnings(ctx, process, class, config)
+		findings, isAnswered := r.configFindings(ctx, process, class, config)
+		isAway := slices.ContainsFunc(findings, func(f connectapi.Finding) bool { return f.IsUnreachable })
+		wasAway = wasAway || isAway
+
+		// The tasks report most errors themselves. But a change that was accepted during an outage was never checked.
+		var warnings []string
+		isComplete := isAnswered
+		for _, finding := range findings {
+			isComplete = isComplete && len(finding.Errors) == 0
+			if wasAway && !isAway {
+				warnings = append(warnings, finding.Errors...)
+			}
+			warnings = append(warnings, finding.Warnings...)
+		}
+
 		if isComplete || len(warnings) > 0 {
 			r.schedule(func() {
 				if ctx.Err() == nil {
@@ -43,11 +60,10 @@ func (r *Runner) showConfigWarnings(
 	}
 }
 
-// configWarnings returns the plugin's warnings. isComplete is false after an error, such as a database that is away.
-// The tasks report such errors themselves.
-func (r *Runner) configWarnings(
+// configFindings returns what the plugin finds, in texts that name their keys and have no secrets.
+func (r *Runner) configFindings(
 	ctx context.Context, process *host.Process, class *plugins.ConnectorClass, config map[string]string,
-) (warnings []string, isComplete bool) {
+) (findings []connectapi.Finding, isAnswered bool) {
 	ctx, cancel := context.WithTimeout(ctx, taskConfigsTimeout)
 	defer cancel()
 
@@ -61,14 +77,14 @@ func (r *Runner) configWarnings(
 		return nil, false
 	}
 
-	isComplete = true
 	for _, finding := range answer.Findings {
-		isComplete = isComplete && len(finding.Errors) == 0
-		for _, text := range finding.Warnings {
-			warnings = append(warnings, policy.CutAtWord(providers.HideSalts(withKey(finding.Key, resolved.Hide(text))), maxWarningBytes))
+		for _, texts := range [][]string{finding.Errors, finding.Warnings} {
+			for i, text := range texts {
+				texts[i] = policy.CutAtWord(providers.HideSalts(withKey(finding.Key, resolved.Hide(text))), maxWarningBytes)
+			}
 		}
 	}
-	return warnings, isComplete
+	return answer.Findings, true
 }
 
 // joinWarnings returns the first warnings, one in each line.

@@ -36,6 +36,8 @@ type Validation struct {
 	Class  *plugins.ConnectorClass
 	Items  []Item
 	Groups []string // of keys, in the order in which forms show them
+
+	outages map[string]int // by key: how many of its errors only mean that the connector's server is away
 }
 
 // Item is what validation found about one key.
@@ -94,7 +96,7 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	resolved, resolveErr := r.cfg.Secrets.Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
-	v := &Validation{Class: class}
+	v := &Validation{Class: class, outages: map[string]int{}}
 	if err := r.validateKeys(v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
@@ -250,11 +252,16 @@ func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolve
 		if key == "" { // it is about the whole configuration
 			key = connectorClassKey
 		}
+
+		item := v.item(key)
+		earlierErrors := len(item.Value.Errors)
 		for _, text := range finding.Errors {
 			v.addError(key, text)
 		}
+		if finding.IsUnreachable {
+			v.outages[key] += len(item.Value.Errors) - earlierErrors
+		}
 
-		item := v.item(key)
 		if len(finding.Recommended) > 0 {
 			item.Value.Recommended = finding.Recommended
 		}

@@ -632,6 +632,7 @@ type OtherKey struct {
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // a regular expression that matches whole names
 	Refused       string                 `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"` // why a configuration with such a key is refused; empty: it is accepted
 	Ignored       string                 `protobuf:"bytes,3,opt,name=ignored,proto3" json:"ignored,omitempty"` // why the key has no effect; empty, and not refused: the connector reads it
+	Affects       string                 `protobuf:"bytes,4,opt,name=affects,proto3" json:"affects,omitempty"` // see Key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -683,6 +684,13 @@ func (x *OtherKey) GetRefused() string {
 func (x *OtherKey) GetIgnored() string {
 	if x != nil {
 		return x.Ignored
+	}
+	return ""
+}
+
+func (x *OtherKey) GetAffects() string {
+	if x != nil {
+		return x.Affects
 	}
 	return ""
 }
@@ -779,6 +787,7 @@ type Key struct {
 	Suggested     []string               `protobuf:"bytes,18,rep,name=suggested,proto3" json:"suggested,omitempty"`                         // values that a form offers; others are allowed, too
 	SelectsData   bool                   `protobuf:"varint,19,opt,name=selects_data,json=selectsData,proto3" json:"selects_data,omitempty"` // the key decides which data leaves the source, or protects data
 	OldName       string                 `protobuf:"bytes,20,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`              // an earlier name, whose value is used if a configuration does not have `name`
+	Affects       string                 `protobuf:"bytes,21,opt,name=affects,proto3" json:"affects,omitempty"`                             // what a change of the value alters: connection, rows, columns, values, keys, topics, or empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -953,6 +962,13 @@ func (x *Key) GetOldName() string {
 	return ""
 }
 
+func (x *Key) GetAffects() string {
+	if x != nil {
+		return x.Affects
+	}
+	return ""
+}
+
 // Config is a configuration with all references resolved, so it contains secrets in clear text. It must never be logged.
 type Config struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1065,6 +1081,7 @@ type Finding struct {
 	Recommended   []string               `protobuf:"bytes,3,rep,name=recommended,proto3" json:"recommended,omitempty"`
 	Hidden        bool                   `protobuf:"varint,4,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Unreachable   bool                   `protobuf:"varint,6,opt,name=unreachable,proto3" json:"unreachable,omitempty"` // the errors only say that the other system could not be reached
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1132,6 +1149,13 @@ func (x *Finding) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *Finding) GetUnreachable() bool {
+	if x != nil {
+		return x.Unreachable
+	}
+	return false
 }
 
 type TasksRequest struct {
@@ -3570,11 +3594,12 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"\x06SOURCE\x10\x01\x12\b\n" +
 	"\x04SINK\x10\x02J\x04\b\t\x10\n" +
-	"\"X\n" +
+	"\"r\n" +
 	"\bOtherKey\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x18\n" +
 	"\arefused\x18\x02 \x01(\tR\arefused\x12\x18\n" +
-	"\aignored\x18\x03 \x01(\tR\aignored\"\x9a\x01\n" +
+	"\aignored\x18\x03 \x01(\tR\aignored\x12\x18\n" +
+	"\aaffects\x18\x04 \x01(\tR\aaffects\"\x9a\x01\n" +
 	"\x06Metric\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
 	"\x04kind\x18\x02 \x01(\x0e2 .penstock.connect.v1.Metric.KindR\x04kind\x12\x12\n" +
@@ -3582,7 +3607,7 @@ const file_connect_proto_rawDesc = "" +
 	"\x04help\x18\x04 \x01(\tR\x04help\"\x1e\n" +
 	"\x04Kind\x12\t\n" +
 	"\x05GAUGE\x10\x00\x12\v\n" +
-	"\aCOUNTER\x10\x01\"\x80\x06\n" +
+	"\aCOUNTER\x10\x01\"\x9a\x06\n" +
 	"\x03Key\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x1d.penstock.connect.v1.Key.TypeR\x04type\x12\x1d\n" +
@@ -3608,7 +3633,8 @@ const file_connect_proto_rawDesc = "" +
 	"\brequired\x18\x11 \x01(\bR\brequired\x12\x1c\n" +
 	"\tsuggested\x18\x12 \x03(\tR\tsuggested\x12!\n" +
 	"\fselects_data\x18\x13 \x01(\bR\vselectsData\x12\x19\n" +
-	"\bold_name\x18\x14 \x01(\tR\aoldName\"l\n" +
+	"\bold_name\x18\x14 \x01(\tR\aoldName\x12\x18\n" +
+	"\aaffects\x18\x15 \x01(\tR\aaffects\"l\n" +
 	"\x04Type\x12\n" +
 	"\n" +
 	"\x06STRING\x10\x00\x12\v\n" +
@@ -3640,13 +3666,14 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"Validation\x128\n" +
 	"\bfindings\x18\x01 \x03(\v2\x1c.penstock.connect.v1.FindingR\bfindings\x12!\n" +
-	"\fexactly_once\x18\x02 \x01(\bR\vexactlyOnce\"\x89\x01\n" +
+	"\fexactly_once\x18\x02 \x01(\bR\vexactlyOnce\"\xab\x01\n" +
 	"\aFinding\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06errors\x18\x02 \x03(\tR\x06errors\x12 \n" +
 	"\vrecommended\x18\x03 \x03(\tR\vrecommended\x12\x16\n" +
 	"\x06hidden\x18\x04 \x01(\bR\x06hidden\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"[\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12 \n" +
+	"\vunreachable\x18\x06 \x01(\bR\vunreachable\"[\n" +
 	"\fTasksRequest\x123\n" +
 	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12\x10\n" +
 	"\x03max\x18\x02 \x01(\rR\x03maxJ\x04\b\x03\x10\x04\"?\n" +

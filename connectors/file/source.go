@@ -15,7 +15,7 @@ const Version = "1.0.0"
 // SourceConfig is the configuration of file-source. The keys file, topic and batch.size are those of FileStreamSource.
 type SourceConfig struct {
 	File    string `connect:"file,required,format=path,example=/var/log/app.log" doc:"File to read, line by line. It may be created later."`
-	Topic   string `connect:"topic,required" doc:"Topic the lines go to."`
+	Topic   string `connect:"topic,required,affects=topics" doc:"Topic the lines go to."`
 	Batch   int32  `connect:"batch.size,default=2000,min=1,importance=low" doc:"Most lines that are read at once."`
 	MaxLine int32  `connect:"line.max.bytes,default=16777216,min=1024,importance=low" doc:"Longest line, in bytes. A longer one fails the task."`
 

@@ -22,21 +22,21 @@ import (
 type Config struct {
 	connectapi.RawConfig
 
-	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse" doc:"Where tables are stored: a folder, or s3://bucket/prefix. For a REST catalog, the name of the warehouse if it needs one."`
-	CatalogKind  string              `connect:"iceberg.catalog.type,one_of=sql|jdbc|rest|folder|hadoop,importance=high,group=Catalog" doc:"The kind of catalog. jdbc is another name for sql, and hadoop for folder. If it is not set: rest for an HTTP address in iceberg.catalog.uri, and otherwise sql."`
-	CatalogURI   string              `connect:"iceberg.catalog.uri,importance=high,group=Catalog" doc:"The address of a REST catalog, postgresql://host/database, or sqlite:/path/to/file. If it is not set, a SQL catalog is the SQLite file catalog.db in the warehouse."`
+	Warehouse    string              `connect:"iceberg.catalog.warehouse,importance=high,group=Catalog,example=/var/lib/warehouse,affects=connection" doc:"Where tables are stored: a folder, or s3://bucket/prefix. For a REST catalog, the name of the warehouse if it needs one."`
+	CatalogKind  string              `connect:"iceberg.catalog.type,one_of=sql|jdbc|rest|folder|hadoop,importance=high,group=Catalog,affects=connection" doc:"The kind of catalog. jdbc is another name for sql, and hadoop for folder. If it is not set: rest for an HTTP address in iceberg.catalog.uri, and otherwise sql."`
+	CatalogURI   string              `connect:"iceberg.catalog.uri,importance=high,group=Catalog,affects=connection" doc:"The address of a REST catalog, postgresql://host/database, or sqlite:/path/to/file. If it is not set, a SQL catalog is the SQLite file catalog.db in the warehouse."`
 	CatalogName  string              `connect:"iceberg.catalog,default=iceberg,importance=low,group=Catalog" doc:"The name of the catalog. Readers of a SQL catalog must use the same."`
-	CatalogClass string              `connect:"iceberg.catalog.catalog-impl,class,importance=low,group=Catalog" doc:"Instead of iceberg.catalog.type: Iceberg's class RESTCatalog, JdbcCatalog or HadoopCatalog."`
-	Credential   connectapi.Password `connect:"iceberg.catalog.credential,group=Catalog" doc:"client:secret, with which a REST catalog gives out tokens."`
-	Token        connectapi.Password `connect:"iceberg.catalog.token,group=Catalog" doc:"The bearer token for a REST catalog."`
-	User         string              `connect:"iceberg.catalog.jdbc.user,group=Catalog" doc:"The user in PostgreSQL."`
-	Password     connectapi.Password `connect:"iceberg.catalog.jdbc.password,group=Catalog" doc:"The password of that user."`
+	CatalogClass string              `connect:"iceberg.catalog.catalog-impl,class,importance=low,group=Catalog,affects=connection" doc:"Instead of iceberg.catalog.type: Iceberg's class RESTCatalog, JdbcCatalog or HadoopCatalog."`
+	Credential   connectapi.Password `connect:"iceberg.catalog.credential,group=Catalog,affects=connection" doc:"client:secret, with which a REST catalog gives out tokens."`
+	Token        connectapi.Password `connect:"iceberg.catalog.token,group=Catalog,affects=connection" doc:"The bearer token for a REST catalog."`
+	User         string              `connect:"iceberg.catalog.jdbc.user,group=Catalog,affects=connection" doc:"The user in PostgreSQL."`
+	Password     connectapi.Password `connect:"iceberg.catalog.jdbc.password,group=Catalog,affects=connection" doc:"The password of that user."`
 
-	Endpoint     string              `connect:"iceberg.catalog.s3.endpoint,format=url,group=Storage" doc:"The address of an S3-compatible store. If it is not set: Amazon S3."`
-	Region       string              `connect:"iceberg.catalog.s3.region,old_name=iceberg.catalog.client.region,group=Storage" doc:"The region of the bucket."`
-	AccessKey    string              `connect:"iceberg.catalog.s3.access-key-id,group=Storage" doc:"The access key. If it is not set, it comes from the REST catalog, from AWS's environment variables and files, or from the machine's role."`
-	SecretKey    connectapi.Password `connect:"iceberg.catalog.s3.secret-access-key,group=Storage" doc:"The secret of the access key."`
-	SessionToken connectapi.Password `connect:"iceberg.catalog.s3.session-token,importance=low,group=Storage" doc:"The session token of a temporary access key."`
+	Endpoint     string              `connect:"iceberg.catalog.s3.endpoint,format=url,group=Storage,affects=connection" doc:"The address of an S3-compatible store. If it is not set: Amazon S3."`
+	Region       string              `connect:"iceberg.catalog.s3.region,old_name=iceberg.catalog.client.region,group=Storage,affects=connection" doc:"The region of the bucket."`
+	AccessKey    string              `connect:"iceberg.catalog.s3.access-key-id,group=Storage,affects=connection" doc:"The access key. If it is not set, it comes from the REST catalog, from AWS's environment variables and files, or from the machine's role."`
+	SecretKey    connectapi.Password `connect:"iceberg.catalog.s3.secret-access-key,group=Storage,affects=connection" doc:"The secret of the access key."`
+	SessionToken connectapi.Password `connect:"iceberg.catalog.s3.session-token,importance=low,group=Storage,affects=connection" doc:"The session token of a temporary access key."`
 
 	Tables     []string `connect:"iceberg.tables,group=Tables" doc:"Tables as namespace.table. Each gets all records, or with iceberg.tables.route-field those that its route-regex matches. If it is not set, the topic a.b.c goes to the table a_b.c, and one without a dot to the namespace default."`
 	Namespace  string   `connect:"iceberg.tables.namespace,group=Tables" doc:"The namespace of all tables that are named after their topic."`

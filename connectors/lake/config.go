@@ -19,13 +19,13 @@ const Version = "1.0.0"
 type Config struct {
 	connectapi.RawConfig
 
-	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake" doc:"Where the files go: file:///folder or s3://bucket/prefix. Or set s3.bucket.name."`
-	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store" doc:"Bucket, instead of a location."`
-	Region    string              `connect:"s3.region,group=Store" doc:"Region of the bucket; empty: it is asked for."`
-	StoreURL  string              `connect:"store.url,group=Store,format=url" doc:"Address of an S3-compatible store; empty: Amazon S3."`
-	PathStyle bool                `connect:"s3.path.style.access.enabled,default=true,group=Store" doc:"Name the bucket in the path, not in the host name, at store.url."`
-	AccessKey string              `connect:"aws.access.key.id,group=Store" doc:"Access key; empty: from AWS environment variables, AWS files or the machine's role."`
-	SecretKey connectapi.Password `connect:"aws.secret.access.key,group=Store" doc:"Secret key of aws.access.key.id."`
+	Location  string              `connect:"location,importance=high,group=Store,example=file:///var/lib/lake,affects=connection" doc:"Where the files go: file:///folder or s3://bucket/prefix. Or set s3.bucket.name."`
+	Bucket    string              `connect:"s3.bucket.name,importance=high,group=Store,affects=connection" doc:"Bucket, instead of a location."`
+	Region    string              `connect:"s3.region,group=Store,affects=connection" doc:"Region of the bucket; empty: it is asked for."`
+	StoreURL  string              `connect:"store.url,group=Store,format=url,affects=connection" doc:"Address of an S3-compatible store; empty: Amazon S3."`
+	PathStyle bool                `connect:"s3.path.style.access.enabled,default=true,group=Store,affects=connection" doc:"Name the bucket in the path, not in the host name, at store.url."`
+	AccessKey string              `connect:"aws.access.key.id,group=Store,affects=connection" doc:"Access key; empty: from AWS environment variables, AWS files or the machine's role."`
+	SecretKey connectapi.Password `connect:"aws.secret.access.key,group=Store,affects=connection" doc:"Secret key of aws.access.key.id."`
 	TopicsDir string              `connect:"topics.dir,group=Store" doc:"Folder below the location for all tables. Empty: none, but 'topics' with s3.bucket.name."`
 
 	Encryption        string              `connect:"s3.ssea.name,importance=low,suggest=AES256|aws:kms,group=Store" doc:"Server-side encryption: AES256 or aws:kms. Empty: the default of the bucket."`

@@ -48,12 +48,12 @@ type Options struct {
 	Retries   int           `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again before it fails; -1: without end."`
 	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
 
-	DatabaseInclude   string `connect:"database.include.list,old_name=database.whitelist,default=,selects" doc:"Regular expressions of databases to capture."`
-	DatabaseExclude   string `connect:"database.exclude.list,old_name=database.blacklist,default=,selects" doc:"Regular expressions of databases not to capture."`
-	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low" doc:"Whether the server's own tables are left out."`
-	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`
-	GTIDSourceExclude string `connect:"gtid.source.excludes,default=,selects,importance=low" doc:"The same for those that do not."`
-	FiltersRowsByGTID bool   `connect:"gtid.source.filter.dml.events,default=true,importance=low" doc:"Whether rows from the other sources are left out."`
+	DatabaseInclude   string `connect:"database.include.list,old_name=database.whitelist,default=,selects,affects=rows" doc:"Regular expressions of databases to capture."`
+	DatabaseExclude   string `connect:"database.exclude.list,old_name=database.blacklist,default=,selects,affects=rows" doc:"Regular expressions of databases not to capture."`
+	IgnoresBuiltin    bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether the server's own tables are left out."`
+	GTIDSourceInclude string `connect:"gtid.source.includes,default=,selects,importance=low,affects=rows" doc:"Regular expressions of the server UUIDs, or of MariaDB's domain-server, whose transactions matter."`
+	GTIDSourceExclude string `connect:"gtid.source.excludes,default=,selects,importance=low,affects=rows" doc:"The same for those that do not."`
+	FiltersRowsByGTID bool   `connect:"gtid.source.filter.dml.events,default=true,importance=low,affects=rows" doc:"Whether rows from the other sources are left out."`
 	IgnoresGTIDs      bool   `connect:"gtid.ignore.on.recovery,default=false,importance=low" doc:"Whether the task resumes by file and position only."`
 
 	SnapshotMode      string        `connect:"snapshot.mode,default=initial,selects,suggest=initial|initial_only|no_data|when_needed|always|recovery|configuration_based|never|schema_only|schema_only_recovery" doc:"When the tables are read."`
@@ -69,14 +69,14 @@ type Options struct {
 	RecoversHistory      bool `connect:"snapshot.mode.configuration.based.snapshot.on.schema.error,default=false,importance=low" doc:"With configuration_based: whether a lost schema history is made again."`
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost log leads to a new snapshot."`
 
-	Decimal        string   `connect:"decimal.handling.mode,default=precise,suggest=precise|double|string" doc:"How DECIMAL is sent."`
-	BigintUnsigned string   `connect:"bigint.unsigned.handling.mode,default=long,suggest=long|precise" doc:"How BIGINT UNSIGNED is sent. With long, values from 2^63 come out negative."`
-	TimePrecision  string   `connect:"time.precision.mode,default=adaptive_time_microseconds,suggest=adaptive_time_microseconds|connect|isostring|microseconds|nanoseconds|structured" doc:"How dates and times are sent."`
-	Binary         string   `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low" doc:"How bytes are sent."`
-	Tinyint        string   `connect:"tinyint.schema.type,default=int16,suggest=int16|int8,importance=low" doc:"How TINYINT is sent. Debezium uses int8 since 3.7."`
-	AdjustsYears   bool     `connect:"enable.time.adjuster,default=false,importance=low" doc:"Whether years below 100 are moved to 1970 to 2069."`
-	Placeholder    string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low" doc:"What stands for a BLOB or TEXT that binlog_row_image=NOBLOB has left out."`
-	Converters     []string `connect:"converters,default=,importance=low" doc:"Names of converters. The key <name>.type has the class of one that comes with Debezium."`
+	Decimal        string   `connect:"decimal.handling.mode,default=precise,suggest=precise|double|string,affects=values" doc:"How DECIMAL is sent."`
+	BigintUnsigned string   `connect:"bigint.unsigned.handling.mode,default=long,suggest=long|precise,affects=values" doc:"How BIGINT UNSIGNED is sent. With long, values from 2^63 come out negative."`
+	TimePrecision  string   `connect:"time.precision.mode,default=adaptive_time_microseconds,suggest=adaptive_time_microseconds|connect|isostring|microseconds|nanoseconds|structured,affects=values" doc:"How dates and times are sent."`
+	Binary         string   `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low,affects=values" doc:"How bytes are sent."`
+	Tinyint        string   `connect:"tinyint.schema.type,default=int16,suggest=int16|int8,importance=low,affects=values" doc:"How TINYINT is sent. Debezium uses int8 since 3.7."`
+	AdjustsYears   bool     `connect:"enable.time.adjuster,default=false,importance=low,affects=values" doc:"Whether years below 100 are moved to 1970 to 2069."`
+	Placeholder    string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for a BLOB or TEXT that binlog_row_image=NOBLOB has left out."`
+	Converters     []string `connect:"converters,default=,importance=low,affects=values" doc:"Names of converters. The key <name>.type has the class of one that comes with Debezium."`
 
 	OnBadValue       string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
 	OnBadEvent       string `connect:"event.processing.failure.handling.mode,default=fail,suggest=fail|warn|skip|ignore,importance=low" doc:"Whether changes that can't be read from the log fail the task, or are left out."`
@@ -85,7 +85,7 @@ type Options struct {
 
 	SendsSchemaChanges    bool   `connect:"include.schema.changes,default=true" doc:"Whether schema changes are sent to the topic <prefix>."`
 	SendsComments         bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of tables and columns are sent."`
-	SendsQueries          bool   `connect:"include.query,default=false,importance=low" doc:"Whether events contain their statement. That also shows columns that are masked or left out."`
+	SendsQueries          bool   `connect:"include.query,default=false,importance=low,affects=columns" doc:"Whether events contain their statement. That also shows columns that are masked or left out."`
 	HistoryTopic          string `connect:"schema.history.internal.kafka.topic,old_name=database.history.kafka.topic,default=,importance=low" doc:"Topic of the schema history; default: <prefix>.schema-history."`
 	OnlyCapturedTables    bool   `connect:"schema.history.internal.store.only.captured.tables.ddl,old_name=database.history.store.only.captured.tables.ddl,default=false,importance=low" doc:"Whether the first snapshot and the schema change topic leave out tables that are not captured."`
 	OnlyCapturedDatabases bool   `connect:"schema.history.internal.store.only.captured.databases.ddl,default=false,importance=low" doc:"Whether the schema history leaves out databases that are not captured."`
@@ -96,8 +96,8 @@ var converterKey = regexp.MustCompile(`^[^.]+\.(type|selector(\..+)?|length\.che
 
 // otherKeys describes Debezium's keys for MySQL that are not fields of Config.
 var otherKeys = []connectapi.OtherKey{
-	{Pattern: converterKey.String()},
-	{Pattern: server.DriverTLSKeys.String()},
+	{Pattern: converterKey.String(), Affects: connectapi.AffectsValues},
+	{Pattern: server.DriverTLSKeys.String(), Affects: connectapi.AffectsConnection},
 
 	{
 		Pattern: `(database|driver)\.(?i:(trust|client)CertificateKeyStoreUrl|serverSslCert|trustStore|keyStore)`,

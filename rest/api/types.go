@@ -47,6 +47,10 @@ type ConnectorInfo struct {
 	Config map[string]string `json:"config"`
 	Tasks  []TaskID          `json:"tasks"`
 	Type   string            `json:"type"` // source, sink or unknown
+
+	// Not in Kafka Connect, and only in the answer to a change of the configuration: what the change means for the records
+	// that were sent before, and what could not be checked.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // TaskInfo is the configuration of a task.

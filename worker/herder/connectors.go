@@ -27,7 +27,7 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	if config, err = h.accept(ctx, config, nil); err != nil {
+	if config, _, err = h.accept(ctx, config, nil); err != nil {
 		return api.ConnectorInfo{}, err
 	}
 
@@ -75,29 +75,34 @@ func (h *Herder) PutConfig(
 	}
 	full["name"] = name
 
-	created, err = h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+	var warnings []string
+	created, err = h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
 		if caller := h.limitedCaller(ctx); caller != nil && stored != nil { // it may have been created during the call
 			if err := caller.Require(access.AlterConfigs, access.Connector, name); err != nil {
 				return nil, err
 			}
 		}
-		return h.accept(ctx, full, stored)
+		config, warnings, err = h.accept(ctx, full, stored)
+		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
+
 	info, err = h.Info(name)
+	info.Warnings = warnings
 	return info, created, err
 }
 
 // PatchConfig changes some keys of a connector's configuration.
 func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
-	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (map[string]string, error) {
+	var warnings []string
+	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
 		if stored == nil {
 			return nil, notFoundError(name)
 		}
 
-		config := h.shownConfig(name, stored)
+		config = h.shownConfig(name, stored)
 		for key, value := range patch {
 			if value == nil {
 				delete(config, key)
@@ -106,24 +111,33 @@ func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) 
 			}
 		}
 		config["name"] = name
-		return h.accept(ctx, config, stored)
+		config, warnings, err = h.accept(ctx, config, stored)
+		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	return h.Info(name)
+
+	info, err := h.Info(name)
+	info.Warnings = warnings
+	return info, err
 }
 
-// accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid.
-func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
-	config, err := h.configToStore(ctx, given, stored)
+// accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid. The
+// warnings are about its differences from the stored one.
+func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (config map[string]string, warnings []string, err error) {
+	if config, err = h.configToStore(ctx, given, stored); err != nil {
+		return nil, nil, err
+	}
+
+	validation, warnings, err := h.examine(ctx, config, stored)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if err := h.validate(ctx, config); err != nil {
-		return nil, err
+	if err := h.requireValid(config["name"], validation); err != nil {
+		return nil, nil, err
 	}
-	return config, h.checkSealed(config)
+	return config, warnings, h.checkSealed(config)
 }
 
 // updateConfig lets edit change a copy of a connector's stored configuration, and writes the result; see replaceConfig.
@@ -185,19 +199,47 @@ func notFoundError(name string) error {
 	return errs.Errorf(errs.NotFound, "Connector %s not found", name)
 }
 
-// validate returns an error that lists all that is wrong with a connector's configuration. Warnings about a valid one
-// are logged.
+// validate returns an error that lists all that is wrong with the configuration of a new connector.
 func (h *Herder) validate(ctx context.Context, config map[string]string) error {
-	validation, err := h.cfg.Runtime.Validate(ctx, config)
+	validation, _, err := h.examine(ctx, config, nil)
 	if err != nil {
-		return validationError(err)
+		return err
 	}
-	validation.AddConflicts(config, h.configsExcept(ctx, config["name"]))
+	return h.requireValid(config["name"], validation)
+}
 
+// examine validates a configuration by itself, beside the other connectors, and as a change of the stored one, which may be
+// nil. The warnings about the change are also part of the validation.
+func (h *Herder) examine(
+	ctx context.Context, config, stored map[string]string,
+) (validation *runtime.Validation, changeWarnings []string, err error) {
+	if validation, err = h.cfg.Runtime.Validate(ctx, config); err != nil {
+		return nil, nil, validationError(err)
+	}
+
+	name := config["name"]
+	others := h.configsExcept(ctx, name)
+	validation.AddConflicts(config, others)
+
+	// The warnings would tell anybody whether they have guessed a stored value.
+	caller := h.limitedCaller(ctx)
+	if stored == nil || caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
+		return validation, nil, nil
+	}
+	return validation, h.cfg.Runtime.AddChange(validation, runtime.Change{
+		Before: h.plainConfig(name, stored),
+		After:  h.plainConfig(name, config),
+		Topics: h.ActiveTopics(name),
+		Others: others,
+	}), nil
+}
+
+// requireValid returns an error that lists all that a validation has found wrong. If there is nothing, it logs the warnings.
+func (h *Herder) requireValid(name string, validation *runtime.Validation) error {
 	problems := validation.Errors()
 	if len(problems) == 0 {
 		for _, warning := range validation.Warnings() {
-			h.log.Warn("about a connector's configuration", "connector", config["name"], "warning", warning)
+			h.log.Warn("about a connector's configuration", "connector", name, "warning", warning)
 		}
 		return nil
 	}

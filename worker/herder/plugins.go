@@ -58,11 +58,10 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 		return api.ConfigInfos{}, err
 	}
 
-	validation, err := h.cfg.Runtime.Validate(ctx, config)
+	validation, _, err := h.examine(ctx, config, stored.Config)
 	if err != nil {
-		return api.ConfigInfos{}, validationError(err)
+		return api.ConfigInfos{}, err
 	}
-	validation.AddConflicts(config, h.configsExcept(ctx, config["name"]))
 
 	infos := api.ConfigInfos{
 		Name:       given,

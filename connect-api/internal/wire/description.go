@@ -43,6 +43,7 @@ func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 			Pattern: key.Pattern,
 			Refused: key.Refused,
 			Ignored: key.Ignored,
+			Affects: string(key.Affects),
 		})
 	}
 	return m
@@ -71,6 +72,7 @@ func DecodeInfo(m *connectpb.Description) connectapi.Info {
 			Pattern: key.Pattern,
 			Refused: key.Refused,
 			Ignored: key.Ignored,
+			Affects: connectapi.Effect(key.Affects),
 		})
 	}
 
@@ -99,6 +101,7 @@ func encodeKey(k *connectapi.ConfigKey) *connectpb.Key {
 		Example:     k.Example,
 		SelectsData: k.SelectsData,
 		OldName:     k.OldName,
+		Affects:     string(k.Affects),
 	}
 }
 
@@ -135,6 +138,7 @@ func DecodeConfigDef(keys []*connectpb.Key) (*connectapi.ConfigDef, error) {
 			Example:     k.Example,
 			SelectsData: k.SelectsData,
 			OldName:     k.OldName,
+			Affects:     connectapi.Effect(k.Affects),
 		})
 		if err != nil {
 			return nil, err
@@ -154,6 +158,7 @@ func EncodeFindings(findings []connectapi.Finding) []*connectpb.Finding {
 			Recommended: f.Recommended,
 			Hidden:      f.Hidden,
 			Warnings:    cutAll(f.Warnings, maxText),
+			Unreachable: f.IsUnreachable,
 		})
 	}
 	return messages
@@ -164,11 +169,12 @@ func DecodeFindings(messages []*connectpb.Finding) []connectapi.Finding {
 	var findings []connectapi.Finding
 	for _, m := range messages {
 		findings = append(findings, connectapi.Finding{
-			Key:         m.Key,
-			Errors:      cutAll(m.Errors, maxReceivedText),
-			Recommended: m.Recommended,
-			Hidden:      m.Hidden,
-			Warnings:    cutAll(m.Warnings, maxReceivedText),
+			Key:           m.Key,
+			Errors:        cutAll(m.Errors, maxReceivedText),
+			Recommended:   m.Recommended,
+			Hidden:        m.Hidden,
+			Warnings:      cutAll(m.Warnings, maxReceivedText),
+			IsUnreachable: m.Unreachable,
 		})
 	}
 	return findings

@@ -11,33 +11,33 @@ import (
 type Config struct {
 	connectapi.RawConfig
 
-	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required" doc:"Logical name of the server. Topics are named <prefix>.<database>.<table>. Changing it makes a new connector."`
-	Delimiter        string `connect:"topic.delimiter,default=.,importance=low" doc:"What separates the parts of a topic's name."`
-	TopicNaming      string `connect:"topic.naming.strategy,default=io.debezium.schema.DefaultTopicNamingStrategy,importance=low" doc:"The default, or DefaultUnicodeTopicNamingStrategy of the same package."`
+	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required,affects=topics" doc:"Logical name of the server. Topics are named <prefix>.<database>.<table>. Changing it makes a new connector."`
+	Delimiter        string `connect:"topic.delimiter,default=.,importance=low,affects=topics" doc:"What separates the parts of a topic's name."`
+	TopicNaming      string `connect:"topic.naming.strategy,default=io.debezium.schema.DefaultTopicNamingStrategy,importance=low,affects=topics" doc:"The default, or DefaultUnicodeTopicNamingStrategy of the same package."`
 	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,old_name=heartbeat.topics.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
 	HeartbeatTopic   string `connect:"topic.heartbeat.name,default=,importance=low" doc:"Whole name of the topic for heartbeats, in place of topic.heartbeat.prefix."`
 	TransactionTopic string `connect:"topic.transaction,default=transaction,importance=low" doc:"Transaction metadata goes to the topic <prefix>.<this>."`
-	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
-	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low" doc:"The same for names of fields."`
+	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
+	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"The same for names of fields."`
 
-	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects" doc:"Regular expressions of database.table to capture."`
-	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects" doc:"Regular expressions of database.table not to capture."`
-	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects" doc:"Regular expressions of database.table.column to send in values."`
-	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects" doc:"Regular expressions of database.table.column not to send in values."`
-	KeyColumns        string `connect:"message.key.columns,default=,selects" doc:"Keys in place of the primary keys, as table:column,column;table:column."`
-	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low" doc:"Regular expressions of database.table.column whose schemas name the column's type."`
-	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low" doc:"The same for database.table.type."`
+	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,affects=rows" doc:"Regular expressions of database.table to capture."`
+	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of database.table not to capture."`
+	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column to send in values."`
+	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column not to send in values."`
+	KeyColumns        string `connect:"message.key.columns,default=,selects,affects=keys" doc:"Keys in place of the primary keys, as table:column,column;table:column."`
+	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low,affects=values" doc:"Regular expressions of database.table.column whose schemas name the column's type."`
+	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low,affects=values" doc:"The same for database.table.type."`
 
-	SkippedOperations []string      `connect:"skipped.operations,default=t,suggest=c|u|d|t|none,selects,importance=low" doc:"Operations that are not sent: create, update, delete, truncate."`
+	SkippedOperations []string      `connect:"skipped.operations,default=t,suggest=c|u|d|t|none,selects,importance=low,affects=rows" doc:"Operations that are not sent: create, update, delete, truncate."`
 	SkipsUnchanged    bool          `connect:"skip.messages.without.change,default=false,importance=low" doc:"Whether updates that change no captured column are left out."`
-	SendsTombstones   bool          `connect:"tombstones.on.delete,default=true" doc:"Whether a delete event is followed by a tombstone."`
+	SendsTombstones   bool          `connect:"tombstones.on.delete,default=true,affects=rows" doc:"Whether a delete event is followed by a tombstone."`
 	SendsTransactions bool          `connect:"provide.transaction.metadata,default=false,importance=low" doc:"Whether the beginning and the end of each transaction are sent, and events name their transaction."`
 	SendsContext      bool          `connect:"extended.headers.enabled,default=false,importance=low" doc:"Whether each record has the headers __debezium.context.*."`
 	HeartbeatInterval time.Duration `connect:"heartbeat.interval.ms,default=0,min=0,importance=low" doc:"Time between two heartbeat records; 0: none. Offsets move without them, too."`
 	HeartbeatQuery    string        `connect:"heartbeat.action.query,default=,importance=low" doc:"SQL that is run with each heartbeat."`
 
 	SnapshotTables  string        `connect:"snapshot.include.collection.list,default=,selects,importance=low" doc:"Regular expressions of the captured tables that the first snapshot reads; default: all."`
-	SnapshotSelects []string      `connect:"snapshot.select.statement.overrides,default=,selects,importance=low" doc:"Tables that are read with the SELECT in the key <this key>.<database>.<table>."`
+	SnapshotSelects []string      `connect:"snapshot.select.statement.overrides,default=,selects,importance=low,affects=rows" doc:"Tables that are read with the SELECT in the key <this key>.<database>.<table>."`
 	SnapshotThreads int           `connect:"snapshot.max.threads,default=1,min=1,max=64" doc:"Connections that read chunks of a snapshot at the same time."`
 	SnapshotOrder   string        `connect:"snapshot.tables.order.by.row.count,default=disabled,suggest=disabled|ascending|descending,importance=low" doc:"Whether tables are read in the order of their sizes."`
 	SnapshotDelay   time.Duration `connect:"snapshot.delay.ms,default=0,min=0,importance=low" doc:"Pause before the first snapshot."`
@@ -54,10 +54,10 @@ type Config struct {
 
 // OtherKeys describes Debezium's keys that are not fields of Config.
 var OtherKeys = []connectapi.OtherKey{
-	{Pattern: maskKey.String()},
-	{Pattern: hashKey.String()},
-	{Pattern: truncateKey.String()},
-	{Pattern: `snapshot\.select\.statement\.overrides\..+`},
+	{Pattern: maskKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: hashKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: truncateKey.String(), Affects: connectapi.AffectsColumns},
+	{Pattern: `snapshot\.select\.statement\.overrides\..+`, Affects: connectapi.AffectsRows},
 
 	{
 		Pattern: `column\.(mask|truncate)\..*`,

@@ -87,10 +87,6 @@ func IsOutOfConnections(err error) bool {
 // IsTransient reports whether the same work may succeed over a new connection.
 func IsTransient(err error) bool {
 	switch Code(err) {
-	// The server is going down or is not ready. A node of Galera that is not in sync knows no commands.
-	case mysql.ER_SERVER_SHUTDOWN, mysql.ER_UNKNOWN_COM_ERROR, codeOfflineMode, codeServerUnavailable:
-		return true
-
 	// The statement or the session was ended.
 	case mysql.ER_QUERY_INTERRUPTED, mysql.ER_ABORTING_CONNECTION, mysql.ER_FORCING_CLOSE,
 		codeConnectionKilled, codeSessionKilled, codeIdleTooLong:
@@ -113,7 +109,17 @@ func IsTransient(err error) bool {
 	case mysql.ER_LOCK_WAIT_TIMEOUT, mysql.ER_LOCK_DEADLOCK, mysql.ER_LOCK_ABORTED, mysql.ER_NEED_REPREPARE:
 		return true
 	}
-	return errors.Is(err, mysql.ErrBadConn) || errors.Is(err, errUnreachable)
+	return isOutOfService(err) || errors.Is(err, mysql.ErrBadConn) || errors.Is(err, errUnreachable)
+}
+
+// isOutOfService reports whether the server is going down or is not ready. A node of Galera that is not in sync knows no
+// commands.
+func isOutOfService(err error) bool {
+	switch Code(err) {
+	case mysql.ER_SERVER_SHUTDOWN, mysql.ER_UNKNOWN_COM_ERROR, codeOfflineMode, codeServerUnavailable:
+		return true
+	}
+	return false
 }
 
 var errUnreachable = errors.New("the server cannot be reached")
@@ -140,6 +146,8 @@ func (c *Config) explain(err error) error {
 		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf(
 			"%s: %w: %w. Check database.hostname, database.port and that the server is running",
 			attempt, errUnreachable, err)))
+	case isOutOfService(err):
+		return connectapi.ConfigError("database.hostname", connectapi.NotConnectedError(fmt.Errorf("%s: %w", attempt, err)))
 	case isLoginRefused(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
 			"%s: the server refused user or password: %w. Check database.user and database.password; "+

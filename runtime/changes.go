@@ -1,0 +1,237 @@
+package runtime
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/runtime/sink"
+)
+
+// Some things can only be said of a configuration by comparing it with the one that it replaces. A source never sends its
+// records again by itself, so whoever hides a column has to learn that the old records still have it. And a connector
+// must not be frozen while its database is away.
+
+// Change is the replacement of a connector's configuration. References in it are not resolved.
+type Change struct {
+	Before, After map[string]string
+	Topics        []string                     // that the connector has used
+	Others        map[string]map[string]string // the configurations of the other connectors, by name
+}
+
+// AddChange completes the validation of a configuration that replaces another one. It returns the warnings that it has added.
+func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
+	if !r.SameClass(change.Before[connectorClassKey], change.After[connectorClassKey]) {
+		return nil
+	}
+
+	warn := func(key, text string) {
+		item := v.item(key)
+		item.Value.Warnings = append(item.Value.Warnings, text)
+		warnings = append(warnings, withKey(key, text))
+	}
+	changed := change.keysByEffect(v.Class)
+
+	for _, key := range slices.Sorted(maps.Keys(v.outages)) {
+		item := v.item(key)
+		connectsAsBefore := len(changed[connectapi.AffectsConnection]) == 0 && change.Before[key] == change.After[key]
+		if isOnlyOutage := v.outages[key] == len(item.Value.Errors); !isOnlyOutage || !connectsAsBefore {
+			continue
+		}
+
+		reason := strings.Join(item.Value.Errors, "; ")
+		item.Value.Errors = nil
+		warn(key, "the change is not checked against the server, which is away; when it is back, see penstock connector status "+
+			change.After["name"]+". The reason: "+reason)
+	}
+
+	if v.Class.Sink {
+		return warnings
+	}
+	for _, effect := range effectsOnRecords {
+		if keys := changed[effect]; len(keys) > 0 {
+			key := keys[0]
+			if strings.HasPrefix(key, "transforms.") { // an alias is no key
+				key = "transforms"
+			}
+			warn(key, "the change of "+strings.Join(keys, ", ")+" only applies to new records. "+change.explain(effect, v.Class))
+		}
+	}
+	return warnings
+}
+
+// effectsOnRecords lists the effects that concern the records of a source, the gravest first.
+var effectsOnRecords = []connectapi.Effect{
+	connectapi.AffectsColumns, connectapi.AffectsKeys, connectapi.AffectsTopics, connectapi.AffectsValues, connectapi.AffectsRows,
+}
+
+// explain returns what a change leaves behind, and what to do about it.
+func (c Change) explain(effect connectapi.Effect, class *plugins.ConnectorClass) string {
+	name, sinks := c.After["name"], c.describeSinks()
+	sendAgain := "run penstock connector offsets reset " + name
+	if _, takesSignals := class.Config.Key(signalTopicKey); takesSignals {
+		sendAgain = "run penstock connector snapshot " + name + " with the names of the tables"
+	}
+	const rebuild = "rebuild the sinks' targets (Elasticsearch: penstock connector reload; Iceberg: penstock lake drop)"
+
+	switch effect {
+	case connectapi.AffectsColumns:
+		return fmt.Sprintf("What it hides is still readable in the topics and in %s, and what it uncovers is missing there. "+
+			"To send the rows again, %s. To erase hidden values, delete their topics before that (penstock topic delete), and %s",
+			sinks, sendAgain, rebuild)
+	case connectapi.AffectsKeys:
+		return fmt.Sprintf("Rows stay under their old keys in the topics and in %s, where no update or delete reaches them. "+
+			"Delete their topics (penstock topic delete), %s, and %s", sinks, sendAgain, rebuild)
+	case connectapi.AffectsTopics:
+		return fmt.Sprintf("They may go to other topics, which %s may not read. If those lack the earlier rows, %s. "+
+			"The old topics stay until you delete them", sinks, sendAgain)
+	case connectapi.AffectsValues:
+		return fmt.Sprintf("Earlier ones keep their form in the topics and in %s, which may refuse the new one. "+
+			"To have one form, %s; if types have changed, also %s", sinks, sendAgain, rebuild)
+	}
+	return fmt.Sprintf("What is left out now stays in the topics and in %s, and what was left out before is not made up for. "+
+		"To send the present rows, %s", sinks, sendAgain)
+}
+
+// describeSinks names the sinks that read the connector's topics.
+func (c Change) describeSinks() string {
+	const maxNames = 5
+
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(c.Others)) {
+		if slices.ContainsFunc(c.Topics, func(topic string) bool { return sink.Reads(c.Others[name], topic) }) {
+			names = append(names, name)
+		}
+	}
+
+	if len(names) == 0 {
+		return "their consumers"
+	}
+	if len(names) > maxNames {
+		names = append(names[:maxNames], "and others")
+	}
+	return "the sinks (" + strings.Join(names, ", ") + ")"
+}
+
+// keysByEffect returns the keys whose values differ, sorted, by what they affect.
+func (c Change) keysByEffect(class *plugins.ConnectorClass) map[connectapi.Effect][]string {
+	changed := map[connectapi.Effect][]string{}
+	for _, key := range class.Config.Keys() {
+		if valueInEffect(key, c.Before) != valueInEffect(key, c.After) {
+			changed[key.Affects] = append(changed[key.Affects], key.Name)
+		}
+	}
+
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(c.Before)), slices.Collect(maps.Keys(c.After))) {
+		if strings.TrimSpace(c.Before[name]) != strings.TrimSpace(c.After[name]) {
+			effect := effectOfOtherKey(name, class)
+			changed[effect] = append(changed[effect], providers.HideSalts(name))
+		}
+	}
+	c.addTransforms(changed)
+
+	for effect, keys := range changed {
+		slices.Sort(keys)
+		changed[effect] = slices.Compact(keys)
+	}
+	return changed
+}
+
+// valueInEffect returns the value of a key in a form that is the same whether it is written out, left to the default,
+// or given under the old name.
+func valueInEffect(key connectapi.ConfigKey, cfg map[string]string) string {
+	text, isSet := cfg[key.Name]
+	if !isSet && key.OldName != "" {
+		text, isSet = cfg[key.OldName]
+	}
+	if !isSet && key.Default != nil {
+		text = *key.Default
+	}
+
+	if isWord := key.Type == connectapi.BooleanConfig || len(key.OneOf)+len(key.Suggested) > 0; isWord {
+		text = strings.ToLower(text)
+	}
+	return strings.TrimSpace(text)
+}
+
+// formatKeys are the keys of converters that decide what the bytes of a record are. The empty one stands for the class.
+var formatKeys = []string{
+	"", ".schemas.enable", ".decimal.format", ".replace.null.with.default", ".converter.encoding", ".scrub.invalid.names",
+}
+
+// effectOfOtherKey returns what a key affects that belongs to a converter, or that the plugin describes by a pattern.
+func effectOfOtherKey(name string, class *plugins.ConnectorClass) connectapi.Effect {
+	if rest, ok := strings.CutPrefix(name, "key.converter"); ok && slices.Contains(formatKeys, rest) {
+		return connectapi.AffectsKeys
+	}
+	if rest, ok := strings.CutPrefix(name, "value.converter"); ok && slices.Contains(formatKeys, rest) {
+		return connectapi.AffectsValues
+	}
+
+	if isTransformKey := strings.HasPrefix(name, "transforms.") || strings.HasPrefix(name, "predicates."); isTransformKey {
+		return ""
+	}
+	for _, other := range class.OtherKeys {
+		if matchesWhole(other.Pattern, name) {
+			return other.Affects
+		}
+	}
+	return ""
+}
+
+// addTransforms adds the transforms that are new, gone or different, and the list if only its order has changed.
+func (c Change) addTransforms(changed map[connectapi.Effect][]string) {
+	before, after := kafka.SplitList(c.Before["transforms"]), kafka.SplitList(c.After["transforms"])
+	for _, alias := range slices.Concat(before, after) {
+		old, now := transformSettings(c.Before, alias), transformSettings(c.After, alias)
+		if maps.Equal(old, now) {
+			continue
+		}
+
+		for _, settings := range []map[string]string{old, now} {
+			if settings != nil {
+				effect := effectOfTransform(settings["type"])
+				changed[effect] = append(changed[effect], "transforms."+alias)
+			}
+		}
+	}
+
+	if !slices.Equal(before, after) && slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
+		changed[connectapi.AffectsValues] = append(changed[connectapi.AffectsValues], "transforms")
+	}
+}
+
+// transformSettings returns the keys of a transform and of its predicate, or nil if the transform is not in the list.
+func transformSettings(cfg map[string]string, alias string) map[string]string {
+	if !slices.Contains(kafka.SplitList(cfg["transforms"]), alias) {
+		return nil
+	}
+
+	settings := keysUnder(cfg, "transforms."+alias+".")
+	for key, value := range keysUnder(cfg, "predicates."+settings["predicate"]+".") {
+		settings["predicate."+key] = value
+	}
+	return settings
+}
+
+// effectOfTransform returns what a class of transforms affects.
+func effectOfTransform(class string) connectapi.Effect {
+	name, part, _ := strings.Cut(strings.TrimSpace(class[strings.LastIndexByte(class, '.')+1:]), "$")
+
+	switch {
+	case name == "Filter", name == "TombstoneHandler":
+		return connectapi.AffectsRows
+	case strings.HasSuffix(name, "Router"), name == "ExtractTopic":
+		return connectapi.AffectsTopics
+	case part == "Key" && name != "HeaderFrom", name == "ValueToKey", name == "PartitionRouting":
+		return connectapi.AffectsKeys
+	case slices.Contains([]string{"MaskField", "ReplaceField", "ExtractField", "Drop", "DropHeaders"}, name):
+		return connectapi.AffectsColumns
+	}
+	return connectapi.AffectsValues
+}
