@@ -57,7 +57,10 @@ func (m *metrics) forgetState(connector string, unit int) {
 // forgetUnit removes the series of a work unit that does not belong here any more.
 func (m *metrics) forgetUnit(connector string, unit int) {
 	m.forgetState(connector, unit)
-	m.lastRecord.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": unitLabel(unit)})
+
+	labels := prometheus.Labels{"connector": connector, "task": unitLabel(unit)}
+	m.lastRecord.DeletePartialMatch(labels)
+	m.waiting.DeletePartialMatch(labels)
 }
 
 // forgetConnector removes the series that outlive a connector's tasks, except for the count of crashes.
@@ -65,6 +68,7 @@ func (m *metrics) forgetConnector(connector string) {
 	labels := prometheus.Labels{"connector": connector}
 	m.states.DeletePartialMatch(labels)
 	m.lastRecord.DeletePartialMatch(labels)
+	m.waiting.DeletePartialMatch(labels)
 }
 
 func unitLabel(unit int) string {

@@ -117,13 +117,18 @@ func (r *Runner) startTasks(desired DesiredState) {
 			r.startTask(id, spec)
 		} else {
 			r.statuses.setState(id, Paused)
+			r.rt.metrics.task(r.name, id).forget() // it may have waited for its server
 		}
 	}
 }
 
 // isReplaceable reports whether a task has ended and may be started again now.
 func (r *Runner) isReplaceable(t *task) bool {
-	return t.phase == phaseReplaceable || t.phase == phaseFailed && r.isRestartDue(t.id)
+	if t.phase != phaseFailed {
+		return t.phase == phaseReplaceable
+	}
+	isPausedWhileWaiting := t.waits.For != "" && t.openedAt.IsZero() && r.desiredState().Target == TargetPaused
+	return r.isRestartDue(t.id) || isPausedWhileWaiting
 }
 
 func (r *Runner) startTask(id int, spec TaskSpec) {
@@ -298,6 +303,12 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 // reportTaskFailure plans what happens next to a task that has failed, and tells the user.
 func (r *Runner) reportTaskFailure(t *task, err error) {
 	next := r.planRestart(t, err)
+	if isRetried := !r.taskRetries[t.id].next.IsZero(); isRetried && isUnreachable(err) && t.openedAt.IsZero() {
+		r.reportWaitForServer(t, err)
+		return
+	}
+
+	r.rt.metrics.task(r.name, t.id).forget() // it may have waited for its server
 	r.log.Error("a task failed", "task", t.id, "error", err, "next", next)
 	trace := fmt.Sprintf("%v\nconnector %s, task %d\n%s", err, r.name, t.id, next)
 
@@ -307,4 +318,18 @@ func (r *Runner) reportTaskFailure(t *task, err error) {
 	} else {
 		r.statuses.setFailed(t.id, trace, r.taskRetries[t.id])
 	}
+}
+
+// reportWaitForServer shows a task that could not be opened, because its server is away, like one that has lost its server
+// later: it runs, and waits.
+func (r *Runner) reportWaitForServer(t *task, err error) {
+	t.waits = waiting.Reason{For: policy.CutAtWord(err.Error(), maxActivityBytes), Since: time.Now()}
+	if since := r.statuses.reported[t.id].WaitingSince; since != 0 {
+		t.waits.Since = time.UnixMilli(since)
+	} else {
+		r.log.Warn("the task waits", "task", t.id, "for", t.waits.For)
+	}
+
+	r.statuses.setRunning(t.id, activity{}, t.waits)
+	r.rt.metrics.task(r.name, t.id).waiting.Set(time.Since(t.waits.Since).Seconds())
 }

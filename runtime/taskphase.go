@@ -11,6 +11,8 @@ package runtime
 //	failed        it has ended with an error   ──> a new task takes its place when its retry is due
 //	finished      it has ended by itself       ──> it stays until it is unwanted
 //
+// A task that could not be opened because its server is away has failed here, but users see it as running and waiting.
+//
 // A task that has failed or finished becomes replaceable when a user restarts it, or when its plugin process dies.
 type taskPhase int
 

@@ -91,6 +91,9 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		return nil, err
 	}
 	catalog, err := tables.Open(ctx, s.catalog)
+	if connectapi.IsUnreachable(err) {
+		return nil, connectapi.NotConnectedError(err)
+	}
 	if err != nil {
 		return nil, classify(err)
 	}
