@@ -275,3 +275,21 @@ func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {
 		}
 	}
 }
+
+func TestUnwrapWarnsOfAddedFieldsThatNoEventHas(t *testing.T) {
+	for _, key := range []string{"add.fields", "add.headers"} {
+		for _, input := range []string{"update", "update-json"} {
+			for names, want := range map[string]string{"op,table": "", "op,tabel": key + " has had no effect for tabel:"} {
+				chain := newChain(t, "ExtractNewRecordState; "+key+"="+names)
+
+				if _, err := chain.Apply(inputRecord(input)); err != nil {
+					t.Fatal(err)
+				}
+
+				if got := chain.Warning(); !strings.Contains(got, want) || (got == "") != (want == "") {
+					t.Errorf("%s=%s with %s: the warning is %q, want %q", key, names, input, got, want)
+				}
+			}
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
@@ -184,6 +185,45 @@ type reference struct {
 	parent string // the struct of the event in which the field is looked for first; may be empty
 	field  string
 	name   string // of the new field or header
+	path   string // as the user wrote it
+	search *fieldSearch
+}
+
+// fieldSearch remembers whether events have had a field. One transform may get the events of several connectors, so the
+// field only counts as missing if none has had it.
+type fieldSearch struct {
+	wasFound, wasMissed atomic.Bool
+}
+
+func (s *fieldSearch) note(isFound bool) {
+	outcome := &s.wasMissed
+	if isFound {
+		outcome = &s.wasFound
+	}
+	if !outcome.Load() {
+		outcome.Store(true)
+	}
+}
+
+// Warning says which names in add.fields or add.headers no event has had, and is "" if there are none. It is safe for
+// concurrent use.
+func (t *unwrap) Warning() string {
+	return cmp.Or(warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+}
+
+func warnOfMissing(key string, references []reference) string {
+	var missing []string
+	for _, r := range references {
+		if r.search.wasMissed.Load() && !r.search.wasFound.Load() {
+			missing = append(missing, r.path)
+		}
+	}
+
+	if len(missing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s has had no effect for %s: no event so far has had such a field. It takes those of the event, "+
+		"its source and its transaction, such as op, table or source.ts_ms, and no columns", key, strings.Join(missing, ", "))
 }
 
 func parseReferences(key string, list []string, prefix string) ([]reference, error) {
@@ -199,7 +239,13 @@ func parseReferences(key string, list []string, prefix string) ([]reference, err
 			parent, field = usualParent(path), path
 		}
 		name = prefix + cmp.Or(name, strings.ReplaceAll(path, ".", "_"))
-		references = append(references, reference{parent: parent, field: field, name: name})
+		references = append(references, reference{
+			parent: parent,
+			field:  field,
+			name:   name,
+			path:   path,
+			search: &fieldSearch{},
+		})
 	}
 	return references, nil
 }

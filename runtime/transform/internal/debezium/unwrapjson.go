@@ -31,6 +31,12 @@ func (t *unwrap) applyToJSON(r *smt.Record) (bool, error) {
 }
 
 func (e *jsonEvent) lookup(r reference) (connectapi.Value, bool) {
+	v, isFound := e.find(r)
+	r.search.note(isFound)
+	return v, isFound
+}
+
+func (e *jsonEvent) find(r reference) (connectapi.Value, bool) {
 	parent, hasParent := e.members.Lookup(r.parent)
 	if hasParent && parent.IsNull() {
 		return parent, true
