@@ -80,7 +80,8 @@ func (c catalog[T]) explainUnknown(name string) string {
 	}
 
 	if shortName(name) == "DebeziumTransform" {
-		return "not needed: the Iceberg sink reads change events as they are. Remove it, and set iceberg.tables.write-mode=upsert"
+		return "not needed: the Iceberg sink reads change events as they are. Remove it and iceberg.tables.cdc-field, " +
+			"and set iceberg.tables.write-mode=upsert"
 	}
 
 	var known []string

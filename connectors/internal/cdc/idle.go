@@ -20,11 +20,14 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 		}
 	}
 
+	warn := func(key, value, what string) {
+		text := fmt.Sprintf("%s: %s matches no captured %s", key, value, what)
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+	}
 	check := func(key, list string, names []string, what string) {
 		for _, pattern := range SplitPatterns(list) {
 			if !slices.ContainsFunc(names, s.NewMatcher(key, pattern)) {
-				text := fmt.Sprintf("%s: %s matches no captured %s", key, pattern, what)
-				warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
+				warn(key, pattern, what)
 			}
 		}
 	}
@@ -32,7 +35,10 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 	const aTable, aColumn = "table; names are database.table", "column; names are database.table.column"
 	check("snapshot.include.collection.list", s.SnapshotTables, tables, aTable)
 	for _, table := range s.SnapshotSelects {
-		check(selectsKey, `\Q`+withoutQuotes.Replace(table)+`\E`, tables, aTable)
+		isNamed := func(name string) bool { return strings.EqualFold(name, withoutQuotes.Replace(table)) }
+		if !slices.ContainsFunc(tables, isNamed) {
+			warn(selectsKey, table, aTable)
+		}
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {

@@ -60,6 +60,10 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 		return nil, fmt.Errorf("the type of a snapshot must be incremental or blocking, not %q", s.Data.Type)
 	}
 
+	if strings.TrimSpace(strings.Join(s.Data.Tables, "")) == "" {
+		return nil, errors.New(`it names no table; its data needs "data-collections": ["database.table"]`)
+	}
+
 	deadline := time.Now().Add(matchTimeout)
 	named, err := s.namedTables(tables, deadline)
 	if err != nil {
