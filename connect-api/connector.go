@@ -170,6 +170,10 @@ const WarningPrefix = "warning: "
 // connector's status, also after restarts, until a user acknowledges it. A warning may have several lines.
 const LastingPrefix = "lasting: "
 
+// MendedPrefix begins a line of a warning that is not shown. It says that the cause of some lasting warnings is gone: the
+// worker deletes those of the connector that begin with the rest of the line. The line should stay for some seconds.
+const MendedPrefix = "mended: "
+
 // ActivitySeparator may end a warning that begins with [WarningPrefix]. The text after it is shown as the task's activity.
 const ActivitySeparator = "\nactivity: "
 

@@ -47,11 +47,12 @@ type activity struct {
 // waits for, and when its last record got through.
 type observer struct {
 	task            observable
-	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
-	onWait          func(waiting.Reason) // called when what the task waits for changes
-	onActivity      func(activity)       // called when what the task is doing changes
-	onLasting       func(warning string) // called with each new warning that is to outlast the task
-	otherWarnings   []func() string      // besides those of the plugin; each returns "" if it has none
+	declaredMetrics []connectapi.Metric    // that the plugin may report; each name is a series in Prometheus
+	onWait          func(waiting.Reason)   // called when what the task waits for changes
+	onActivity      func(activity)         // called when what the task is doing changes
+	onLasting       func(warning string)   // called with each new warning that is to outlast the task
+	onMended        func(beginning string) // called when the lasting warnings that begin so are to be deleted
+	otherWarnings   []func() string        // besides those of the plugin; each returns "" if it has none
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
@@ -64,6 +65,7 @@ type observer struct {
 	reportedAt         time.Time
 	reportedActivity   activity
 	reportedLasting    []string
+	reportedMended     []string
 	activityReportedAt time.Time
 }
 
@@ -81,7 +83,7 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 		for {
 			select {
 			case <-ctx.Done():
-				o.reportLasting(o.warningsOf(o.task.Report().Activity)) // those of its last second
+				o.reportLasting(o.reportMended(o.warningsOf(o.task.Report().Activity))) // those of its last second
 				return
 			case now := <-tick.C:
 				o.update(now)
@@ -194,7 +196,7 @@ func (o *observer) reportWait(reason waiting.Reason, now time.Time) {
 // reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by
 // a later update.
 func (o *observer) reportActivity(text string, now time.Time) {
-	warnings := o.warningsOf(text)
+	warnings := o.reportMended(o.warningsOf(text))
 	o.reportLasting(warnings)
 	if strings.HasPrefix(text, connectapi.WarningPrefix) {
 		_, text, _ = strings.Cut(text, connectapi.ActivitySeparator)
@@ -219,6 +221,28 @@ func (o *observer) warningsOf(text string) (warnings []string) {
 			warnings = append(warnings, strings.Split(warning, "\n")...)
 		}
 	}
+	return warnings
+}
+
+// reportMended passes on the lines that withdraw warnings, unless it did so before, and returns the other lines.
+func (o *observer) reportMended(lines []string) (warnings []string) {
+	const maxMended = 50 // at a time
+
+	var mended []string
+	for _, line := range lines {
+		if beginning, isMended := strings.CutPrefix(line, connectapi.MendedPrefix); !isMended {
+			warnings = append(warnings, line)
+		} else if beginning != "" && len(mended) < maxMended {
+			mended = append(mended, o.forStatus(beginning))
+		}
+	}
+
+	for _, beginning := range mended {
+		if !slices.Contains(o.reportedMended, beginning) {
+			o.onMended(beginning)
+		}
+	}
+	o.reportedMended = mended
 	return warnings
 }
 

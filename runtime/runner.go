@@ -18,6 +18,9 @@ type Callbacks struct {
 	// LastingWarning is called with a warning that has to outlast the task; see connectapi.LastingPrefix.
 	LastingWarning func(connector string, task int, warning string)
 
+	// MendedWarnings is called when the lasting warnings that begin with a text are over; see connectapi.MendedPrefix.
+	MendedWarnings func(connector, beginning string)
+
 	// TaskConfigs is called with the task configurations that the connector has made from its configuration.
 	TaskConfigs func(connector string, from map[string]string, tasks []map[string]string)
 }

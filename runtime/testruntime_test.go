@@ -127,6 +127,7 @@ func (r *testRuntime) callbacks() Callbacks {
 			r.statuses = append(r.statuses, status)
 		},
 		LastingWarning: func(string, int, string) {},
+		MendedWarnings: func(string, string) {},
 		TaskConfigs: func(_ string, _ map[string]string, tasks []map[string]string) {
 			r.mu.Lock()
 			defer r.mu.Unlock()

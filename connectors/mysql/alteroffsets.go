@@ -102,7 +102,7 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 	if err := checkUnfinishedSnapshots(&o, fields); err != nil {
 		return err
 	}
-	if err := checkAgainstLog(ctx, conn, &o); err != nil {
+	if err := s.checkAgainstLog(ctx, conn, &o); err != nil {
 		return fmt.Errorf("%w%s", err, adviceForGTIDs(ctx, conn, &o))
 	}
 	return nil
@@ -147,8 +147,8 @@ func checkUnfinishedSnapshots(o *offset, fields offsetFields) error {
 }
 
 // checkAgainstLog returns an error unless all fields of an offset describe the same boundary of the server's log.
-func checkAgainstLog(ctx context.Context, conn *server.Conn, o *offset) error {
-	boundary, err := requireBoundary(ctx, conn, o.position)
+func (s *settings) checkAgainstLog(ctx context.Context, conn *server.Conn, o *offset) error {
+	boundary, err := s.requireBoundary(ctx, conn, o.position)
 	if err != nil {
 		return err
 	}
@@ -172,13 +172,13 @@ func checkAgainstLog(ctx context.Context, conn *server.Conn, o *offset) error {
 			"If the position is right, leave that field out", o.position)
 	}
 	if o.seconds != 0 && boundary.Seconds != 0 && o.seconds != boundary.Seconds {
-		return errors.New("a change of ts_sec has no effect; use `penstock connector offsets set CONNECTOR --to TIME`")
+		return fmt.Errorf("a change of ts_sec has no effect; use `penstock connector offsets set %s --to TIME`", s.name())
 	}
 	return nil
 }
 
 // requireBoundary returns the boundary at a position, or an error that names positions which would do.
-func requireBoundary(ctx context.Context, conn *server.Conn, p binlog.Position) (b server.Boundary, err error) {
+func (s *settings) requireBoundary(ctx context.Context, conn *server.Conn, p binlog.Position) (b server.Boundary, err error) {
 	files, err := conn.LogFiles()
 	if err != nil {
 		return b, err
@@ -191,7 +191,7 @@ func requireBoundary(ctx context.Context, conn *server.Conn, p binlog.Position) 
 	}
 	if p.Pos > files[i].Pos {
 		return b, fmt.Errorf("%s is beyond the end of the file, which is at %d. "+
-			"For the end of the log, use `penstock connector offsets set CONNECTOR --to latest`", p, files[i].Pos)
+			"For the end of the log, use `penstock connector offsets set %s --to latest`", p, files[i].Pos, s.name())
 	}
 
 	b, err = conn.BoundaryAt(ctx, p)

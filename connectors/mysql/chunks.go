@@ -253,6 +253,7 @@ func (w *snapshotWriter) noteEndedChunks() {
 		if c.keys.Last == nil {
 			w.log.Info("snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
 			w.notifySnapshot("TABLE_SCAN_COMPLETED", scanDetails(*job, "SUCCEEDED"))
+			w.noteSnapshotDone(*job)
 			w.offset.snapshotJobs = w.offset.snapshotJobs[1:]
 		}
 	}

@@ -112,7 +112,7 @@ var otherKeys = []connectapi.OtherKey{
 		Ignored: "the schema history is kept on the worker's own cluster, in schema.history.internal.kafka.topic",
 	},
 	{Pattern: `snapshot\.mode\.configuration\.based\.snapshot\.schema`, Ignored: "definitions are always read"},
-	{Pattern: `snapshot\.new\.tables`, Ignored: "load a new table with POST /connectors/{name}/signals"},
+	{Pattern: `snapshot\.new\.tables`, Ignored: "load a new table with penstock connector snapshot"},
 	{Pattern: `binlog\.buffer\.size`, Ignored: "rows that were rolled back are always left out"},
 	{Pattern: `min\.row\.count\.to\.stream\.results`, Ignored: "results are always streamed"},
 	{Pattern: `incremental\.snapshot\.watermarking\.strategy`, Ignored: "no rows are left in the signal table"},

@@ -144,7 +144,7 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 	// The first version of the connector wrote no history as long as there were no tables.
 	if !t.settings.RecoversHistory && len(captured) > 0 {
 		return fmt.Errorf("the schema history topic %s %w, so old events could not be read. Restore the topic, "+
-			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, newSnapshotAdvice)
+			"or make it again with snapshot.mode=recovery, or %s", t.settings.HistoryTopic, errHistoryLost, t.settings.newSnapshotAdvice())
 	}
 
 	d, err := t.readDefinitions(ctx, request.From, t.settings.wantsDefinition)

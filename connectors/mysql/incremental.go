@@ -288,6 +288,7 @@ func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendin
 	if job.After = chunk.last; chunk.last == nil {
 		n.log.Info("incremental snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
 		n.offset.countForReload(reloadCount{Signal: job.SignalID, Sent: 1})
+		n.noteSnapshotDone(*job)
 		n.finishJob("SUCCEEDED")
 	}
 	return n.flush(ctx)

@@ -50,7 +50,9 @@ type extension struct {
 	Signals     cdc.SignalCursor   `json:"signals"`
 	IsPaused    bool               `json:"paused,omitzero"` // the incremental snapshot
 	Reloads     []reloadCount      `json:"reloads,omitempty"`
-	TableLists  uint32             `json:"lists,omitzero"` // see settings.tableListsChecksum
+
+	tableLists
+	DueSnapshots []string `json:"due,omitempty"` // tables for whose snapshot a warning asks
 }
 
 // partialTransaction says how much of the transaction after the position was sent.
@@ -181,7 +183,7 @@ func (o *offset) decodeExtension(fields offsetFields) (err error) {
 	}
 	if o.At != o.position.String() {
 		o.movedFrom = anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
-		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused, TableLists: o.TableLists}
+		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused, tableLists: o.tableLists, DueSnapshots: o.DueSnapshots}
 	}
 
 	if o.snapshotJobs, err = cdc.DecodeJobs(fields.text("penstock_snapshot")); err != nil {

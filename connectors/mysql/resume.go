@@ -16,19 +16,25 @@ import (
 
 // lostLogError means that the server's log does not have the changes after the offset.
 type lostLogError struct {
-	position binlog.Position
-	time     time.Time
-	reason   string
+	position  binlog.Position
+	time      time.Time
+	reason    string
+	connector string
 }
 
 func (e *lostLogError) Error() string {
 	return fmt.Sprintf("the log cannot be followed from %s, where the connector stood at %s: %s. "+
-		"Take a new snapshot with `penstock connector offsets reset CONNECTOR`; snapshot.mode=when_needed does so by itself",
-		e.position, e.time.UTC().Format(time.RFC3339), e.reason)
+		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself",
+		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector)
 }
 
 func (t *task) lostLog(format string, args ...any) error {
-	return &lostLogError{t.offset.position, time.Unix(t.offset.seconds, 0), fmt.Sprintf(format, args...)}
+	return &lostLogError{
+		position:  t.offset.position,
+		time:      time.Unix(t.offset.seconds, 0),
+		reason:    fmt.Sprintf(format, args...),
+		connector: t.settings.name(),
+	}
 }
 
 // logMatch says how the file and position of an offset relate to a server's log.

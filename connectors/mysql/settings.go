@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -183,6 +182,17 @@ func (s *settings) hasOverride(id schema.TableID) bool {
 	return s.SelectFor(toCDC(id)) != ""
 }
 
+// name returns the name of the connector, for the commands that messages suggest.
+func (s *settings) name() string {
+	return cmp.Or(s.Raw["name"], "CONNECTOR")
+}
+
+// newSnapshotAdvice returns the end of the errors after which the log cannot be read on.
+func (s *settings) newSnapshotAdvice() string {
+	return "take a new snapshot with `penstock connector offsets reset " + s.name() + "` " +
+		"(and snapshot.mode=initial). Rows that were deleted in between get no event"
+}
+
 // replicaName returns the name under which the server lists the connector among its replicas.
 func (s *settings) replicaName() string {
 	name := "penstock-" + s.Prefix
@@ -195,10 +205,4 @@ func toCDC(id schema.TableID) cdc.TableID {
 
 func fromCDC(id cdc.TableID) schema.TableID {
 	return schema.TableID{Database: id.Namespace, Name: id.Name}
-}
-
-// tableListsChecksum returns a number that changes with the keys that select tables.
-func (s *settings) tableListsChecksum() uint32 {
-	lists := strings.Join([]string{s.DatabaseInclude, s.DatabaseExclude, s.TableInclude, s.TableExclude}, "\n")
-	return crc32.ChecksumIEEE([]byte(lists))
 }

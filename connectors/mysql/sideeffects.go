@@ -64,7 +64,7 @@ var retiredName = regexp.MustCompile(`^_.+_(del|old)$`)
 
 // warnOfUnloggedRows warns of a schema change after which a copy of a captured table may differ from it.
 func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.Table, change schema.Change) {
-	leavesStaleRows := t.leavesStaleRows(statement, before, change)
+	isBeyondReload := leavesStaleRows(statement, before, change)
 	warn := func(id schema.TableID, effect string) {
 		if !t.settings.captures(id) {
 			return
@@ -72,7 +72,7 @@ func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 
 		w := warning{effect + "; the log has no events for its rows", id.String()}
 		t.status.count(unloggedChanges, w)
-		if leavesStaleRows {
+		if isBeyondReload {
 			t.status.show(w)
 		}
 	}
@@ -91,9 +91,9 @@ func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 
 // leavesStaleRows reports whether no reload makes up for the events that a schema change lacks. A reload only replaces
 // the rows whose table and key are still the same.
-func (t *tables) leavesStaleRows(statement *schema.Statement, before *schema.Table, change schema.Change) bool {
+func leavesStaleRows(statement *schema.Statement, before *schema.Table, change schema.Change) bool {
 	isAlteredInPlace := change.Type == schema.Alter && change.PreviousID == schema.TableID{}
-	if !isAlteredInPlace || before == nil || change.Table == nil || !t.settings.reloadsTables() {
+	if !isAlteredInPlace || before == nil || change.Table == nil {
 		return true
 	}
 
@@ -109,10 +109,15 @@ func (t *tables) leavesStaleRows(statement *schema.Statement, before *schema.Tab
 // schemaChangeSignal stands for the signal in the jobs that reloadIfRewritten adds.
 const schemaChangeSignal = "schema-change"
 
-// reloadIfRewritten adds an incremental snapshot for a table whose rows a schema change has altered without events.
+// reloadIfRewritten adds an incremental snapshot for a table whose rows a schema change has altered without events. If it
+// must not or cannot, it tells the user.
 func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.Table, change schema.Change) {
 	after := s.tables.catalog.Table(change.ID)
-	if !s.settings.reloadsTables() || change.Type != schema.Alter || after == nil || !s.settings.captures(change.ID) {
+	if change.Type != schema.Alter || after == nil || !s.settings.captures(change.ID) {
+		return
+	}
+	if !s.settings.reloadsTables() {
+		s.warnIfRewritten(statement, before, change)
 		return
 	}
 
@@ -132,16 +137,29 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 
 	switch {
 	case hasOverride && job.SignalID == schemaChangeSignal:
-		const text = "a table is not sent again after its schema change, since snapshot.select.statement.overrides " +
-			"limits its rows. Check that key, and run penstock connector snapshot with --blocking"
-		s.status.warnAndShow(warning{text, change.ID.String()})
+		s.askForSnapshot(change.ID, "it was not sent again after its schema change, since "+
+			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:
 		s.status.warnAndShow(warning{"a table is not sent again after its schema change, since it has no key", change.ID.String()})
 	case !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, cdc.Jobs{job}).FitIntoOffset():
-		s.status.warnAndShow(warning{"a table is not sent again after its schema change, since too many wait", change.ID.String()})
+		s.askForSnapshot(change.ID, "it was not sent again after its schema change, since too many wait")
 	default:
 		s.log.Info("a table is sent again, since a schema change has altered its rows", "table", change.ID.String())
 		s.offset.incrementalJobs = s.offset.incrementalJobs.Add(job)
+	}
+}
+
+// warnIfRewritten warns of the schema changes that a reload would make up for. warnOfUnloggedRows warns of the others.
+func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Table, change schema.Change) {
+	if change.IsForgotten || leavesStaleRows(statement, before, change) || keepsRows(statement, before, change.Table) {
+		return
+	}
+
+	const text = "ALTER TABLE may have changed its values, and the log has no events for that"
+	if len(change.Table.Key) == 0 { // a snapshot would add its rows to the old ones
+		s.status.show(warning{text, change.ID.String()})
+	} else {
+		s.askForSnapshot(change.ID, text)
 	}
 }
 

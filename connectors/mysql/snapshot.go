@@ -98,10 +98,15 @@ func (t *task) openFirstView(ctx context.Context) (*view, error) {
 
 func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 	o = offset{
-		position:  v.position,
-		gtids:     v.gtids,
-		seconds:   time.Now().Unix(),
-		extension: extension{Server: t.conn.Identity, Signals: t.offset.Signals, TableLists: t.settings.tableListsChecksum()},
+		position: v.position,
+		gtids:    v.gtids,
+		seconds:  time.Now().Unix(),
+		extension: extension{
+			Server:       t.conn.Identity,
+			Signals:      t.offset.Signals,
+			tableLists:   t.settings.tableLists(),
+			DueSnapshots: t.offset.DueSnapshots,
+		},
 	}
 	if t.conn.Dialect.IsMariaDB {
 		if o.gtids, err = t.conn.MariaDBGTIDsAt(v.position); err != nil {

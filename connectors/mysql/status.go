@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,16 +29,18 @@ var streamMetrics = []connectapi.Metric{
 
 // status tells users what a task does, and what goes wrong. It is safe for concurrent use.
 type status struct {
-	host connectapi.SourceContext
+	host      connectapi.SourceContext
+	connector string // its name
 
 	mu              sync.Mutex
 	counters        map[string]float64
 	warnedAt        map[warning]time.Time
-	shownWarnings   []warning       // the last few of those that the task's status shows
-	hints           map[hint]string // warnings that stay in the status until their cause is gone
-	acceptedSignals []string        // the last few, as parts of the activity
-	failedSignal    string          // the last one, as a part of the activity
-	capturedUntil   time.Time       // at first, the start of the task
+	shownWarnings   []warning         // the last few of those that the task's status shows
+	hints           map[hint]string   // warnings that stay in the status until their cause is gone
+	dueSnapshots    map[string]string // by table: the line that asks for its snapshot, or that withdraws the request
+	acceptedSignals []string          // the last few, as parts of the activity
+	failedSignal    string            // the last one, as a part of the activity
+	capturedUntil   time.Time         // at first, the start of the task
 }
 
 // warning is a kind of problem with a table or a column.
@@ -53,13 +56,15 @@ const (
 	heartbeatQueryFails
 )
 
-func newStatus(host connectapi.SourceContext) *status {
+func newStatus(host connectapi.SourceContext, connector string) *status {
 	return &status{
 		capturedUntil: time.Now(),
 		host:          host,
 		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
 		warnedAt:      map[warning]time.Time{},
 		hints:         map[hint]string{},
+		connector:     connector,
+		dueSnapshots:  map[string]string{},
 	}
 }
 
@@ -141,8 +146,12 @@ func (s *status) warningText() string {
 	for _, kind := range slices.Sorted(maps.Keys(s.hints)) {
 		lines = append(lines, s.hints[kind])
 	}
+	for _, table := range slices.Sorted(maps.Keys(s.dueSnapshots)) {
+		lines = append(lines, s.dueSnapshots[table])
+	}
 	for _, w := range s.shownWarnings {
-		lines = append(lines, connectapi.LastingPrefix+w.subject+": "+w.message+". "+staleRowsAdvice)
+		advice := fmt.Sprintf(staleRowsAdvice, s.connector, w.subject)
+		lines = append(lines, connectapi.LastingPrefix+w.subject+": "+w.message+". "+advice)
 	}
 
 	if len(lines) == 0 {
@@ -152,8 +161,33 @@ func (s *status) warningText() string {
 }
 
 const staleRowsAdvice = "Consumers may have wrong rows. If some are missing or old, load the table again (penstock " +
-	"connector snapshot); if there are too many, rebuild the target (Elasticsearch: penstock connector reload " +
-	"--from-snapshot; Iceberg: penstock lake drop --help)"
+	"connector snapshot %[1]s %[2]s); if there are too many, rebuild the target (Elasticsearch: penstock connector reload " +
+	"with --from-snapshot %[1]s; Iceberg: penstock lake drop --help)"
+
+// dueSnapshotPrefix returns how each warning begins that asks for a snapshot of a table.
+func dueSnapshotPrefix(table string) string {
+	return "table " + table + " needs a snapshot: "
+}
+
+// showDueSnapshot puts a warning into the status, until a user acknowledges it or withdrawDueSnapshot is called.
+func (s *status) showDueSnapshot(table, text string) {
+	s.host.Log().Warn(dueSnapshotPrefix(table) + text)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dueSnapshots[table] = connectapi.LastingPrefix + dueSnapshotPrefix(table) + text
+}
+
+// withdrawDueSnapshot removes the warnings that ask for a snapshot of a table, including those of earlier tasks.
+func (s *status) withdrawDueSnapshot(table string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if len(s.dueSnapshots) >= 2*maxDueSnapshots { // the worker has long seen most of these
+		maps.DeleteFunc(s.dueSnapshots, func(_, line string) bool { return strings.HasPrefix(line, connectapi.MendedPrefix) })
+	}
+	s.dueSnapshots[table] = connectapi.MendedPrefix + dueSnapshotPrefix(table)
+}
 
 // showHint puts a warning into the task's status, until clearHint is called.
 func (s *status) showHint(kind hint, text string) {
@@ -202,7 +236,7 @@ func (s *status) signalFailed(id string, err error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedSignal = fmt.Sprintf("; signal %.50s has failed: %.300s", id, err)
+	s.failedSignal = fmt.Sprintf("; signal %.50s has failed: %.300s", cmp.Or(id, "without an id"), err)
 }
 
 func (s *status) forgetFailedSignal() {

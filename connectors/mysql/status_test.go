@@ -19,7 +19,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 		"rename":                     {"RENAME TABLE t TO u", "true", "$db.t: a table was renamed"},
 		"other key":                  {"ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (n)", "true", "$db.t: ALTER TABLE"},
 		"other type of the key":      {"ALTER TABLE t MODIFY id CHAR(9)", "true", "$db.t: ALTER TABLE"},
-		"values without reload":      {"ALTER TABLE t ADD m INT DEFAULT 5", "false", "$db.t: ALTER TABLE"},
+		"values without reload":      {"ALTER TABLE t ADD m INT DEFAULT 5", "false", "$db.t needs a snapshot: ALTER TABLE"},
 		"values that a reload mends": {"ALTER TABLE t ADD m INT DEFAULT 5", "true", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,11 +65,21 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f.Restart()
 	f.MustCatchUp()
 	f.awaitActivity(t, "; at ", true)
-	f.awaitActivity(t, "have changed", false)
+	f.awaitActivity(t, "needs a snapshot", false)
 	f.Stop()
 
-	f.run("table.include.list", "$db.t,$db.u")
-	f.awaitActivity(t, "lists of tables and databases have changed", true)
+	f.run("table.include.list", "$db.t,$db.u", "name", "shop")
+	f.awaitActivity(t, f.expand("Run penstock connector snapshot shop $db.u"), true)
+	f.awaitActivity(t, f.expand("$db.t needs"), false)
+
+	f.signal("execute-snapshot", `{"data-collections": ["$db.u"], "additional-condition": "id > 1"}`)
+	f.awaitLog(1, "incremental snapshot of a table is done")
+	f.Restart()
+	f.MustCatchUp()
+	f.awaitActivity(t, connectapi.MendedPrefix, false)
+
+	f.signal("execute-snapshot", `{"data-collections": ["$db.u"], "type": "blocking"}`)
+	f.awaitActivity(t, f.expand(connectapi.MendedPrefix+"table $db.u needs a snapshot"), true)
 }
 
 func TestStatusShowsAFailingHeartbeatQueryUntilItWorks(t *testing.T) {

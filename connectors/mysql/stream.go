@@ -154,7 +154,7 @@ func (t *task) explainStreamError(err error) error {
 			"Set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has caught up", err)
 	case isAboutLog:
 		return fmt.Errorf("the server cannot send its log after %s: %w. If that lasts, %s",
-			t.offset.position, err, newSnapshotAdvice)
+			t.offset.position, err, t.settings.newSnapshotAdvice())
 	}
 	return err
 }

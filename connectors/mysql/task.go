@@ -20,10 +20,6 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// newSnapshotAdvice ends the errors after which the log cannot be read on.
-const newSnapshotAdvice = "take a new snapshot with `penstock connector offsets reset CONNECTOR` " +
-	"(and snapshot.mode=initial). Rows that were deleted in between get no event"
-
 // waitingSignals is how many signals of the topic are queued while the task is busy.
 const waitingSignals = 16
 
@@ -98,7 +94,7 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 		replicaID: uint32(s.ServerID),
 		source:    newSourceFormat(name, s.Prefix),
 		out:       cdc.NewWriter(s.Settings, name),
-		status:    newStatus(host),
+		status:    newStatus(host, s.name()),
 		signals:   make(chan cdc.TopicSignal, waitingSignals),
 	}
 	t.tables = newTables(s, conn.Dialect, t.source, t.status)
@@ -120,33 +116,19 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 	case t.settings.SnapshotMode == "always" || t.offset.hasUnfinishedSnapshot:
 		t.forgetOffset()
 	case err != nil:
-		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, newSnapshotAdvice)
+		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.newSnapshotAdvice())
 	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
 	case t.offset.hasUnfinishedIncremental:
 		t.log.Warn("a snapshot that a signal has started in Debezium is not continued; send the signal again")
 	}
 
-	t.noteTableLists()
-	return nil
-}
-
-// noteTableLists stores in the offset which tables are captured, and warns if it was written for others.
-func (t *task) noteTableLists() {
-	const text = "the lists of tables and databases have changed. Of a table that was added only new changes are sent; " +
-		"for the rows that it already has, run penstock connector snapshot CONNECTOR TABLE"
-
-	checksum := t.settings.tableListsChecksum()
-	if before := t.offset.TableLists; before != 0 && before != checksum && t.settings.ReadsRows {
-		t.log.Warn(text)
-		t.status.showHint(tableListsChanged, connectapi.LastingPrefix+text)
-	}
-	t.offset.TableLists = checksum
+	return t.noteTableLists(conn)
 }
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.offset = offset{extension: extension{Signals: t.offset.Signals}}
+	t.offset = offset{extension: extension{Signals: t.offset.Signals, DueSnapshots: t.offset.DueSnapshots}}
 }
 
 // Read implements [connectapi.SourceTask].

@@ -125,7 +125,7 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 
 	if mode == "fail" {
 		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
-			at, problem, key, newSnapshotAdvice)
+			at, problem, key, s.settings.newSnapshotAdvice())
 	}
 	s.status.count(skippedEvents, warning{"changes are left out (" + key + ")", problem.Error()}, "position", at.String())
 	return nil

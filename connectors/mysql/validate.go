@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -34,18 +33,17 @@ func validate(ctx context.Context, cfg Config) error {
 	}
 	conn, err := server.Connect(ctx, &s.connection)
 	if err != nil {
-		return err
+		return errors.Join(err, s.warnOfIdleKeys())
 	}
 	defer conn.Close()
 
 	c := &checker{settings: s, conn: conn}
-	c.checkIdleKeys()
 	c.checkLogSettings()
 	c.checkLogPrivileges(ctx)
 	c.checkOperation()
 	c.checkSignalTable()
 	c.checkTables()
-	return errors.Join(append(c.findings, s.Err())...)
+	return errors.Join(append(c.findings, s.warnOfIdleKeys(), s.Err())...)
 }
 
 // checkLogSettings returns an error if the server does not log rows.
@@ -95,30 +93,6 @@ func (c *checker) refuse(key, format string, args ...any) {
 
 func (c *checker) warn(key, format string, args ...any) {
 	c.findings = append(c.findings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
-}
-
-// checkIdleKeys warns of keys that have no effect because another key is missing.
-func (c *checker) checkIdleKeys() {
-	s := c.settings
-	for _, k := range []struct {
-		key, needs string
-		isUsed     bool
-	}{
-		{"heartbeat.action.query", "heartbeat.interval.ms", s.HeartbeatInterval > 0},
-		{"notification.sink.topic.name", "sink in notification.enabled.channels", slices.Contains(s.NotificationChannels, "sink")},
-		{"signal.file", "file in signal.enabled.channels", slices.Contains(s.SignalChannels, "file")},
-	} {
-		if s.Raw[k.key] != "" && !k.isUsed {
-			c.warn(k.key, "%s has no effect without %s", k.key, k.needs)
-		}
-	}
-
-	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
-		name, _, _ := strings.Cut(key, ".")
-		if converterKey.MatchString(key) && !slices.Contains(s.Converters, name) {
-			c.warn(key, "%s has no effect: %s is not in the list converters", key, name)
-		}
-	}
 }
 
 // succeeded reports whether a question was answered, and notes the error otherwise.
@@ -235,11 +209,6 @@ func (c *checker) checkOperation() {
 			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
 		}
 	}
-	for _, channel := range c.SignalChannels {
-		if channel != "source" && channel != "kafka" && channel != "file" {
-			c.warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/{name}/signals", channel)
-		}
-	}
 }
 
 func (c *checker) checkSignalTable() {
@@ -247,11 +216,15 @@ func (c *checker) checkSignalTable() {
 		return
 	}
 
+	const key = "signal.data.collection"
 	database, name, _ := strings.Cut(c.SignalTable, ".")
+	if database == "" || name == "" {
+		c.warn(key, "%s=%s names no table, so no signals are read from it; the form is database.table", key, c.SignalTable)
+		return
+	}
+
 	id := schema.TableID{Database: database, Name: name}
 	definition, err := c.conn.DefinitionOf(id)
-
-	const key = "signal.data.collection"
 	switch table := server.QuoteTable(id); {
 	case server.IsDenied(err):
 		c.warn(key, "the user may not read table %s. Run: %s", id, c.conn.Grant("SELECT, INSERT, DELETE", table))

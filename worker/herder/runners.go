@@ -86,6 +86,7 @@ func (h *Herder) updateRunner(name string) {
 		runner = h.cfg.Runtime.NewRunner(name, runtime.Callbacks{
 			Status:         h.statusWriter.put,
 			LastingWarning: h.statusWriter.putWarning,
+			MendedWarnings: h.statusWriter.deleteWarnings,
 			TaskConfigs:    h.tasksGenerated,
 		})
 		h.runners.active[name] = runner

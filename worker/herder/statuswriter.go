@@ -51,6 +51,7 @@ type statusWrite struct {
 	task      int    // or runtime.ConnectorUnit
 	topic     string // of writeActiveTopic
 	warningID string // of writeWarning
+	beginning string // of deleteWarnings
 }
 
 type statusWriteKind int
@@ -60,6 +61,7 @@ const (
 	deleteConnector                        // deletes everything about a connector
 	writeActiveTopic
 	writeWarning
+	deleteWarnings
 )
 
 // Times of writes.
@@ -145,6 +147,16 @@ func (w *statusWriter) putWarning(connector string, task int, text string) {
 	write := statusWrite{kind: writeWarning, connector: connector, task: task, warningID: topics.WarningID(text)}
 	if len(w.queue) < maxQueuedWrites {
 		w.enqueueLocked(write, &topics.Status{Warning: text})
+	}
+}
+
+// deleteWarnings has the lasting warnings deleted that begin with a text.
+func (w *statusWriter) deleteWarnings(connector, beginning string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if len(w.queue) < maxQueuedWrites {
+		w.enqueueLocked(statusWrite{kind: deleteWarnings, connector: connector, beginning: beginning}, nil)
 	}
 }
 
@@ -274,6 +286,8 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
 	case write.kind == writeWarning:
 		return w.store.PutWarning(ctx, write.connector, write.task, status.Warning)
+	case write.kind == deleteWarnings:
+		return w.store.DeleteWarnings(ctx, write.connector, write.beginning)
 	case write.kind == deleteConnector:
 		return w.store.DeleteConnector(ctx, write.connector)
 	case status == nil:

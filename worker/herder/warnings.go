@@ -42,6 +42,6 @@ func (h *Herder) AcknowledgeWarnings(ctx context.Context, name string) error {
 		}
 
 		h.log.Info("warnings acknowledged", "connector", name)
-		return h.cfg.Statuses.DeleteWarnings(ctx, name)
+		return h.cfg.Statuses.DeleteWarnings(ctx, name, "")
 	})
 }

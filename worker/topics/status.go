@@ -188,7 +188,7 @@ func (s *Statuses) PutTask(ctx context.Context, connector string, id int, status
 func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	records := []table.Record{{Key: []byte(connectorStatusPrefix + name)}}
 	records = append(records, s.activeTopicTombstones(name)...)
-	records = append(records, s.warningTombstones(name)...)
+	records = append(records, s.warningTombstones(name, "")...)
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}

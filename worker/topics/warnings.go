@@ -16,7 +16,8 @@ import (
 )
 
 // A lasting warning says that data is missing or wrong. A restart does not mend that, so it has a record of its own in the
-// status topic, until a user acknowledges it. The key is "status-warning-<id>:connector-<connector>". Java's workers ignore it.
+// status topic, until a user acknowledges it or a task withdraws it.
+// The key is "status-warning-<id>:connector-<connector>". Java's workers ignore it.
 const warningPrefix = "status-warning-"
 
 // maxWarnings limits the lasting warnings of a connector. With so many, further ones would tell nothing new.
@@ -75,21 +76,23 @@ func (s *Statuses) PutWarning(ctx context.Context, connector string, task int, t
 	return s.table.WriteApplied(ctx, table.Record{Key: warningKey(connector, id), Value: value})
 }
 
-// DeleteWarnings deletes the lasting warnings of a connector.
-func (s *Statuses) DeleteWarnings(ctx context.Context, connector string) error {
-	records := s.warningTombstones(connector)
+// DeleteWarnings deletes the lasting warnings of a connector that begin with a text. With "" it deletes all.
+func (s *Statuses) DeleteWarnings(ctx context.Context, connector, beginning string) error {
+	records := s.warningTombstones(connector, beginning)
 	if len(records) == 0 {
 		return nil
 	}
 	return s.table.WriteApplied(ctx, records...)
 }
 
-func (s *Statuses) warningTombstones(connector string) (records []table.Record) {
+func (s *Statuses) warningTombstones(connector, beginning string) (records []table.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	for id := range s.warnings[connector] {
-		records = append(records, table.Record{Key: warningKey(connector, id)})
+	for id, warning := range s.warnings[connector] {
+		if strings.HasPrefix(warning.Text, beginning) {
+			records = append(records, table.Record{Key: warningKey(connector, id)})
+		}
 	}
 	return records
 }

@@ -91,6 +91,11 @@ func modeOfDriverKey(key, value string) string {
 	return "required"
 }
 
+// IsTLSDisabled reports whether connections are never encrypted.
+func (c *Config) IsTLSDisabled() bool {
+	return c.mode() == tlsDisabled
+}
+
 // IgnoresAuthorities reports whether authorities are configured, although the mode verifies no certificate.
 func (c *Config) IgnoresAuthorities() bool {
 	return (c.CA != "" || c.Truststore != "") && c.mode() < tlsVerifyCA

@@ -1,0 +1,98 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// keyCondition says when some keys have no effect.
+type keyCondition struct {
+	isIdle bool
+	reason string // follows "has no effect"
+	keys   []string
+}
+
+// keyConditions lists the keys whose effect depends on other keys.
+func (s *settings) keyConditions() []keyCondition {
+	const based, only = "snapshot.mode.configuration.based.", "schema.history.internal.store.only.captured."
+	when := func(isIdle bool, reason string, keys ...string) keyCondition {
+		return keyCondition{isIdle, reason, keys}
+	}
+	mode, tls := "with snapshot.mode="+s.SnapshotMode, &s.connection
+
+	return []keyCondition{
+		when(s.HeartbeatInterval == 0, "without heartbeat.interval.ms",
+			"heartbeat.action.query", "topic.heartbeat.prefix", "topic.heartbeat.name"),
+		when(s.HeartbeatInterval > 0 && s.HeartbeatTopic != "", "beside topic.heartbeat.name", "topic.heartbeat.prefix"),
+		when(!s.SendsTransactions, "without provide.transaction.metadata=true", "topic.transaction"),
+		when(!slices.Contains(s.NotificationChannels, "sink"), "without sink in notification.enabled.channels",
+			"notification.sink.topic.name"),
+		when(!slices.Contains(s.SignalChannels, "file"), "without file in signal.enabled.channels", "signal.file"),
+		when(!slices.Contains(s.SignalChannels, "source"), "on signals without source in signal.enabled.channels",
+			"signal.data.collection"),
+
+		when(s.SnapshotMode != "configuration_based", "without snapshot.mode=configuration_based",
+			based+"snapshot.data", based+"start.stream", based+"snapshot.on.schema.error", based+"snapshot.on.data.error"),
+		when(!s.ReadsRows, mode+", whose first snapshot reads no rows",
+			"snapshot.include.collection.list", "snapshot.tables.order.by.row.count"),
+		when(!s.Streams, mode+", which does not follow the log", "streaming.delay.ms"),
+
+		when(s.GTIDSourceInclude == "" && s.GTIDSourceExclude == "", "without gtid.source.includes or gtid.source.excludes",
+			"gtid.source.filter.dml.events"),
+		when(s.OnBadEvent != s.OnBadEventOldKey, "beside event.processing.failure.handling.mode="+s.OnBadEvent,
+			"event.deserialization.failure.handling.mode"),
+		when(s.OnlyCapturedTables, "beside "+only+"tables.ddl=true", only+"databases.ddl"),
+
+		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
+		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
+		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore"),
+	}
+}
+
+// warnOfIdleKeys returns a warning for each key that has no effect because of another one. It needs no server. A key that
+// has its default is left alone, since forms write those out.
+func (s *settings) warnOfIdleKeys() error {
+	definition, err := connectapi.ConfigOf[Config]()
+	if err != nil {
+		return err
+	}
+
+	var warnings []error
+	warn := func(key, format string, args ...any) {
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
+	}
+
+	for _, condition := range s.keyConditions() {
+		for _, name := range condition.keys {
+			key, _ := definition.Key(name)
+			value := strings.TrimSpace(s.Raw[name])
+			if condition.isIdle && value != "" && !strings.EqualFold(value, *key.Default) {
+				warn(name, "%s has no effect %s", name, condition.reason)
+			}
+		}
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
+		name, _, _ := strings.Cut(key, ".")
+		if converterKey.MatchString(key) && !slices.Contains(s.Converters, name) {
+			warn(key, "%s has no effect: %s is not in the list converters", key, name)
+		}
+	}
+
+	for _, channel := range s.SignalChannels {
+		if channel != "source" && channel != "kafka" && channel != "file" {
+			warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/%s/signals", channel, s.name())
+		}
+	}
+	for _, channel := range s.NotificationChannels {
+		if channel != "sink" && channel != "log" {
+			warn("notification.enabled.channels", "nothing is sent to the channel %s; there are sink and log", channel)
+		}
+	}
+	return errors.Join(warnings...)
+}
