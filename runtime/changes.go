@@ -76,7 +76,11 @@ func (c Change) explain(effect connectapi.Effect, class *plugins.ConnectorClass)
 	sendAgain := "run penstock connector offsets reset " + name
 	if _, takesSignals := class.Config.Key(signalTopicKey); takesSignals {
 		sendAgain = "run penstock connector snapshot " + name + " with the names of the tables"
+		if c.After["snapshot.select.statement.overrides"] != "" {
+			sendAgain += " and --blocking" // an incremental snapshot would send the rows that the overrides leave out
+		}
 	}
+
 	const rebuild = "rebuild the sinks' targets (Elasticsearch: penstock connector reload; Iceberg: penstock lake drop)"
 
 	switch effect {

@@ -1,0 +1,90 @@
+package runtime
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/plugins"
+)
+
+// configOf reads key=value pairs that are separated by spaces.
+func configOf(text string) map[string]string {
+	cfg := map[string]string{}
+	for pair := range strings.FieldsSeq(text) {
+		key, value, _ := strings.Cut(pair, "=")
+		cfg[key] = value
+	}
+	return cfg
+}
+
+func TestAChangeIsJudgedByWhatItAltersInRecords(t *testing.T) {
+	keys, err := connectapi.NewConfigDef(
+		connectapi.ConfigKey{Name: "exclude", OldName: "blacklist", Affects: connectapi.AffectsColumns},
+		connectapi.ConfigKey{Name: "mode", Default: new("exact"), Suggested: []string{"exact"}, Affects: connectapi.AffectsValues},
+		connectapi.ConfigKey{Name: "threads"},
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	class := &plugins.ConnectorClass{}
+	class.Config = keys
+	class.OtherKeys = []connectapi.OtherKey{{Pattern: `hash\..*`, Affects: connectapi.AffectsColumns}}
+
+	const mask = "transforms=m transforms.m.type=MaskField$Value transforms.m.predicate=p "
+	for _, c := range []struct{ before, after, want string }{
+		{"", "threads=2 mode=EXACT", ""},
+		{"blacklist=a", "exclude=a", ""},
+		{"", "transforms.m.type=MaskField$Value", ""},
+		{"", "value.converter.schema.registry.url=x", ""},
+		{"", "exclude=a", "columns: exclude"},
+		{"blacklist=a", "", "columns: exclude"},
+		{"", "mode=text", "values: mode"},
+		{"hash.with.salt.old=a", "hash.with.salt.new=a", "columns: hash.with.salt.[hidden]"},
+		{"", mask, "columns: transforms.m"},
+		{mask + "predicates.p.pattern=a", mask + "predicates.p.pattern=b", "columns: transforms.m"},
+		{"transforms=r transforms.r.type=org.apache.kafka.connect.transforms.RegexRouter", "", "topics: transforms.r"},
+		{"transforms=a,b", "transforms=b,a", "values: transforms"},
+		{"", "key.converter.schemas.enable=false", "keys: key.converter.schemas.enable"},
+	} {
+		changed := Change{Before: configOf(c.before), After: configOf(c.after)}.keysByEffect(class)
+
+		var got []string
+		for _, effect := range effectsOnRecords {
+			if len(changed[effect]) > 0 {
+				got = append(got, string(effect)+": "+strings.Join(changed[effect], ", "))
+			}
+		}
+		if diff := cmp.Diff(c.want, strings.Join(got, "; ")); diff != "" {
+			t.Errorf("from %q to %q: %s", c.before, c.after, diff)
+		}
+	}
+}
+
+func TestAWarningAboutAChangeNamesTheSinksThatHaveTheOldRecords(t *testing.T) {
+	r := newTestRuntime(t)
+	before := fileSource(newSourceFile(t))
+	after := configOf("transforms=m transforms.m.type=MaskField$Value transforms.m.fields=ssn")
+	maps.Copy(after, before)
+	v, err := r.Validate(t.Context(), after)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	warnings := r.AddChange(v, Change{
+		Before: before,
+		After:  after,
+		Topics: []string{"lines"},
+		Others: map[string]map[string]string{"search": {"topics.regex": "li.*"}, "other": {"topics": "orders"}},
+	})
+
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "still readable in the topics and in the sinks (search)") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+	if diff := cmp.Diff(warnings, v.Warnings()); diff != "" {
+		t.Errorf("the validation has other warnings: %s", diff)
+	}
+}
