@@ -227,7 +227,7 @@ func (r *Runner) reportPaused(desired DesiredState) {
 	}
 	for id := range desired.Tasks {
 		if r.statuses.state(id) != Failed {
-			r.statuses.setState(id, Paused)
+			r.reportPausedTask(id)
 		}
 	}
 }

@@ -116,10 +116,15 @@ func (r *Runner) startTasks(desired DesiredState) {
 		if desired.Target == TargetStarted {
 			r.startTask(id, spec)
 		} else {
-			r.statuses.setState(id, Paused)
-			r.rt.metrics.task(r.name, id).forget() // it may have waited for its server
+			r.reportPausedTask(id)
 		}
 	}
+}
+
+// reportPausedTask reports a task as paused that is not started for that reason.
+func (r *Runner) reportPausedTask(id int) {
+	r.statuses.setState(id, Paused)
+	r.rt.metrics.task(r.name, id).forget() // it may have waited for its server
 }
 
 // isReplaceable reports whether a task has ended and may be started again now.

@@ -137,12 +137,12 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 
 	switch {
 	case hasOverride && job.SignalID == schemaChangeSignal:
-		s.askForSnapshot(change.ID, "it was not sent again after its schema change, since "+
+		s.askForSnapshot(change.ID, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:
 		s.status.warnAndShow(warning{"a table is not sent again after its schema change, since it has no key", change.ID.String()})
 	case !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, cdc.Jobs{job}).FitIntoOffset():
-		s.askForSnapshot(change.ID, "it was not sent again after its schema change, since too many wait")
+		s.askForSnapshot(change.ID, "it is not sent again after its schema change, since too many wait")
 	default:
 		s.log.Info("a table is sent again, since a schema change has altered its rows", "table", change.ID.String())
 		s.offset.incrementalJobs = s.offset.incrementalJobs.Add(job)
