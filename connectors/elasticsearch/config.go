@@ -11,34 +11,34 @@ type Config struct {
 	connectapi.RawConfig // for the worker's errors.* keys
 
 	// The connection.
-	URLs          []string            `connect:"connection.url,required,format=url,example=http://localhost:9200" doc:"URLs of the servers, http or https, separated by commas. One that does not answer is left out for a while."`
-	Username      string              `connect:"connection.username,default=" doc:"User of basic authentication."`
-	Password      connectapi.Password `connect:"connection.password,default=" doc:"Password of the user."`
-	APIKey        connectapi.Password `connect:"connection.api.key,default=" doc:"API key in its encoded form (base64 of id:key), instead of a user. Penstock's own key."`
-	BearerToken   connectapi.Password `connect:"connection.bearer.token,default=" doc:"Bearer token, such as that of a service account, instead of a user. Penstock's own key."`
+	URLs          []string            `connect:"connection.url,required,format=url,example=http://localhost:9200,affects=connection" doc:"URLs of the servers, http or https, separated by commas. One that does not answer is left out for a while."`
+	Username      string              `connect:"connection.username,default=,affects=connection" doc:"User of basic authentication."`
+	Password      connectapi.Password `connect:"connection.password,default=,affects=connection" doc:"Password of the user."`
+	APIKey        connectapi.Password `connect:"connection.api.key,default=,affects=connection" doc:"API key in its encoded form (base64 of id:key), instead of a user. Penstock's own key."`
+	BearerToken   connectapi.Password `connect:"connection.bearer.token,default=,affects=connection" doc:"Bearer token, such as that of a service account, instead of a user. Penstock's own key."`
 	Compression   bool                `connect:"connection.compression,default=false,importance=low" doc:"Whether requests are compressed with gzip."`
 	DialTimeout   time.Duration       `connect:"connection.timeout.ms,default=1000,min=1,importance=low" doc:"How long connecting to a server may take (ms)."`
 	ReadTimeout   time.Duration       `connect:"read.timeout.ms,default=60000,min=1,importance=low" doc:"How long a server may take to answer (ms). A bulk request that took longer is sent again with twice the time, as it may have been applied; Confluent's 3000 makes slow servers slower."`
 	IdleTime      time.Duration       `connect:"max.connection.idle.time.ms,default=60000,min=0,importance=low" doc:"How long an unused connection is kept (ms)."`
-	ProxyHost     string              `connect:"proxy.host,default=,importance=low" doc:"Host of an HTTP proxy through which all requests go."`
-	ProxyPort     int32               `connect:"proxy.port,default=8080,min=1,max=65535,importance=low" doc:"Port of the proxy."`
-	ProxyUsername string              `connect:"proxy.username,default=,importance=low" doc:"User of basic authentication at the proxy."`
-	ProxyPassword connectapi.Password `connect:"proxy.password,default=,importance=low" doc:"Password of that user."`
+	ProxyHost     string              `connect:"proxy.host,default=,importance=low,affects=connection" doc:"Host of an HTTP proxy through which all requests go."`
+	ProxyPort     int32               `connect:"proxy.port,default=8080,min=1,max=65535,importance=low,affects=connection" doc:"Port of the proxy."`
+	ProxyUsername string              `connect:"proxy.username,default=,importance=low,affects=connection" doc:"User of basic authentication at the proxy."`
+	ProxyPassword connectapi.Password `connect:"proxy.password,default=,importance=low,affects=connection" doc:"Password of that user."`
 
 	// TLS.
-	Protocol         string              `connect:"elastic.security.protocol,default=PLAINTEXT,suggest=PLAINTEXT|SSL" doc:"SSL demands https URLs."`
-	TrustFile        string              `connect:"elastic.https.ssl.truststore.location,default=,format=path" doc:"JKS, PKCS12 or PEM file of the authorities that sign servers' certificates. Without one the system's are trusted."`
-	TrustPassword    connectapi.Password `connect:"elastic.https.ssl.truststore.password,default=" doc:"Password of that file."`
-	TrustPEM         connectapi.Password `connect:"elastic.https.ssl.truststore.certificates,default=" doc:"The authorities as PEM text, instead of a file."`
-	TrustType        string              `connect:"elastic.https.ssl.truststore.type,default=JKS,importance=low" doc:"JKS, PKCS12 or PEM. The content of the file decides, whatever this says."`
-	KeyFile          string              `connect:"elastic.https.ssl.keystore.location,default=,format=path" doc:"JKS, PKCS12 or PEM file with the client's certificate and private key."`
-	KeyStorePassword connectapi.Password `connect:"elastic.https.ssl.keystore.password,default=" doc:"Password of that file."`
-	KeyPassword      connectapi.Password `connect:"elastic.https.ssl.key.password,default=,importance=low" doc:"Password of the private key, if it has its own."`
-	KeyPEM           connectapi.Password `connect:"elastic.https.ssl.keystore.key,default=,importance=low" doc:"The private key as PEM text, instead of a file."`
-	ChainPEM         connectapi.Password `connect:"elastic.https.ssl.keystore.certificate.chain,default=,importance=low" doc:"The certificates of that key as PEM text."`
-	KeyType          string              `connect:"elastic.https.ssl.keystore.type,default=JKS,importance=low" doc:"JKS, PKCS12 or PEM. The content of the file decides, whatever this says."`
-	VerifyHost       string              `connect:"elastic.https.ssl.endpoint.identification.algorithm,default=https,importance=low" doc:"https, or empty: a certificate's host name is not checked."`
-	Fingerprint      string              `connect:"elastic.https.ssl.ca.fingerprint,default=,importance=low" doc:"SHA-256 fingerprint, in hex, of the authority's or server's certificate, as Elasticsearch prints it at its first start; instead of a trust store. Penstock's own key."`
+	Protocol         string              `connect:"elastic.security.protocol,default=PLAINTEXT,suggest=PLAINTEXT|SSL,affects=connection" doc:"SSL demands https URLs."`
+	TrustFile        string              `connect:"elastic.https.ssl.truststore.location,default=,format=path,affects=connection" doc:"JKS, PKCS12 or PEM file of the authorities that sign servers' certificates. Without one the system's are trusted."`
+	TrustPassword    connectapi.Password `connect:"elastic.https.ssl.truststore.password,default=,affects=connection" doc:"Password of that file."`
+	TrustPEM         connectapi.Password `connect:"elastic.https.ssl.truststore.certificates,default=,affects=connection" doc:"The authorities as PEM text, instead of a file."`
+	TrustType        string              `connect:"elastic.https.ssl.truststore.type,default=JKS,importance=low,affects=connection" doc:"JKS, PKCS12 or PEM. The content of the file decides, whatever this says."`
+	KeyFile          string              `connect:"elastic.https.ssl.keystore.location,default=,format=path,affects=connection" doc:"JKS, PKCS12 or PEM file with the client's certificate and private key."`
+	KeyStorePassword connectapi.Password `connect:"elastic.https.ssl.keystore.password,default=,affects=connection" doc:"Password of that file."`
+	KeyPassword      connectapi.Password `connect:"elastic.https.ssl.key.password,default=,importance=low,affects=connection" doc:"Password of the private key, if it has its own."`
+	KeyPEM           connectapi.Password `connect:"elastic.https.ssl.keystore.key,default=,importance=low,affects=connection" doc:"The private key as PEM text, instead of a file."`
+	ChainPEM         connectapi.Password `connect:"elastic.https.ssl.keystore.certificate.chain,default=,importance=low,affects=connection" doc:"The certificates of that key as PEM text."`
+	KeyType          string              `connect:"elastic.https.ssl.keystore.type,default=JKS,importance=low,affects=connection" doc:"JKS, PKCS12 or PEM. The content of the file decides, whatever this says."`
+	VerifyHost       string              `connect:"elastic.https.ssl.endpoint.identification.algorithm,default=https,importance=low,affects=connection" doc:"https, or empty: a certificate's host name is not checked."`
+	Fingerprint      string              `connect:"elastic.https.ssl.ca.fingerprint,default=,importance=low,affects=connection" doc:"SHA-256 fingerprint, in hex, of the authority's or server's certificate, as Elasticsearch prints it at its first start; instead of a trust store. Penstock's own key."`
 
 	// Requests.
 	BatchSize   int32         `connect:"batch.size,default=2000,min=1,max=1000000" doc:"Most documents of a bulk request."`

@@ -617,3 +617,12 @@ func TestCommitOfAllGivesUpWhileTheServerIsAway(t *testing.T) {
 		t.Fatalf("offsets %v, %v", o, err)
 	}
 }
+
+// The worker then lets a connector be changed during an outage.
+func TestValidationTellsThatAServerIsAway(t *testing.T) {
+	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": "http://127.0.0.1:1"}))
+
+	if err != nil || len(findings) != 1 || !findings[0].IsUnreachable {
+		t.Errorf("the findings do not say that the server is away: %+v, %v", findings, err)
+	}
+}

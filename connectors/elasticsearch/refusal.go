@@ -46,7 +46,12 @@ func connectionProblem(set *settings, err error) error {
 	case strings.Contains(err.Error(), "malformed HTTP"), strings.Contains(err.Error(), "EOF"):
 		hint = "if the server speaks TLS, write https://"
 	}
-	return connectapi.ConfigError(key, fmt.Errorf("connecting to Elasticsearch at %s: %s: %s", set.hosts(), set.redact(err.Error()), hint))
+
+	problem := fmt.Errorf("connecting to Elasticsearch at %s: %s: %s", set.hosts(), set.redact(err.Error()), hint)
+	if connectapi.IsUnreachable(err) {
+		problem = connectapi.NotConnectedError(problem)
+	}
+	return connectapi.ConfigError(key, problem)
 }
 
 // refusal returns the error for a status that waiting does not change.

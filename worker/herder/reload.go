@@ -131,7 +131,7 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		}
 	}
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
-	signal, err := h.snapshotSignal(r)
+	signal, err := h.snapshotSignal(ctx, r)
 	return r, signal, err
 }
 
@@ -165,10 +165,14 @@ func chooseTopics(starts connectapi.Offsets, request api.ReloadRequest) ([]strin
 }
 
 // snapshotSignal returns the signal that has the source send the tables of a reload's topics again.
-func (h *Herder) snapshotSignal(r reload) (*api.Signal, error) {
+func (h *Herder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, error) {
 	source, exists := h.cfg.Configs.Get(r.source())
 	if !exists {
-		return nil, errs.Errorf(errs.Invalid, "there is no source connector %.300q", r.source())
+		hint := ""
+		if writer := h.changeSourceOf(ctx, r.topics()); writer != "" {
+			hint = ": the sink's topics are written by " + writer
+		}
+		return nil, errs.Errorf(errs.Invalid, "there is no source connector %.300q%s", r.source(), hint)
 	}
 
 	tables, areNamed := tablesOfTopics(source.Config, r.topics())
