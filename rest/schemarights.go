@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -24,25 +23,8 @@ type schemaRefusal struct{ schemaError }
 
 func (r schemaRefusal) Error() string { return r.Message }
 
-// nameInContext returns the name of a subject without its context. It is "" for a whole context.
-func nameInContext(subject string) string {
-	if strings.HasPrefix(subject, ":.") || strings.HasPrefix(subject, registry.EveryContext) {
-		_, subject, _ = strings.Cut(subject[1:], ":")
-	}
-	return subject
-}
-
-// topicOfSubject returns T for the subjects T-key and T-value, and for others their own name.
-func topicOfSubject(subject string) string {
-	name := nameInContext(subject)
-	if topic, isOfKeys := strings.CutSuffix(name, "-key"); isOfKeys {
-		return topic
-	}
-	return strings.TrimSuffix(name, "-value")
-}
-
 func mayReadSubject(c *gin.Context, subject string) bool {
-	return sessionOf(c).IsAllowed(access.Read, access.Topic, topicOfSubject(subject))
+	return sessionOf(c).IsAllowed(access.Read, access.Topic, registry.TopicOf(subject))
 }
 
 // readableVersions removes the versions that the caller may not read.
@@ -55,7 +37,7 @@ func onSubject(op access.Operation) check {
 	return func(g *guardedCall) error {
 		subject := subjectParam(g.c)
 		err := g.requireOnSubject(op, subject)
-		if err != nil && !g.session.IsAllowed(access.Describe, access.Topic, topicOfSubject(subject)) {
+		if err != nil && !g.session.IsAllowed(access.Describe, access.Topic, registry.TopicOf(subject)) {
 			return schemaRefusal{schemaError{int(schemas.SubjectNotFound), fmt.Sprintf("Subject '%s' not found.", subject)}}
 		}
 		return err
@@ -64,7 +46,7 @@ func onSubject(op access.Operation) check {
 
 func (g *guardedCall) requireOnSubject(op access.Operation, subject string) error {
 	g.resource = "subject:" + subject
-	if err := g.require(op, access.Topic, topicOfSubject(subject)); err != nil {
+	if err := g.require(op, access.Topic, registry.TopicOf(subject)); err != nil {
 		return schemaRefusal{schemaError{forbiddenCode, err.Error()}}
 	}
 	return nil
@@ -74,7 +56,7 @@ func (g *guardedCall) requireOnSubject(op access.Operation, subject string) erro
 func onSettings(ofSubject, ofCluster access.Operation) check {
 	return func(g *guardedCall) error {
 		subject := subjectParam(g.c)
-		if name := nameInContext(subject); name == "" || name == "__GLOBAL" {
+		if name := registry.NameInContext(subject); name == "" || name == "__GLOBAL" {
 			return onCluster(ofCluster)(g)
 		}
 		return g.requireOnSubject(ofSubject, subject)
@@ -90,7 +72,7 @@ func mayRegisterSchema(g *guardedCall) error {
 
 // mayCompareSchema is for calls that compare a schema with those of a subject. Producers make them as well as consumers.
 func mayCompareSchema(g *guardedCall) error {
-	if !g.session.IsAllowed(access.Write, access.Topic, topicOfSubject(subjectParam(g.c))) {
+	if !g.session.IsAllowed(access.Write, access.Topic, registry.TopicOf(subjectParam(g.c))) {
 		if err := onSubject(access.Read)(g); err != nil {
 			return err
 		}
@@ -104,7 +86,7 @@ func mayUseReferences(g *guardedCall) error {
 	request, _, _ := readSchema(g.c) // the handler reports a mistake
 
 	for _, reference := range request.References {
-		if err := g.require(access.Read, access.Topic, topicOfSubject(reference.Subject)); err != nil {
+		if err := g.require(access.Read, access.Topic, registry.TopicOf(reference.Subject)); err != nil {
 			return schemaRefusal{schemaError{forbiddenCode, err.Error()}}
 		}
 	}

@@ -13,12 +13,11 @@ import (
 )
 
 // A body is decoded, masked and audited before it is clear that the caller may make the call, and a validation starts a
-// plugin. So the calls with a body have limits for each user, unless the user administers the cluster. A call above the last two
-// waits.
+// plugin. So calls have limits for each user, unless the user administers the cluster. A call above the last two waits.
 const (
 	maxUserBodySize       = 1 << 20 // as much as a topic takes by default
 	userBodyBytesASecond  = 256 << 10
-	maxUserConnectorCalls = 2 // at a time
+	maxUserConnectorCalls = 2 // at a time that read, and as many others
 )
 
 // userLimits has the state of those limits, by user. It is safe for concurrent use.
@@ -29,7 +28,7 @@ type userLimits struct {
 
 type userLimit struct {
 	bodyBytes      *rate.Limiter
-	connectorCalls *semaphore.Weighted
+	reads, changes *semaphore.Weighted // calls about connectors
 }
 
 func (l *userLimits) of(user string) *userLimit {
@@ -45,50 +44,65 @@ func (l *userLimits) of(user string) *userLimit {
 		l.byUser = map[string]*userLimit{}
 	}
 	l.byUser[user] = &userLimit{
-		bodyBytes:      rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
-		connectorCalls: semaphore.NewWeighted(maxUserConnectorCalls),
+		bodyBytes: rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
+		reads:     semaphore.NewWeighted(maxUserConnectorCalls),
+		changes:   semaphore.NewWeighted(maxUserConnectorCalls),
 	}
 	return l.byUser[user]
 }
 
-// isLimited reports whether the limits for each user apply to the call.
+// isLimited reports whether the limits for each user apply to the caller.
 func (g *guardedCall) isLimited() bool {
-	r := g.c.Request
-	hasBody := r.Method != http.MethodGet && r.ContentLength != 0
-	return hasBody && g.isLoggedIn && g.server.needsLogin() && !g.session.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
+	return g.isLoggedIn && g.server.needsLogin() && !g.session.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
 }
 
-// awaitTurn waits until the caller's limits let the call go on. If it returns no error, release has to be called at its end.
-func (g *guardedCall) awaitTurn() (release func(), err error) {
+// awaitTurn waits until the caller's limits let the call go on. If it returns no error, end has to be called after the call.
+func (g *guardedCall) awaitTurn() (end func(), err error) {
 	if !g.isLimited() {
 		return func() {}, nil
 	}
-	r, limit := g.c.Request, g.server.userLimits.of(g.session.User)
 
-	r.Body = http.MaxBytesReader(g.c.Writer, r.Body, maxUserBodySize)
-	size := int(min(r.ContentLength, maxUserBodySize))
-	if size < 0 {
-		size = smallBodySize // chargeRest adds what is missing
-	}
-	if limit.bodyBytes.Tokens() < float64(size) {
-		g.server.countRefusal(tooManyUserBytes)
-	}
-	if err := limit.bodyBytes.WaitN(r.Context(), size); err != nil {
+	limit := g.server.userLimits.of(g.session.User)
+	paid, err := g.payForBody(limit.bodyBytes)
+	if err != nil {
 		return nil, err
 	}
-	chargeRest := func() { limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-size, 0)) }
-
+	payRest := func() { limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0)) }
 	if !strings.Contains(g.c.FullPath(), "/connector") {
-		return chargeRest, nil
+		return payRest, nil
 	}
-	if !limit.connectorCalls.TryAcquire(1) {
+
+	calls := limit.changes
+	if g.c.Request.Method == http.MethodGet {
+		calls = limit.reads
+	}
+	if !calls.TryAcquire(1) {
 		g.server.countRefusal(tooManyUserCalls)
-		if err := limit.connectorCalls.Acquire(r.Context(), 1); err != nil {
+		if err := calls.Acquire(g.c.Request.Context(), 1); err != nil {
 			return nil, err
 		}
 	}
 	return func() {
-		chargeRest()
-		limit.connectorCalls.Release(1)
+		payRest()
+		calls.Release(1)
 	}, nil
+}
+
+// payForBody limits the size of the body, and waits until the user may send it. It returns the size that it has counted,
+// which is a guess if the request does not tell.
+func (g *guardedCall) payForBody(bytes *rate.Limiter) (int, error) {
+	r := g.c.Request
+	if r.Method == http.MethodGet || r.ContentLength == 0 {
+		return 0, nil
+	}
+	r.Body = http.MaxBytesReader(g.c.Writer, r.Body, maxUserBodySize)
+
+	size := int(min(r.ContentLength, maxUserBodySize))
+	if size < 0 {
+		size = smallBodySize
+	}
+	if bytes.Tokens() < float64(size) {
+		g.server.countRefusal(tooManyUserBytes)
+	}
+	return size, bytes.WaitN(r.Context(), size)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
 	"github.com/penstockio/penstock/runtime/transform"
@@ -31,7 +32,15 @@ type DeadLetters struct {
 	config *providers.Resolved
 	rights *connectorRights
 	isSink bool
+
+	shownBytes int // by Readable
 }
+
+// maxShownBytes is how much Readable decodes. A schema can make a value much larger, and a record can have many headers.
+const (
+	maxShownBytes = 8 << 20
+	decodingCost  = maxShownBytes / 64 // counts for each value, whose schema has to be read
+)
 
 // WithDeadLetters calls use with the dead letter queue of a connector, whose configuration may hold references. If there is
 // none, the error is of the kind [connectapi.Config].
@@ -69,7 +78,14 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 
 // Readable returns a key, a value or a header of a dead letter as JSON.
 func (d *DeadLetters) Readable(ctx context.Context, letter *kgo.Record, kind convert.Kind, data []byte) json.RawMessage {
-	return slices.Clone(convert.NewReader(d.rt.cfg.Schemas, d.rt.log).JSON(ctx, letter, kind, data))
+	var registry schemas.Registry
+	if d.shownBytes < maxShownBytes && ctx.Err() == nil {
+		registry = d.rt.schemasFor(callerRights{access.FromContext(ctx)})
+	}
+
+	shown := slices.Clone(convert.NewReader(registry, d.rt.log).JSON(ctx, letter, kind, data))
+	d.shownBytes += len(shown) + decodingCost
+	return shown
 }
 
 // Replay produces dead letters again, see [deadletter.Queue.Replay].
@@ -86,7 +102,7 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		Cluster:    d.rt.clients.OfConsumers(kafka.Overrides(cfg, "consumer")),
 	}
 	if !d.isSink {
-		pipeline, err := d.rt.newPipeline(cfg)
+		pipeline, err := d.rt.newPipeline(cfg, d.rights)
 		if err != nil {
 			return nil, err
 		}
@@ -135,9 +151,9 @@ func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error 
 }
 
 // newPipeline returns the transforms and converters of a source.
-func (r *Runtime) newPipeline(cfg map[string]string) (source.Pipeline, error) {
+func (r *Runtime) newPipeline(cfg map[string]string, rights *connectorRights) (source.Pipeline, error) {
 	transforms, transformsErr := transform.New(cfg)
-	converters, err := newConverters(cfg, r.cfg.Defaults, r.cfg.Schemas)
+	converters, err := newConverters(cfg, r.cfg.Defaults, r.schemasFor(rights))
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
 )
@@ -47,7 +47,7 @@ type Config struct {
 	ReplayNotes deadletter.Notes
 
 	// Schemas is the worker's schema registry, for converters that name no other one.
-	Schemas schemas.Registry
+	Schemas *registry.Registry
 
 	// TopicTracker learns which topics tasks use. It may be nil.
 	TopicTracker TopicTracker

@@ -92,7 +92,7 @@ func (b *taskBuilder) readConfig() (err error) {
 	}
 	b.transforms.SetLogger(b.log)
 
-	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.cfg.Schemas)
+	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.schemasFor(b.rights))
 	return err
 }
 

@@ -510,7 +510,7 @@ func (v *Validation) hideValues(resolved *providers.Resolved, masked map[string]
 
 		for _, texts := range [][]string{item.Value.Errors, item.Value.Warnings, item.Value.Recommended} {
 			for j := range texts {
-				texts[j] = providers.HideSalts(resolved.Hide(texts[j]))
+				texts[j] = providers.HideSalts(resolved.HideBeside(shown, texts[j]))
 				if hasReference {
 					texts[j] = quotedPattern.ReplaceAllString(texts[j], "$1")
 				}

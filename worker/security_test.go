@@ -24,6 +24,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -212,6 +214,7 @@ func TestAUserOwnsOnlySoManyConnectorsAndTasks(t *testing.T) {
 
 	for want, err := range map[string]error{
 		"max.connectors.per.user is 2": put(w.shop, "d", "1"),
+		"bytes of configuration":       w.patch(w.shop, "b", "pad", strings.Repeat("x", 20<<10)),
 		"up to 4 tasks":                put(w.shop, "a", "2"),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -237,6 +240,47 @@ func TestAKeptSecretCannotBeSentElsewhere(t *testing.T) {
 	w.check(w.patch(w.shop, "c", "topics", "shop.b"))
 	w.check(w.patch(w.admin, "c", "db.host", "new"))
 	w.check(w.put(w.shop, "c", "file-sink", "topics", "shop.a", "db.host", "own", "db.password", "its own"))
+}
+
+func TestValidationDoesNotTellWhichGuessIsTheSecret(t *testing.T) {
+	w := startSecuredWorker(t)
+	w.check(w.put(w.admin, "c", "file-sink", "topics", "shop.a", "db.password", "summer2026"))
+	const guesses = "summer2025 summer2026 summer2027"
+
+	if err := w.patch(w.shop, "c", "errors.tolerance", guesses); err == nil || !strings.Contains(err.Error(), guesses) {
+		t.Errorf("got %v, want an error with all guesses", err)
+	}
+}
+
+func TestAConnectorUsesOnlyTheSchemasOfItsTopics(t *testing.T) {
+	w := startSecuredWorker(t)
+	w.check(os.WriteFile(w.path("source"), []byte("line\n"), 0o600))
+	secret, err := w.Schemas().Register(t.Context(), "bank-value",
+		schemas.Schema{Type: schemas.Avro, Text: `{"type":"enum","name":"E","symbols":["canary"]}`}, schemas.RegisterOptions{})
+	w.check(err)
+	client, err := kgo.NewClient(kgo.SeedBrokers(w.brokers))
+	w.check(err)
+	defer client.Close()
+	w.check(client.ProduceSync(t.Context(), &kgo.Record{Topic: "shop.b", Value: []byte{0, 0, 0, 0, byte(secret.ID), 0}}).FirstErr())
+
+	w.check(w.put(w.shop, "own", "file-source", "file", w.path("source"), "topic", "shop.a", "value.converter", "AvroConverter"))
+	w.check(w.put(w.shop, "back", "file-sink", "topics", "shop.a", "value.converter", "AvroConverter"))
+	w.check(w.put(w.shop, "source", "file-source", "topic", "shop.a", "value.converter", "AvroConverter",
+		"transforms", "h,n", "transforms.h.type", "HoistField$Value", "transforms.h.field", "f",
+		"transforms.n.type", "SetSchemaMetadata$Value", "transforms.n.schema.name", "bank",
+		"value.converter.value.subject.name.strategy", "RecordNameStrategy"))
+	w.check(w.put(w.shop, "sink", "file-sink", "topics", "shop.b", "value.converter", "AvroConverter",
+		"errors.deadletterqueue.topic.name", "shop.letters", "errors.deadletterqueue.topic.replication.factor", "1"))
+
+	w.awaitFile("back", "line\n")
+	w.awaitTask("source", api.Failed, "--topic bank --op write")
+	w.awaitTask("sink", api.Failed, "not found in the subjects of the topics that may be read")
+	for caller, isShown := range map[context.Context]bool{w.shop: false, w.admin: true} {
+		letter, err := w.DeadLetter(caller, "sink", deadletter.ID{})
+		if err != nil || strings.Contains(string(letter.Value), "canary") != isShown {
+			t.Errorf("the dead letter has the value %s (%v)", letter.Value, err)
+		}
+	}
 }
 
 func TestAConnectorHasTheRightsOfItsOwner(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
+	"github.com/penstockio/penstock/internal/regexpsize"
 )
 
 // describeProducers returns the idempotent producers of partitions, and where their open transactions begin
@@ -201,7 +202,7 @@ func newTransactionFilter(req *kmsg.ListTransactionsRequest) (f transactionFilte
 	}
 	pattern := stringOrEmpty(req.TransactionalIDPattern)
 	if req.Version >= 2 && pattern != "" {
-		if len(pattern) > maxPatternLength {
+		if len(pattern) > maxPatternLength || !regexpsize.IsModest(pattern) {
 			return f, unknownStates, kerr.InvalidRegularExpression
 		}
 		if f.pattern, err = regexp.Compile("^(?:" + pattern + ")$"); err != nil {

@@ -44,7 +44,9 @@ var within = map[string][]string{
 }
 
 // everywhere lists packages that every other may import.
-var everywhere = []string{"internal/wait", "internal/javaregexp", "internal/avroname", "internal/keystore"}
+var everywhere = []string{
+	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/avroname", "internal/keystore",
+}
 
 // outside lists folders that belong to no layer and may import anything.
 var outside = []string{"internal", "bench", "examples", "tools", "docs", "deploy"}

@@ -83,6 +83,17 @@ func (r *Resolved) Hide(text string) string {
 	return replaceTexts(text, all, minHiddenLength)
 }
 
+// HideBeside is Hide for a text about a value that is shown anyway. It leaves what is part of that value, or else a user could
+// write guesses into it and see which one is hidden.
+func (r *Resolved) HideBeside(shown, text string) string {
+	isShown := func(t resolvedText) bool { return strings.Contains(shown, t.text) }
+	others := Resolved{
+		resolvedTexts: slices.DeleteFunc(slices.Clone(r.resolvedTexts), isShown),
+		literalTexts:  slices.DeleteFunc(slices.Clone(r.literalTexts), isShown),
+	}
+	return others.Hide(text)
+}
+
 // replaceTexts replaces in one pass, the longest first. A reference may contain another secret, so several passes could
 // multiply the text again and again.
 func replaceTexts(text string, texts []resolvedText, minLength int) string {

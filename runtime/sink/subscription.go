@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/internal/regexpsize"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
@@ -79,7 +80,10 @@ func (t *Task) subscription() []kgo.Opt {
 	}
 
 	whole := "^(?:" + pattern + ")$"
-	if _, err := regexp.Compile(whole); err != nil || differsInGo.MatchString(pattern) {
+	if differsInGo.MatchString(pattern) || !regexpsize.IsModest(whole) {
+		return nil
+	}
+	if _, err := regexp.Compile(whole); err != nil {
 		return nil
 	}
 	if t.cfg.MayRead != nil && t.cfg.OnlyForbidden == "" {

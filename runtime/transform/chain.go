@@ -19,6 +19,12 @@ const (
 	maxSettingBytes = 64 << 10
 )
 
+// Transforms that copy fields can multiply a record. It may grow by this factor, and by so many bytes more.
+const (
+	maxGrowthFactor = 8
+	maxGrowthBytes  = 1 << 20
+)
+
 // Chain applies the transforms of a connector in their order. It is used by one goroutine.
 type Chain struct {
 	steps []step
@@ -58,6 +64,11 @@ func (c *Chain) Warning() string {
 
 // Apply changes a record. keep is false if a transform has dropped it.
 func (c *Chain) Apply(r *Record) (keep bool, err error) {
+	if c.Empty() {
+		return true, nil
+	}
+
+	maxBytes := maxGrowthFactor*sizeOf(r) + maxGrowthBytes
 	for i := range c.steps {
 		s := &c.steps[i]
 		if s.predicate != nil {
@@ -73,6 +84,8 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 		keep, err := s.transform.Apply(r)
 		if len(r.Topic) > maxTopicBytes {
 			err = fmt.Errorf("the new topic has %d bytes, and the limit is %d", len(r.Topic), maxTopicBytes)
+		} else if size := sizeOf(r); size > maxBytes {
+			err = fmt.Errorf("the record has grown to %d bytes, and its limit is %d", size, maxBytes)
 		}
 		if err != nil {
 			return false, connectapi.DataError(fmt.Errorf("transform %s: %w", s.alias, err))
@@ -82,4 +95,12 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 		}
 	}
 	return true, nil
+}
+
+func sizeOf(r *Record) int {
+	size := len(r.Key.Encoded()) + len(r.Value.Encoded())
+	for i := range r.Headers {
+		size += len(r.Headers[i].Name) + len(r.Headers[i].Value.Encoded())
+	}
+	return size
 }

@@ -233,6 +233,30 @@ func TestSmallConfigurationsCannotGrowWithoutLimit(t *testing.T) {
 	const filter = "io.debezium.transforms.Filter; condition=[[1]]"
 	expect(t, filter+strings.Repeat(".map(a,{a:a})", 28)+".size()>0", "order", "the limit is 3 loops")
 	expect(t, filter+strings.Repeat(".map(a,["+strings.Repeat("a,", 999)+"a])", 2)+".all(a,a==a)", "order", "computed elements")
+
+	const matches = "io.debezium.transforms.Filter; condition=topic.matches("
+	expect(t, matches+"'(?:"+strings.Repeat("ab", 1500)+"){1000}')", "order", "too large")
+	expect(t, matches+"value.name)", "order", "must be a literal")
+}
+
+func TestARecordCannotGrowWithoutLimit(t *testing.T) {
+	names := strings.Repeat("a,", 99) + "a"
+	chain, err := New(map[string]string{
+		"transforms":             "t",
+		"transforms.t.type":      "HeaderFrom$Value",
+		"transforms.t.operation": "copy",
+		"transforms.t.fields":    names,
+		"transforms.t.headers":   names,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = chain.Apply(&Record{Value: connectapi.NewValue(nil, []byte(`{"a":"`+strings.Repeat("x", 20_000)+`"}`))})
+
+	if err == nil || !strings.Contains(err.Error(), "has grown to") {
+		t.Errorf("got %v, want an error about the size", err)
+	}
 }
 
 func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {

@@ -14,8 +14,9 @@ import (
 	"github.com/penstockio/penstock/worker/errs"
 )
 
-// maxQueueReaders is how many calls may read dead letter queues at once. Each holds a fetch in memory.
-const maxQueueReaders = 4
+// maxQueueReaders is how many calls may read dead letter queues at once. Each holds a fetch in memory. Package rest lets one
+// user make four.
+const maxQueueReaders = 8
 
 func (h *Herder) withDeadLetters(ctx context.Context, name string, use func(*runtime.DeadLetters) error) error {
 	connector, err := h.currentConnector(ctx, name)
@@ -76,13 +77,13 @@ func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) 
 	return shown, err
 }
 
-// Replay produces dead letters again. It is called on the leader, which does one replay at a time, so that each knows
-// what those before it have replayed.
+// Replay produces dead letters again. It is called on the leader, which does one replay at a time for a connector,
+// so that each knows what those before it have replayed.
 func (h *Herder) Replay(ctx context.Context, name string, request deadletter.ReplayRequest) (result api.ReplayResult, err error) {
-	if err := h.replaying.Lock(ctx); err != nil {
+	if err := h.replaying.Lock(ctx, name); err != nil {
 		return result, fmt.Errorf("waiting for another replay: %w", err)
 	}
-	defer h.replaying.Unlock()
+	defer h.replaying.Unlock(name)
 
 	var outcomes []deadletter.Outcome
 	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) (err error) {

@@ -67,7 +67,7 @@ type Herder struct {
 	peers        *peer.Client
 
 	queueReaders *semaphore.Weighted // calls that read dead letters
-	replaying    wait.Mutex
+	replaying    wait.Mutexes        // by connector
 	reloads      *reloadTracker
 
 	unsealedWarning sync.Once
@@ -97,7 +97,6 @@ func New(log *slog.Logger) *Herder {
 		weights:    map[string]string{},
 
 		queueReaders: semaphore.NewWeighted(maxQueueReaders),
-		replaying:    wait.NewMutex(),
 		reloads:      newReloadTracker(),
 	}
 }

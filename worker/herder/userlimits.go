@@ -11,6 +11,10 @@ import (
 // UserLimits says how many connectors and tasks a user may own who is no super user.
 type UserLimits struct{ Connectors, Tasks int }
 
+// configBytesPerTask is how large the configurations of a user's tasks may be on average, if there are as many as allowed.
+// Each task has its own copy, and its own transforms.
+const configBytesPerTask = 10 << 10
+
 // checkUserLimits returns an error if a user would own too much with a configuration. Calls that come at the same time don't
 // see each other, but package rest lets only a few of one user pass at once.
 func (h *Herder) checkUserLimits(user string, config map[string]string) error {
@@ -18,12 +22,13 @@ func (h *Herder) checkUserLimits(user string, config map[string]string) error {
 		return errs.Errorf(errs.Invalid, "configuration tasks.max: only a super user may use a reference here: write the number")
 	}
 
-	connectors, tasks := 1, maxTasksOf(config)
+	connectors, tasks, bytes := 1, maxTasksOf(config), taskConfigBytes(config)
 	for _, name := range h.cfg.Configs.Names() {
 		other, _ := h.cfg.Configs.Get(name)
 		if name != config["name"] && runtime.OwnerOf(other.Config).User == user {
 			connectors++
 			tasks += maxTasksOf(other.Config)
+			bytes += taskConfigBytes(other.Config)
 		}
 	}
 
@@ -34,8 +39,20 @@ func (h *Herder) checkUserLimits(user string, config map[string]string) error {
 	case tasks > limits.Tasks:
 		return errs.Errorf(errs.Forbidden, "the connectors of user %s would have up to %d tasks, and max.tasks.per.user is %d: "+
 			"lower tasks.max, or have the workers' setting raised", user, tasks, limits.Tasks)
+	case bytes > limits.Tasks*configBytesPerTask:
+		return errs.Errorf(errs.Forbidden, "the tasks of user %s would have %d bytes of configuration, and the limit is %d: "+
+			"shorten it, lower tasks.max, or have max.tasks.per.user raised", user, bytes, limits.Tasks*configBytesPerTask)
 	}
 	return nil
+}
+
+// taskConfigBytes returns about how large the configurations of all tasks of a connector are.
+func taskConfigBytes(config map[string]string) int {
+	bytes := 0
+	for key, value := range config {
+		bytes += len(key) + len(value)
+	}
+	return bytes * maxTasksOf(config)
 }
 
 // maxTasksOf returns tasks.max. Validation refuses a value that is no number.

@@ -2,8 +2,9 @@ package jsonschema
 
 import (
 	"regexp"
-	"regexp/syntax"
 	"sync"
+
+	"github.com/penstockio/penstock/internal/regexpsize"
 )
 
 // pattern is a regular expression. JSON Schema uses JavaScript's syntax, which Go supports only in part. A pattern is
@@ -42,20 +43,5 @@ func compiledSize(text string) int {
 	if len(text) > maxPatternSize {
 		return 0
 	}
-	parsed, err := syntax.Parse(text, syntax.Perl)
-	if err != nil {
-		return 0
-	}
-	return countInstructions(parsed)
-}
-
-func countInstructions(re *syntax.Regexp) int {
-	count := 1 + len(re.Rune)
-	if re.Op == syntax.OpCharClass {
-		count = 1 + len(re.Rune)/10 // one instruction, and the memory for its ranges
-	}
-	for _, sub := range re.Sub {
-		count += countInstructions(sub)
-	}
-	return count * max(1, re.Min, re.Max)
+	return regexpsize.Instructions(text)
 }

@@ -1,6 +1,8 @@
 package apache
 
 import (
+	"fmt"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
@@ -61,6 +63,9 @@ type headerFromConfig struct {
 	smt.NullConfig
 }
 
+// maxHeaderFields limits how often a record is searched for a field.
+const maxHeaderFields = 200
+
 type headerFrom struct {
 	part    smt.Part
 	cfg     headerFromConfig
@@ -70,6 +75,9 @@ type headerFrom struct {
 func newHeaderFrom(part smt.Part, cfg headerFromConfig) (smt.Transform, error) {
 	if len(cfg.Headers) != len(cfg.Fields) {
 		return nil, smt.Invalid("headers", cfg.Headers, "it must have as many names as the key fields")
+	}
+	if len(cfg.Fields) > maxHeaderFields {
+		return nil, smt.Invalid("fields", cfg.Fields[0]+",…", fmt.Sprintf("it may have %d names at most", maxHeaderFields))
 	}
 	remover := smt.NewEditor(part, cfg.NullConfig, &replaceField{exclude: cfg.Fields})
 	return &headerFrom{part: part, cfg: cfg, remover: remover}, nil

@@ -1,6 +1,7 @@
 package expression
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,12 +11,16 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+
+	"github.com/penstockio/penstock/internal/regexpsize"
 )
 
 const (
 	maxLength      = 20_000  // of an expression, in characters
 	maxCost        = 200_000 // of one evaluation: about one for each operation, or for ten characters that it handles
 	maxReplacement = 32      // bytes
+
+	maxPatternInstructions = 2000 // of all regular expressions of an expression
 
 	maxLoops            = 3
 	maxComputedElements = 16 // of all lists and maps of an expression with loops
@@ -49,6 +54,26 @@ func checkCalls(parsed *cel.Ast) (err error) {
 			if text, ok := args[1].AsLiteral().(types.String); !ok || len(text) > maxReplacement {
 				err = fmt.Errorf("the new text of replace is limited to a literal of %d bytes", maxReplacement)
 			}
+		}
+	}))
+	return err
+}
+
+// checkPatterns refuses regular expressions that take much memory. Those from records could be of any size.
+func checkPatterns(parsed *cel.Ast) (err error) {
+	instructions := 0
+	ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
+		args := e.AsCall().Args()
+		if e.AsCall().FunctionName() != "matches" || len(args) == 0 {
+			return
+		}
+
+		pattern, isLiteral := args[len(args)-1].AsLiteral().(types.String)
+		instructions += regexpsize.Instructions(string(pattern))
+		if !isLiteral {
+			err = errors.New("the regular expression of matches must be a literal")
+		} else if instructions > maxPatternInstructions {
+			err = errors.New("the regular expressions are too large: shorten them, or lower the counts of repetitions such as {1000}")
 		}
 	}))
 	return err

@@ -1,0 +1,42 @@
+package runtime
+
+import (
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/registry"
+)
+
+// schemasFor returns the worker's schema registry as a connector or a caller may use it, or nil if there is none.
+func (r *Runtime) schemasFor(rights registry.Rights) schemas.Registry {
+	switch {
+	case r.cfg.Schemas == nil:
+		return nil
+	case r.cfg.Secrets.Access.IsOpen():
+		return r.cfg.Schemas
+	}
+	return r.cfg.Schemas.WithRights(rights)
+}
+
+// MayRead is part of [registry.Rights].
+func (c *connectorRights) MayRead(topic string) bool {
+	return c.has(right{access.Read, access.Topic, topic})
+}
+
+// RequireWrite is part of [registry.Rights].
+func (c *connectorRights) RequireWrite(topic string) error {
+	return c.check(right{access.Write, access.Topic, topic})
+}
+
+// callerRights are the rights of the user who has made a call. Without a session, that is the worker itself.
+type callerRights struct{ session *access.Session }
+
+func (c callerRights) MayRead(topic string) bool {
+	return c.session == nil || c.session.IsAllowed(access.Read, access.Topic, topic)
+}
+
+func (c callerRights) RequireWrite(topic string) error {
+	if c.session == nil {
+		return nil
+	}
+	return c.session.Require(access.Write, access.Topic, topic)
+}
