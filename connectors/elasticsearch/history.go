@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // A document's external version is the offset of the record it came from, so that a record that comes again never replaces
@@ -95,6 +96,7 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 			return least, t.tolerateRefusal(key, err)
 		}
 		meta, notes := historiesIn(current)
+		t.checkTopicsDifferInCase(key, notes)
 
 		noted, known := notes[key.topic][key.history]
 		if known && noted >= least {
@@ -112,6 +114,17 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 		}
 	}
 	return n, nil
+}
+
+// checkTopicsDifferInCase warns if two topics share an index only because its name is in lower case.
+func (t *task) checkTopicsDifferInCase(key historyKey, notes notedHistories) {
+	for other := range notes {
+		if other != key.topic && strings.EqualFold(other, key.topic) && !t.set.KeyIgnore {
+			t.warnings.set("case in "+key.index, fmt.Sprintf("topics %s and %s both go to index %s, so their records with the "+
+				"same key replace each other. Give one of them another index with topic.index.map, and reload",
+				min(other, key.topic), max(other, key.topic), servedNameOf(key.index)), "index", key.index)
+		}
+	}
 }
 
 // tolerateRefusal warns if the server refuses to read or note histories, and returns all other errors. What is known

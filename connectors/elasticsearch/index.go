@@ -30,6 +30,7 @@ type indexNeed struct {
 	index       string
 	topic       string             // from which the record was read
 	hasDocument bool               // a delete has none
+	isKeyed     bool               // its id comes from its key
 	schema      *connectapi.Schema // nil if there is none, or if it is ignored
 }
 
@@ -146,6 +147,9 @@ func (x *indices) prepare(ctx context.Context, need indexNeed) error {
 	for _, m := range current.byIndex {
 		x.t.warnOfLoss(lossIn(m))
 	}
+	if err == nil {
+		x.checkSingleIndex(need, current)
+	}
 	if err == nil && need.hasDocument {
 		err = x.followSchema(ctx, need, chosen, current)
 	}
@@ -156,6 +160,18 @@ func (x *indices) prepare(ctx context.Context, need indexNeed) error {
 		return nil
 	}
 	return err
+}
+
+// checkSingleIndex warns if records with keys go to an alias of several indices. Only one of those is written.
+func (x *indices) checkSingleIndex(need indexNeed, current indexMapping) {
+	subject := "indices of " + need.index
+	if len(current.byIndex) < 2 {
+		x.t.warnings.remove(subject)
+	} else if need.isKeyed && x.t.set.writeOp != opCreate {
+		x.t.warnings.set(subject, fmt.Sprintf("alias %s stands for several indices, and records only reach the one that is "+
+			"written. A document in an older one is there twice after an update, and stays after a delete. Do not roll the alias "+
+			"over, or set key.ignore=true if records never replace each other", need.index), "index", need.index)
+	}
 }
 
 func (x *indices) create(ctx context.Context, index string, chosen chosenTypes) (err error) {

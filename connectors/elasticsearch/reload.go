@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,9 +95,10 @@ func (a *admin) successorOf(ctx context.Context, served string, chosen chosenTyp
 		}
 	}
 
-	// The new index has no documents with the ids of earlier keys, and lacks none.
+	// The new index has no documents with earlier keys or columns, and lacks none.
 	meta, _ := old.Mappings["_meta"].(map[string]any)
 	delete(ownMeta(meta), keysNote)
+	delete(ownMeta(meta), columnsNote)
 	delete(ownMeta(meta), lossNote)
 
 	if old.Mappings, err = a.set.noteSnapshot(served, old.Mappings); err != nil {
@@ -174,6 +176,10 @@ func (a *admin) swapIndices(ctx context.Context) error {
 	suffix := a.set.reloadSuffix()
 	pattern := []string{"*" + url.PathEscape(suffix)}
 
+	if err := a.createUnwritten(ctx); err != nil {
+		return err
+	}
+
 	var newIndices map[string]any
 	err := a.call(ctx, "listing the new indices", func() esapi.Request {
 		return esapi.IndicesGetSettingsRequest{Index: pattern, Name: []string{"index.uuid"}, ExpandWildcards: includingHidden}
@@ -196,7 +202,7 @@ func (a *admin) swapIndices(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := a.checkComplete(ctx, oldIndex, index, old.Mappings); err != nil {
+		if err := a.checkComplete(ctx, oldIndex, index); err != nil {
 			return err
 		}
 		actions = append(actions, swapActions(served, oldIndex, index, old.Aliases)...)
@@ -217,9 +223,40 @@ func (a *admin) swapIndices(ctx context.Context) error {
 	}, nil)
 }
 
-// checkComplete returns an error if a new index seems to lack documents: it is empty, or it is smaller than the old one
-// and its topic may have lost records.
-func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string, old mapping) error {
+// createUnwritten creates the new indices that have got no record, as when a table is empty. Otherwise the old ones would
+// stay with their documents. It can only do that where the configuration tells the index of a topic.
+func (a *admin) createUnwritten(ctx context.Context) error {
+	for _, topic := range a.set.topics() {
+		routed, isKnown := a.set.routedTopic(topic)
+		index, err := a.set.index(routed)
+		if !isKnown || err != nil {
+			continue
+		}
+
+		served := strings.TrimSuffix(index, a.set.reloadSuffix())
+		oldIndex, _, oldErr := a.readServed(ctx, served)
+		newIndex, _, newErr := a.readServed(ctx, index)
+		if err := cmp.Or(oldErr, newErr); err != nil {
+			return err
+		}
+		if oldIndex == "" || newIndex != "" {
+			continue
+		}
+
+		definition, err := a.successorOf(ctx, served, a.set.chosenTypes.forTopic(topic, served))
+		if err != nil {
+			return err
+		}
+		if _, err := a.createIndex(ctx, index, definition); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkComplete returns an error if a new index seems to lack documents: it is empty, less than half as large as the old
+// one, or smaller while its topic may have lost records.
+func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) error {
 	if a.set.ReloadForce || oldIndex == "" || oldIndex == newIndex {
 		return nil
 	}
@@ -234,15 +271,24 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string, ol
 	}
 
 	if newCount == 0 {
-		return fmt.Errorf("the new index %s is empty, and %s has %d document(s): see in the log of the reload whether it "+
-			"has skipped all records. If the index should be empty, cancel the reload, and start it again with force",
+		return fmt.Errorf("the new index %s is empty, and %s has %d document(s): its table or topic is empty, or "+
+			"all records were skipped. If the index should be empty, cancel the reload, and start it again with force",
 			newIndex, oldIndex, oldCount)
 	}
 	if a.set.Raw[snapshotSourceKey] != "" {
 		return nil // a snapshot has all rows, whatever the topic has lost
 	}
 
-	_, notes := historiesIn(indexMapping{byIndex: map[string]mapping{oldIndex: old}})
+	if newCount < oldCount/2 {
+		return fmt.Errorf("the new index %s has only %d of the %d documents of %s, so its topic may lack records. Cancel the "+
+			"reload, and start it again from a snapshot, or with force if that is right", newIndex, newCount, oldCount, oldIndex)
+	}
+
+	current, err := a.readMapping(ctx, newIndex) // it has the notes of the old one, and its own
+	if err != nil {
+		return err
+	}
+	_, notes := historiesIn(current)
 	for topic, histories := range notes {
 		if len(histories) > 1 {
 			return fmt.Errorf("the new index %s has only %d of the %d documents of %s, and topic %s was created again or "+

@@ -134,6 +134,32 @@ func TestReloadPutsAnEmptyIndexInPlaceOnlyByForce(t *testing.T) {
 	}
 }
 
+func TestReloadOfAnEmptyTableDoesNotLeaveTheOldDocuments(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	do(t, es, "PUT", "/"+ix+"/_doc/old", `{}`, 201)
+	config := reloadConfig(es.URL, ix, "truncated")
+
+	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "is empty", "force")
+	config["reload.force"] = "true"
+	mustFinishReload(t, config)
+
+	if docs := documents(t, es, ix); len(docs) != 0 {
+		t.Errorf("after the swap, the index has %v", docs)
+	}
+}
+
+func TestReloadDoesNotDropMostDocuments(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	for id := range 4 {
+		do(t, es, "PUT", fmt.Sprint("/", ix, "/_doc/", id), `{}`, 201)
+	}
+	config := reloadConfig(es.URL, ix, "few")
+	newRun(t, ix, es.URL, config).writeRow(t, 1)
+
+	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "only 1 of the 4 documents")
+}
+
+// The sink itself has not seen the new topic, and upserts have no versions.
 func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	first, second := rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)}
@@ -143,8 +169,7 @@ func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 		config  map[string]string
 		records []rec
 	}{
-		{"before", nil, []rec{first, second}},
-		{"after", nil, []rec{first}},
+		{"before", map[string]string{"write.method": "UPSERT"}, []rec{first, second}},
 		{"after", config, []rec{first}},
 	} {
 		r := newRun(t, ix, es.URL, step.config)

@@ -2,6 +2,7 @@ package elasticsearch
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +69,31 @@ func TestRolloverOfAnAliasIsNoLoss(t *testing.T) {
 	if warning := r.host.activity.String(); warning != "" {
 		t.Errorf("false alarm: %s", warning)
 	}
+}
+
+func TestRolloverIsReportedIfRecordsHaveKeys(t *testing.T) {
+	es, alias := realServer(t), index(t)
+	do(t, es, "PUT", "/"+alias+"-000001", `{"aliases":{"`+alias+`":{"is_write_index":true}}}`, 200)
+	keyed, keyless := newRun(t, alias, es.URL, nil), newRun(t, alias, es.URL, map[string]string{"key.ignore": "true"})
+	keyed.writeRow(t, 1)
+
+	do(t, es, "POST", "/"+alias+"/_rollover", "", 200)
+	keyed.writeRowAfterPause(t, 1)
+	keyless.writeRow(t, 1)
+
+	contains(t, keyed.warning(), "stands for several indices")
+	keyless.checkNoWarning(t)
+}
+
+func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	lower, upper := newRun(t, ix, es.URL, nil), newRun(t, strings.ToUpper(ix), es.URL, nil)
+	lower.history, upper.history = "a", "b"
+
+	lower.writeRow(t, 1)
+	upper.writeRow(t, 1)
+
+	contains(t, upper.warning(), "both go to index "+ix)
 }
 
 func TestIndexThatIsMissingAfterARestartIsReported(t *testing.T) {

@@ -12,16 +12,21 @@ func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
 	es := testenv.SharedElasticsearch(t)
 	for name, c := range map[string]struct {
 		method, schemaName string
-		warns              bool
+		warns, restarts    bool
 	}{
-		"upserted rows":   {"UPSERT", "shop.users.Value", true},
-		"replaced rows":   {"INSERT", "shop.users.Value", false},
-		"partial updates": {"UPSERT", "profile", false},
+		"upserted rows":   {"UPSERT", "shop.users.Value", true, false},
+		"after a restart": {"UPSERT", "shop.users.Value", true, true},
+		"replaced rows":   {"INSERT", "shop.users.Value", false, false},
+		"partial updates": {"UPSERT", "profile", false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRun(t, index(t), es.URL, map[string]string{"write.method": c.method})
+			ix := index(t)
+			var r *run
 
 			for _, column := range []string{"email", "mail"} {
+				if r == nil || c.restarts {
+					r = newRun(t, ix, es.URL, map[string]string{"write.method": c.method})
+				}
 				schema := connectapi.NewStruct(c.schemaName).Field(column, connectapi.StringSchema).MustBuild()
 				r.write(t, rec{key: text("k"), value: structOf(t, schema, map[string]any{column: "a@x"})})
 				r.flush(t)

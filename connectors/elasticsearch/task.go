@@ -229,7 +229,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 
 	// A delete needs its index too: Elasticsearch would create it, to remember the version.
-	need := indexNeed{index: a.index, topic: r.Original.Topic, hasDocument: a.op != opDelete}
+	need := indexNeed{index: a.index, topic: r.Original.Topic, hasDocument: a.op != opDelete, isKeyed: !t.set.ignoresKey(r)}
 	if need.hasDocument && !t.set.ignoresSchema(r) {
 		need.schema = r.Value.Schema()
 	}
@@ -238,7 +238,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
-		t.checkStaleFields(r.Original.Topic, a.index, r.Value.Schema())
+		t.checkStaleFields(ctx, r.Original.Topic, a.index, r.Value.Schema())
 	}
 
 	history, err := t.historyOf(ctx, r, &a)
@@ -292,14 +292,21 @@ func (t *task) failIfRecordError(r *connectapi.Record, err error) error {
 	return nil
 }
 
-// historyOf returns the number of the record's history in the index, if the document's id or version depends on it.
+// historyOf returns the number of the record's history in the index, if the document's id or version depends on it. An index
+// notes the history in any case, because a reload has to know whether its topic still has all records.
 func (t *task) historyOf(ctx context.Context, r *connectapi.Record, a *action) (int64, error) {
 	isVersionOffset := a.versionType != "" && t.set.versionsByOffset()
 	isIDOffset := a.id != "" && t.set.ignoresKey(r)
-	if !isVersionOffset && !isIDOffset {
+	isNeeded := isVersionOffset || isIDOffset
+	if !isNeeded && t.set.writeOp == opCreate { // a data stream is never reloaded
 		return 0, nil
 	}
-	return t.past.number(ctx, a.index, r.Original.Topic, r.Original.History)
+
+	number, err := t.past.number(ctx, a.index, r.Original.Topic, r.Original.History)
+	if !isNeeded {
+		return 0, err
+	}
+	return number, err
 }
 
 // laneOf returns the lane of a document's id. Documents without an id stay together with their batch.

@@ -54,6 +54,7 @@ type hint int
 const (
 	tableListsChanged hint = iota
 	heartbeatQueryFails
+	negativeValue
 )
 
 func newStatus(host connectapi.SourceContext, connector string) *status {

@@ -15,6 +15,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 	for name, c := range map[string]struct{ statement, reloads, want string }{
 		"truncate":                   {"TRUNCATE t", "true", "$db.t: a table was truncated"},
 		"truncate with an event":     {"TRUNCATE t", "true", "sinks with ExtractNewRecordState drop that event"},
+		"unsigned overflow":          {"INSERT INTO t VALUES (2, 18446744073709551615)", "true", "became negative"},
 		"drop":                       {"DROP TABLE t", "true", "$db.t: a table was dropped"},
 		"rename":                     {"RENAME TABLE t TO u", "true", "$db.t: a table was renamed"},
 		"other key":                  {"ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (n)", "true", "$db.t: ALTER TABLE"},
@@ -25,7 +26,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
-			f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY, n INT NOT NULL)", "INSERT INTO t VALUES (1, 2)")
+			f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY, n BIGINT UNSIGNED NOT NULL)", "INSERT INTO t VALUES (1, 2)")
 			skipped := "t"
 			if strings.HasSuffix(name, "with an event") {
 				skipped = "none"

@@ -32,6 +32,9 @@ func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status
 	options := s.valueOptions(dialect)
 	options.OnNotice = func(column, what string) {
 		status.count(replacedValues, warning{what, column})
+		if what == values.NoticeNegative { // unlike the others, such a value looks right
+			status.showHint(negativeValue, connectapi.LastingPrefix+column+": "+what)
+		}
 	}
 	options.OnFailure = func(column string, err error) error {
 		const key = "event.converting.failure.handling.mode"

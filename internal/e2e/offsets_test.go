@@ -84,6 +84,30 @@ func TestOffsetsOfASinkAreMoved(t *testing.T) {
 	expect(t, s, "DELETE /connectors/out/offsets", 200, "reset successfully", "may lack rows")
 }
 
+func TestASinkThatMayHaveMissedTombstonesWarns(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	sh := newShell(t, s.REST, s.Broker)
+	for topic, policy := range map[string]string{"compacted": "compact", "plain": "delete"} {
+		sh.expect(0, "topic create "+topic+" --config cleanup.policy="+policy+" --config delete.retention.ms=60000")
+		for range 4 {
+			produce(t, s, &kgo.Record{Topic: topic, Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-time.Hour)})
+		}
+		expect(t, s, fmt.Sprintf(`POST /connectors {"name":%q,"initial_state":"STOPPED","config":{"connector.class":"file-sink",`+
+			`"topics":%[1]q,"file":%q,"key.converter":"StringConverter","value.converter":"StringConverter"}}`,
+			topic, filepath.Join(s.Dir, topic)), 201)
+		expect(t, s, fmt.Sprintf(`PATCH /connectors/%s/offsets {"offsets":[{"partition":{"kafka_topic":%[1]q,"kafka_partition":0},`+
+			`"offset":{"kafka_offset":1}}]}`, topic), 200)
+		expect(t, s, "PUT /connectors/"+topic+"/resume", 202)
+		testenv.Eventually(t, time.Minute, "all is read", func() bool { return committed(t, s, "connect-"+topic, topic) == 4 })
+	}
+
+	awaitAnswer(t, s, "/connectors/compacted/status", "may keep deleted rows")
+	if status := call(t, s, "GET", "/connectors/plain/status", "").body; strings.Contains(status, "deleted rows") {
+		t.Errorf("false alarm: %s", status)
+	}
+}
+
 // removeRecords removes the records below an offset from the first partition of a topic, as retention does.
 func removeRecords(t *testing.T, s *testenv.Penstock, topic string, below int64) {
 	t.Helper()

@@ -108,6 +108,8 @@ func (t *Task) checkCommittedOffsets(ctx context.Context, committed map[string]m
 		}
 	}
 
+	t.checkTombstones(ctx, positions)
+
 	changed := connectapi.Offsets{}
 	for tp, p := range positions {
 		start, problem := p.start(t.resetPolicy)

@@ -100,7 +100,7 @@ type Task struct {
 	lastFetchFailure atomic.Int64           // when a fetch last failed, in Unix ms
 	durableUpdates   atomic.Uint64          // grows when records become durable
 	lastRecordTime   atomic.Int64           // timestamp of the last record that was read, in Unix ms
-	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread
+	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread, or may have been
 	missingTopics    atomic.Pointer[string] // the warning about them; nil until they were looked for
 
 	converter recordConverter // of fetchLoop alone

@@ -96,7 +96,7 @@ func (c *column) appendUnsigned(dst []byte, n uint64) []byte {
 	}
 
 	if n > math.MaxInt64 && !c.isFlag {
-		c.notify(noticeNegative)
+		c.notify(NoticeNegative)
 	}
 	return c.appendSigned(dst, int64(n))
 }

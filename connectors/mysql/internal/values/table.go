@@ -42,7 +42,7 @@ type Options struct {
 // These are the sentences for OnNotice.
 const (
 	noticeInvalidDate = "a zero or impossible date was replaced by null, the default or the epoch"
-	noticeNegative    = "a BIGINT UNSIGNED became negative; bigint.unsigned.handling.mode=precise keeps such values"
+	NoticeNegative    = "a BIGINT UNSIGNED became negative; bigint.unsigned.handling.mode=precise keeps such values"
 	noticeInvalidText = "bytes that are not valid in the character set were replaced by U+FFFD"
 	noticeNull        = "a null in a NOT NULL column was replaced by the default or zero"
 )
