@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/sink"
 )
 
-// Some things can only be said of a configuration by comparing it with the one that it replaces. A source never sends its
+// Some things can only be said of a configuration by comparing it with the one that it replaces. A connector never sends its
 // records again by itself, so whoever hides a column has to learn that the old records still have it. And a connector
 // must not be frozen while its database is away.
 
@@ -50,8 +50,9 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 			change.After["name"]+". The reason: "+reason)
 	}
 
+	explain := change.explainForSource
 	if v.Class.Sink {
-		return warnings
+		explain = change.explainForSink
 	}
 	for _, effect := range effectsOnRecords {
 		if keys := changed[effect]; len(keys) > 0 {
@@ -59,19 +60,39 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 			if strings.HasPrefix(key, "transforms.") { // an alias is no key
 				key = "transforms"
 			}
-			warn(key, "the change of "+strings.Join(keys, ", ")+" only applies to new records. "+change.explain(effect, v.Class))
+			warn(key, "the change of "+strings.Join(keys, ", ")+" only applies to new records. "+explain(effect, v.Class))
 		}
 	}
 	return warnings
 }
 
-// effectsOnRecords lists the effects that concern the records of a source, the gravest first.
+// effectsOnRecords lists the effects that concern records, the gravest first.
 var effectsOnRecords = []connectapi.Effect{
 	connectapi.AffectsColumns, connectapi.AffectsKeys, connectapi.AffectsTopics, connectapi.AffectsValues, connectapi.AffectsRows,
 }
 
-// explain returns what a change leaves behind, and what to do about it.
-func (c Change) explain(effect connectapi.Effect, class *plugins.ConnectorClass) string {
+// explainForSink returns what the change of a sink leaves behind, and what to do about it.
+func (c Change) explainForSink(effect connectapi.Effect, class *plugins.ConnectorClass) string {
+	rebuild := "To write everything anew, stop the sink, empty its target, and run penstock connector offsets reset " + c.After["name"]
+	if _, canReload := class.Config.Key(ReloadIDKey); canReload {
+		rebuild = "To write everything anew, run penstock connector reload " + c.After["name"]
+	}
+
+	switch effect {
+	case connectapi.AffectsColumns:
+		return "What it hides is still readable in the target, and what it uncovers is missing there. " + rebuild
+	case connectapi.AffectsKeys:
+		return "Rows stay in the target under their old keys, where no update or delete reaches them. " + rebuild
+	case connectapi.AffectsTopics:
+		return "They may go to another index, table or folder, which lacks the earlier ones. The old one stays. " + rebuild
+	case connectapi.AffectsValues:
+		return "Earlier ones keep their form in the target. " + rebuild
+	}
+	return "What is left out now stays in the target, and what was left out before is not made up for. " + rebuild
+}
+
+// explainForSource returns what the change of a source leaves behind, and what to do about it.
+func (c Change) explainForSource(effect connectapi.Effect, class *plugins.ConnectorClass) string {
 	name, sinks := c.After["name"], c.describeSinks()
 	sendAgain := "run penstock connector offsets reset " + name
 	if _, takesSignals := class.Config.Key(signalTopicKey); takesSignals {
@@ -170,6 +191,9 @@ var formatKeys = []string{
 
 // effectOfOtherKey returns what a key affects that belongs to a converter, or that the plugin describes by a pattern.
 func effectOfOtherKey(name string, class *plugins.ConnectorClass) connectapi.Effect {
+	if class.Sink && strings.Contains(name, ".converter") { // it has to follow its topics, and is changed to read them at all
+		return ""
+	}
 	if rest, ok := strings.CutPrefix(name, "key.converter"); ok && slices.Contains(formatKeys, rest) {
 		return connectapi.AffectsKeys
 	}

@@ -64,6 +64,28 @@ func TestAChangeIsJudgedByWhatItAltersInRecords(t *testing.T) {
 	}
 }
 
+func TestAChangeOfASinkWarnsOfWhatStaysInItsTarget(t *testing.T) {
+	r := newTestRuntime(t)
+	const sink = "name=out connector.class=file-sink topics=t file=/dev/null "
+
+	for added, want := range map[string]string{
+		"transforms=m transforms.m.type=MaskField$Value transforms.m.fields=ssn": "still readable in the target",
+		"transforms=k transforms.k.type=ValueToKey transforms.k.fields=id":       "under their old keys",
+		"value.converter=StringConverter tasks.max=2":                            "",
+	} {
+		v, err := r.Validate(t.Context(), configOf(sink+added))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got := strings.Join(r.AddChange(v, Change{Before: configOf(sink), After: configOf(sink + added)}), "\n")
+
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: the warnings are %q, want %q", added, got, want)
+		}
+	}
+}
+
 func TestAWarningAboutAChangeNamesTheSinksThatHaveTheOldRecords(t *testing.T) {
 	r := newTestRuntime(t)
 	before := fileSource(newSourceFile(t))

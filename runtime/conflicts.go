@@ -10,7 +10,10 @@ import (
 	"github.com/penstockio/penstock/runtime/sink"
 )
 
-const topicPrefixKey = "topic.prefix"
+const (
+	topicPrefixKey  = "topic.prefix"
+	historyTopicKey = "schema.history.internal.kafka.topic"
+)
 
 // AddConflicts adds what is wrong with a configuration because of the other connectors, whose configurations are given
 // by name. References are not resolved for this.
@@ -23,15 +26,22 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 		return
 	}
 
-	prefix := strings.TrimSpace(cfg[topicPrefixKey])
-	if prefix == "" {
+	v.warnIfShared(cfg, others, topicPrefixKey, "write to the same topics and take each other's signals")
+	v.warnIfShared(cfg, others, historyTopicKey, "take the definitions of the other's tables for their own")
+}
+
+// warnIfShared warns if another connector has the same value for a key. harm completes a sentence that begins with "both can".
+func (v *Validation) warnIfShared(cfg map[string]string, others map[string]map[string]string, key, harm string) {
+	value := strings.TrimSpace(cfg[key])
+	if value == "" {
 		return
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if strings.TrimSpace(others[name][topicPrefixKey]) == prefix {
-			item := v.item(topicPrefixKey)
-			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("connector %s has the same %s, so both can "+
-				"write to the same topics and take each other's signals: give each its own", name, topicPrefixKey))
+		if strings.TrimSpace(others[name][key]) == value {
+			item := v.item(key)
+			item.Value.Warnings = append(item.Value.Warnings,
+				fmt.Sprintf("connector %s has the same %s, so both can %s: give each its own", name, key, harm))
 			return
 		}
 	}

@@ -211,6 +211,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		metrics:         r.rt.metrics.task(r.name, t.id),
 		log:             log,
 	}
+	o.otherWarnings = append(o.otherWarnings, builder.topicGroups.warning)
 	if sink, canWarn := running.(interface{ Warning() string }); canWarn {
 		o.otherWarnings = append(o.otherWarnings, sink.Warning)
 	}

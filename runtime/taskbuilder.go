@@ -44,6 +44,7 @@ type taskBuilder struct {
 	transforms  *transform.Chain
 	converters  converters
 	errorPolicy *policy.Policy
+	topicGroups topicGroups // of a source
 
 	cleanups []func()
 }
@@ -91,9 +92,19 @@ func (b *taskBuilder) readConfig() (err error) {
 		return err
 	}
 	b.transforms.SetLogger(b.log)
+	b.transforms.ExpectTopics(b.knownTopics())
 
 	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.schemasFor(b.rights))
 	return err
+}
+
+// knownTopics returns the topics that the connector names, or has used before.
+func (b *taskBuilder) knownTopics() []string {
+	topics := kafka.SplitList(b.connectorConfig["topics"])
+	if tracker := b.rt.cfg.TopicTracker; tracker != nil {
+		topics = append(topics, tracker.ActiveTopics(b.connector)...)
+	}
+	return topics
 }
 
 func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
@@ -176,6 +187,10 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 	if err != nil {
 		return nil, err
 	}
+	for _, topic := range b.knownTopics() {
+		groups.specOf(topic) // so that a group of earlier topics does not count as unused
+	}
+	b.topicGroups = groups
 
 	creator := kadm.NewClient(producer)
 	if overrides := kafka.Overrides(b.connectorConfig, "admin"); len(overrides) > 0 {

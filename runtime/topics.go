@@ -9,6 +9,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,14 +34,17 @@ type sourceTopics struct {
 
 // topicGroups are the topic creation groups of a source connector. The first one that includes a topic says how it is
 // created. A connector without groups leaves its topics to the broker, which may create them when they are first used.
-type topicGroups []topicGroup
+type topicGroups []*topicGroup
 
 // topicGroup is how the topics of a topic creation group are created.
 type topicGroup struct {
+	name      string
 	include   []*javaregexp.Regexp
 	exclude   []*javaregexp.Regexp
 	isDefault bool // the group "default", which comes last and includes every topic
 	spec      kafka.TopicSpec
+
+	lastTopic atomic.Pointer[string] // that it has included; nil: none
 }
 
 // topicGroups reads the topic creation groups of a connector's configuration. There are none if the worker does not
@@ -96,8 +100,8 @@ func checkTopicGroupCount(names []string, keys map[string]string) error {
 
 // newTopicGroup reads the keys of one group. Partitions and replication factor that it does not have come from
 // defaults. If defaults is nil, the group must have them.
-func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpec) (topicGroup, error) {
-	group := topicGroup{spec: kafka.TopicSpec{Settings: map[string]string{}}}
+func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpec) (*topicGroup, error) {
+	group := &topicGroup{name: name, spec: kafka.TopicSpec{Settings: map[string]string{}}}
 	if defaults != nil {
 		group.spec.Partitions, group.spec.Replication = defaults.Partitions, defaults.Replication
 	}
@@ -177,12 +181,33 @@ func matchesAny(patterns []*javaregexp.Regexp, topic string) bool {
 func (g topicGroups) specOf(topic string) (kafka.TopicSpec, bool) {
 	for _, group := range g {
 		if group.includes(topic) {
+			group.lastTopic.Store(&topic)
 			spec := group.spec
 			spec.Name = topic
 			return spec, true
 		}
 	}
 	return kafka.TopicSpec{}, false
+}
+
+// warning names the groups that have included no topic, once some topic has been left to the default group. It is safe for
+// concurrent use.
+func (g topicGroups) warning() string {
+	if len(g) == 0 || g[len(g)-1].lastTopic.Load() == nil {
+		return ""
+	}
+
+	var unused []string
+	for _, group := range g {
+		if group.lastTopic.Load() == nil {
+			unused = append(unused, topicCreationPrefix+group.name+".include")
+		}
+	}
+	if len(unused) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s has matched no topic so far: a pattern must match the whole name of one, such as %s",
+		strings.Join(unused, ", "), *g[len(g)-1].lastTopic.Load())
 }
 
 // Ensure creates a topic, by the topic creation group that includes it or else by the broker's own settings, and returns

@@ -85,3 +85,21 @@ func TestTopicGroupsAndTheirPatternsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicGroupThatIncludesNoTopicIsNamed(t *testing.T) {
+	groups, err := parseTopicGroups(configOf("topic.creation.default.partitions=1 topic.creation.default.replication.factor=1 " +
+		"topic.creation.groups=big topic.creation.big.include=db.people"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var warnings []string
+	for _, topic := range []string{"shop.db.people", "db.people"} {
+		groups.specOf(topic)
+		warnings = append(warnings, groups.warning())
+	}
+
+	if !strings.HasPrefix(warnings[0], "topic.creation.big.include has matched no topic") || warnings[1] != "" {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}

@@ -8,6 +8,9 @@ type TopicTracker interface {
 	// task started or the tracker forgot topics. It must not block.
 	TopicUsed(connector string, task int, topic string)
 
+	// ActiveTopics returns the topics that a connector has used.
+	ActiveTopics(connector string) []string
+
 	// TopicResets returns a number that changes when the tracker has forgotten topics. Tasks report theirs again then.
 	TopicResets() uint64
 }

@@ -14,6 +14,8 @@ type recordingTracker struct {
 	reported []string
 }
 
+func (*recordingTracker) ActiveTopics(string) []string { return nil }
+
 func (r *recordingTracker) TopicResets() uint64 { return r.resets.Load() }
 
 func (r *recordingTracker) TopicUsed(connector string, task int, topic string) {

@@ -155,6 +155,9 @@ func idleConverterKey(name string, cfg map[string]string) (UnusedKey, bool) {
 			text := fmt.Sprintf("%s has no effect: without %s, the worker's converter and its keys are used", name, converter)
 			return UnusedKey{Name: name, Text: text}, true
 		}
+		if key == "schemas.enable" && !strings.HasSuffix(strings.TrimSpace(cfg[converter]), "JsonConverter") {
+			return UnusedKey{Name: name, Text: name + " has no effect: only JsonConverter reads it", IsHarmless: true}, true
+		}
 		registers := converter + ".auto.register.schemas"
 		if key == "use.latest.version" && strings.EqualFold(cfg[name], "true") && !strings.EqualFold(cfg[registers], "false") {
 			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s=false", name, registers)}, true
@@ -210,7 +213,7 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 		sections = append(sections, s)
 	}
 	for _, converter := range []string{"key.converter", "value.converter", "header.converter"} {
-		s := configSection{prefix: converter + ".", keys: named("schemas.enable")} // people set it with any converter
+		s := configSection{prefix: converter + "."}
 		if definition, err := convert.DefinitionIn(cfg, converter); err == nil {
 			s.keys = append(s.keys, definition.Keys()...)
 		}

@@ -153,7 +153,7 @@ func (p *Policy) Lost() string {
 }
 
 // maxReasonBytes limits the error of a skipped record in the task's status.
-const maxReasonBytes = 300
+const maxReasonBytes = 700
 
 // CutAtWord returns a text of at most limit bytes. A longer one is cut after a word, and ends with a mark. It is only cut
 // within a word if more than half of it would be lost otherwise.

@@ -43,7 +43,7 @@ func TestLogNamesWhatIsKnownOfTheOrigin(t *testing.T) {
 func TestLongReasonIsCutAtAWord(t *testing.T) {
 	for reason, want := range map[string]string{
 		"short":                          ": short. To see",
-		strings.Repeat("retention ", 40): " retention […]. To see",
+		strings.Repeat("retention ", maxReasonBytes): " retention […]. To see",
 		strings.Repeat("€", 400):         "€ […]. To see",
 	} {
 		cfg := map[string]string{"errors.tolerance": "all"}

@@ -3,6 +3,7 @@ package transform
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -35,6 +36,7 @@ type step struct {
 	transform smt.Transform
 	predicate smt.Predicate // nil: the transform always applies
 	isNegated bool
+	watches   []*topicWatch
 }
 
 // Empty reports whether the chain has no transforms.
@@ -49,10 +51,15 @@ func (c *Chain) SetLogger(log *slog.Logger) {
 	}
 }
 
-// Warning says which transforms do not find their fields, and is "" if all do. It is safe for concurrent use.
+// Warning says which transforms do not find their fields or topics, and is "" if all do. It is safe for concurrent use.
 func (c *Chain) Warning() string {
 	var warnings []string
 	for _, s := range c.steps {
+		for _, w := range s.watches {
+			if warning := w.warning(); warning != "" && !slices.Contains(warnings, warning) {
+				warnings = append(warnings, warning)
+			}
+		}
 		if t, canWarn := s.transform.(interface{ Warning() string }); canWarn {
 			if warning := t.Warning(); warning != "" {
 				warnings = append(warnings, "transforms."+s.alias+"."+warning)
@@ -71,6 +78,9 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 	maxBytes := maxGrowthFactor*sizeOf(r) + maxGrowthBytes
 	for i := range c.steps {
 		s := &c.steps[i]
+		for _, w := range s.watches {
+			w.see(r.Topic)
+		}
 		if s.predicate != nil {
 			isTrue, err := s.predicate(r)
 			if err != nil {

@@ -35,7 +35,7 @@ func New(cfg map[string]string) (*Chain, error) {
 
 	chain := &Chain{}
 	for _, alias := range r.aliases("transforms") {
-		s := step{alias: alias, transform: configure(r, transforms(), alias)}
+		s := step{alias: alias, transform: configure(r, transforms(), alias), watches: r.topicWatches(alias)}
 		s.predicate, s.isNegated = r.predicateOf(alias)
 		chain.steps = append(chain.steps, s)
 	}

@@ -259,6 +259,43 @@ func TestARecordCannotGrowWithoutLimit(t *testing.T) {
 	}
 }
 
+func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
+	for key, cfg := range map[string]map[string]string{
+		"transforms.t.topic.regex": {"transforms.t.type": "io.debezium.transforms.Filter", "transforms.t.condition": "true"},
+		"predicates.p.pattern": {
+			"transforms.t.type":      "DropHeaders",
+			"transforms.t.headers":   "h",
+			"transforms.t.predicate": "p",
+			"predicates":             "p",
+			"predicates.p.type":      "TopicNameMatches",
+		},
+	} {
+		cfg["transforms"], cfg[key] = "t", "db.people"
+		warningAfter := func(expected []string, topics ...string) string {
+			chain, err := New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			chain.ExpectTopics(expected)
+			for _, topic := range topics {
+				_, _ = chain.Apply(&Record{Topic: topic})
+			}
+			return chain.Warning()
+		}
+
+		if got := warningAfter(nil, "shop.db.people"); !strings.HasPrefix(got, key+" has matched no topic") {
+			t.Errorf("without a match, the warning is %q", got)
+		}
+		for _, got := range []string{
+			warningAfter(nil), warningAfter(nil, "other", "db.people", "other"), warningAfter([]string{"db.people"}, "other"),
+		} {
+			if got != "" {
+				t.Errorf("false alarm: %s", got)
+			}
+		}
+	}
+}
+
 func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {
 	row := func(schemaName, field string) *Record {
 		schema := connectapi.NewStruct(schemaName).Field(field, connectapi.StringSchema).MustBuild()

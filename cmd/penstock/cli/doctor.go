@@ -250,15 +250,40 @@ func (d *doctor) deadLetterWarnings(ctx context.Context, c definition) []string 
 		if err != nil {
 			return []string{fmt.Sprintf("its dead letters were not checked: %v", err)}
 		}
-		if i := slices.IndexFunc(page.Items, func(letter api.DeadLetter) bool { return !letter.Replayed }); i >= 0 {
+		if first := d.firstToReplay(ctx, c.Name, page.Items); first != "" {
 			return []string{fmt.Sprintf("topic %s has dead letters that were not replayed: see penstock dlq list %s --from %s",
-				page.Topic, c.Name, page.Items[i].ID)}
+				page.Topic, c.Name, first)}
 		}
 		if cursor = page.Next; cursor == "" {
 			return nil
 		}
 	}
 	return []string{fmt.Sprintf("not all dead letters were checked: see penstock dlq list %s --from %s", c.Name, cursor)}
+}
+
+// firstToReplay returns the id of the first dead letter that was neither replayed nor superseded, or "".
+func (d *doctor) firstToReplay(ctx context.Context, connector string, letters []api.DeadLetter) string {
+	var request api.ReplayRequest
+	for _, letter := range letters {
+		if !letter.Replayed {
+			request.IDs = append(request.IDs, letter.ID)
+		}
+	}
+	if len(request.IDs) == 0 {
+		return ""
+	}
+
+	const isDryRun = true
+	result, err := d.worker.Replay(ctx, connector, request, isDryRun)
+	if err != nil { // as without the right to replay
+		return request.IDs[0]
+	}
+	for _, item := range result.Items {
+		if item.Result != "superseded" {
+			return item.ID
+		}
+	}
+	return ""
 }
 
 // checkWorkerAddresses connects to the advertised addresses of the workers that run something.

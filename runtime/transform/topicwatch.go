@@ -1,0 +1,75 @@
+package transform
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/runtime/transform/internal/smt"
+)
+
+// topicWatch notices that a pattern which chooses the topics of a transform matches none. Kafka Connect accepts that in
+// silence, so a mask or a filter with a wrong pattern sends what it should hide.
+type topicWatch struct {
+	key     string // of the pattern, in the connector's configuration
+	pattern string
+	matches *smt.Cache[string, bool]
+
+	hasMatched atomic.Bool
+	example    atomic.Pointer[string] // the last topic that did not match
+}
+
+// topicWatches returns the watches for the patterns of a transform and of its predicate.
+func (r *configReader) topicWatches(alias string) (watches []*topicWatch) {
+	keys := []string{"transforms." + alias + ".topic.regex"}
+	predicate := "predicates." + r.value("transforms."+alias+".predicate")
+	if strings.HasSuffix(r.value(predicate+".type"), "TopicNameMatches") {
+		keys = append(keys, predicate+".pattern")
+	}
+
+	for _, key := range keys {
+		pattern, err := javaregexp.Compile(r.value(key))
+		if r.value(key) != "" && err == nil { // the transform reports a pattern that is not valid
+			watches = append(watches, &topicWatch{key: key, pattern: r.value(key), matches: smt.NewCache(pattern.Matches)})
+		}
+	}
+	return watches
+}
+
+// see is called with the topic of each record.
+func (w *topicWatch) see(topic string) {
+	if w.hasMatched.Load() {
+		return
+	}
+
+	if w.isMatch(topic) {
+		w.hasMatched.Store(true)
+	} else if last := w.example.Load(); last == nil || *last != topic {
+		w.example.Store(new(topic))
+	}
+}
+
+func (w *topicWatch) isMatch(topic string) bool {
+	isMatch, _ := w.matches.Get(topic) // the transform fails the record if matching takes too long
+	return isMatch
+}
+
+func (w *topicWatch) warning() string {
+	example := w.example.Load()
+	if example == nil || w.hasMatched.Load() {
+		return ""
+	}
+	return fmt.Sprintf("%s has matched no topic so far: %.200s must match the whole name of one, such as %s", w.key, w.pattern, *example)
+}
+
+// ExpectTopics tells a chain the topics that its connector is known to use, before the first record. It does not warn of a
+// pattern that matches one of them, although this task may get no record of it for a long time.
+func (c *Chain) ExpectTopics(topics []string) {
+	for _, s := range c.steps {
+		for _, w := range s.watches {
+			w.hasMatched.Store(slices.ContainsFunc(topics, w.isMatch))
+		}
+	}
+}
