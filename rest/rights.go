@@ -136,7 +136,7 @@ var rights = map[string]right{
 	"PUT /mode":               {check: onCluster(access.AlterConfigs), change: "set-mode"},
 	"DELETE /mode":            {check: onCluster(access.AlterConfigs), change: "delete-mode"},
 	"GET /mode/:subject":      {check: onSettings(access.Read, access.Describe)},
-	"PUT /mode/:subject":      {check: onSettings(access.Write, access.AlterConfigs), change: "set-mode"},
+	"PUT /mode/:subject":      {check: maySetMode, change: "set-mode"},
 	"DELETE /mode/:subject":   {check: onSettings(access.Write, access.AlterConfigs), change: "delete-mode"},
 }
 

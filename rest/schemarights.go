@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -67,7 +68,36 @@ func mayRegisterSchema(g *guardedCall) error {
 	if err := g.requireOnSubject(access.Write, subjectParam(g.c)); err != nil {
 		return err
 	}
+
+	request, _, _ := readSchema(g.c) // the handler reports a mistake
+	g.rewind()
+	if request.ID > 0 {
+		if err := g.requireImport(); err != nil {
+			return err
+		}
+	}
 	return mayUseReferences(g)
+}
+
+func maySetMode(g *guardedCall) error {
+	if err := onSettings(access.Write, access.AlterConfigs)(g); err != nil {
+		return err
+	}
+
+	var request modeAnswer
+	_ = g.decode(&request) // the handler reports a mistake
+	if strings.EqualFold(strings.TrimSpace(request.Mode), string(registry.Import)) {
+		return g.requireImport()
+	}
+	return nil
+}
+
+// requireImport checks the right to choose the ids of schemas. New ids follow the highest one, so that concerns everybody.
+func (g *guardedCall) requireImport() error {
+	if err := g.require(access.AlterConfigs, access.Cluster, access.ClusterName); err != nil {
+		return schemaRefusal{schemaError{forbiddenCode, "An import chooses ids: " + err.Error()}}
+	}
+	return nil
 }
 
 // mayCompareSchema is for calls that compare a schema with those of a subject. Producers make them as well as consumers.

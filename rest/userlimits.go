@@ -29,6 +29,7 @@ type userLimits struct {
 type userLimit struct {
 	bodyBytes      *rate.Limiter
 	reads, changes *semaphore.Weighted // calls about connectors
+	schemas        *semaphore.Weighted // calls that send a schema
 }
 
 func (l *userLimits) of(user string) *userLimit {
@@ -46,6 +47,7 @@ func (l *userLimits) of(user string) *userLimit {
 	l.byUser[user] = &userLimit{
 		bodyBytes: rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
 		reads:     semaphore.NewWeighted(maxUserConnectorCalls),
+		schemas:   semaphore.NewWeighted(1),
 		changes:   semaphore.NewWeighted(maxUserConnectorCalls),
 	}
 	return l.byUser[user]
@@ -68,13 +70,17 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 		return nil, err
 	}
 	payRest := func() { limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0)) }
-	if !strings.Contains(g.c.FullPath(), "/connector") {
-		return payRest, nil
-	}
 
-	calls := limit.changes
-	if g.c.Request.Method == http.MethodGet {
+	var calls *semaphore.Weighted
+	switch method, isAboutConnectors := g.c.Request.Method, strings.Contains(g.c.FullPath(), "/connector"); {
+	case isAboutConnectors && method == http.MethodGet:
 		calls = limit.reads
+	case isAboutConnectors:
+		calls = limit.changes
+	case method == http.MethodPost:
+		calls = limit.schemas
+	default:
+		return payRest, nil
 	}
 	if !calls.TryAcquire(1) {
 		g.server.countRefusal(tooManyUserCalls)

@@ -149,7 +149,7 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 		return
 	}
 
-	b, err := batch.Check(records, p.batchRules(t))
+	b, err := p.server.checkTurns.check(p.session.User, records, p.batchRules(t))
 	if err == nil && b.Transactional() {
 		err = p.checkTransactionalID(b.ProducerID())
 	}

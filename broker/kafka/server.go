@@ -54,6 +54,8 @@ type Server struct {
 	startDraining  context.CancelFunc
 	connGoroutines sync.WaitGroup
 
+	checkTurns checkTurns
+
 	mu          sync.Mutex
 	conns       map[*conn]struct{}
 	connsByUser map[string]int

@@ -157,6 +157,8 @@ func checkSubjectsHaveTheRightsOfTopics(t *testing.T, s *testenv.Penstock) {
 	expectAs(t, s, "shop", "POST /subjects/bank.lines-value/versions", `{"schema":"\"long\""}`, 403, "40301")
 	expectAs(t, s, "shop", "POST /subjects/shop.more-value/versions",
 		`{"schema":"\"long\"","references":[{"name":"n","subject":"bank.lines-value","version":1}]}`, 403, "bank.lines")
+	expectAs(t, s, "shop", "PUT /mode/shop.new-value", `{"mode":"IMPORT"}`, 403, "An import chooses ids")
+	expectAs(t, s, "shop", "POST /subjects/shop.new-value/versions", `{"schema":"\"long\"","id":2147483647}`, 403, "An import")
 	expectAs(t, s, "shop", "DELETE /subjects/shop.lines-value", "", 403, "delete")
 	expectAs(t, s, "shop", "PUT /config", `{"compatibility":"NONE"}`, 403, "cluster")
 	expectAs(t, s, "shop", "PUT /config/:.:", `{"compatibility":"NONE"}`, 403, "cluster")

@@ -36,6 +36,11 @@ func CompileIgnoringCase(pattern string) (*Regexp, error) {
 }
 
 func compile(pattern string, flags scope) (*Regexp, error) {
+	const maxBytes = 64 << 10 // a longer one can take seconds and gigabytes
+	if len(pattern) > maxBytes {
+		return nil, errors.New("it is longer than 64 KiB")
+	}
+
 	t := &translator{rest: expandQuotes(pattern), scope: flags, captures: []capture{{number: 0}}}
 	translated := t.alternatives()
 	if t.rest != "" {

@@ -338,13 +338,16 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 		kgo.BrokerMaxReadBytes(maxRequestBytes),
 		kgo.BrokerMaxWriteBytes(maxRequestBytes),
 		kgo.MaxDecompressBatchBytes(MaxDecompressed), // I1
-		kgo.WithDecompressor(c.decompressor),         // I1; nil for the first client, which has the library's
 		kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.RetryBackoffFn(retryBackoff),
 		kgo.RetryTimeout(40 * time.Second),
 		kgo.RequestRetries(100), // more than fit into the retry timeout
 		kgo.WithLogger(newClientLogger(c.log.With("client", id))),
+	}
+	if c.decompressor != nil { // the first client has the library's
+		budget := &fetchBudget{Decompressor: c.decompressor}
+		all = append(all, kgo.WithDecompressor(budget), kgo.WithHooks(budget)) // I1
 	}
 	all = append(all, fromWorker...)
 	all = append(all, authentication...)

@@ -46,7 +46,7 @@ func (d decompressor) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 	if err != nil || len(records) <= harmlessSize {
 		return records, err
 	}
-	if takesTooMuchMemory(records) {
+	if decodingMemory(records) > maxBatchMemory {
 		return nil, fmt.Errorf("%w: its records and headers are too many", kgo.ErrMaxDecompress)
 	}
 	return records, nil
@@ -73,24 +73,20 @@ func decompressLargeWindow(compressed []byte) ([]byte, error) {
 	return records, err
 }
 
-// takesTooMuchMemory reports whether records take more than maxBatchMemory when they are decoded. It stops at the first
-// damaged record, and so does the client.
-func takesTooMuchMemory(records []byte) bool {
-	memory := int64(0)
-	for len(records) > 0 {
+// decodingMemory returns what records take besides their bytes when they are decoded. It stops above maxBatchMemory, and at
+// the first damaged record, as the client does.
+func decodingMemory(records []byte) (memory int64) {
+	for len(records) > 0 && memory <= maxBatchMemory {
 		size, n := binary.Varint(records)
 		if n <= 0 || size < 1 || size > int64(len(records)-n) {
-			return false
+			break
 		}
 		record := records[n : n+int(size)]
 		records = records[n+int(size):]
 
 		memory += recordMemory + headerMemory*headerCount(record)
-		if memory > maxBatchMemory {
-			return true
-		}
 	}
-	return false
+	return memory
 }
 
 // headerCount returns how many headers a record has by its own account, or 0 if it is damaged.

@@ -25,12 +25,7 @@ func emptyRecords(records, headers int) []byte {
 }
 
 func TestBatchesThatTakeTooMuchMemoryAreRefused(t *testing.T) {
-	client, err := newOfflineClients(t).Raw("test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	decompressor := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	decompressor := newOfflineClients(t).decompressor
 	compressor, err := kgo.DefaultCompressor(kgo.SnappyCompression())
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@
 // Invariants
 //
 //	I1  A client neither decompresses a batch to more than MaxDecompressed bytes, nor decodes a compressed batch whose
-//	    records and headers take more than twice that. So a small batch can't make a worker run out of memory.
+//	    records and headers take more than twice that. Of one fetch it decompresses no further batch once it has that
+//	    much. So small batches can't make a worker run out of memory.
 //	I2  No error and no log line of this package has a password in it.
 package kafka

@@ -29,7 +29,7 @@ func ReadRecord(
 	defer client.Close()
 
 	for {
-		fetches := client.PollRecords(ctx, 1)
+		fetches := Poll(ctx, client, 1)
 		if err := fetches.Err(); err != nil && (ctx.Err() != nil || !IsTransient(err)) {
 			return nil, err
 		}

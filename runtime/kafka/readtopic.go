@@ -176,7 +176,7 @@ func (c *Clients) readRanges(ctx context.Context, read topicRead, each func(*kgo
 	defer client.Close()
 
 	for read.follows || len(ends) > 0 {
-		fetches := client.PollFetches(ctx)
+		fetches := Poll(ctx, client, 0)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

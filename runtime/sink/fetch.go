@@ -82,7 +82,7 @@ func (t *Task) poll(ctx context.Context) (kgo.Fetches, error) {
 		}
 	}
 
-	fetches := t.client.PollRecords(polling, maxPollRecords)
+	fetches := kafka.Poll(polling, t.client, maxPollRecords)
 	if polling.Err() != nil && errors.Is(fetches.Err0(), polling.Err()) && fetches.Empty() {
 		return nil, nil
 	}

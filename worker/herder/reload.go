@@ -66,10 +66,10 @@ func (h *Herder) findReload(sink string) (_ reload, exists bool) {
 
 // StartReload begins a reload of a sink. Only the leader can do that.
 func (h *Herder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
-	if err := h.reloads.changing.Lock(ctx); err != nil {
+	if err := h.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
 	}
-	defer h.reloads.changing.Unlock()
+	defer h.reloads.changing.Unlock(name)
 
 	r, signal, err := h.planReload(ctx, name, request)
 	if err != nil {
@@ -279,10 +279,10 @@ func (h *Herder) Reload(name string) (api.ReloadInfo, error) {
 
 // CancelReload gives a reload up. What the loader has written stays. Only the leader can do that.
 func (h *Herder) CancelReload(ctx context.Context, name string) (api.ReloadInfo, error) {
-	if err := h.reloads.changing.Lock(ctx); err != nil {
+	if err := h.reloads.changing.Lock(ctx, name); err != nil {
 		return api.ReloadInfo{}, err
 	}
-	defer h.reloads.changing.Unlock()
+	defer h.reloads.changing.Unlock(name)
 
 	r, exists := h.findReload(name)
 	if !exists {

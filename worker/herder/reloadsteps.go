@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -32,14 +34,14 @@ const (
 
 // reloadTracker is what the leader knows about reloads besides the configurations of their loaders.
 type reloadTracker struct {
-	changing wait.Mutex // held while a reload is started, advanced or cancelled
+	changing wait.Mutexes // by sink; held while a reload is started, advanced or cancelled
 
 	mu    sync.Mutex
 	infos map[string]api.ReloadInfo // by sink
 }
 
 func newReloadTracker() *reloadTracker {
-	return &reloadTracker{changing: wait.NewMutex(), infos: map[string]api.ReloadInfo{}}
+	return &reloadTracker{infos: map[string]api.ReloadInfo{}}
 }
 
 func (t *reloadTracker) lastInfo(sink string) (_ api.ReloadInfo, isKnown bool) {
@@ -69,6 +71,12 @@ func (t *reloadTracker) forgetUnless(keep func(sink string, info api.ReloadInfo)
 // reloadProgress follows a loader that chases the end of its topics. In each lap it has to reach the offsets at which
 // they ended when the lap began.
 type reloadProgress struct {
+	isStepping atomic.Bool // a goroutine has the other fields
+
+	lapState
+}
+
+type lapState struct {
 	isSnapshotDone bool
 
 	lapEnd      connectapi.Offsets // nil before the first lap
@@ -79,25 +87,37 @@ type reloadProgress struct {
 	retryAt time.Time // of the swap
 }
 
-// followReloads advances all reloads while this worker leads, until ctx ends.
+// followReloads advances all reloads while this worker leads, until ctx ends. One that waits for a server holds up no other.
 func (h *Herder) followReloads(ctx context.Context) {
 	progress := map[string]*reloadProgress{} // by the id of the reload
+	var steps sync.WaitGroup
+	defer steps.Wait()
 
 	for wait.Sleep(ctx, reloadInterval) {
 		if !h.membership.leads() {
 			continue
 		}
 
-		before := progress
-		progress = map[string]*reloadProgress{}
+		// A reload whose last step is under way has no loader any more, and must not be forgotten yet.
+		before := maps.Clone(progress)
+		maps.DeleteFunc(progress, func(_ string, p *reloadProgress) bool { return !p.isStepping.Load() })
 		for _, name := range h.cfg.Configs.Names() {
 			sink, mayBeLoader := strings.CutSuffix(name, loaderOf(""))
 			if !mayBeLoader {
 				continue
 			}
-			if r, exists := h.findReload(sink); exists {
-				progress[r.id()] = cmp.Or(before[r.id()], &reloadProgress{})
-				h.stepReload(ctx, r, progress[r.id()])
+			r, exists := h.findReload(sink)
+			if !exists {
+				continue
+			}
+
+			p := cmp.Or(before[r.id()], &reloadProgress{})
+			progress[r.id()] = p
+			if p.isStepping.CompareAndSwap(false, true) {
+				steps.Go(func() {
+					defer p.isStepping.Store(false)
+					h.stepReload(ctx, r, p)
+				})
 			}
 		}
 
@@ -113,10 +133,10 @@ func (h *Herder) followReloads(ctx context.Context) {
 func (h *Herder) stepReload(ctx context.Context, listed reload, p *reloadProgress) {
 	ctx, cancel := context.WithTimeout(ctx, reloadStepTimeout)
 	defer cancel()
-	if time.Now().Before(p.retryAt) || h.reloads.changing.Lock(ctx) != nil {
+	if time.Now().Before(p.retryAt) || h.reloads.changing.Lock(ctx, listed.sink) != nil {
 		return
 	}
-	defer h.reloads.changing.Unlock()
+	defer h.reloads.changing.Unlock(listed.sink)
 
 	r, exists := h.findReload(listed.sink)
 	if !exists || r.id() != listed.id() {
@@ -164,7 +184,7 @@ func (h *Herder) advanceReload(ctx context.Context, r reload, p *reloadProgress)
 	if failure := h.interruptSwap(ctx, r.sink); failure != nil {
 		return r.info(api.ReloadFailing), errors.Join(err, failure) // no pause, since the sink may still be stopped
 	}
-	*p = reloadProgress{isSnapshotDone: true, retryAt: time.Now().Add(swapRetryPause)}
+	p.lapState = lapState{isSnapshotDone: true, retryAt: time.Now().Add(swapRetryPause)}
 	return r.info(api.ReloadFailing), err
 }
 

@@ -66,7 +66,7 @@ func (t *Table) read(ctx context.Context) {
 
 	backoff := wait.Backoff{First: firstRetryWait, Max: maxRetryWait}
 	for {
-		fetches := t.client.PollFetches(ctx)
+		fetches := kafka.Poll(ctx, t.client, 0)
 		if ctx.Err() != nil || fetches.IsClientClosed() {
 			return
 		}
@@ -197,7 +197,7 @@ type boundedReader struct {
 // read returns when everything within the bounds has been handled.
 func (r *boundedReader) read(ctx context.Context) error {
 	for !r.bounds.areReached(r.next) {
-		fetches := r.client.PollFetches(ctx)
+		fetches := kafka.Poll(ctx, r.client, 0)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -163,13 +163,18 @@ func TestCostlySchemasAreRefusedWithAShortError(t *testing.T) {
 		parts := part + strings.Repeat(","+part, count)
 		return `{"properties":{"` + strings.Repeat("a", nameSize) + `":{"allOf":[` + parts + `]}}}`
 	}
-	var patterns []string
+	var patterns, refs []string
+	for i := range 2 * maxUnusualRefs {
+		refs = append(refs, fmt.Sprintf(`{"$ref":"#/x/%d"}`, i))
+	}
 	for i := range 400 {
 		patterns = append(patterns, fmt.Sprintf(`"(?:%s){1000}%d":{}`, strings.Repeat("a", 175), i))
 	}
 
 	for name, text := range map[string]string{
 		"booleans with long paths": repeated(20_000, "true", 500),
+		"a long id":                `{"$id":"http://a/` + strings.Repeat("x", 5000) + `"}`,
+		"unusual references":       `{"anyOf":[` + strings.Join(refs, ",") + `],"x":[{}` + strings.Repeat(",{}", len(refs)) + `]}`,
 		"many booleans":            repeated(1, "true", 20_000),
 		"mistakes with long paths": repeated(20_000, "1", 100),
 		"many mistakes":            repeated(1, "1", 5000),

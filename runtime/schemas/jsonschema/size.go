@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,6 +16,9 @@ const (
 	maxObjects  = 20_000 // JSON objects, each of which may be a subschema
 	maxExponent = 400    // of a number; the largest float64 has 308
 
+	maxIDs         = 1000
+	maxUnusualRefs = 500 // the compiler searches the whole document again for each
+
 	maxInstructions = 500_000 // of compiled patterns; each takes about 40 bytes
 )
 
@@ -24,6 +28,8 @@ type sizeChecker struct {
 	booleans     int // true and false can be schemas, too
 	pathsSize    int // bytes of the paths of all values; the compiler stores one with each subschema and error
 	instructions int // of all patterns that may be compiled
+	ids          int
+	unusualRefs  map[string]bool
 }
 
 // check counts a JSON value and its contents against the limits. pathSize is the length of its path in bytes.
@@ -62,6 +68,12 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 			return err
 		}
 
+		idSize, err := c.checkLinks(v)
+		if err != nil {
+			return err
+		}
+
+		pathSize += idSize // the addresses of all schemas below begin with it
 		for name, member := range v {
 			if err := c.check(member, pathSize+len(name)+1, depth+1); err != nil {
 				return err
@@ -69,6 +81,35 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 		}
 	}
 	return nil
+}
+
+// usualRef matches the references whose targets the compiler knows from its first walk.
+var usualRef = regexp.MustCompile(`^[^#]*(?:#(?:/(?:definitions|\$defs|properties)/[^/]+|/items)*)?$`)
+
+// checkLinks counts the id and the references of an object, and returns the length of the id.
+func (c *sizeChecker) checkLinks(object map[string]any) (idSize int, err error) {
+	for _, keyword := range []string{"$id", "id"} {
+		if id, hasID := object[keyword].(string); hasID {
+			c.ids++
+			idSize += len(id)
+		}
+	}
+	for _, keyword := range []string{"$ref", "$dynamicRef", "$recursiveRef"} {
+		if ref, _ := object[keyword].(string); !usualRef.MatchString(ref) {
+			if c.unusualRefs == nil {
+				c.unusualRefs = map[string]bool{}
+			}
+			c.unusualRefs[ref] = true
+		}
+	}
+
+	switch {
+	case idSize > schemas.MaxNameSize || c.ids > maxIDs:
+		return 0, fmt.Errorf("it has more than %d ids, or one with more than %d letters", maxIDs, schemas.MaxNameSize)
+	case len(c.unusualRefs) > maxUnusualRefs:
+		return 0, fmt.Errorf("more than %d of its references lead elsewhere than to definitions or $defs", maxUnusualRefs)
+	}
+	return idSize, nil
 }
 
 // checkPatterns checks the patterns for the names of properties. No other patterns are ever compiled.

@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,6 +17,10 @@ const (
 
 // checkText refuses text for which the parser itself would take very much memory or time.
 func checkText(text string) error {
+	if err := checkExtensions(text); err != nil {
+		return err
+	}
+
 	braces, wordSize := 0, 0
 	for text != "" {
 		if rest, ok := skipCommentOrString(text); ok {
@@ -43,6 +48,43 @@ func checkText(text string) error {
 		if wordSize > maxWordSize {
 			return fmt.Errorf("a word has more than %d letters", maxWordSize)
 		}
+	}
+	return nil
+}
+
+// checkExtensions refuses statements "extensions" with many ranges and long options. The parser copies the options for each
+// range.
+func checkExtensions(text string) error {
+	const maxCopiedBytes = 256 << 10
+
+	copied, ranges, braces := 0, 0, 0 // ranges is 0 outside of such a statement
+	for text != "" {
+		rest, isSkipped := skipCommentOrString(text)
+		if !isSkipped {
+			rest = text[1:]
+		}
+
+		switch c := text[0]; {
+		case ranges == 0 && strings.HasPrefix(text, "extensions"):
+			ranges, braces = 1, 0
+		case ranges == 0 || isSkipped:
+		case c == '[':
+			braces++
+		case c == ']':
+			braces--
+		case braces == 0 && c == ',':
+			ranges++
+		case braces <= 0 && (c == ';' || c == '{' || c == '='): // or it was a name
+			ranges = 0
+		}
+
+		if braces > 0 && ranges > 0 {
+			copied += (ranges - 1) * (len(text) - len(rest))
+		}
+		if copied > maxCopiedBytes {
+			return errors.New("its extensions have too many ranges for so many options")
+		}
+		text = rest
 	}
 	return nil
 }

@@ -9,10 +9,12 @@ func TestLimitsHoldInAllPartsOfAFile(t *testing.T) {
 	closing, deep := strings.Repeat(")", 1000), "\noption a="+strings.Repeat("{a", 1000)
 	long := strings.Repeat("S", 9900)
 	for text, want := range map[string]string{
-		"//" + closing + deep:                                   "braces",
-		"/*/" + closing + "*/" + deep:                           "braces",
-		`option b="\"` + closing + `";` + deep:                  "braces",
-		"option a=" + strings.Repeat("{b:'}' /*}*/ a", 1000):    "braces",
+		"//" + closing + deep:                                "braces",
+		"/*/" + closing + "*/" + deep:                        "braces",
+		`option b="\"` + closing + `";` + deep:               "braces",
+		"option a=" + strings.Repeat("{b:'}' /*}*/ a", 1000): "braces",
+		"message M{extensions " + strings.Repeat("1,", 3000) + "2[" + strings.Repeat("a=1,", 3000) + "a=1];}": "too many ranges",
+		"message M{extensions " + strings.Repeat("1,", 3000) + `2[a="` + long + `"];}`:                        "too many ranges",
 		"service " + long + "{}":                                "full name",
 		"message M{} service S{rpc " + long + "(M)returns(M);}": "full name",
 		"message M{oneof " + long + "{int32 a=1;}}":             "full name",

@@ -25,7 +25,8 @@ var parsers = map[schemas.Type]func(text string, dependencies []schemas.Dependen
 }
 
 // parsing limits how many schemas are parsed at a time. A short one can take much memory, through the schemas that it uses.
-var parsing = make(chan struct{}, 2)
+// Package rest lets a user take one of the places.
+var parsing = make(chan struct{}, 3)
 
 // Types returns the types of schemas that can be registered.
 func Types() []schemas.Type { return []schemas.Type{schemas.JSON, schemas.Protobuf, schemas.Avro} }
@@ -55,7 +56,7 @@ func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, erro
 	defer func() { <-parsing }()
 	parsed, err := parse(s.Text, dependencies)
 	if err != nil {
-		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", s.Type, err)
+		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %.5000v", s.Type, err)
 	}
 
 	size := len(s.Text)

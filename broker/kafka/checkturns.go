@@ -1,0 +1,37 @@
+package kafka
+
+import (
+	"runtime"
+	"sync"
+
+	"github.com/penstockio/penstock/broker/batch"
+)
+
+// checkTurns limits how many record batches of one user are checked at a time. Decompressions wait in one queue for their
+// memory, so one user with many connections could make all others wait for seconds. It is safe for concurrent use.
+type checkTurns struct {
+	mu     sync.Mutex
+	byUser map[string]chan struct{}
+}
+
+func (c *checkTurns) of(user string) chan struct{} {
+	const maxUsers = 10_000 // tokens can name any number
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byUser[user] == nil {
+		if c.byUser == nil || len(c.byUser) >= maxUsers {
+			c.byUser = map[string]chan struct{}{}
+		}
+		c.byUser[user] = make(chan struct{}, runtime.GOMAXPROCS(0))
+	}
+	return c.byUser[user]
+}
+
+// check is batch.Check in a user's turn.
+func (c *checkTurns) check(user string, records []byte, rules batch.Rules) (batch.Batch, error) {
+	turns := c.of(user)
+	turns <- struct{}{}
+	defer func() { <-turns }()
+	return batch.Check(records, rules)
+}

@@ -1,0 +1,55 @@
+package kafka
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestAFetchOfManyLargeBatchesComesInPartsAndLosesNothing(t *testing.T) {
+	const batches, size = 14, 15 << 20
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	clients, err := New(Config{Bootstrap: cluster.ListenAddrs()}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	producer, err := clients.Raw("producer", kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(2*size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	large := make([]byte, size)
+	for range batches {
+		if err := producer.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: large}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	consumer, err := clients.Raw("consumer", kgo.ConsumeTopics("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer consumer.Close()
+
+	for next := int64(0); next < batches; {
+		fetches := Poll(ctx, consumer, 0)
+		if err := fetches.Err(); err != nil || fetches.NumRecords() > MaxDecompressed/size+1 {
+			t.Fatalf("a poll has returned %d records (%v)", fetches.NumRecords(), err)
+		}
+		for record := range fetches.RecordsAll() {
+			if record.Offset != next {
+				t.Fatalf("got offset %d, want %d", record.Offset, next)
+			}
+			next++
+		}
+	}
+}
