@@ -236,7 +236,7 @@ func TestChangeEventsWithoutSchemas(t *testing.T) {
 func TestDuplicatesFromAppendsAreAllReplaced(t *testing.T) {
 	l := newLake(t, config{"iceberg.tables.default-id-columns": "id"})
 	row := func(name string) record { return jsonRecord(`{"id":1,"name":"` + name + `"}`) }
-	appender := l.start()
+	appender := l.start(config{"iceberg.tables.write-mode": "append"})
 	appender.commit(numbered(0, row("a"), row("b"))...)
 	appender.commit(numbered(2, row("c"))...)
 

@@ -43,10 +43,10 @@ type Config struct {
 	IsDynamic  bool     `connect:"iceberg.tables.dynamic-enabled,default=false,group=Tables" doc:"Whether the value of iceberg.tables.route-field, in lower case, is the name of a record's table."`
 	RouteField string   `connect:"iceberg.tables.route-field,group=Tables" doc:"The field of the value that decides a record's tables. A path of nested fields has dots."`
 	Branch     string   `connect:"iceberg.tables.default-commit-branch,default=main,importance=low,group=Tables" doc:"The branch that is written."`
-	IDColumns  []string `connect:"iceberg.tables.default-id-columns,group=Tables" doc:"The columns that identify a row. If it is not set: the fields of the record's key, or else the table's identifier fields."`
+	IDColumns  []string `connect:"iceberg.tables.default-id-columns,group=Tables" doc:"The columns that identify a row. With iceberg.tables.write-mode=auto they ask for upserts. If it is not set: the fields of the record's key, or else the table's identifier fields."`
 	Partitions string   `connect:"iceberg.tables.default-partition-by,group=Tables" doc:"How new tables are partitioned, such as: region, day(created), bucket(id, 16). There are also year, month, hour and truncate."`
 
-	Mode        string `connect:"iceberg.tables.write-mode,one_of=auto|append|upsert,importance=high,group=Changes" doc:"append adds a row for each record. upsert replaces or deletes the row with the record's key. auto is upsert for Debezium's events, also after ExtractNewRecordState, and append for other records. If it is not set: auto, but append under the class names of the Java connectors."`
+	Mode        string `connect:"iceberg.tables.write-mode,one_of=auto|append|upsert,importance=high,group=Changes" doc:"append adds a row for each record. upsert replaces or deletes the row with the record's key. auto is upsert for tables with id columns and for Debezium's events, also after ExtractNewRecordState if they have a key. It appends other records, and warns if they look like changes. If it is not set: auto, but append under the class names of the Java connectors."`
 	IsUpsert    bool   `connect:"iceberg.tables.upsert-mode-enabled,default=false,importance=low,group=Changes" doc:"The same as iceberg.tables.write-mode=upsert."`
 	CDCField    string `connect:"iceberg.tables.cdc-field,importance=low,group=Changes" doc:"A field of the value that is D in a record which deletes its row. It implies upsert."`
 	DeleteMode  string `connect:"iceberg.tables.delete-mode,default=position,one_of=position|equality,importance=low,group=Changes" doc:"How rows are deleted. equality needs no index, but queries get slow until the next compaction, and some programs can't read the table."`
@@ -106,6 +106,7 @@ type settings struct {
 
 	createsTables, evolves bool
 	skipsFailures          bool // the worker goes on after a record that has failed
+	hasIDColumns           bool // for at least one table
 }
 
 func newSettings(cfg Config) (*settings, error) {
@@ -131,6 +132,10 @@ func (s *settings) applyDefaults() {
 	s.Mode = cmp.Or(s.Mode, mode)
 	if s.IsUpsert || s.CDCField != "" {
 		s.Mode = upsertMode
+	}
+
+	for key, value := range withPrefix(s.Raw, "iceberg.table") {
+		s.hasIDColumns = s.hasIDColumns || strings.HasSuffix(key, "id-columns") && value != ""
 	}
 
 	if s.IndexFolder == "" {

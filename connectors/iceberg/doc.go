@@ -4,7 +4,8 @@
 //
 // A record goes this way:
 //
-//  1. The task (task.go) finds its tables (route.go), and what it asks for: a new row, a changed one, a delete (event.go).
+//  1. The task (task.go) finds its tables (route.go), and what it asks for: a new row, a changed one, a delete (event.go,
+//     auto.go).
 //  2. The writer of each table (writer.go) makes it a row with a key (shape.go, key.go). For a schema that it has not
 //     seen, it first creates or alters the table (schema.go).
 //  3. The row waits in the table's buffer (buffer.go), where it replaces an earlier one with the same key.
@@ -34,4 +35,5 @@
 //	I5. Buffers take at most iceberg.buffer.bytes, and one batch more.
 //	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
 //	I7. Of two changes to a key in different partitions of a topic, the one with the later time counts (overtaking.go).
+//	I8. If the sink has guessed that records are to be appended, it warns of any sign that they change rows (auto.go).
 package iceberg

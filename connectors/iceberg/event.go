@@ -29,6 +29,11 @@ type event struct {
 
 	isInsert      bool // the row is known to be new, so a table without a key can take it
 	isWholeSchema bool // the schema has all columns of the source's table
+	marksDeletes  bool // a delete is a record like this one, so the tombstone after it is not needed
+
+	// These are for a row that iceberg.tables.write-mode=auto appends; see auto.go.
+	keyedOperation operation // what it asks of a table with id columns
+	signOfChange   string
 
 	origin   connectapi.Origin
 	time     int64 // of the record, in milliseconds
@@ -43,23 +48,28 @@ type recordForm struct {
 	key, value *connectapi.Schema
 
 	envelope    *envelope // nil: the value is a row
-	isFlattened bool      // by ExtractNewRecordState
-	deleted     int       // the index of its field __deleted, or -1
+	sign        string    // that ExtractNewRecordState has made the row; empty: there is none
+	isFlattened bool      // there is a sign, and the key identifies the row
+	deleteMark  string    // the field that tells a delete; empty: there is none
 }
 
-func formOf(key, value *connectapi.Schema) recordForm {
-	form := recordForm{key: key, value: value, deleted: value.FieldIndex("__deleted")}
+func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
+	form := recordForm{key: key, value: value}
 
 	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after")}
 	// Without a schema, fields that are null are missing.
 	hasImage := e.before >= 0 || e.after >= 0 || value.FieldIndex("ts_ms") >= 0
 	if e.op >= 0 && hasImage && isStruct(value, "source") && value.Fields()[e.op].Schema.Type() == connectapi.TypeString {
 		form.envelope = &e
+		return form
 	}
 
-	if table, ok := strings.CutSuffix(value.Name(), ".Value"); ok && key != nil {
-		isExtracted := key.Type() != connectapi.TypeStruct // by ExtractField$Key
-		form.isFlattened = isExtracted || key.Name() == table+".Key"
+	form.sign = r.signOfFlattening(key, value)
+	form.isFlattened = form.sign != "" && identifiesRow(key, value)
+	for _, name := range []string{operationField, deletedField} {
+		if field, ok := value.Field(name); ok && field.Schema.Type().Primitive() {
+			form.deleteMark = name
+		}
 	}
 	return form
 }
@@ -74,6 +84,8 @@ type eventReader struct {
 	mode     string
 	cdcField []string
 	last     recordForm
+
+	unwraps, unwrapsAll bool // see findUnwrap
 }
 
 // read returns the event of a record with this key and value, which have schemas.
@@ -94,14 +106,18 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	}
 
 	if r.last.key != key.Schema() || r.last.value != value.Schema() {
-		r.last = formOf(key.Schema(), value.Schema())
+		r.last = r.formOf(key.Schema(), value.Schema())
 	}
 	e.isWholeSchema = record.Value.Schema() != nil && (r.last.envelope != nil || r.last.isFlattened)
+	e.marksDeletes = r.last.envelope != nil || r.last.deleteMark == deletedField
 
 	var err error
 	switch {
-	case r.mode == appendMode, r.mode == autoMode && r.last.envelope == nil && !r.last.isFlattened:
+	case r.mode == appendMode:
 		e.operation, e.isWholeSchema = appendRow, false
+	case r.mode == autoMode && r.last.envelope == nil && !r.last.isFlattened:
+		e.operation, e.signOfChange = appendRow, r.signOfChange(record)
+		e.keyedOperation, err = r.operationOfRow(value)
 	case r.last.envelope != nil && r.cdcField == nil:
 		e.envelope = value
 		err = e.readEnvelope(value, r.last.envelope)
@@ -119,12 +135,12 @@ func (r *eventReader) operationOfRow(value connectapi.Value) (operation, error) 
 			return nothing, fmt.Errorf("reading iceberg.tables.cdc-field: %w", err)
 		}
 		isDelete = strings.EqualFold(op, "d")
-	} else if r.last.deleted >= 0 {
-		deleted, err := textAt(value, []string{"__deleted"})
+	} else if r.last.deleteMark != "" {
+		mark, err := textAt(value, []string{r.last.deleteMark})
 		if err != nil {
 			return nothing, err
 		}
-		isDelete = deleted == "true"
+		isDelete = mark == "true" || mark == "d"
 	}
 
 	if isDelete {

@@ -212,6 +212,7 @@ type record struct {
 	time       int64
 	history    string
 	key, value connectapi.Value
+	header     string // the name of one; empty: it has none
 }
 
 // numbered gives records the offsets from first on.
@@ -231,7 +232,11 @@ func (s *sinkTask) tryWrite(records ...record) error {
 		if route.Topic == "" {
 			route.Topic = topic
 		}
-		batch.AppendConsumed(route, r.time, r.offset, r.key.Encoded(), r.value.Encoded(), connectapi.Headers{})
+		var headers connectapi.Headers
+		if r.header != "" {
+			headers = headers.AppendHeader(catalog, r.header, encode(text, "u"))
+		}
+		batch.AppendConsumed(route, r.time, r.offset, r.key.Encoded(), r.value.Encoded(), headers)
 	}
 
 	schemas, routes := catalog.Announce()

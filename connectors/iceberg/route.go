@@ -155,7 +155,7 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 		if err := t.deleteMovedRow(ctx, e, names, now); err != nil {
 			return err
 		}
-	} else if e.operation == upsertRow && e.envelope.IsNull() {
+	} else if e.envelope.IsNull() && (e.operation == upsertRow || e.keyedOperation == upsertRow && t.settings.hasIDColumns) {
 		t.noteFlatUpsert(e)
 	}
 	return t.writeTo(ctx, names, e, now)
@@ -180,13 +180,13 @@ const routeByEnvelope = "Route change events with their envelope (iceberg.tables
 // noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
 func (t *task) noteTombstone(e *event) {
 	form := t.events.last
-	isUpsert := t.settings.Mode == upsertMode || form.isFlattened
-	followsDelete := form.envelope != nil || form.deleted >= 0 || t.settings.CDCField != ""
+	followsDelete := form.envelope != nil || form.deleteMark == deletedField || t.settings.CDCField != ""
 
-	if isUpsert && !followsDelete && !t.hasWarnedOfTombstones {
+	if !followsDelete && !t.hasWarnedOfTombstones {
 		t.hasWarnedOfTombstones = true
 		t.status.warn("the tables keep rows that topic %s has deleted, because a tombstone has no field %s that names its table. "+
-			"%s. Then: %s", e.origin.Topic, t.settings.RouteField, routeByEnvelope, startAgain)
+			"If that is intended, set iceberg.tables.write-mode=append. Otherwise: %s. Then: %s",
+			e.origin.Topic, t.settings.RouteField, routeByEnvelope, startAgain)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -30,6 +29,7 @@ type shapeID struct {
 	topic       string
 	order       order // only set for records whose columns are not the source's present ones
 	isTombstone bool
+	followsKeys bool // only set for tombstones: records of the topic have changed rows by their key
 }
 
 // shape says how the records with one shapeID become rows.
@@ -49,6 +49,7 @@ type shape struct {
 
 func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
 	id := shapeID{operation: e.operation, row: e.row.Schema(), key: e.key.Schema(), topic: e.origin.Topic, isTombstone: e.row.IsNull()}
+	id.followsKeys = id.isTombstone && w.lastKeyOf(id.topic) != ""
 	s := w.shapes[id]
 	if s == nil || !s.hasPresentColumns {
 		id.order = w.source.orderOf(e)
@@ -66,6 +67,9 @@ func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
 	}
 	if e.operation != appendRow && !e.key.IsNull() {
 		s.recordKey = describeKey(e.key.Schema())
+	}
+	if s.key != nil {
+		w.noteChange(e)
 	}
 
 	// A table that is missing may be created by another task at any time.
@@ -164,17 +168,12 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	return s, nil
 }
 
-// isPlainTombstone reports whether a record is a tombstone of which neither its key nor the configuration says that it deletes a row.
-func (w *writer) isPlainTombstone(e *event) bool {
-	hasKeyOfDebezium := e.key.Schema() != nil && strings.HasSuffix(e.key.Schema().Name(), ".Key")
-	return e.row.IsNull() && w.task.settings.Mode == autoMode && !hasKeyOfDebezium
-}
-
 // shapeOfDelete returns the shape of a tombstone, or of a delete that says nothing of the source's columns.
 func (w *writer) shapeOfDelete(t *tables.Table, e *event) (_ *shape, err error) {
 	isTombstone := e.row.IsNull()
 	followsEnvelope := isTombstone && w.source.Topic != "" // the event before it has deleted the row, if the topic still has that
 	if !followsEnvelope && w.isPlainTombstone(e) && w.lastKeyOf(e.origin.Topic) == "" {
+		w.noteIgnoredTombstone(e)
 		return &shape{isIgnored: true}, nil
 	}
 

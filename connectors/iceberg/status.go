@@ -57,6 +57,20 @@ type status struct {
 	warnings   []string
 	hasMore    bool // than are shown
 	warnedAt   time.Time
+	said       map[tableWarning]bool
+}
+
+// warningKind is a kind of warning that a task gives once for each table.
+type warningKind int
+
+const (
+	wrongMode warningKind = iota
+	repeatedKey
+)
+
+type tableWarning struct {
+	table string
+	kind  warningKind
 }
 
 // report sends the metrics and the activity to the worker.
@@ -121,6 +135,23 @@ func (s *status) indexing(table string, rowsLeft int64) {
 // warn shows that a table lacks rows or has wrong ones. The worker keeps that until a user acknowledges it.
 func (s *status) warn(format string, args ...any) {
 	s.show(connectapi.LastingPrefix + fmt.Sprintf(format, args...))
+}
+
+func (s *status) hasWarned(table string, kind warningKind) bool {
+	return s.said[tableWarning{table, kind}]
+}
+
+// warnOnce is like warn, unless the task has given that kind of warning for the table.
+func (s *status) warnOnce(table string, kind warningKind, format string, args ...any) {
+	s.showOnce(table, kind, connectapi.LastingPrefix+format, args...)
+}
+
+// showOnce is like show, unless the task has given that kind of warning for the table.
+func (s *status) showOnce(table string, kind warningKind, format string, args ...any) {
+	if !s.hasWarned(table, kind) {
+		s.said[tableWarning{table, kind}] = true
+		s.show(fmt.Sprintf(format, args...))
+	}
 }
 
 // show adds a warning to the last few.

@@ -72,6 +72,7 @@ type task struct {
 	isFailing bool
 
 	hasWarnedOfTombstones, hasSeenFlatUpsert bool // see route.go
+	recentKeys                               recentKeys
 
 	// These are used again for each record:
 	events                 eventReader
@@ -108,11 +109,12 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		events:      eventReader{mode: s.Mode},
 		timer:       time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}
+	t.events.unwraps, t.events.unwrapsAll = findUnwrap(s.Raw)
 	if s.CDCField != "" {
 		t.events.cdcField = strings.Split(s.CDCField, ".")
 	}
 	t.contents, _ = simplelru.NewLRU[string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
-	t.status, t.receipts = &status{task: t}, newReceipts(t)
+	t.status, t.receipts = &status{task: t, said: map[tableWarning]bool{}}, newReceipts(t)
 	t.housekeeper = startHousekeeper(s, catalog, host.Log())
 	return t, nil
 }
@@ -201,7 +203,7 @@ func (t *task) writeTo(ctx context.Context, names []string, e *event, now time.T
 		w := t.writerOf(name)
 		w.lastUse = now
 
-		err := w.write(ctx, e)
+		err := w.write(ctx, w.withIDColumns(e))
 		if blamed, ok := errors.AsType[recordError](err); ok {
 			w.statistics.errors++
 			failures = append(failures, fmt.Errorf("table %s: %w", name, blamed.error))

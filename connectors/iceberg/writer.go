@@ -30,7 +30,8 @@ type writer struct {
 	shapes map[shapeID]*shape
 	buffer *buffer // nil: nothing waits
 
-	earlyDeletes []earlyDelete
+	earlyDeletes     []earlyDelete
+	hasDeleteRecords bool // see event.marksDeletes; it is that of the last record that was no tombstone
 
 	lastUse    time.Time
 	statistics statistics
@@ -42,6 +43,9 @@ func (w *writer) write(ctx context.Context, e *event) error {
 		if _, err := w.load(ctx); err != nil {
 			return err
 		}
+	}
+	if !e.row.IsNull() {
+		w.hasDeleteRecords = e.marksDeletes
 	}
 	if w.has(e) {
 		return nil
@@ -113,6 +117,10 @@ func (w *writer) add(s *shape, e *event) (err error) {
 		if t.settings.DeleteMode == "equality" && hasPlaceholder(t.row, t.placeholder) {
 			return errors.New("the source has left out a value, and the table's can only be kept with iceberg.tables.delete-mode=position")
 		}
+	}
+
+	if e.operation == appendRow {
+		w.noteAppend(e)
 	}
 
 	if w.buffer == nil {
