@@ -61,7 +61,7 @@ func (w *writer) newSchema(e *event) (*iceberg.Schema, error) {
 		return nil, err
 	}
 	if len(columns) == 0 {
-		return nil, errors.New("the record has no fields, and a table needs a column")
+		return nil, errors.New("the record has no field whose type is known, and a table needs a column")
 	}
 	if err := checkPaths(columns); err != nil {
 		return nil, err

@@ -384,3 +384,29 @@ func TestNamesThatDifferOnlyInCase(t *testing.T) {
 
 	l.wantRows("a", "b")
 }
+
+func TestEmptyJSONValuesAreKeptOnceTheyHaveAColumn(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+
+	task.write(jsonRecord(`{"a":[],"id":1,"o":{"k":1,"p":{}}}`))
+	task.wantWarning("no column for a, o.p, which is empty at offset 0")
+	task.commit(numbered(1,
+		jsonRecord(`{"a":[1],"id":2,"l":[[1]],"m":[{"k":1}]}`),
+		jsonRecord(`{"a":[],"id":3,"l":[[]],"m":[{}],"o":{}}`),
+		jsonRecord(`{"a":[null],"id":4,"l":[null,[]],"m":[],"o":{"k":null}}`))...)
+	task.refuse(jsonRecord(`{"id":[]}`).at(0, 4, 0), "column id", "long")
+
+	result, err := testenv.DuckDB(fmt.Sprintf("SELECT id, a::text, l::text, m::text, o::text FROM iceberg_scan('%s')",
+		l.table(tableName).MetadataLocation()))
+	must(t, err)
+	want := []string{
+		"1|NULL|NULL|NULL|{'k': 1}",
+		"2|[1]|[[1]]|[{'k': 1}]|NULL",
+		"3|[]|[[]]|[{'k': NULL}]|{'k': NULL}",
+		"4|[NULL]|[NULL, []]|[]|{'k': NULL}",
+	}
+	if got := result.Lines(); !slices.Equal(got, want) {
+		t.Errorf("the table has %q, want %q", got, want)
+	}
+}

@@ -156,6 +156,9 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	}
 	if e.operation != deleteRow {
 		s.converter, err = rows.NewConverter(w.layout, e.row.Schema(), fields, w.task.settings.IgnoreCase)
+		if err == nil && len(s.converter.LeftOut) > 0 {
+			w.task.status.leftOut(w.name, s.converter.LeftOut, e)
+		}
 		return s, blame(withRemedy(err, e))
 	}
 

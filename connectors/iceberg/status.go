@@ -66,6 +66,7 @@ type warningKind int
 const (
 	wrongMode warningKind = iota
 	repeatedKey
+	emptyValue
 )
 
 type tableWarning struct {
@@ -232,6 +233,13 @@ func (s *status) checkRepeated(table string, tp connectapi.TopicPartition, store
 		s.warn("topic %s was restored from a backup or created again. If its source sends rows a second time, table %s has "+
 			"them twice, since they are only appended", tp.Topic, table)
 	}
+}
+
+// leftOut warns of empty JSON values for which a table has no columns.
+func (s *status) leftOut(table string, paths []string, e *event) {
+	s.showOnce(table, emptyValue, "table %s has no column for %.200s, which is empty at offset %d of topic %s. Until a value tells "+
+		"its type, such rows will have null instead of [] or {}. To keep those, add the column yourself, or give the records a schema",
+		table, strings.Join(paths, ", "), e.origin.Offset, e.origin.Topic)
 }
 
 func (s *status) altered(table string, a alteration) {

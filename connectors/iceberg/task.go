@@ -107,6 +107,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		partitions:  map[connectapi.TopicPartition]*partition{},
 		writers:     map[string]*writer{},
 		events:      eventReader{mode: s.Mode},
+		rowInferer:  infer.Converter{KeepsEmpty: true},
 		timer:       time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}
 	t.events.unwraps, t.events.unwrapsAll = findUnwrap(s.Raw)

@@ -2,7 +2,8 @@
 //
 // An object becomes a struct with its members in the order of their names. A whole number is an int64, and any other
 // number a float64. Everything within an object or an array is optional. A null, an empty array and an empty object say
-// nothing about their type, so members with such a value are left out.
+// nothing about their type, so members with such a value are left out. A sink whose columns exist already can
+// keep the empty ones: see [Converter.KeepsEmpty].
 package infer
 
 import (
@@ -25,6 +26,10 @@ const maxSchemas = 1024
 // Converter gives JSON values a schema. Values of the same shape get the same *Schema, so callers can cache by it.
 // The zero value is ready to use. It is not safe for concurrent use.
 type Converter struct {
+	// KeepsEmpty makes Convert keep arrays and objects that have nothing but nulls and empty values. [IsUntyped] tells
+	// their schemas from others.
+	KeepsEmpty bool
+
 	schemas map[uint64][]knownShape // by the hash of the shape
 	seed    maphash.Seed
 	encoded []byte
@@ -49,7 +54,7 @@ func (c *Converter) Convert(v connectapi.Value) (connectapi.Value, error) {
 		return connectapi.Value{}, fmt.Errorf("reading a value without a schema as JSON: %w", err)
 	}
 
-	s, err := shapeOf(decoded, 0)
+	s, err := c.shapeOf(decoded, 0)
 	if err != nil || s == nil {
 		return connectapi.Value{}, err
 	}
@@ -108,7 +113,7 @@ var (
 	stringShape  = &shape{typ: connectapi.TypeString}
 )
 
-func shapeOf(value any, depth int) (*shape, error) {
+func (c *Converter) shapeOf(value any, depth int) (*shape, error) {
 	if depth >= connectapi.MaxSchemaDepth {
 		return nil, fmt.Errorf("a JSON value is nested more than %d levels deep", connectapi.MaxSchemaDepth)
 	}
@@ -124,17 +129,17 @@ func shapeOf(value any, depth int) (*shape, error) {
 		}
 		return integerShape, nil
 	case []any:
-		return shapeOfArray(v, depth)
+		return c.shapeOfArray(v, depth)
 	case map[string]any:
-		return shapeOfObject(v, depth)
+		return c.shapeOfObject(v, depth)
 	}
 	return nil, nil
 }
 
-func shapeOfArray(elements []any, depth int) (*shape, error) {
+func (c *Converter) shapeOfArray(elements []any, depth int) (*shape, error) {
 	var all *shape
 	for _, element := range elements {
-		s, err := shapeOf(element, depth+1)
+		s, err := c.shapeOf(element, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -143,16 +148,16 @@ func shapeOfArray(elements []any, depth int) (*shape, error) {
 		}
 	}
 
-	if all == nil {
+	if all == nil && !c.KeepsEmpty {
 		return nil, nil
 	}
 	return &shape{typ: connectapi.TypeArray, element: all}, nil
 }
 
-func shapeOfObject(object map[string]any, depth int) (*shape, error) {
+func (c *Converter) shapeOfObject(object map[string]any, depth int) (*shape, error) {
 	var members []member
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		s, err := shapeOf(object[name], depth+1)
+		s, err := c.shapeOf(object[name], depth+1)
 		if err != nil {
 			return nil, fmt.Errorf("member %.100q: %w", name, err)
 		}
@@ -161,7 +166,7 @@ func shapeOfObject(object map[string]any, depth int) (*shape, error) {
 		}
 	}
 
-	if members == nil {
+	if members == nil && !c.KeepsEmpty {
 		return nil, nil
 	}
 	return &shape{typ: connectapi.TypeStruct, members: members}, nil
@@ -227,17 +232,45 @@ func (s *shape) writeTo(hash *maphash.Hash) {
 	}
 }
 
+// untypedName is the name of the schemas that IsUntyped reports.
+const untypedName = "penstock.Untyped"
+
+// IsUntyped reports whether a schema is that of a value such as [], [null] or {"a":{}}, for which no column can be made. If
+// it is neither an array nor a struct, its values are null and its type means nothing.
+func IsUntyped(s *connectapi.Schema) bool {
+	return s.Name() == untypedName
+}
+
+func (s *shape) isUntyped() bool {
+	switch {
+	case s == nil:
+		return true
+	case s.typ == connectapi.TypeArray:
+		return s.element.isUntyped()
+	}
+	return s.typ == connectapi.TypeStruct && !slices.ContainsFunc(s.members, func(m member) bool { return !m.shape.isUntyped() })
+}
+
 func (s *shape) schema() (*connectapi.Schema, error) {
+	if s == nil {
+		return connectapi.NewSchema(connectapi.TypeBoolean).Name(untypedName).Optional().Build()
+	}
+
+	var name string
+	if s.isUntyped() {
+		name = untypedName
+	}
+
 	switch s.typ {
 	case connectapi.TypeArray:
 		element, err := s.element.schema()
 		if err != nil {
 			return nil, err
 		}
-		return connectapi.NewArray(element).Optional().Build()
+		return connectapi.NewArray(element).Name(name).Optional().Build()
 
 	case connectapi.TypeStruct:
-		builder := connectapi.NewStruct("").Optional()
+		builder := connectapi.NewStruct(name).Optional()
 		for _, m := range s.members {
 			field, err := m.shape.schema()
 			if err != nil {
@@ -282,15 +315,15 @@ func (s *shape) append(dst []byte, value any) (_ []byte, err error) {
 }
 
 func (s *shape) appendOptional(dst []byte, value any) ([]byte, error) {
+	if value == nil {
+		return connectapi.AppendNull(dst), nil
+	}
+
 	_, isArray := value.([]any)
 	_, isObject := value.(map[string]any)
 	// An empty array or object has no shape, so it may stand beside values of another type.
 	isMisplaced := isArray != (s.typ == connectapi.TypeArray) || isObject != (s.typ == connectapi.TypeStruct)
-
-	switch {
-	case value == nil:
-		return connectapi.AppendNull(dst), nil
-	case isMisplaced:
+	if isMisplaced {
 		return nil, fmt.Errorf("an array has elements of type %s beside empty ones of another type. "+
 			"Give the records a schema, or remove the member with the transform ReplaceField", s.typ)
 	}

@@ -47,7 +47,7 @@ func (c *Converter) Widen(known Shape, v connectapi.Value) (connectapi.Value, Sh
 }
 
 func (c *Converter) widenShape(known Shape, decoded any) (Shape, error) {
-	own, err := shapeOf(decoded, 0)
+	own, err := c.shapeOf(decoded, 0)
 	if err != nil {
 		return Shape{}, err
 	}

@@ -9,11 +9,15 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // Converter makes rows from the structs of one schema. It is not safe for concurrent use.
 type Converter struct {
 	convert convertFunc
+
+	// LeftOut has the paths of the empty JSON values that are not in the rows, since they have no column yet.
+	LeftOut []string
 }
 
 // convertFunc appends a value that is not null, without its length.
@@ -22,11 +26,12 @@ type convertFunc func(dst []byte, v connectapi.Value) ([]byte, error)
 // NewConverter returns a converter for structs of a schema. fields are those of its fields that go into the row, with the
 // names of their columns. It returns an error if no such struct can fit into the layout.
 func NewConverter(l *Layout, schema *connectapi.Schema, fields []connectapi.Field, ignoreCase bool) (*Converter, error) {
-	convert, err := planner{ignoreCase}.planStruct(l.columns, schema, fields)
+	var leftOut []string
+	convert, err := planner{ignoreCase: ignoreCase, leftOut: &leftOut}.planStruct(l.columns, schema, fields)
 	if err != nil {
 		return nil, err
 	}
-	return &Converter{convert}, nil
+	return &Converter{convert, leftOut}, nil
 }
 
 // NewValueConverter returns a converter for values that are no structs. The layout must have a single column.
@@ -35,8 +40,8 @@ func NewValueConverter(l *Layout, schema *connectapi.Schema) (*Converter, error)
 		return nil, fmt.Errorf("a value of the type %s can't fill the columns %s", schema.Type(), strings.Join(l.Names(), ", "))
 	}
 
-	f, err := planner{}.planField(l.columns[0], schema)
-	return &Converter{f.append}, err
+	f, err := planner{leftOut: new([]string)}.planField(l.columns[0], schema)
+	return &Converter{convert: f.append}, err
 }
 
 // Convert appends the row for a value that is not null.
@@ -47,6 +52,8 @@ func (c *Converter) Convert(dst Row, v connectapi.Value) (Row, error) {
 // planner chooses the conversions for a schema.
 type planner struct {
 	ignoreCase bool
+	path       string    // of the column that is planned, with a dot at its end
+	leftOut    *[]string // see Converter.LeftOut
 }
 
 // field converts the values of one column, which may be null.
@@ -57,6 +64,11 @@ type field struct {
 }
 
 func (p planner) planField(column iceberg.NestedField, s *connectapi.Schema) (field, error) {
+	if infer.IsUntyped(s) && s.Type().Primitive() {
+		return field{name: column.Name, isRequired: column.Required}, nil // all values are null
+	}
+
+	p.path += column.Name + "."
 	convert, err := p.plan(column.Type, s)
 	return field{column.Name, column.Required, convert}, inColumn(column.Name, err)
 }
@@ -92,7 +104,7 @@ func (p planner) plan(t iceberg.Type, s *connectapi.Schema) (convertFunc, error)
 			return p.planRepeated(childrenOf(t), s, s.Keys(), s.Elem())
 		}
 	default:
-		if convert := planPrimitive(t, s); convert != nil {
+		if convert := planPrimitive(t, s); convert != nil && !infer.IsUntyped(s) {
 			return convert, nil
 		}
 	}
@@ -108,6 +120,10 @@ func (p planner) planStruct(
 
 	for _, f := range fields {
 		i := indexOfName(columns, f.Name, p.ignoreCase)
+		if i < 0 && infer.IsUntyped(f.Schema) {
+			*p.leftOut = append(*p.leftOut, p.path+f.Name)
+			continue
+		}
 		if i < 0 {
 			return nil, inColumn(f.Name, errors.New("the table has no such column. "+
 				"Add it, set iceberg.tables.evolve-schema-enabled=true, or remove the field with a transform"))

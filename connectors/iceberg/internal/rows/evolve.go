@@ -9,6 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // Rules say how a table's schema follows the fields of records.
@@ -177,6 +178,9 @@ func (e *evolver) merge(columns []iceberg.NestedField, fields []connectapi.Field
 
 	for _, f := range fields {
 		i := indexOfName(columns, f.Name, e.IgnoreCase)
+		if i < 0 && infer.IsUntyped(f.Schema) {
+			continue
+		}
 		if i < 0 {
 			column, err := e.newColumn(columns, f)
 			if err != nil {
@@ -202,6 +206,9 @@ func (e *evolver) merge(columns []iceberg.NestedField, fields []connectapi.Field
 }
 
 func (e *evolver) widen(column iceberg.Type, s *connectapi.Schema) (_ iceberg.Type, err error) {
+	if infer.IsUntyped(s) && s.Type().Primitive() {
+		return column, nil
+	}
 	if isPrimitive(s) {
 		wanted, err := primitiveTypeOf(s, e.TimesAsMicros)
 		if err == nil && canWiden(column, wanted) {
@@ -231,6 +238,10 @@ func (e *evolver) widen(column iceberg.Type, s *connectapi.Schema) (_ iceberg.Ty
 
 func (e *evolver) newColumns(fields []connectapi.Field) (columns []iceberg.NestedField, err error) {
 	for _, f := range fields {
+		if infer.IsUntyped(f.Schema) {
+			continue
+		}
+
 		column, err := e.newColumn(columns, f)
 		if err != nil {
 			return nil, err

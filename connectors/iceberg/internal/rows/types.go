@@ -7,6 +7,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // maxPrecision is the most digits of an Iceberg decimal.
@@ -58,9 +59,9 @@ func isDecimal(s *connectapi.Schema) bool {
 }
 
 // isPrimitive reports whether the values of a schema go into a single column. Parquet has no struct without fields, so
-// such a one is the text {}.
+// such a one is the text {}. An empty JSON object is different: it gets no column until its members are known.
 func isPrimitive(s *connectapi.Schema) bool {
-	return s.Type().Primitive() || s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0
+	return s.Type().Primitive() || s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0 && !infer.IsUntyped(s)
 }
 
 // primitiveTypeOf returns the type of a new column for a primitive schema.
