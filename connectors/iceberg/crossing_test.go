@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -163,6 +164,19 @@ func TestTableThatWasDroppedWhileNoTaskRanIsNoticedOnce(t *testing.T) {
 	task = l.resumeAt(2)
 	task.commit()
 	task.wantNoWarning()
+}
+
+func TestTableThatWasDroppedWhileItGotNoRecordsIsNoticed(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.resumeAt(-1)
+	task.commit(numbers(0, 2)...)
+	task.writers[tableName].lastUse = time.Now().Add(-2 * maxIdleTime)
+	task.commit()
+	must(t, os.RemoveAll(l.table(tableName).Location()))
+
+	task.write(numbers(2, 3)...)
+
+	task.wantWarning("has lost records, up to offset 1")
 }
 
 func TestColumnIsAddedAfterTheClockWasSetBack(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
-// A table that is restored from a backup, or dropped, while no task runs has forgotten what it has lost. So a task notes each
-// commit outside the table too, and the next task compares. docs/formats/iceberg.md describes the files.
+// A table that is restored from a backup, or dropped, while it has no writer has forgotten what it has lost. So a task notes each
+// commit outside the table too, and the next writer compares. docs/formats/iceberg.md describes the files.
 
 // receipt says which records a table had after its last commit from this machine.
 type receipt struct {
@@ -31,6 +31,7 @@ type receipts struct {
 	task      *task
 	folder    string
 	hasLost   map[string]bool    // by table
+	isOwn     map[string]bool    // by table: the task has written the receipt since its partitions were assigned
 	unchecked map[string]receipt // by table
 	hasFailed bool
 }
@@ -38,7 +39,13 @@ type receipts struct {
 func newReceipts(t *task) *receipts {
 	s := t.settings
 	owner := shortHash(s.connector, s.catalog.Kind, s.catalog.Name, s.catalog.Properties["uri"], s.catalog.Properties["warehouse"])
-	return &receipts{task: t, folder: filepath.Join(s.IndexFolder, "receipts", owner), hasLost: map[string]bool{}}
+	return &receipts{
+		task:      t,
+		folder:    filepath.Join(s.IndexFolder, "receipts", owner),
+		hasLost:   map[string]bool{},
+		isOwn:     map[string]bool{},
+		unchecked: map[string]receipt{},
+	}
 }
 
 func shortHash(parts ...string) string {
@@ -50,22 +57,27 @@ func (r *receipts) path(table string) string {
 	return filepath.Join(r.folder, shortHash(table, r.task.settings.ofTable(table).branch)+".json")
 }
 
-// load reads the receipts, so that they are checked. It passes over those that are damaged or for another branch.
+// load reads all receipts, so that they are checked.
 func (r *receipts) load() {
-	r.unchecked = map[string]receipt{}
+	clear(r.unchecked)
+	clear(r.isOwn)
 
 	entries, _ := os.ReadDir(r.folder) // there is none before the first commit
 	for _, entry := range entries {
-		var found receipt
-		path := filepath.Join(r.folder, entry.Name())
-		content, err := os.ReadFile(path)
-		if err != nil || json.Unmarshal(content, &found) != nil || found.Version != receiptVersion {
-			continue
-		}
+		r.read(filepath.Join(r.folder, entry.Name()))
+	}
+}
 
-		if path == r.path(found.Table) {
-			r.unchecked[found.Table] = found
-		}
+// read reads a receipt, so that it is checked. It passes over one that is missing, damaged or for another branch.
+func (r *receipts) read(path string) {
+	var found receipt
+	content, err := os.ReadFile(path)
+	if err != nil || json.Unmarshal(content, &found) != nil || found.Version != receiptVersion {
+		return
+	}
+
+	if path == r.path(found.Table) {
+		r.unchecked[found.Table] = found
 	}
 }
 
@@ -74,10 +86,11 @@ func (r *receipts) save(table string, p *progress) {
 	content, _ := json.Marshal(receipt{receiptVersion, table, p.Topics}) // can't fail for these types
 
 	err := replaceFile(r.path(table), content)
+	r.isOwn[table] = err == nil
 	if err != nil && !r.hasFailed {
 		r.hasFailed = true
 		r.task.host.Log().Warn("commits can't be noted in iceberg.index.dir, so a table that is restored from a backup "+
-			"while the connector is stopped may go unnoticed", "error", err)
+			"while it gets no records may go unnoticed", "error", err)
 	}
 }
 
@@ -142,8 +155,18 @@ func (r *receipts) passedPositions(of receipt) map[connectapi.TopicPartition]pos
 	for topic, marks := range of.Topics {
 		for number, m := range marks {
 			tp := connectapi.TopicPartition{Topic: topic, Partition: number}
-			if p := r.task.partitions[tp]; p != nil && p.start > 0 {
-				passed[tp] = position{min(m.Next, p.start), m.History}
+			p := r.task.partitions[tp]
+			if p == nil {
+				continue
+			}
+
+			// Another task's receipt may be from before a reset of the offsets, so it says nothing of what was read since.
+			next := p.start
+			if r.isOwn[of.Table] {
+				next = max(next, p.Next)
+			}
+			if next > 0 {
+				passed[tp] = position{min(m.Next, next), m.History}
 			}
 		}
 	}

@@ -191,23 +191,28 @@ func (s *status) skip(w *writer, e *event) {
 	}
 }
 
+// howToFillAgain returns the remedy for a table that lacks records. A reset alone would leave out those below its last one.
+func (s *settings) howToFillAgain(table string) string {
+	return fmt.Sprintf("To fill it again, have the source load the table again (penstock connector snapshot). Or, if the topic "+
+		"still has all records: stop the connector, drop the table if it exists (penstock lake drop %s %s), reset the offsets, "+
+		"and resume", s.connector, table)
+}
+
 // created notes a new table. start is the offset at which the task has begun with the record's partition.
 func (s *status) created(table string, e *event, start int64) {
 	s.task.host.Log().Info("created a table", "table", table)
 
 	hasOwnTopic := s.task.settings.RouteField == ""
 	if start > 0 && hasOwnTopic && !s.task.receipts.hasLost[table] {
-		s.warn("table %s was created at offset %d of topic %s, and lacks the rows from before, unless the source "+
-			"loads the table again (penstock connector snapshot)",
-			table, e.origin.Offset, e.origin.Topic)
+		s.warn("table %s was created at offset %d of topic %s, and lacks the rows from before. %s",
+			table, e.origin.Offset, e.origin.Topic, s.task.settings.howToFillAgain(table))
 	}
 }
 
 // lostRecords warns that a table had the record at an offset, and no longer has it.
 func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset int64) {
-	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was dropped or restored from a backup "+
-		"while the connector was stopped. To get them back, drop it (penstock lake drop) and reset the offsets of the "+
-		"connector; a reset alone does not bring them back", table, offset, tp.Topic, tp.Partition)
+	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was dropped or restored from a backup. "+
+		"%s", table, offset, tp.Topic, tp.Partition, s.task.settings.howToFillAgain(table))
 }
 
 // resumed warns if the connector has gone on at a later offset than the one at which a table ends.
@@ -221,9 +226,9 @@ func (s *status) resumed(table string, tp connectapi.TopicPartition, stored posi
 
 	// A single offset may be a tombstone, or the end of a transaction.
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History && !mayLeaveOut {
-		s.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. That is right if they were skipped on "+
-			"purpose. If the table was restored from a backup, drop it (penstock lake drop) and reset the offsets of the connector; "+
-			"a reset alone does not bring them back", table, stored.Next, p.start-1, tp.Topic, tp.Partition)
+		s.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, or the topic's "+
+			"retention removed them before they were read, or the table was restored from a backup. %s",
+			table, stored.Next, p.start-1, tp.Topic, tp.Partition, settings.howToFillAgain(table))
 	}
 }
 

@@ -220,6 +220,7 @@ func (t *task) writerOf(name string) *writer {
 	if w == nil {
 		w = &writer{task: t, name: name, tableSettings: t.settings.ofTable(name)}
 		t.writers[name] = w
+		t.receipts.read(t.receipts.path(name))
 	}
 	return w
 }

@@ -172,8 +172,8 @@ func (w *writer) load(ctx context.Context) (*tables.Table, error) {
 
 // replacedError is a data error, so that the worker does not start the task again by itself. It would create the table and go on.
 func (w *writer) replacedError(what string) error {
-	return connectapi.DataError(fmt.Errorf("table %s was %s while it was being written. To fill it again, reset the offsets "+
-		"of the connector, or restart it and have the source load the table again", w.name, what))
+	return connectapi.DataError(fmt.Errorf("table %s was %s while it was being written. A restart of the task goes on "+
+		"without its rows. %s", w.name, what, w.task.settings.howToFillAgain(w.name)))
 }
 
 // follow takes over what the writer needs from a version of the table, and drops the records that the table has.
