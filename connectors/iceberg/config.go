@@ -70,24 +70,25 @@ type Config struct {
 	OrphanAge      time.Duration `connect:"iceberg.upkeep.orphan-age-ms,default=259200000,min=3600000,importance=low,group=Upkeep" doc:"The age (ms) at which files of commits that never took place are removed."`
 }
 
-// otherKeys describes the keys that are not fields of Config.
+// otherKeys describes the keys that are not fields of Config. A key that is ignored counts as harmless, so other write-props
+// and Hadoop's keys are not listed: they are meant to change where and how files are written, and the worker warns of each.
 var otherKeys = []connectapi.OtherKey{
 	{Pattern: `iceberg\.table\..+\.(commit-branch|id-columns|partition-by|route-regex)`},
 	{Pattern: `iceberg\.tables\.auto-create-props\..+`},
+	{Pattern: `iceberg\.tables\.write-props\.write\.(parquet\.compression-codec|target-file-size-bytes|metadata\.metrics\.(default|column\..+))`},
 	{Pattern: `iceberg\.catalog\.(prefix|scope|audience|resource|oauth2-server-uri|header\..+|s3\.path-style-access)`},
 	{Pattern: `iceberg\.catalog\.rest\.(sigv4-enabled|signing-region|signing-name)`},
 	{
-		Pattern: `iceberg\.catalog\.(s3\.sse\..+|s3\.acl|client\.assume-role\..+|client\.factory)`,
+		Pattern: `iceberg\.catalog\.(s3\.sse\..+|s3\.acl|client\.assume-role\..+|client\.factory)|` +
+			`iceberg\.hadoop\.fs\.s3a\.(.*encryption.*|acl\..+|assumed\.role\..+)`,
 		Refused: "encryption, ACLs and roles are not asked for; set them on the bucket and on the machine",
 	},
 	{Pattern: `iceberg\.catalog\.io-impl`, Ignored: "the storage follows from the location of a table"},
-	{Pattern: `iceberg\.tables\.write-props\..+`, Ignored: "set it as a property of the table"},
 	{
 		Pattern: `iceberg\.(kafka\..+|connect\.group-id|coordinator\..+|` +
 			`control\.(topic|group-id(-prefix)?|commit\.(timeout-ms|threads|max-.+)))`,
 		Ignored: "there is no control topic and no coordinator",
 	},
-	{Pattern: `iceberg\.hadoop(-conf-dir|\..+)`, Ignored: "Hadoop is not used"},
 }
 
 // The values of iceberg.tables.write-mode.
@@ -116,7 +117,7 @@ func newSettings(cfg Config) (*settings, error) {
 	var catalogErr, routerErr error
 	s.catalog, catalogErr = s.catalogOptions()
 	s.router, routerErr = newRouter(&s.Config)
-	return s, errors.Join(catalogErr, routerErr, s.checkPartitions(), s.checkKeysOfTables(), checkMode(cfg))
+	return s, errors.Join(catalogErr, routerErr, s.checkPartitions(), s.checkKeysOfTables(), s.checkCodec(), checkMode(cfg))
 }
 
 func (s *settings) applyDefaults() {
@@ -159,6 +160,7 @@ var catalogKinds = map[string]string{
 
 func (s *settings) catalogOptions() (tables.Options, error) {
 	o := tables.Options{Kind: tables.SQL, Name: s.CatalogName, Properties: withPrefix(s.Raw, "iceberg.catalog.")}
+	o.WriteProperties = withPrefix(s.Raw, writePropsPrefix)
 	if strings.HasPrefix(s.CatalogURI, "http") {
 		o.Kind = tables.REST
 	}
@@ -252,6 +254,17 @@ func (s *settings) checkKeysOfTables() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+const writePropsPrefix = "iceberg.tables.write-props."
+
+func (s *settings) checkCodec() error {
+	const property = "write.parquet.compression-codec"
+	codec, isSet := s.catalog.WriteProperties[property]
+	if _, isKnown := rows.Codecs[strings.ToLower(codec)]; isSet && !isKnown {
+		return configError(writePropsPrefix+property, "%q can't be written: use zstd, snappy, gzip or uncompressed", codec)
+	}
+	return nil
 }
 
 func checkMode(cfg Config) error {

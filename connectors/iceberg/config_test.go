@@ -206,3 +206,20 @@ func TestFlattenedEventWithAnotherTypeGetsARemedy(t *testing.T) {
 
 	task.refuse(record{key: valueOf(changed.key, 2), value: valueOf(changed.row, 2, 7), offset: 1}, "drop the table", "--to latest")
 }
+
+func TestWritePropertiesCountInPlaceOfTheTables(t *testing.T) {
+	l := newLake(t, config{
+		"iceberg.tables.auto-create-props.write.parquet.compression-codec": "snappy",
+		"iceberg.tables.write-props.write.parquet.compression-codec":       "GZIP",
+		"iceberg.tables.write-props.write.metadata.metrics.default":        "counts",
+	})
+
+	l.start().commit(jsonRecord(`{"n":1}`))
+
+	file := l.contents().All()[0]
+	result, err := testenv.DuckDB(fmt.Sprintf("SELECT compression FROM parquet_metadata('%s')", file.FilePath()))
+	must(t, err)
+	if got := result.Lines(); len(got) != 1 || got[0] != "GZIP" || len(file.LowerBoundValues()) > 0 {
+		t.Errorf("the file has the codecs %q and the bounds %v, want GZIP and none", got, file.LowerBoundValues())
+	}
+}

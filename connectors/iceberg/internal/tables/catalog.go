@@ -41,18 +41,23 @@ type Options struct {
 
 	// Properties have Iceberg's own names, such as uri, warehouse and s3.endpoint.
 	Properties map[string]string
+
+	// WriteProperties count in place of a table's own properties when files are written.
+	WriteProperties map[string]string
 }
 
 // Catalog finds tables by their names. It is safe for concurrent use.
 type Catalog struct {
 	catalog catalog.Catalog
 	db      *sql.DB // of a SQL catalog
+
+	writeProperties map[string]string
 }
 
 // Open connects to a catalog. It creates one in SQLite or in a folder if there is none.
 func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 	properties := iceberg.Properties(maps.Clone(o.Properties))
-	c := &Catalog{}
+	c := &Catalog{writeProperties: o.WriteProperties}
 
 	switch o.Kind {
 	case REST:

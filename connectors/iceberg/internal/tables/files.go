@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/apache/iceberg-go"
@@ -41,10 +42,19 @@ type NewFile struct {
 	Rows      iter.Seq2[rows.Row, error]
 }
 
+// WriteProperties returns the properties by which files are written: the table's, and over them those of [Options].
+func (t *Table) WriteProperties() iceberg.Properties {
+	properties := iceberg.Properties{}
+	maps.Copy(properties, t.Properties())
+	maps.Copy(properties, t.catalog.writeProperties)
+	return properties
+}
+
 // Write writes a file. It becomes part of the table with a commit.
 func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
-	codecName := t.Properties().Get(table.ParquetCompressionKey, table.ParquetCompressionDefault)
-	codec, isKnown := rows.Codecs[codecName]
+	properties := t.WriteProperties()
+	codecName := properties.Get(table.ParquetCompressionKey, table.ParquetCompressionDefault)
+	codec, isKnown := rows.Codecs[strings.ToLower(codecName)]
 	if !isKnown {
 		return nil, fmt.Errorf("table %s has %s=%s, which is %w: use zstd, snappy, gzip or uncompressed",
 			t.Name, table.ParquetCompressionKey, codecName, ErrUnsupported)
@@ -57,7 +67,7 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 		FilePath:        t.locations.NewDataLocation(t.newFileName(".parquet")),
 		Content:         f.Content,
 		PartitionValues: f.Partition.Values,
-		Properties:      t.Properties(),
+		Properties:      properties,
 		FormatVersion:   formatVersion,
 	}
 	switch f.Content {

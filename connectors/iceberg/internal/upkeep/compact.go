@@ -33,7 +33,7 @@ func Compact(ctx context.Context, t *tables.Table, maxBytes int64) (Compaction, 
 		start:      t,
 		contents:   contents,
 		tx:         t.Begin(),
-		targetSize: int64(t.Properties().GetInt(table.WriteTargetFileSizeBytesKey, defaultTargetSize)),
+		targetSize: int64(t.WriteProperties().GetInt(table.WriteTargetFileSizeBytesKey, defaultTargetSize)),
 	}
 	defer c.tx.End()
 
