@@ -1,7 +1,9 @@
 package lake
 
 import (
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -76,4 +78,24 @@ func TestFileDoesNotEndAtAFileOfAnotherHistory(t *testing.T) {
 	}
 
 	wantNames(t, dir, "t/partition=0/t+0+0000000000.parquet", "t/partition=0/t+0+0000000002.parquet")
+}
+
+func TestRemovedFolderGivesAWarning(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "lake")
+	h := newHarness(t, "location", dir)
+	h.write(schemaless(0, `{"n":0}`)...)
+	h.commit(true)
+	if strings.Contains(h.host.activity, "removed") {
+		t.Fatalf("a new folder gives the status %q", h.host.activity)
+	}
+
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	h.write(schemaless(1, `{"n":1}`)...)
+	h.commit(true)
+
+	if !strings.Contains(h.host.activity, dir+" was removed") {
+		t.Errorf("the status says %q", h.host.activity)
+	}
 }

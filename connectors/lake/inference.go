@@ -90,8 +90,8 @@ func (m *rowMaker) warnOfChangedType(r *connectapi.Record) {
 	}
 	m.hasWarnedOfType = true
 
-	m.host.ReportActivity(fmt.Sprintf("%sthe JSON at offset %d of %s-%d does not fit the columns of the records before it, "+
-		"so a file with other columns began. If that happens often, give the records a schema or set infer.columns=false",
+	m.host.ReportActivity(fmt.Sprintf("%sthe JSON at offset %d of %s-%d does not fit the columns of other records, "+
+		"so the files have different columns. If that happens often, give the records a schema or set infer.columns=false",
 		connectapi.WarningPrefix, r.Original.Offset, r.Original.Topic, r.Original.Partition))
 }
 

@@ -26,6 +26,7 @@ type localStore struct {
 	root           string
 	key            string          // of the configuration; errors name it
 	durableFolders map[string]bool // their entries in the folders above them are known to be durable
+	hasRoot        bool            // when it was last looked for
 }
 
 // check writes a file in the folder. If that does not exist yet, it writes one where the folder would be made.
@@ -65,11 +66,20 @@ func nearestFolder(dir string) (string, error) {
 	return "", fmt.Errorf("looking for the folder: %w", err)
 }
 
+// wasRemoved reports whether the folder of the lake has disappeared since the last call.
+func (s *localStore) wasRemoved() bool {
+	_, err := os.Stat(s.root)
+	isRemoved := s.hasRoot && errors.Is(err, fs.ErrNotExist)
+	s.hasRoot = err == nil
+	return isRemoved
+}
+
 func (s *localStore) create(tempPrefix string) (upload, error) {
 	dir := filepath.Join(s.root, unfinishedFolder)
 	if err := makeFolders(dir); err != nil {
 		return nil, err
 	}
+	s.hasRoot = true
 
 	f, err := os.CreateTemp(dir, tempPrefix+"*.tmp")
 	if err != nil {

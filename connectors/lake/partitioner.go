@@ -154,8 +154,17 @@ func (f *fieldFolders) appendField(field fieldPath, value connectapi.Value) erro
 		return err
 	}
 	f.buffer = append(appendEscaped(f.buffer, field.name), '=')
+	if !v.IsNull() && looksLikeNull(string(text)) {
+		f.buffer, text = fmt.Appendf(f.buffer, "%%%02X", text[0]), text[1:]
+	}
 	f.buffer = appendEscaped(f.buffer, string(text))
 	return nil
+}
+
+// looksLikeNull reports whether readers take a folder with this value for that of nulls. They don't if its first
+// character is percent-encoded.
+func looksLikeNull(text string) bool {
+	return strings.EqualFold(text, "null") || text == "__HIVE_DEFAULT_PARTITION__"
 }
 
 func canNameFolder(s *connectapi.Schema) bool {

@@ -198,3 +198,14 @@ func FuzzEscape(f *testing.F) {
 		}
 	})
 }
+
+func TestStringsThatLookLikeNullStayStrings(t *testing.T) {
+	dir := t.TempDir()
+	h := newHarness(t, "location", dir, "partitioner.class", "FieldPartitioner", "partition.field.name", "g")
+
+	h.write(schemaless(0, `{"g":null}`, `{"g":"null"}`, `{"g":"NULL"}`, `{"g":"__HIVE_DEFAULT_PARTITION__"}`)...)
+	h.commit(true)
+
+	wantRows(t, dir, "SELECT __offset, g IS NULL, g FROM 'DIR/t/*/*.parquet'",
+		"0|true|NULL", "1|false|null", "2|false|NULL", "3|false|__HIVE_DEFAULT_PARTITION__")
+}

@@ -2,6 +2,7 @@ package lake
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -73,7 +74,17 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 		metrics:    newMetrics(),
 	}
 	t.timer.Stop()
+	t.watchFolder()
 	return t, nil
+}
+
+// watchFolder warns if the lake is a local folder that was removed. The next file makes it again, which would hide that.
+func (t *task) watchFolder() {
+	if local, ok := t.store.(*localStore); ok && local.wasRemoved() {
+		t.host.ReportActivity(fmt.Sprintf("%s%sfolder %s was removed while the connector ran, so the lake lacks the earlier "+
+			"records. To write them again, reset the offsets of the connector",
+			connectapi.WarningPrefix, connectapi.LastingPrefix, local.root))
+	}
 }
 
 // Assigned adds partitions, and removes the unfinished files that an earlier run has left of them.
@@ -114,6 +125,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 		return nil, t.fatalErr
 	}
 	defer t.report()
+	t.watchFolder()
 
 	end := t.endDue
 	if all {

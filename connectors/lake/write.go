@@ -17,6 +17,7 @@ func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
 		return t.fatalErr
 	}
 
+	t.watchFolder()
 	err := t.writeBatch(ctx, records)
 	if t.fatalErr == nil {
 		err = errors.Join(err, t.drainBatch())
