@@ -99,11 +99,13 @@ func (s *status) report() {
 	maps.Copy(values, total.values(maxLag))
 	s.task.host.Report("", values)
 
-	switch upkeepErr := housekeeper.lastError.Load(); {
+	switch upkeepErr, idleKeys := housekeeper.lastError.Load(), s.task.named.warning(s.task.writers); {
 	case time.Since(s.warnedAt) < warningTime:
 		s.reportWarnings()
 	case upkeepErr != nil:
 		s.task.host.ReportActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
+	case idleKeys != "":
+		s.task.host.ReportActivity(connectapi.WarningPrefix + idleKeys)
 	case s.lastCommit != "":
 		s.task.host.ReportActivity(fmt.Sprintf("%d rows were committed, the last %s", total.rows, s.lastCommit))
 	}

@@ -56,6 +56,7 @@ type task struct {
 	housekeeper *housekeeper
 	status      *status
 	receipts    *receipts
+	named       namedTables
 	placeholder []byte
 
 	partitions    map[connectapi.TopicPartition]*partition
@@ -103,6 +104,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		settings:    s,
 		host:        host,
 		catalog:     catalog,
+		named:       newNamedTables(s),
 		placeholder: []byte(s.Placeholder),
 		partitions:  map[connectapi.TopicPartition]*partition{},
 		writers:     map[string]*writer{},
@@ -255,6 +257,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 	isDue := func(since time.Time) bool { return all || !since.After(due) }
 
 	t.receipts.checkSome(ctx)
+	t.named.check(ctx, t)
 	for name, w := range t.writers {
 		err := w.settleEarlyDeletes(ctx, isDue)
 		if err == nil && w.buffer != nil && isDue(w.buffer.since) {
