@@ -42,9 +42,9 @@ func TestLogNamesWhatIsKnownOfTheOrigin(t *testing.T) {
 
 func TestLongReasonIsCutAtAWord(t *testing.T) {
 	for reason, want := range map[string]string{
-		"short":                          ": short. To see",
+		"short": ": short. To see",
 		strings.Repeat("retention ", maxReasonBytes): " retention […]. To see",
-		strings.Repeat("€", 400):         "€ […]. To see",
+		strings.Repeat("€", 400):                     "€ […]. To see",
 	} {
 		cfg := map[string]string{"errors.tolerance": "all"}
 		p := New(cfg, slog.New(slog.DiscardHandler), NewMetrics(prometheus.NewRegistry()), "c", "0")
