@@ -85,7 +85,7 @@ func (Password) MarshalText() ([]byte, error) {
 	return []byte(Hidden), nil
 }
 
-// Effect is what a change of a key's value alters. When a source is reconfigured, the worker tells its user what that means
+// Effect is what a change of a key's value alters. When a connector is reconfigured, the worker tells its user what that means
 // for the records that were sent before.
 type Effect string
 
@@ -100,6 +100,8 @@ const (
 	AffectsValues  Effect = "values"  // the names, types and formats of fields
 	AffectsKeys    Effect = "keys"    // the keys of records
 	AffectsTopics  Effect = "topics"  // the topics of records
+
+	AffectsCreation Effect = "creation" // how topics or tables are created; those that exist stay as they are
 )
 
 // ConfigKey defines a configuration key. Connectors usually don't make ConfigKeys: [ConfigOf] does, from the

@@ -187,6 +187,7 @@ func (k *ConfigKey) setOption(name, value string) error {
 			"values":     AffectsValues,
 			"keys":       AffectsKeys,
 			"topics":     AffectsTopics,
+			"creation":   AffectsCreation,
 		})
 
 	case "secret":

@@ -50,6 +50,14 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 			change.After["name"]+". The reason: "+reason)
 	}
 
+	if keys := changed[connectapi.AffectsCreation]; len(keys) > 0 && len(change.Topics) > 0 {
+		existing := "Topics that exist stay as they are: see penstock topic alter"
+		if v.Class.Sink {
+			existing = "Tables that exist stay as they are: change them with their own tools, or build them anew"
+		}
+		warn(keys[0], "the change of "+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
+	}
+
 	explain := change.explainForSource
 	if v.Class.Sink {
 		explain = change.explainForSink
@@ -201,6 +209,9 @@ func effectOfOtherKey(name string, class *plugins.ConnectorClass) connectapi.Eff
 		return connectapi.AffectsValues
 	}
 
+	if strings.HasPrefix(name, topicCreationPrefix) && !class.Sink {
+		return connectapi.AffectsCreation
+	}
 	if isTransformKey := strings.HasPrefix(name, "transforms.") || strings.HasPrefix(name, "predicates."); isTransformKey {
 		return ""
 	}

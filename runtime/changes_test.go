@@ -40,6 +40,7 @@ func TestAChangeIsJudgedByWhatItAltersInRecords(t *testing.T) {
 		{"blacklist=a", "exclude=a", ""},
 		{"", "transforms.m.type=MaskField$Value", ""},
 		{"", "value.converter.schema.registry.url=x", ""},
+		{"", "topic.creation.default.partitions=6", "creation: topic.creation.default.partitions"},
 		{"", "exclude=a", "columns: exclude"},
 		{"blacklist=a", "", "columns: exclude"},
 		{"", "mode=text", "values: mode"},
@@ -53,7 +54,7 @@ func TestAChangeIsJudgedByWhatItAltersInRecords(t *testing.T) {
 		changed := Change{Before: configOf(c.before), After: configOf(c.after)}.keysByEffect(class)
 
 		var got []string
-		for _, effect := range effectsOnRecords {
+		for _, effect := range append(effectsOnRecords, connectapi.AffectsCreation) {
 			if len(changed[effect]) > 0 {
 				got = append(got, string(effect)+": "+strings.Join(changed[effect], ", "))
 			}

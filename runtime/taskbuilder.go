@@ -92,7 +92,11 @@ func (b *taskBuilder) readConfig() (err error) {
 		return err
 	}
 	b.transforms.SetLogger(b.log)
-	b.transforms.ExpectTopics(b.knownTopics())
+	if b.task.class.Sink {
+		b.transforms.ExpectTopics(b.knownTopics(), nil)
+	} else {
+		b.transforms.ExpectTopics(nil, b.knownTopics())
+	}
 
 	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.schemasFor(b.rights))
 	return err

@@ -787,7 +787,7 @@ type Key struct {
 	Suggested     []string               `protobuf:"bytes,18,rep,name=suggested,proto3" json:"suggested,omitempty"`                         // values that a form offers; others are allowed, too
 	SelectsData   bool                   `protobuf:"varint,19,opt,name=selects_data,json=selectsData,proto3" json:"selects_data,omitempty"` // the key decides which data leaves the source, or protects data
 	OldName       string                 `protobuf:"bytes,20,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`              // an earlier name, whose value is used if a configuration does not have `name`
-	Affects       string                 `protobuf:"bytes,21,opt,name=affects,proto3" json:"affects,omitempty"`                             // what a change of the value alters: connection, rows, columns, values, keys, topics, or empty
+	Affects       string                 `protobuf:"bytes,21,opt,name=affects,proto3" json:"affects,omitempty"`                             // what a change of the value alters: connection, rows, columns, values, keys, topics, creation, or empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

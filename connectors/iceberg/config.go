@@ -39,12 +39,12 @@ type Config struct {
 	SessionToken connectapi.Password `connect:"iceberg.catalog.s3.session-token,importance=low,group=Storage,affects=connection" doc:"The session token of a temporary access key."`
 
 	Tables     []string `connect:"iceberg.tables,group=Tables,affects=topics" doc:"Tables as namespace.table. Each gets all records, or with iceberg.tables.route-field those that its route-regex matches. If it is not set, the topic a.b.c goes to the table a_b.c, and one without a dot to the namespace default."`
-	Namespace  string   `connect:"iceberg.tables.namespace,group=Tables" doc:"The namespace of all tables that are named after their topic."`
+	Namespace  string   `connect:"iceberg.tables.namespace,group=Tables,affects=topics" doc:"The namespace of all tables that are named after their topic."`
 	IsDynamic  bool     `connect:"iceberg.tables.dynamic-enabled,default=false,group=Tables" doc:"Whether the value of iceberg.tables.route-field, in lower case, is the name of a record's table."`
 	RouteField string   `connect:"iceberg.tables.route-field,group=Tables,affects=topics" doc:"The field of the value that decides a record's tables. A path of nested fields has dots."`
 	Branch     string   `connect:"iceberg.tables.default-commit-branch,default=main,importance=low,group=Tables" doc:"The branch that is written."`
 	IDColumns  []string `connect:"iceberg.tables.default-id-columns,group=Tables,affects=keys" doc:"The columns that identify a row. With iceberg.tables.write-mode=auto they ask for upserts. If it is not set: the fields of the record's key, or else the table's identifier fields."`
-	Partitions string   `connect:"iceberg.tables.default-partition-by,group=Tables" doc:"How new tables are partitioned, such as: region, day(created), bucket(id, 16). There are also year, month, hour and truncate."`
+	Partitions string   `connect:"iceberg.tables.default-partition-by,group=Tables,affects=creation" doc:"How new tables are partitioned, such as: region, day(created), bucket(id, 16). There are also year, month, hour and truncate."`
 
 	Mode        string `connect:"iceberg.tables.write-mode,one_of=auto|append|upsert,importance=high,group=Changes,affects=keys" doc:"append adds a row for each record. upsert replaces or deletes the row with the record's key. auto is upsert for tables with id columns and for Debezium's events, also after ExtractNewRecordState if they have a key. It appends other records, and warns if they look like changes. If it is not set: auto, but append under the class names of the Java connectors."`
 	IsUpsert    bool   `connect:"iceberg.tables.upsert-mode-enabled,default=false,importance=low,group=Changes" doc:"The same as iceberg.tables.write-mode=upsert."`
@@ -73,8 +73,10 @@ type Config struct {
 // otherKeys describes the keys that are not fields of Config. A key that is ignored counts as harmless, so other write-props
 // and Hadoop's keys are not listed: they are meant to change where and how files are written, and the worker warns of each.
 var otherKeys = []connectapi.OtherKey{
-	{Pattern: `iceberg\.table\..+\.(commit-branch|id-columns|partition-by|route-regex)`},
-	{Pattern: `iceberg\.tables\.auto-create-props\..+`},
+	{Pattern: `iceberg\.table\..+\.(commit-branch|route-regex)`, Affects: connectapi.AffectsTopics},
+	{Pattern: `iceberg\.table\..+\.id-columns`, Affects: connectapi.AffectsKeys},
+	{Pattern: `iceberg\.table\..+\.partition-by`, Affects: connectapi.AffectsCreation},
+	{Pattern: `iceberg\.tables\.auto-create-props\..+`, Affects: connectapi.AffectsCreation},
 	{Pattern: `iceberg\.tables\.write-props\.write\.(parquet\.compression-codec|target-file-size-bytes|metadata\.metrics\.(default|column\..+))`},
 	{Pattern: `iceberg\.catalog\.(prefix|scope|audience|resource|oauth2-server-uri|header\..+|s3\.path-style-access)`},
 	{Pattern: `iceberg\.catalog\.rest\.(sigv4-enabled|signing-region|signing-name)`},

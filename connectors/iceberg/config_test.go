@@ -187,6 +187,9 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 		"iceberg.tables.auto-create-props.write.format.default": {"iceberg.tables.auto-create-props.write.format.default": "orc"},
 		"iceberg.tables.delete-mode":                            {"iceberg.tables.delete-mode": "equality", "iceberg.tables.write-mode": "append"},
 		"iceberg.tables.on-type-change":                         {"iceberg.tables.on-type-change": "replace", "transforms.u.type": "ExtractNewRecordState"},
+		"transforms.u.delete.tombstone.handling.mode": {
+			"transforms.u.delete.tombstone.handling.mode": "drop", "transforms.u.type": "ExtractNewRecordState",
+		},
 	} {
 		maps.Copy(values, config{"topics": topic, "iceberg.table.shop.fruit.id-columns": "id"})
 		maps.Copy(values, config{"iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()})

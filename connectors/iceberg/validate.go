@@ -55,6 +55,11 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 
 		flattens := strings.HasPrefix(key, "transforms.") && strings.HasSuffix(strings.TrimSpace(s.Raw[key]), "ExtractNewRecordState")
+		modeKey := strings.TrimSuffix(key, "type") + "delete.tombstone.handling.mode"
+		if flattens && s.Mode != appendMode && strings.EqualFold(strings.TrimSpace(s.Raw[modeKey]), "drop") {
+			const text = "with drop, deleted rows stay in the tables; set it to tombstone to delete them"
+			warnings = append(warnings, &connectapi.ConfigWarning{Key: modeKey, Text: text})
+		}
 		if flattens && s.OnTypeChange == "replace" {
 			const text = "this key has no effect after ExtractNewRecordState; leave that transform out, since the sink reads envelopes"
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: "iceberg.tables.on-type-change", Text: text})

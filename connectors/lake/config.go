@@ -26,7 +26,7 @@ type Config struct {
 	PathStyle bool                `connect:"s3.path.style.access.enabled,default=true,group=Store,affects=connection" doc:"Name the bucket in the path, not in the host name, at store.url."`
 	AccessKey string              `connect:"aws.access.key.id,group=Store,affects=connection" doc:"Access key; empty: from AWS environment variables, AWS files or the machine's role."`
 	SecretKey connectapi.Password `connect:"aws.secret.access.key,group=Store,affects=connection" doc:"Secret key of aws.access.key.id."`
-	TopicsDir string              `connect:"topics.dir,group=Store" doc:"Folder below the location for all tables. Empty: none, but 'topics' with s3.bucket.name."`
+	TopicsDir string              `connect:"topics.dir,group=Store,affects=topics" doc:"Folder below the location for all tables. Empty: none, but 'topics' with s3.bucket.name."`
 
 	Encryption        string              `connect:"s3.ssea.name,importance=low,suggest=AES256|aws:kms,group=Store" doc:"Server-side encryption: AES256 or aws:kms. Empty: the default of the bucket."`
 	KMSKey            string              `connect:"s3.sse.kms.key.id,importance=low,group=Store" doc:"Key for aws:kms. Empty: the default key of the account."`
@@ -43,16 +43,16 @@ type Config struct {
 	BufferBytes    int64         `connect:"buffer.bytes,default=134217728,min=1048576,group=Rotation" doc:"Memory of all open files of a task. Beyond it, rows are written to disk, and then the files that waited longest end."`
 	MaxOpenFiles   int           `connect:"partitioner.max.open.files,default=500,min=-1,group=Rotation" doc:"Open files of a task; beyond, those of the partition that waited longest end. -1: any number."`
 
-	Partitioner     string        `connect:"partitioner.class,default=DefaultPartitioner,class,suggest=DefaultPartitioner|FieldPartitioner|TimeBasedPartitioner|DailyPartitioner|HourlyPartitioner,group=Partitioning" doc:"How records are spread over folders."`
-	PartitionFields []string      `connect:"partition.field.name,group=Partitioning" doc:"Fields of FieldPartitioner, outer folder first; a path of nested fields has dots."`
+	Partitioner     string        `connect:"partitioner.class,default=DefaultPartitioner,class,suggest=DefaultPartitioner|FieldPartitioner|TimeBasedPartitioner|DailyPartitioner|HourlyPartitioner,group=Partitioning,affects=topics" doc:"How records are spread over folders."`
+	PartitionFields []string      `connect:"partition.field.name,group=Partitioning,affects=topics" doc:"Fields of FieldPartitioner, outer folder first; a path of nested fields has dots."`
 	PartitionSpan   time.Duration `connect:"partition.duration.ms,default=-1,min=-1,group=Partitioning" doc:"Time a folder of TimeBasedPartitioner holds."`
-	PathFormat      string        `connect:"path.format,group=Partitioning" doc:"Folder of TimeBasedPartitioner in Joda-Time letters, e.g. 'year'=YYYY/'month'=MM."`
+	PathFormat      string        `connect:"path.format,group=Partitioning,affects=topics" doc:"Folder of TimeBasedPartitioner in Joda-Time letters, e.g. 'year'=YYYY/'month'=MM."`
 	Locale          string        `connect:"locale,default=en,group=Partitioning" doc:"Language of names of months and days in path.format: English only."`
 	Timezone        string        `connect:"timezone,default=UTC,group=Partitioning" doc:"Time zone of folders and of rotate.schedule.interval.ms, e.g. Europe/Berlin."`
 	Extractor       string        `connect:"timestamp.extractor,default=Wallclock,class,suggest=Wallclock|Record|RecordField,group=Partitioning" doc:"Time of a record: the clock's, the record's, or a field's."`
 	TimestampField  string        `connect:"timestamp.field,default=timestamp,group=Partitioning" doc:"Field of the RecordField extractor; a path of nested fields has dots."`
 
-	Format           string `connect:"format.class,default=ParquetFormat,class,suggest=ParquetFormat|AvroFormat|JsonFormat|CsvFormat|ByteArrayFormat,group=Format" doc:"ParquetFormat, AvroFormat, JsonFormat, CsvFormat or ByteArrayFormat."`
+	Format           string `connect:"format.class,default=ParquetFormat,class,suggest=ParquetFormat|AvroFormat|JsonFormat|CsvFormat|ByteArrayFormat,group=Format,affects=values" doc:"ParquetFormat, AvroFormat, JsonFormat, CsvFormat or ByteArrayFormat."`
 	ParquetCodec     string `connect:"parquet.codec,default=snappy,one_of=snappy|zstd|gzip|lz4|brotli|none,group=Format" doc:"Compression of Parquet pages."`
 	AvroCodec        string `connect:"avro.codec,default=null,one_of=null|deflate|snappy,group=Format" doc:"Compression of Avro blocks."`
 	Compression      string `connect:"s3.compression.type,default=none,one_of=none|gzip|zstd,group=Format" doc:"Compression of JsonFormat, CsvFormat and ByteArrayFormat."`

@@ -1,10 +1,12 @@
 package lake
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/infer"
@@ -46,6 +48,9 @@ type rowMaker struct {
 	nullValues       string     // behavior.on.null.values
 	writesNullsInRow bool       // a null value is written like any other, and not into tombstoneFolder
 	envelopes        *envelopes // nil unless a format with columns gets the fields of format.output.fields
+
+	lastSchema         *connectapi.Schema // of the last value that was not null
+	hasWarnedOfDeletes bool
 
 	converter       infer.Converter
 	hasWarnedOfType bool
@@ -93,12 +98,14 @@ func (m *rowMaker) makeRow(p *partition, r *connectapi.Record) (*row, error) {
 	var err error
 	switch {
 	case !r.Value.IsNull() || m.writesNullsInRow:
+		m.lastSchema = r.Value.Schema()
 		err = m.addValue(p, r)
 	case m.nullValues == "write":
 		err = m.addTombstone(r)
 	case m.nullValues == "fail":
 		err = errors.New("the record has no value, and behavior.on.null.values=fail")
 	default:
+		m.warnOfDelete(r)
 		return nil, nil
 	}
 
@@ -109,6 +116,21 @@ func (m *rowMaker) makeRow(p *partition, r *connectapi.Record) (*row, error) {
 		err = m.addHeaders(r)
 	}
 	return &m.row, err
+}
+
+// warnOfDelete is called for a record without a value that is left out. It warns if that is all there is of a delete, as
+// after ExtractNewRecordState, and the user has not asked for it.
+func (m *rowMaker) warnOfDelete(r *connectapi.Record) {
+	schema := cmp.Or(r.Value.Schema(), m.lastSchema)
+	isFlattened := schema != nil && strings.HasSuffix(schema.Name(), ".Value") && schema.FieldIndex("__deleted") < 0
+	if !isFlattened || m.hasWarnedOfDeletes || m.cfg.isSet("behavior.on.null.values") {
+		return
+	}
+
+	m.hasWarnedOfDeletes = true
+	m.host.ReportActivity(fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
+		"ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore",
+		connectapi.WarningPrefix, r.Original.Topic))
 }
 
 // nextFormat returns the format of the next value that is added to the row.

@@ -33,6 +33,8 @@ func (s *settings) keyConditions() []keyCondition {
 		when(!slices.Contains(s.NotificationChannels, "sink"), "without sink in notification.enabled.channels",
 			"notification.sink.topic.name"),
 		when(!slices.Contains(s.SignalChannels, "file"), "without file in signal.enabled.channels", "signal.file"),
+		when(!slices.Contains(s.SignalChannels, "kafka"), "on signals that you produce, without kafka in signal.enabled.channels",
+			"signal.kafka.topic"),
 		when(!slices.Contains(s.SignalChannels, "source"), "on signals without source in signal.enabled.channels",
 			"signal.data.collection"),
 

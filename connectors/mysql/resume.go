@@ -24,9 +24,12 @@ type lostLogError struct {
 
 func (e *lostLogError) Error() string {
 	return fmt.Sprintf("the log cannot be followed from %s, where the connector stood at %s: %s. "+
-		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself",
-		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector)
+		"Take a new snapshot with `penstock connector offsets reset %s`; snapshot.mode=when_needed does so by itself. %s",
+		e.position, e.time.UTC().Format(time.RFC3339), e.reason, e.connector, fmt.Sprintf(deletedRowsAdvice, e.connector))
 }
+
+const deletedRowsAdvice = "Rows that were deleted meanwhile get no event, and stay in the sinks' targets until those are rebuilt " +
+	"(Elasticsearch: penstock connector reload with --from-snapshot %s; Iceberg: penstock lake drop --help)"
 
 func (t *task) lostLog(format string, args ...any) error {
 	return &lostLogError{

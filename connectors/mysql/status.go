@@ -55,6 +55,7 @@ const (
 	tableListsChanged hint = iota
 	heartbeatQueryFails
 	negativeValue
+	logWasLost
 )
 
 func newStatus(host connectapi.SourceContext, connector string) *status {

@@ -208,6 +208,8 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 		if lost, ok := errors.AsType[*lostLogError](err); ok && t.settings.SnapshotsIfLogIsLost {
 			t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
 				"Rows that were deleted in between get no event", "reason", lost.reason)
+			t.status.showHint(logWasLost, fmt.Sprintf("%sthe log after %s was lost, so a new snapshot was taken. %s",
+				connectapi.LastingPrefix, lost.position, fmt.Sprintf(deletedRowsAdvice, lost.connector)))
 			t.forgetOffset()
 		} else if err != nil {
 			return err

@@ -255,6 +255,7 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 	sh.expect(0, "connector reload search --yes --from-snapshot shards --wait 2m", "all of its tables", "DONE")
 	awaitHits(t, es, merged, "*", 2)
 
+	sh.expect(0, "connector offsets reset shards --dry-run", "Rows that were deleted after its old offset")
 	const advice = "reload search --from-snapshot shards"
 	sh.expect(0, "connector offsets reset search --dry-run", "truncated", advice, "is not written again")
 	sh.expect(0, "connector reload search --yes --force --wait 2m", "truncated", advice)

@@ -16,6 +16,7 @@ type topicWatch struct {
 	key     string // of the pattern, in the connector's configuration
 	pattern string
 	matches *smt.Cache[string, bool]
+	renames bool // it is the pattern of a router
 
 	hasMatched atomic.Bool
 	example    atomic.Pointer[string] // the last topic that did not match
@@ -24,6 +25,10 @@ type topicWatch struct {
 // topicWatches returns the watches for the patterns of a transform and of its predicate.
 func (r *configReader) topicWatches(alias string) (watches []*topicWatch) {
 	keys := []string{"transforms." + alias + ".topic.regex"}
+	isRouter := strings.HasSuffix(r.value("transforms."+alias+".type"), "Router")
+	if isRouter {
+		keys = append(keys, "transforms."+alias+".regex")
+	}
 	predicate := "predicates." + r.value("transforms."+alias+".predicate")
 	if strings.HasSuffix(r.value(predicate+".type"), "TopicNameMatches") {
 		keys = append(keys, predicate+".pattern")
@@ -32,7 +37,12 @@ func (r *configReader) topicWatches(alias string) (watches []*topicWatch) {
 	for _, key := range keys {
 		pattern, err := javaregexp.Compile(r.value(key))
 		if r.value(key) != "" && err == nil { // the transform reports a pattern that is not valid
-			watches = append(watches, &topicWatch{key: key, pattern: r.value(key), matches: smt.NewCache(pattern.Matches)})
+			watches = append(watches, &topicWatch{
+				key:     key,
+				pattern: r.value(key),
+				matches: smt.NewCache(pattern.Matches),
+				renames: isRouter && !strings.HasPrefix(key, "predicates."),
+			})
 		}
 	}
 	return watches
@@ -64,12 +74,13 @@ func (w *topicWatch) warning() string {
 	return fmt.Sprintf("%s has matched no topic so far: %.200s must match the whole name of one, such as %s", w.key, w.pattern, *example)
 }
 
-// ExpectTopics tells a chain the topics that its connector is known to use, before the first record. It does not warn of a
-// pattern that matches one of them, although this task may get no record of it for a long time.
-func (c *Chain) ExpectTopics(topics []string) {
+// ExpectTopics tells a chain the topics that its connector is known to read or to have written, before the first record. It
+// does not warn of a pattern that matches one of them, although this task may get no record of it for a long time.
+func (c *Chain) ExpectTopics(read, written []string) {
 	for _, s := range c.steps {
 		for _, w := range s.watches {
-			w.hasMatched.Store(slices.ContainsFunc(topics, w.isMatch))
+			mayHaveRenamed := w.renames && len(written) > 0 // their new names don't tell
+			w.hasMatched.Store(mayHaveRenamed || slices.ContainsFunc(slices.Concat(read, written), w.isMatch))
 		}
 	}
 }

@@ -259,9 +259,38 @@ func TestARecordCannotGrowWithoutLimit(t *testing.T) {
 	}
 }
 
+func TestUnwrapWarnsIfOldKeysLeaveNothingOfADelete(t *testing.T) {
+	deleted := connectapi.NewValue(nil, []byte(`{"op":"d","before":{"id":1},"after":null,"source":{}}`))
+	for _, c := range []struct {
+		key, value   string
+		hasTombstone bool
+		warns        bool
+	}{
+		{"drop.tombstones", "true", true, true},
+		{"drop.tombstones", "false", false, true},
+		{"drop.tombstones", "false", true, false},
+		{"delete.tombstone.handling.mode", "drop", true, false},
+	} {
+		chain, err := New(map[string]string{"transforms": "u", "transforms.u.type": "ExtractNewRecordState", "transforms.u." + c.key: c.value})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = chain.Apply(&Record{Value: deleted})
+		if c.hasTombstone {
+			_, _ = chain.Apply(&Record{})
+		}
+
+		if err != nil || strings.Contains(chain.Warning(), "keep deleted rows") != c.warns {
+			t.Errorf("%+v: the warning is %q (%v)", c, chain.Warning(), err)
+		}
+	}
+}
+
 func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
 	for key, cfg := range map[string]map[string]string{
 		"transforms.t.topic.regex": {"transforms.t.type": "io.debezium.transforms.Filter", "transforms.t.condition": "true"},
+		"transforms.t.regex":       {"transforms.t.type": "RegexRouter", "transforms.t.replacement": "x"},
 		"predicates.p.pattern": {
 			"transforms.t.type":      "DropHeaders",
 			"transforms.t.headers":   "h",
@@ -276,7 +305,7 @@ func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			chain.ExpectTopics(expected)
+			chain.ExpectTopics(expected, nil)
 			for _, topic := range topics {
 				_, _ = chain.Apply(&Record{Topic: topic})
 			}

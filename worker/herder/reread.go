@@ -24,6 +24,10 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 	}
 
 	var warnings []string
+	if isChangeSource(config) && slices.ContainsFunc(changes, func(c offsets.Change) bool { return c.Old != "" && c.New == "" }) {
+		warnings = append(warnings, "the source begins anew. Rows that were deleted after its old offset get no event, and "+
+			"stay in the sinks' targets until those are rebuilt.")
+	}
 	if isIncomplete {
 		warnings = append(warnings, "the first offset of a topic is above 0, so records were removed from it, as by "+
 			"retention. An index or a table that is rebuilt from it may lack rows. To get all rows, load the source's table "+
@@ -75,8 +79,11 @@ func snapshotReloadAdvice(sink, source string) string {
 	return fmt.Sprintf("For the tables as they are now, run `penstock connector reload %s --from-snapshot %s`.", sink, source)
 }
 
+// isChangeSource reports whether a connector writes the changes of a database. All of those have Debezium's key topic.prefix.
+func isChangeSource(config map[string]string) bool { return config["topic.prefix"] != "" }
+
 // changeSourceOf returns a connector that writes the changes of a database to one of the topics, or "" if the caller
-// can see none. All of these have Debezium's key topic.prefix.
+// can see none.
 func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
 	caller := h.limitedCaller(ctx)
 	slices.Sort(topics)
@@ -88,7 +95,7 @@ func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
 	for _, name := range h.cfg.Configs.Names() {
 		connector, _ := h.cfg.Configs.Get(name)
 		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, name)
-		if isVisible && connector.Config["topic.prefix"] != "" && slices.ContainsFunc(h.ActiveTopics(name), isAsked) {
+		if isVisible && isChangeSource(connector.Config) && slices.ContainsFunc(h.ActiveTopics(name), isAsked) {
 			return name
 		}
 	}

@@ -75,6 +75,8 @@ type unwrap struct {
 
 	layouts *smt.Cache[*connectapi.Schema, *eventLayout]
 	current currentEvent
+
+	hasDroppedDelete, hasPassedTombstone atomic.Bool
 }
 
 // eventReader reads the current change event, with or without a schema.
@@ -115,6 +117,7 @@ func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
 func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	if r.Value.IsNull() {
 		t.addTombstoneHeaders(r)
+		t.hasPassedTombstone.Store(t.keepsTombstones)
 		return t.keepsTombstones, nil
 	}
 	if r.Value.Schema() == nil {
@@ -150,6 +153,7 @@ func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after co
 			"Load the table again into an empty target", "topic", r.Topic)
 		return false, nil
 	case t.onDelete == dropDelete:
+		t.hasDroppedDelete.Store(true)
 		return false, nil
 	case t.onDelete == rewriteDelete:
 		r.Value, err = event.widen(before, deletedMark)
@@ -205,10 +209,21 @@ func (s *fieldSearch) note(isFound bool) {
 	}
 }
 
-// Warning says which names in add.fields or add.headers no event has had, and is "" if there are none. It is safe for
-// concurrent use.
+// Warning says that deletes are lost, or which names in add.fields or add.headers no event has had. It is "" if all is well,
+// and is safe for concurrent use.
 func (t *unwrap) Warning() string {
-	return cmp.Or(warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+	return cmp.Or(t.warnOfLostDeletes(), warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+}
+
+// warnOfLostDeletes warns if nothing is left of deletes, unless the user has asked for just that. With one of the old keys, that
+// follows from the default of the other, or from a source without tombstones.
+func (t *unwrap) warnOfLostDeletes() string {
+	_, isAskedFor := t.cfg.Raw["delete.tombstone.handling.mode"]
+	if isAskedFor || !t.hasDroppedDelete.Load() || t.hasPassedTombstone.Load() {
+		return ""
+	}
+	return "delete.tombstone.handling.mode is not set, and the older keys have dropped a delete without passing a tombstone " +
+		"on, so targets keep deleted rows. Set it to tombstone, or to drop if that is meant"
 }
 
 func warnOfMissing(key string, references []reference) string {
