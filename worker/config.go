@@ -16,9 +16,10 @@ import (
 
 // Config is the configuration of a worker. configValues declares the keys from which it is read.
 type Config struct {
-	Bootstrap  []string
-	Group      string
-	PluginPath []string
+	Bootstrap         []string
+	Group             string
+	PluginPath        []string
+	PluginEnvironment []string
 
 	ConfigTopic kafka.TopicSpec
 	OffsetTopic kafka.TopicSpec
@@ -86,9 +87,10 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	}
 
 	c := Config{
-		Bootstrap:  values.Bootstrap,
-		Group:      values.Group,
-		PluginPath: values.PluginPath,
+		Bootstrap:         values.Bootstrap,
+		Group:             values.Group,
+		PluginPath:        values.PluginPath,
+		PluginEnvironment: values.PluginEnvironment,
 
 		ConfigTopic: storageTopic("config.storage", properties, kafka.TopicSpec{
 			Name:        values.ConfigTopic,

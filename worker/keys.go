@@ -27,6 +27,8 @@ func Keys() []connectapi.ConfigKey {
 		switch key.Name {
 		case "schema.storage.topic":
 			key.Default = new(registry.DefaultTopic)
+		case "plugin.environment":
+			key.Default = new("HOME,XDG_CACHE_HOME,AWS_*,SSL_CERT_*,HTTP_PROXY,HTTPS_PROXY,NO_PROXY,http_proxy,https_proxy,no_proxy")
 		case "access.storage.topic":
 			key.Default = new(access.DefaultTopic)
 		case "rest.max.connections":
@@ -66,6 +68,9 @@ type configValues struct {
 
 	// Folders of plugin binaries; default: plugins beside the penstock binary.
 	PluginPath []string `connect:"plugin.path,default="`
+
+	// The worker's environment variables that plugins get, too. A name may end with *. Keys adds the default.
+	PluginEnvironment []string `connect:"plugin.environment"`
 
 	// Addresses of the REST interface, as host:port or https://host:port. Other workers are told the first one.
 	Listeners string `connect:"listeners,default=127.0.0.1:8083"`

@@ -118,6 +118,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	if w.plugins, err = plugins.New(cfg.PluginPath, w.logger("runtime")); err != nil {
 		return nil, err
 	}
+	w.plugins.Inherit(cfg.PluginEnvironment)
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)

@@ -99,6 +99,9 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 			return out.err
 		}
 
+		for _, i := range pending {
+			c.items[i].isNew = false
+		}
 		l.t.counters.retries.Add(1)
 		l.t.waits(l.number, out.reason)
 		if err := sleep(ctx, pause.next(out.needsLongPause)); err != nil {
@@ -327,6 +330,7 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 		l.t.noteConflict(it)
 		if it.versioned && l.t.set.versionsByOffset() {
 			l.t.conflicts.noteConflict(it, r)
+			l.t.checkEdited(it, r)
 		}
 	case refused:
 		l.t.malformed(it, fmt.Errorf("Elasticsearch refuses document %.100q of index %s: %s", it.id, it.index, itemText(r))) //nolint:staticcheck // a name

@@ -22,6 +22,7 @@ type indices struct {
 
 	round      int // each index is checked for replacement once in a round
 	roundStart time.Time
+	writeStart time.Time // when the current Write was called
 	lastWrite  time.Time // when the last Write returned
 }
 

@@ -15,6 +15,7 @@ type item struct {
 	index, id string
 	op        op
 	versioned bool
+	isNew     bool  // no task can have sent it before
 	history   int64 // number of the record's history
 	tries     int32
 	origin    connectapi.Origin

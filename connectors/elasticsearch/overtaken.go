@@ -114,14 +114,30 @@ const (
 	quietTime = 10 * time.Second
 )
 
-// noteConflict opens a conflict, unless the document has the item's own version.
-func (c *conflicts) noteConflict(it *item, r *itemReply) {
-	var version int64
+// versionInConflict returns the version that a document has, by the reply to an item that was left out. It is 0 if that
+// does not tell.
+func versionInConflict(r *itemReply) (version int64) {
 	if r.Error != nil {
 		if found := currentVersion.FindStringSubmatch(r.Error.Reason); found != nil {
 			version, _ = strconv.ParseInt(found[1], 10, 64)
 		}
 	}
+	return version
+}
+
+// checkEdited warns if a document has the version of an item that is sent for the first time. Any change by somebody else
+// adds one to the version, so the item looks like one that is sent again.
+func (t *task) checkEdited(it *item, r *itemReply) {
+	if it.isNew && versionInConflict(r) == it.history<<historyShift|it.origin.Offset {
+		t.warnings.set("edits in "+it.index, fmt.Sprintf("%sindex %s has missed a change, because somebody else has written its "+
+			"document, which raises the version. Rebuild it with penstock connector reload %s. If others go on writing there, "+
+			"set write.method=UPSERT", connectapi.LastingPrefix, servedNameOf(it.index), t.set.sinkName()), "id", it.id)
+	}
+}
+
+// noteConflict opens a conflict, unless the document has the item's own version.
+func (c *conflicts) noteConflict(it *item, r *itemReply) {
+	version := versionInConflict(r)
 	offset := version & (1<<historyShift - 1)
 	if version>>historyShift > it.history {
 		offset = math.MaxInt64 // the offsets of two histories can't be compared

@@ -3,6 +3,7 @@ package elasticsearch
 import (
 	"strings"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -76,4 +77,22 @@ func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAChangeThatIsLostToAnEditIsReported(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	r := resume(t, ix, 0, nil)
+	write := func() {
+		r.assignedAt = time.Now().Add(-time.Minute)
+		r.millis = time.Now().Add(-time.Second).UnixMilli() - 1_700_000_000_000
+		r.write(t, rec{key: text("a"), value: jsonValue(`{}`)})
+		r.flush(t)
+	}
+	write()
+	r.checkNoWarning(t)
+
+	do(t, es, "POST", "/"+ix+"/_update/a", `{"doc":{"tag":1}}`, 200)
+	write()
+
+	contains(t, r.warning(), "somebody else has written")
 }

@@ -42,6 +42,7 @@ func (id identity) isAlias() bool { return strings.HasPrefix(string(id), aliasPr
 
 // beginWrite lets earlier checks expire if it is time. An index is then checked before its next document.
 func (x *indices) beginWrite() {
+	x.writeStart = time.Now()
 	if time.Since(x.lastWrite) < recheckAfterPause && time.Since(x.roundStart) < recheckInterval {
 		return
 	}

@@ -26,17 +26,18 @@ type task struct {
 	startOnce sync.Once // for what begins with the first assignment
 
 	// These belong to whoever holds writeMu: the goroutine of the SDK, or the one that watches idle indices.
-	writeMu   sync.Mutex
-	trans     *transcoder
-	index     *indices
-	past      *histories
-	keys      *keyChanges
-	unmatched *unmatchedEntries
-	origins   *originSample
-	assigned  map[connectapi.TopicPartition]bool
-	resumed   map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
-	seed      maphash.Seed                       // for choosing a lane
-	lines     []byte                             // of the last record
+	writeMu    sync.Mutex
+	trans      *transcoder
+	index      *indices
+	past       *histories
+	keys       *keyChanges
+	unmatched  *unmatchedEntries
+	origins    *originSample
+	assigned   map[connectapi.TopicPartition]bool
+	assignedAt time.Time                          // when the task last got partitions
+	resumed    map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
+	seed       maphash.Seed                       // for choosing a lane
+	lines      []byte                             // of the last record
 
 	rowSchemas map[string]*connectapi.Schema // the last of each topic, see checkStaleFields
 
@@ -94,6 +95,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	t := &task{
 		set:         set,
 		host:        host,
+		assignedAt:  time.Now(),
 		log:         host.Log(),
 		client:      client,
 		trans:       newTranscoder(set),
@@ -269,6 +271,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		id:        a.id,
 		op:        a.op,
 		versioned: a.versionType != "",
+		isNew:     r.Time.After(t.assignedAt) && !r.Time.After(t.index.writeStart),
 		history:   a.history,
 		origin:    r.Original,
 		batch:     b,
@@ -400,6 +403,7 @@ func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connec
 	t.writeMu.Lock()
 	defer t.writeMu.Unlock()
 
+	t.assignedAt = time.Now()
 	for tp, offset := range committed {
 		t.assigned[tp] = true
 		if offset > 0 {

@@ -147,6 +147,7 @@ func TestTableWithoutAKeyTakesOnlyInserts(t *testing.T) {
 	task := l.start()
 
 	task.commit(numbered(0, s.insert(1), s.insert(1))...)
+	task.wantWarning("has rows twice if the source sends them again")
 	task.refuse(s.update(2).at(0, 2, 0), "has no key", "message.key.columns")
 	task.refuse(s.delete(1).at(0, 3, 0), "has no key")
 

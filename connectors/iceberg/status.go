@@ -67,6 +67,7 @@ const (
 	wrongMode warningKind = iota
 	repeatedKey
 	emptyValue
+	keylessChanges
 )
 
 type tableWarning struct {

@@ -121,6 +121,10 @@ func (w *writer) add(s *shape, e *event) (err error) {
 
 	if e.operation == appendRow {
 		w.noteAppend(e)
+	} else if s.key == nil && e.isInsert && !t.status.hasWarned(w.name, keylessChanges) {
+		t.status.showOnce(w.name, keylessChanges, "table %s has no key, so it has rows twice if the source sends them again, as "+
+			"after a crash without exactly.once.source.support, or with a new snapshot. Give it one with "+
+			"iceberg.tables.default-id-columns, or message.key.columns in the source", w.name)
 	}
 
 	if w.buffer == nil {

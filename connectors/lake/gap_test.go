@@ -50,6 +50,20 @@ func TestFileInAGapEndsWhereAPublishedFileBegins(t *testing.T) {
 	}
 }
 
+func TestRecordsThatFillInASkipAreNotWrittenTwice(t *testing.T) {
+	dir := t.TempDir()
+	skipping := slices.Concat(strs(0, 3), strs(4, 6), strs(7, 10))
+
+	for _, records := range [][]rec{skipping, strs(0, 10), strs(0, 10), strs(0, 10)} {
+		h := newHarness(t, "location", dir)
+		h.assign("t", 0, 0)
+		h.write(records...)
+		h.commit(true)
+	}
+
+	wantNames(t, dir, "t/partition=0/t+0+0000000000.parquet", "t/partition=0/t+0+0000000003.parquet")
+}
+
 // fillGap skips the offsets from 2 to 9, and then reads the whole topic twice. It returns the last task.
 func fillGap(t *testing.T, keys []string) (h *harness) {
 	for _, run := range []struct{ from, to int64 }{{0, 2}, {10, 12}, {0, 14}, {0, 14}} {

@@ -51,8 +51,8 @@ type slotKey struct {
 type slot struct {
 	key       slotKey
 	partition *partition
-	file      *file   // may be nil
-	replay    *replay // may be nil
+	file      *file // may be nil
+	replays   replays
 }
 
 func newPartition(tp connectapi.TopicPartition, offset int64) *partition {
@@ -107,7 +107,7 @@ func (p *partition) advanceDurable() {
 	}
 
 	for key, s := range p.slots {
-		if !s.replay.isPending(p.next) {
+		if !s.replays.arePending(p.next) {
 			delete(p.slots, key)
 		}
 	}

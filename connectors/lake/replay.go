@@ -12,17 +12,27 @@ type replay struct {
 	skippedRows int
 }
 
-// isPending reports whether records of the file can still come, if next is the offset of the next record. The replay may
-// be nil.
-func (r *replay) isPending(next int64) bool {
-	return r != nil && next <= r.last
+// replays are the files of a slot whose records come again. There are several if one has filled in what another has skipped.
+type replays []*replay
+
+// skip reports whether one of the files holds the record with an offset, and forgets those that end before it.
+func (all *replays) skip(offset int64) (bool, error) {
+	*all = slices.DeleteFunc(*all, func(r *replay) bool { return offset > r.last })
+	for _, r := range slices.Backward(*all) {
+		if isHeld, err := r.skip(offset); isHeld || err != nil {
+			return isHeld, err
+		}
+	}
+	return false, nil
+}
+
+// arePending reports whether records of the files can still come, if next is the offset of the next record.
+func (all *replays) arePending(next int64) bool {
+	return slices.ContainsFunc(*all, func(r *replay) bool { return next <= r.last })
 }
 
 // skip reports whether the file holds the record of its slot with an offset. It must be called once for each record.
 func (r *replay) skip(offset int64) (bool, error) {
-	if !r.isPending(offset) {
-		return false, nil
-	}
 	if r.offsets != nil {
 		_, isFound := slices.BinarySearch(r.offsets, offset)
 		return isFound, nil
@@ -41,7 +51,7 @@ func (r *replay) skip(offset int64) (bool, error) {
 // isPublished reports whether a published file holds the record of a slot with an offset. If the slot's file has no rows
 // yet, the record would be its first: then the file gets its name, and the store is asked for that name.
 func (t *task) isPublished(ctx context.Context, s *slot, offset int64) (bool, error) {
-	isPublished, err := s.replay.skip(offset)
+	isPublished, err := s.replays.skip(offset)
 	if isPublished || err != nil || s.file.rows > 0 {
 		return isPublished, err
 	}
@@ -61,8 +71,8 @@ func (t *task) isPublished(ctx context.Context, s *slot, offset int64) (bool, er
 
 	t.host.Log().Info("records come again that a published file holds; they are left out",
 		"file", earlier.path, "first", earlier.first, "last", earlier.last)
-	s.replay = &replay{publishedFile: earlier}
-	return s.replay.skip(offset)
+	s.replays = append(s.replays, &replay{publishedFile: earlier})
+	return s.replays.skip(offset)
 }
 
 // findEarlier returns the published file that has the name of a part and records of the same origin, or nil. If the name

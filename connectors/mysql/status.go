@@ -128,7 +128,7 @@ func (s *status) warn(w warning, details ...any) {
 // show puts a warning into the task's status, from the next report until a user acknowledges it. It is for problems that leave
 // consumers with wrong rows.
 func (s *status) show(w warning) {
-	const maxShown = 3
+	const maxShown = 8
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -103,6 +103,7 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	sink := icebergSink(s, "clicks")
 	sink["value.converter"], sink["value.converter.schemas.enable"] = jsonConverter, "false"
 	sink["iceberg.control.commit.interval-ms"] = "2000"
+	delete(sink, "iceberg.index.dir")
 	created := time.Now()
 	s.Create(t, "clicks", sink)
 	produce()
@@ -118,6 +119,10 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	}
 	if offsets := snapshots[len(snapshots)-1].Summary["penstock.offsets.clicks"]; !strings.Contains(offsets, `"next":200`) {
 		t.Errorf("the last snapshot has the offsets %q, want 200", offsets)
+	}
+
+	if receipts, _ := filepath.Glob(filepath.Join(s.Dir, "cache/penstock/iceberg/receipts/*/*")); len(receipts) != 1 {
+		t.Errorf("the user's cache folder has the receipts %v, want one", receipts)
 	}
 
 	sh.expect(4, "lake drop clicks default.clicks --yes", "RUNNING", "penstock connector stop clicks")

@@ -143,7 +143,7 @@ func (s *Penstock) TryStart() error {
 	args := slices.Concat(s.command, []string{"--plugin-path", s.PluginPath, "--rest-listen", restAddress}, s.Args)
 
 	cmd := exec.Command(filepath.Join(bin, "penstock"), args...)
-	cmd.Dir, cmd.Env = s.Dir, append(os.Environ(), s.Env...)
+	cmd.Dir, cmd.Env = s.Dir, slices.Concat(os.Environ(), []string{"XDG_CACHE_HOME=" + filepath.Join(s.Dir, "cache")}, s.Env)
 	if s.process, err = start(filepath.Join(s.Dir, "log"), cmd); err != nil {
 		return err
 	}

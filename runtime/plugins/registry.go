@@ -66,6 +66,7 @@ type Registry struct {
 
 	leaseTimeout time.Duration // see SetLease
 	checkLease   func() error
+	inherited    []string // environment variables, as NAME=value
 }
 
 // New returns a registry for some folders. They need not exist yet. It also removes the socket folders of workers that

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -36,6 +37,21 @@ func (r *Registry) SetLease(timeout time.Duration, check func() error) {
 	r.leaseTimeout, r.checkLease = timeout, check
 }
 
+// Inherit says which environment variables of this process plugins get. A name may end with *. It holds for plugins that
+// are started afterwards.
+func (r *Registry) Inherit(names []string) {
+	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool {
+			prefix, isPattern := strings.CutSuffix(name, "*")
+			return isPattern && strings.HasPrefix(variable, prefix) || strings.HasPrefix(variable, name+"=")
+		})
+	})
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inherited = inherited
+}
+
 // Start starts a process of the plugin that has a connector class. The caller stops it.
 func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
 	return r.start(ctx, c.Path, log)
@@ -50,14 +66,14 @@ func (r *Registry) start(ctx context.Context, path string, log *slog.Logger) (*h
 	if err != nil {
 		return nil, err
 	}
-	var env []string
-	for name, value := range settings.Env {
+
+	r.mu.Lock()
+	timeout, checkLease, env := r.leaseTimeout, r.checkLease, slices.Clone(r.inherited)
+	r.mu.Unlock()
+	for name, value := range settings.Env { // of two with the same name, the later one counts
 		env = append(env, name+"="+value)
 	}
 
-	r.mu.Lock()
-	timeout, checkLease := r.leaseTimeout, r.checkLease
-	r.mu.Unlock()
 	return host.Start(ctx, host.Options{
 		Path:       path,
 		Args:       settings.Args,
