@@ -78,7 +78,8 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka
 	$(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestOtherClientsLogIn|TestJavaToolsManage' ./internal/e2e
-	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestJavaConnect|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused' ./internal/e2e
+	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
 
 oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Kafka Connect and Debezium, which are downloaded at first
 	@tools/deps.sh schemathesis
@@ -96,7 +97,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours' ./connectors/lake
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings' ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings|TestSinksUseTheAWS' ./internal/e2e
 	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -25,6 +26,10 @@ func TestJavaConnect(t *testing.T) {
 // killUnderJavaConnect runs a FileStream source and sink while the broker is killed twice and the worker once: every line
 // arrives, and the topic has them in order.
 func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnect) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("restarts a JVM; make clients runs it")
+	}
+
 	in, out := filepath.Join(b.Dir, "in"), filepath.Join(b.Dir, "out")
 	n := 0
 	more := func(lines int) {
@@ -93,6 +98,9 @@ func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnec
 // TestJavaWorkerIsRefusedInOurGroup starts a Java Connect worker with the group.id of a running worker of ours. It ends with a
 // reason, both logs name it, and ours works on.
 func TestJavaWorkerIsRefusedInOurGroup(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("starts a JVM; make clients runs it")
+	}
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")
