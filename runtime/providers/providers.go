@@ -130,7 +130,7 @@ type UnresolvedError struct {
 }
 
 func (e *UnresolvedError) Error() string {
-	return fmt.Sprintf("configuration %s: the reference %s can't be resolved: %v", e.Key, e.Reference, e.Err)
+	return fmt.Sprintf("configuration %.300s: the reference %s can't be resolved: %v", e.Key, e.Reference, e.Err)
 }
 
 func (e *UnresolvedError) Unwrap() error { return e.Err }
@@ -156,7 +156,7 @@ func (p *Providers) References(cfg map[string]string) (references []Reference) {
 // Resolve replaces references in the worker's own configuration by their values. References that can't be resolved stay,
 // and the error joins an *UnresolvedError for each.
 func (p *Providers) Resolve(cfg map[string]string) (*Resolved, error) {
-	return p.resolve(cfg, func(_ string, r Reference) (string, error) {
+	return p.resolveWithinLimits(cfg, func(_ string, r Reference) (string, error) {
 		if r.Provider == sealedProvider {
 			return "", errors.New("only the secrets of connectors are sealed")
 		}
@@ -165,6 +165,51 @@ func (p *Providers) Resolve(cfg map[string]string) (*Resolved, error) {
 }
 
 func (p *Providers) has(name string) bool { return p != nil && p.byName[name] != nil }
+
+// These limit the references of one configuration. A short reference can stand for a large file.
+const (
+	maxReferences     = 1000
+	maxReferencedSize = 4 << 20 // of all their values
+)
+
+var (
+	errTooManyReferences = fmt.Errorf("a configuration may have %d references, whose values have %d MiB together: use fewer",
+		maxReferences, maxReferencedSize>>20)
+
+	// errLeftOut leaves a reference as it is, without another error.
+	errLeftOut = errors.New("an earlier reference has exceeded the limits")
+)
+
+// resolveWithinLimits is like resolve, but asks for a repeated reference once, and ends at the first one that exceeds the limits.
+func (p *Providers) resolveWithinLimits(
+	cfg map[string]string, get func(key string, r Reference) (string, error),
+) (*Resolved, error) {
+	type result struct {
+		value string
+		err   error
+	}
+	results := map[Reference]result{}
+	count, size := 0, 0
+	isExceeded := func() bool { return count > maxReferences || size > maxReferencedSize }
+
+	return p.resolve(cfg, func(key string, r Reference) (string, error) {
+		if isExceeded() {
+			return "", errLeftOut
+		}
+
+		found, isKnown := results[r]
+		if !isKnown || r.Provider == sealedProvider { // a sealed secret can only be opened for its own key
+			found.value, found.err = get(key, r)
+			results[r] = found
+		}
+
+		count, size = count+1, size+len(found.value)
+		if isExceeded() {
+			return "", errTooManyReferences
+		}
+		return found.value, found.err
+	})
+}
 
 // resolve replaces references by what get returns for them.
 func (p *Providers) resolve(cfg map[string]string, get func(key string, r Reference) (string, error)) (*Resolved, error) {
@@ -187,6 +232,9 @@ func (p *Providers) resolve(cfg map[string]string, get func(key string, r Refere
 			}
 
 			value, err := get(key, r)
+			if errors.Is(err, errLeftOut) {
+				return text
+			}
 			if err != nil {
 				unresolved = append(unresolved, &UnresolvedError{Key: key, Reference: shown, Err: err})
 				return text

@@ -286,3 +286,29 @@ func TestDerivedConfigurationsGetTheirReferencesBack(t *testing.T) {
 		}
 	}
 }
+
+func TestReferencesCannotMultiplyAConfiguration(t *testing.T) {
+	p := newProviderOfEachKind(t)
+
+	for _, test := range []struct{ count, size, wantResolved int }{
+		{3 * maxReferences, 1, maxReferences},
+		{10, maxReferencedSize / 4, 4},
+	} {
+		cfg, reads := map[string]string{"k": strings.Repeat("${env:A}", test.count)}, 0
+
+		resolved, err := p.resolveWithinLimits(cfg, func(string, Reference) (string, error) {
+			reads++
+			return strings.Repeat("x", test.size), nil
+		})
+
+		if !errors.Is(err, errTooManyReferences) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%v: got %.300v, want one error", test, err)
+		}
+		if got := strings.Count(resolved.Values["k"], "x") / test.size; got != test.wantResolved || reads != 1 {
+			t.Errorf("%v: %d were resolved with %d reads", test, got, reads)
+		}
+		if got := len(p.References(cfg)); got != test.count {
+			t.Errorf("%v: the rights for only %d references would be checked", test, got)
+		}
+	}
+}

@@ -39,7 +39,7 @@ func (r Resolver) HasChanged(connector string, earlier *Resolved) (bool, error) 
 func (r Resolver) resolve(
 	connector string, cfg map[string]string, keys *connectapi.ConfigDef, onRead func(secret string),
 ) (*Resolved, error) {
-	resolved, err := r.Providers.resolve(cfg, func(key string, ref Reference) (string, error) {
+	resolved, err := r.Providers.resolveWithinLimits(cfg, func(key string, ref Reference) (string, error) {
 		if ref.Provider == sealedProvider {
 			prefix, _, _ := strings.Cut(key, saltMarker)
 			return r.Keyring.open(connector, prefix, fmt.Sprintf("${%s:%s:%s}", ref.Provider, ref.Path, ref.Key))
