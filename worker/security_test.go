@@ -363,3 +363,20 @@ func TestAWorkerWithoutTheKeyLosesNothing(t *testing.T) {
 		t.Errorf("with rest.secrets.plain: %v", info.Config)
 	}
 }
+
+func TestOnlyWhoMayAlterTheClusterNamesOtherBrokers(t *testing.T) {
+	const key = "consumer.override.bootstrap.servers"
+	w := startSecuredWorker(t)
+	w.check(w.put(w.admin, "c", "file-sink", "topics", "shop.a", key, "127.0.0.1:1"))
+
+	for _, err := range []error{
+		w.put(w.shop, "new", "file-sink", "topics", "shop.a", key, "127.0.0.1:1"),
+		w.patch(w.shop, "c", key, "127.0.0.1:2"),
+		w.patch(w.shop, "c", "producer.override.bootstrap.servers", "127.0.0.1:2"),
+	} {
+		if !errors.Is(err, access.ErrDenied) || !strings.Contains(err.Error(), "other brokers") {
+			t.Errorf("got %v, want a denial", err)
+		}
+	}
+	w.check(w.patch(w.shop, "c", "topics", "shop.b"))
+}

@@ -106,7 +106,9 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 	}
 
 	changed := changedKeys(h.keyring().Seal(name, stored, class.Config), config)
-	if err := errors.Join(h.checkRights(caller, class, config), checkChanges(changed, hasKeptSecrets)); err != nil {
+	err = errors.Join(
+		h.checkRights(caller, class, config), checkBrokers(caller, changed, config), checkChanges(changed, hasKeptSecrets))
+	if err != nil {
 		return nil, err
 	}
 	if len(changed) > 0 || runtime.OwnerOf(stored).User == caller.User { // the roles of the owner's token may be new
@@ -130,6 +132,23 @@ func (h *Herder) checkRights(caller *access.Session, class *plugins.ConnectorCla
 		}
 		if err := caller.Require(access.Read, access.Secret, reference.Secret()); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+var brokersKey = regexp.MustCompile(`^(?:producer|consumer|admin)\.override\.bootstrap\.servers$`)
+
+// checkBrokers returns an error if a user names other brokers without the right to do so. The worker's own clients would
+// talk to them, and those trust a broker: its answers can take any amount of memory.
+func checkBrokers(caller *access.Session, changed []string, config map[string]string) error {
+	for _, key := range changed {
+		if _, isSet := config[key]; !isSet || !brokersKey.MatchString(key) {
+			continue
+		}
+		if err := caller.Require(access.Alter, access.Cluster, access.ClusterName); err != nil {
+			return fmt.Errorf("configuration %s: only a user who may alter the cluster names other brokers; "+
+				"remove the key, or ask such a user to set it: %w", key, err)
 		}
 	}
 	return nil
