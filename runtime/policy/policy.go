@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -42,6 +43,8 @@ type Policy struct {
 	hasQueue      bool   // for dead letters
 	log           *slog.Logger
 
+	detailedLines *rate.Limiter // of the log, see logFailure
+
 	listed map[RecordID]bool // errors.skip.records
 
 	failures prometheus.Counter
@@ -66,6 +69,7 @@ func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task st
 		advice:        advice,
 		hasQueue:      !Is(cfg[DeadLetterTopicKey], ""),
 		log:           log,
+		detailedLines: rate.NewLimiter(detailedLinesPerSecond, detailedLinesAtOnce),
 		listed:        listedRecords(cfg),
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
@@ -117,8 +121,20 @@ func (p *Policy) SkipsFailures() bool { return p.skipsFailures }
 // LogsContent reports whether Handle writes the content of a record to the log.
 func (p *Policy) LogsContent() bool { return p.logsFailures && p.logsContent }
 
+// These limit the lines of a task's log that have the content of a record and the whole error.
+const (
+	detailedLinesAtOnce    = 1000
+	detailedLinesPerSecond = 10
+)
+
+// logFailure writes a line that says where a record is. When many records fail, it has no content and a shortened error.
 func (p *Policy) logFailure(message string, stage Stage, origin connectapi.Origin, err error, content []any) {
-	args := []any{"stage", string(stage), "error", p.Describe(err), "topic", origin.Topic}
+	reason := p.Describe(err)
+	if !p.detailedLines.Allow() {
+		reason, content = CutAtWord(reason, maxReasonBytes), []any{"content", "omitted"}
+	}
+
+	args := []any{"stage", string(stage), "error", reason, "topic", origin.Topic}
 	if hasOffset(origin) {
 		args = append(args, "partition", origin.Partition, "offset", origin.Offset)
 	}

@@ -110,3 +110,21 @@ func TestOnlyTheListedRecordIsSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestFloodOfFailuresIsLoggedWithoutContent(t *testing.T) {
+	const records = 5 * detailedLinesAtOnce
+	cfg := map[string]string{"errors.tolerance": "all", LogContentKey: "true"}
+	var out bytes.Buffer
+	p := New(cfg, slog.New(slog.NewTextHandler(&out, nil)), NewMetrics(prometheus.NewRegistry()), "c", "0")
+
+	for offset := range int64(records) {
+		_ = p.Handle(ValueConverter, connectapi.Origin{Topic: "t", Offset: offset}, errors.New("bad"), "value", "v")
+	}
+
+	if got := strings.Count(out.String(), " offset="); got != records {
+		t.Errorf("the log names %d of %d records", got, records)
+	}
+	if got := strings.Count(out.String(), " value=v"); got < detailedLinesAtOnce || got > 2*detailedLinesAtOnce {
+		t.Errorf("%d lines have content", got)
+	}
+}
