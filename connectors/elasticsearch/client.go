@@ -18,14 +18,18 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// maxReply limits the size of an answer, in bytes.
-const maxReply = 256 << 20
+// These limit the size of an answer, in bytes.
+const (
+	maxReply           = 256 << 20
+	maxValidationReply = 4 << 20
+)
 
 // client sends requests to the servers in turn, and leaves out for a while those that do not answer. It never sends a
 // request twice by itself. It is safe for concurrent use.
 type client struct {
 	http      *http.Transport
 	transport *elastictransport.Client
+	maxReply  int
 }
 
 func newClient(set *settings) (*client, error) {
@@ -61,7 +65,7 @@ func newClient(set *settings) (*client, error) {
 	if err != nil {
 		return nil, connectapi.ConfigError("connection.url", fmt.Errorf("making a client for %s: %w", set.hosts(), err))
 	}
-	return &client{http: httpTransport, transport: transport}, nil
+	return &client{http: httpTransport, transport: transport, maxReply: maxReply}, nil
 }
 
 func (c *client) close() { c.http.CloseIdleConnections() }
@@ -81,13 +85,13 @@ func (c *client) do(ctx context.Context, timeout time.Duration, request esapi.Re
 	length, _ := strconv.Atoi(resp.Header.Get("Content-Length"))
 	var buffer bytes.Buffer
 	buffer.Grow(min(max(length, 0), maxTrustedLength) + bytes.MinRead)
-	_, err = buffer.ReadFrom(io.LimitReader(resp.Body, maxReply+1))
+	_, err = buffer.ReadFrom(io.LimitReader(resp.Body, int64(c.maxReply)+1))
 	reply := buffer.Bytes()
 	switch {
 	case err != nil:
 		return 0, nil, transportError(ctx, err)
-	case len(reply) > maxReply:
-		return 0, nil, fmt.Errorf("the answer is larger than %d bytes", maxReply)
+	case len(reply) > c.maxReply:
+		return 0, nil, fmt.Errorf("the answer is larger than %d bytes", c.maxReply)
 	}
 	return resp.StatusCode, reply, nil
 }

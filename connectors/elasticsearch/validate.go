@@ -59,6 +59,7 @@ func validateAt(ctx context.Context, set *settings, u *url.URL) ([]connectapi.Fi
 		return nil, err
 	}
 	defer client.close()
+	client.maxReply = maxValidationReply
 
 	c := serverCheck{&one, client}
 	if err := c.checkProduct(ctx); err != nil {

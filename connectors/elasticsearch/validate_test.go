@@ -1,0 +1,19 @@
+package elasticsearch
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+func TestValidationDoesNotReadALongAnswer(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write(make([]byte, 2*maxValidationReply))
+	}))
+	defer server.Close()
+
+	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
+
+	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", maxValidationReply))
+}
