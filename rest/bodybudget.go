@@ -54,15 +54,24 @@ func (b *bodyBudget) reserve(size int64) (release func(), fits bool) {
 	return func() { b.free.Release(size) }, true
 }
 
-// reserveFor is reserve for a caller, which may be nil. One that is no super user gets no more once it holds a quarter.
+// share returns the most that a caller may hold, who may be nil. It is a quarter, unless the caller may alter the cluster.
+func (b *bodyBudget) share(caller *access.Session) (size int64, isLimited bool) {
+	return b.size / 4, caller != nil && !caller.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
+}
+
+// reserveFor is reserve for a caller, which may be nil. It gets no more than its share.
 func (b *bodyBudget) reserveFor(caller *access.Session, size int64) (release func(), fits bool) {
-	if caller == nil || caller.IsSuper() || size <= smallBodySize {
+	if size <= smallBodySize {
+		return b.reserve(size)
+	}
+	share, isLimited := b.share(caller)
+	if !isLimited {
 		return b.reserve(size)
 	}
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.byUser[caller.User] >= b.size/4 {
+	if b.byUser[caller.User]+size > share {
 		return func() {}, false
 	}
 	releaseMemory, fits := b.reserve(size)

@@ -264,6 +264,18 @@ func TestOneUserLeavesMemoryForTheBodiesOfOthers(t *testing.T) {
 	}
 }
 
+func TestOneBodyCannotExceedTheShareOfItsUser(t *testing.T) {
+	store, budget := newSecuredConfig(t).Security.Access, newBodyBudget(4*maxBodySize)
+
+	for user, want := range map[string]bool{"shop": false, "admin": true} {
+		release, fits := budget.reserveFor(store.NewSession(access.Origin{}, access.Identity{User: user}), maxBodySize+1)
+		release()
+		if fits != want {
+			t.Errorf("the body of %s fits: %v", user, fits)
+		}
+	}
+}
+
 func TestNothingButHealthIsServedUntilTheUsersAreKnown(t *testing.T) {
 	cfg := newConfig(t)
 	cfg.Security.KnowsAccess = func() bool { return false }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 
@@ -91,6 +92,11 @@ func writeBody(c *gin.Context, status int, contentType string, body []byte) {
 
 func writeReserved(c *gin.Context, status int, contentType string, body []byte, fits bool) {
 	if !fits {
+		if share, isLimited := bodies.share(sessionOf(c)); isLimited && int64(len(body)) > share {
+			writeError(c.Writer, http.StatusForbidden, fmt.Sprintf("the answer has more than %d MiB, which only a user "+
+				"who may alter the cluster gets: ask for less", share>>20))
+			return
+		}
 		c.Header("Retry-After", "5")
 		status, body = http.StatusServiceUnavailable, []byte(`{"error_code":503,"message":"`+busyMessage+`"}`)
 	}
