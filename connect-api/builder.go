@@ -171,7 +171,7 @@ func (b *Builder) Build() (*Schema, error) {
 		}
 		s.defaultValue = encoded
 	}
-	s.fingerprint = s.hash()
+	s.fingerprint, s.memorySize = s.hash(), s.computeMemorySize()
 	return &s, nil
 }
 
@@ -186,7 +186,7 @@ func (b *Builder) BuildWithDefault(encoded []byte) (*Schema, error) {
 		return nil, fmt.Errorf("building schema %q: default: %w", s.name, err)
 	}
 	s.defaultValue = append([]byte{}, encoded...)
-	s.fingerprint = s.hash()
+	s.fingerprint, s.memorySize = s.hash(), s.computeMemorySize()
 	return s, nil
 }
 

@@ -12,10 +12,11 @@ import (
 //
 // A catalog is not safe for concurrent use.
 type Catalog struct {
-	routes       map[routeKey][]catalogRoute // usually one for each key; others differ in Raw or TopicConfig
-	schemas      map[uint64][]catalogSchema  // by fingerprint
-	lastRouteID  uint32                      // ids count from 1
-	lastSchemaID uint32
+	routes      map[routeKey][]catalogRoute // usually one for each key; others differ in Raw or TopicConfig
+	schemas     map[uint64][]catalogSchema  // by fingerprint
+	lastRouteID uint32                      // ids count from 1
+	schemasByID []*Schema                   // begins with nil, for the id 0
+	memorySize  int                         // see MemorySize
 
 	newRoutes  []AnnouncedRoute // not announced yet
 	newSchemas []AnnouncedSchema
@@ -25,6 +26,7 @@ type Catalog struct {
 	schemaCache map[*Schema]uint32
 	recentRoute *Route // often the next row has the same route
 	recentID    uint32
+	cachedSize  int // of the schemas that only the caches keep
 }
 
 // routeKey contains the parts of a route that can be compared quickly.
@@ -66,6 +68,7 @@ func NewCatalog() *Catalog {
 	return &Catalog{
 		routes:      map[routeKey][]catalogRoute{},
 		schemas:     map[uint64][]catalogSchema{},
+		schemasByID: []*Schema{nil},
 		routeCache:  map[*Route]uint32{},
 		schemaCache: map[*Schema]uint32{},
 	}
@@ -90,6 +93,7 @@ func (c *Catalog) Route(r *Route) uint32 {
 
 // findOrAddRoute returns the id of an equal route, or adds a new one.
 func (c *Catalog) findOrAddRoute(r *Route) uint32 {
+	keyID, valueID := c.Schema(r.Key), c.Schema(r.Value)
 	key := routeKey{
 		topic:       r.Topic,
 		readFrom:    r.ReadFrom,
@@ -104,9 +108,10 @@ func (c *Catalog) findOrAddRoute(r *Route) uint32 {
 		}
 	}
 
-	keyID, valueID := c.Schema(r.Key), c.Schema(r.Value)
 	c.lastRouteID++
 	own := *r
+	own.Key, own.Value = c.schemasByID[keyID], c.schemasByID[valueID] // so that equal schemas are kept once
+	c.memorySize += 300 + len(r.Topic) + len(r.ReadFrom)
 	c.routes[key] = append(c.routes[key], catalogRoute{&own, c.lastRouteID})
 	c.newRoutes = append(c.newRoutes, AnnouncedRoute{ID: c.lastRouteID, Route: &own, Key: keyID, Value: valueID})
 	return c.lastRouteID
@@ -120,8 +125,13 @@ func (c *Catalog) Schema(s *Schema) uint32 {
 	id, isCached := c.schemaCache[s]
 	if !isCached {
 		id = c.findOrAddSchema(s)
-		if len(c.schemaCache) >= maxCachedPointers {
+		if len(c.schemaCache) >= maxCachedPointers || c.cachedSize > MaxCacheMemory {
 			clear(c.schemaCache)
+			clear(c.routeCache)
+			c.cachedSize = 0
+		}
+		if s != c.schemasByID[id] { // otherwise it is kept anyway
+			c.cachedSize += s.memorySize
 		}
 		c.schemaCache[s] = id
 	}
@@ -135,11 +145,18 @@ func (c *Catalog) findOrAddSchema(s *Schema) uint32 {
 			return known.id
 		}
 	}
-	c.lastSchemaID++
-	c.schemas[s.fingerprint] = append(c.schemas[s.fingerprint], catalogSchema{s, c.lastSchemaID})
-	c.newSchemas = append(c.newSchemas, AnnouncedSchema{ID: c.lastSchemaID, Schema: s})
-	return c.lastSchemaID
+
+	id := uint32(len(c.schemasByID))
+	c.schemasByID = append(c.schemasByID, s)
+	c.memorySize += s.memorySize
+	c.schemas[s.fingerprint] = append(c.schemas[s.fingerprint], catalogSchema{s, id})
+	c.newSchemas = append(c.newSchemas, AnnouncedSchema{ID: id, Schema: s})
+	return id
 }
+
+// MemorySize returns about how many bytes all routes and schemas take that have an id. Both sides of a stream keep them until
+// it ends.
+func (c *Catalog) MemorySize() int { return c.memorySize }
 
 // Announce returns the schemas and routes that are new since the last call. The schemas have to be sent first.
 func (c *Catalog) Announce() ([]AnnouncedSchema, []AnnouncedRoute) {

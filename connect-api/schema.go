@@ -72,6 +72,7 @@ type Schema struct {
 
 	fingerprint uint64
 	minSize     int // fewest bytes that a value takes within another one
+	memorySize  int // see MemorySize
 	depth       int // how many levels of schemas are within this one
 
 	skipSteps  []skipStep // see followSteps
@@ -208,6 +209,33 @@ func (s *Schema) minElementSize() int {
 		return s.keys.minSize + s.elem.minSize
 	}
 	return s.elem.minSize
+}
+
+// MaxCacheMemory is how many bytes a cache of schemas, or of what is made from them, should keep. Whoever writes to a topic
+// chooses the schemas, so a limit on their number is not enough.
+const MaxCacheMemory = 64 << 20
+
+// MemorySize returns about how many bytes of memory the schema takes, or 0 for nil. A part that is used several times counts
+// each time, since that is what it costs to send or to translate the schema. The result is 512 MiB at most.
+func (s *Schema) MemorySize() int {
+	if s == nil {
+		return 0
+	}
+	return s.memorySize
+}
+
+func (s *Schema) computeMemorySize() int {
+	const maxSize = 512 << 20 // so that sums do not overflow
+
+	size := 250 + len(s.name) + len(s.doc) + len(s.defaultValue) + 24*len(s.skipSteps)
+	size += s.keys.MemorySize() + s.elem.MemorySize()
+	for _, p := range s.params {
+		size += 32 + len(p.Key) + len(p.Value)
+	}
+	for _, f := range s.fields {
+		size = min(size+64+len(f.Name)+f.Schema.MemorySize(), maxSize)
+	}
+	return min(size, maxSize)
 }
 
 // Fingerprint returns a hash of the schema, which is a cheap key for caches. Equal schemas have the same

@@ -1035,6 +1035,7 @@ components:
         key: {description: Any JSON. Lists leave out the content.}
         value: {}
         headers: {type: array, items: {type: object, properties: {name: {type: string}, value: {}}}}
+        omitted_headers: {type: integer, description: How many headers were left out because the answer would be too large}
 
     ReloadRequest:
       type: object

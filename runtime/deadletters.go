@@ -33,13 +33,17 @@ type DeadLetters struct {
 	rights *connectorRights
 	isSink bool
 
-	shownBytes int // by Readable
+	// What Readable has returned:
+	shownBytes  int
+	shownValues int
 }
 
-// maxShownBytes is how much Readable decodes. A schema can make a value much larger, and a record can have many headers.
+// These limit what is shown of a dead letter. A schema can make a value much larger, and a record can have many headers.
 const (
-	maxShownBytes = 8 << 20
-	decodingCost  = maxShownBytes / 64 // counts for each value, whose schema has to be read
+	maxShownBytes    = 4 << 20
+	minShownBytes    = 64 << 10 // of each value, so that a large key does not hide the rest
+	maxShownValues   = 1000
+	maxDecodedValues = 64 // the schema of each has to be read
 )
 
 // WithDeadLetters calls use with the dead letter queue of a connector, whose configuration may hold references. If there is
@@ -79,13 +83,23 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 // Readable returns a key, a value or a header of a dead letter as JSON.
 func (d *DeadLetters) Readable(ctx context.Context, letter *kgo.Record, kind convert.Kind, data []byte) json.RawMessage {
 	var registry schemas.Registry
-	if d.shownBytes < maxShownBytes && ctx.Err() == nil {
+	if d.shownValues < maxDecodedValues && ctx.Err() == nil {
 		registry = d.rt.schemasFor(callerRights{access.FromContext(ctx)})
 	}
 
-	shown := slices.Clone(convert.NewReader(registry, d.rt.log).JSON(ctx, letter, kind, data))
-	d.shownBytes += len(shown) + decodingCost
+	reader := convert.NewReader(registry, d.rt.log)
+	reader.MaxSize = max(maxShownBytes-d.shownBytes, minShownBytes)
+	shown := slices.Clone(reader.JSON(ctx, letter, kind, data))
+
+	d.shownBytes += len(shown)
+	d.shownValues++
 	return shown
+}
+
+// HasShownEnough reports whether further headers of a dead letter should be left out.
+func (d *DeadLetters) HasShownEnough() bool {
+	const roomForHeaders = 4 * minShownBytes // after a key and a value of the largest size
+	return d.shownBytes > maxShownBytes+roomForHeaders || d.shownValues >= maxShownValues
 }
 
 // Replay produces dead letters again, see [deadletter.Queue.Replay].

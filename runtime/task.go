@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -290,7 +291,7 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 			r.statuses.forget(t.id)
 		}
 
-	case errors.Is(err, errSubscriptionChanged):
+	case errors.Is(err, errSubscriptionChanged), errors.Is(err, sink.ErrFullOfSchemas):
 		r.log.Info("a task starts again", "task", t.id, "why", err)
 		delete(r.tasks, t.id)
 

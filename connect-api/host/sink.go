@@ -196,6 +196,18 @@ func (s *Sink) waitForCredit(ctx context.Context, bytes int) error {
 	}
 }
 
+// MaxSinkSchemaMemory is about how many bytes the schemas and routes of a sink's stream should take, on each side.
+const MaxSinkSchemaMemory = wire.MaxAnnounced
+
+// maxSchemaSize bounds one schema. A short text can describe a huge one, by using its parts several times.
+const maxSchemaSize = MaxSinkSchemaMemory / 4
+
+var errSchemaTooLarge = connectapi.DataError(fmt.Errorf("its schema takes more than %d MiB of memory", maxSchemaSize>>20))
+
+// IsFullOfSchemas reports whether the batches have used more schemas and routes than a stream should keep. Only a new stream
+// forgets them, so the caller should finish the batch that it has begun and open the task again.
+func (s *Sink) IsFullOfSchemas() bool { return s.catalog.MemorySize() > MaxSinkSchemaMemory }
+
 // announce sends the schemas and routes that batches have used since it was last called.
 func (s *Sink) announce() error {
 	schemas, routes := s.catalog.Announce()

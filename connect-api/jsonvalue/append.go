@@ -34,7 +34,9 @@ type Format struct {
 // formatState is what a format from Remembering or LikeJackson has beside its options.
 type formatState struct {
 	plans         map[*connectapi.Schema]*structPlan
+	plannedSize   int // of the schemas in plans
 	isLikeJackson bool
+	maxSize       int // 0: the constant maxSize
 }
 
 // Remembering returns the same format with a memory for its plans of structs. The result is for writing or for reading, and not
@@ -50,6 +52,23 @@ func (f Format) LikeJackson() Format {
 	f = f.Remembering()
 	f.state.isLikeJackson = true
 	return f
+}
+
+// minMaxSize is the lowest limit that Limited can set.
+const minMaxSize = 64 << 10
+
+// Limited is like [Format.Remembering], but the result fails soon after it has written size bytes, or 64 KiB if that is more.
+func (f Format) Limited(size int) Format {
+	f = f.Remembering()
+	f.state.maxSize = max(size, minMaxSize)
+	return f
+}
+
+func (f Format) maxSize() int {
+	if f.state == nil || f.state.maxSize == 0 {
+		return maxSize
+	}
+	return f.state.maxSize
 }
 
 func (f Format) isLikeJackson() bool { return f.state != nil && f.state.isLikeJackson }
@@ -92,8 +111,8 @@ func (f Format) appendNull(dst []byte, s *connectapi.Schema) ([]byte, error) {
 
 // appendPart appends a value that is part of another one.
 func (f Format) appendPart(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {
-	if len(dst) > maxSize {
-		return dst, connectapi.DataError(fmt.Errorf("its JSON is longer than %d MiB", maxSize>>20))
+	if len(dst) > minMaxSize && len(dst) > f.maxSize() {
+		return dst, connectapi.DataError(fmt.Errorf("its JSON is longer than %.3g MiB", float64(f.maxSize())/(1<<20)))
 	}
 	if s.Optional() && !r.Union() {
 		return f.appendNull(dst, s)

@@ -24,9 +24,11 @@ func (f Format) plan(s *connectapi.Schema) *structPlan {
 	plans := f.state.plans
 	plan := plans[s]
 	if plan == nil {
-		if len(plans) >= maxPlans {
+		if len(plans) >= maxPlans || f.state.plannedSize > connectapi.MaxCacheMemory {
 			clear(plans)
+			f.state.plannedSize = 0
 		}
+		f.state.plannedSize += s.MemorySize()
 		plan = f.newPlan(s)
 		plans[s] = plan
 	}

@@ -37,6 +37,8 @@ type DeadLetterRecord struct {
 	Key     json.RawMessage `json:"key"`
 	Value   json.RawMessage `json:"value"`
 	Headers []RecordHeader  `json:"headers"`
+
+	OmittedHeaders int `json:"omitted_headers,omitempty"` // because the answer would be too large
 }
 
 // RecordHeader is a header of a record.

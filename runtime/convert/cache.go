@@ -1,10 +1,13 @@
 package convert
 
+import connectapi "github.com/penstockio/penstock/connect-api"
+
 // lastUsed is a cache of a limited size that answers fastest for the key that was used last: mostly that is the right
-// one. When it is full, it is emptied.
+// one. When it has too many entries, or they take too much memory, it is emptied.
 type lastUsed[K comparable, V any] struct {
 	limit   int
 	entries map[K]V
+	size    int // of the entries, in bytes
 
 	hasLast   bool
 	lastKey   K
@@ -26,10 +29,23 @@ func (c *lastUsed[K, V]) get(key K) (V, bool) {
 	return value, ok
 }
 
-func (c *lastUsed[K, V]) put(key K, value V) {
-	if len(c.entries) >= c.limit {
-		clear(c.entries)
+// put adds an entry that keeps about size bytes of memory.
+func (c *lastUsed[K, V]) put(key K, value V, size int) {
+	if len(c.entries) >= c.limit || c.size > connectapi.MaxCacheMemory {
+		c.empty()
 	}
+	c.size += size
 	c.entries[key] = value
 	c.hasLast, c.lastKey, c.lastValue = true, key, value
 }
+
+// grow counts memory that an entry has taken after it was added.
+func (c *lastUsed[K, V]) grow(size int) {
+	if c.size > connectapi.MaxCacheMemory {
+		c.empty()
+		return
+	}
+	c.size += size
+}
+
+func (c *lastUsed[K, V]) empty() { *c = newLastUsed[K, V](c.limit) }

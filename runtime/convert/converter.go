@@ -49,6 +49,8 @@ type Options struct {
 
 	// Registry is the worker's own schema registry. Converters use it unless their configuration names another one.
 	Registry schemas.Registry
+
+	maxDecodedSize int // lowers the limit for a value that is decoded from Avro or Protobuf; 0 does not
 }
 
 var factories = map[string]factory{

@@ -195,7 +195,7 @@ func (c *jsonConverter) prefix(s *connectapi.Schema) ([]byte, error) {
 		return nil, err
 	}
 	prefix = append(prefix, `,"payload":`...)
-	c.prefixes.put(s, prefix)
+	c.prefixes.put(s, prefix, s.MemorySize()+len(prefix))
 	return prefix, nil
 }
 
@@ -326,7 +326,7 @@ func (c *jsonConverter) schema(text []byte) (*connectapi.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.schemas.put(string(text), s)
+	c.schemas.put(string(text), s, len(text)+s.MemorySize())
 	return s, nil
 }
 

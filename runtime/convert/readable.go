@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"unicode/utf8"
 
@@ -17,6 +18,9 @@ import (
 
 // Reader shows keys and values of any topic as JSON, whichever converter has written them. It is used by one goroutine.
 type Reader struct {
+	// MaxSize is about the most bytes that JSON returns. It may be lowered before the first call.
+	MaxSize int
+
 	registry   schemas.Registry // nil: there is none, or it does not answer
 	log        *slog.Logger
 	converters map[readerKey]Converter
@@ -35,6 +39,7 @@ type readerKey struct {
 // If the registry does not answer, it goes on without.
 func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 	return &Reader{
+		MaxSize:    256 << 20,
 		registry:   registry,
 		log:        log,
 		converters: map[readerKey]Converter{},
@@ -45,11 +50,28 @@ func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 }
 
 // JSON returns a key or a value as JSON. Text is a string, and what is neither text nor has a known schema is an object
-// with the bytes in base64.
+// with the bytes in base64. So is data whose JSON would be longer than MaxSize. If even the base64 would be, the object has
+// its beginning, and the member omitted_bytes.
 func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
 	if data == nil {
 		return json.RawMessage("null")
 	}
+	if len(data) <= r.MaxSize {
+		if text := r.text(ctx, record, kind, data); text != nil && len(text) <= r.MaxSize {
+			return text
+		}
+	}
+
+	shown := data[:min(len(data), base64.StdEncoding.DecodedLen(r.MaxSize))]
+	object := base64.StdEncoding.AppendEncode([]byte(`{"base64":"`), shown)
+	if len(shown) < len(data) {
+		return fmt.Appendf(object, `","omitted_bytes":%d}`, len(data)-len(shown))
+	}
+	return append(object, `"}`...)
+}
+
+// text returns the JSON of data, or nil if it is neither text nor has a known schema.
+func (r *Reader) text(ctx context.Context, record *kgo.Record, kind Kind, data []byte) json.RawMessage {
 	if r.registry != nil && kind != Header && hasSchemaID(record, kind, data) {
 		if text := r.registered(ctx, record, kind, data); text != nil {
 			return text
@@ -65,7 +87,7 @@ func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data [
 	case utf8.Valid(data) && !bytes.ContainsRune(data, 0): // text has no zero bytes
 		return jsonvalue.AppendString(nil, data)
 	}
-	return json.RawMessage(`{"base64":"` + base64.StdEncoding.EncodeToString(data) + `"}`)
+	return nil
 }
 
 // isEnvelope reports whether a JSON object is a value together with its schema, as JsonConverter writes it.
@@ -93,7 +115,7 @@ func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, 
 		} else {
 			schemaType = schema.Type
 		}
-		r.types.put(id, schemaType)
+		r.types.put(id, schemaType, 0)
 	}
 
 	text := payload
@@ -126,7 +148,7 @@ func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, 
 // decode returns the JSON of Avro or Protobuf.
 func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, data []byte) (_ []byte, err error) {
 	if r.converters[key] == nil {
-		r.converters[key], err = New(key.class, Options{Kind: key.kind, Registry: r.registry}, nil)
+		r.converters[key], err = New(key.class, Options{Kind: key.kind, Registry: r.registry, maxDecodedSize: r.MaxSize}, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +158,7 @@ func (r *Reader) decode(ctx context.Context, key readerKey, record *kgo.Record, 
 	if err != nil {
 		return nil, err
 	}
-	return jsonvalue.Format{NumericDecimals: true, IsJSONSchema: true}.Append(nil, v)
+	return jsonvalue.Format{NumericDecimals: true, IsJSONSchema: true}.Limited(r.MaxSize).Append(nil, v)
 }
 
 // warn logs the first error of each schema.
@@ -148,7 +170,7 @@ func (r *Reader) warn(record *kgo.Record, id schemaUse, err error) {
 	}
 
 	if _, hasWarned := r.warned.get(id); !hasWarned {
-		r.warned.put(id, struct{}{})
+		r.warned.put(id, struct{}{}, 0)
 		r.log.Warn("a record can't be read with its schema and is shown as it is; is this the registry that its writer used?",
 			"partition", record.Partition, "offset", record.Offset, "schema", id.String(), "error", err)
 	}

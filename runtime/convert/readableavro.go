@@ -23,10 +23,10 @@ func (r *Reader) anyAvro(ctx context.Context, id schemaUse, payload []byte) ([]b
 		if codec, err = newAvroCodec(ctx, r.registry, id); err != nil {
 			return nil, err
 		}
-		r.avroCodecs.put(id, codec)
+		r.avroCodecs.put(id, codec, len(codec.Schema()))
 	}
 
-	if err := codec.schema.CheckData(payload); err != nil {
+	if err := codec.schema.CheckData(payload, r.MaxSize); err != nil {
 		return nil, err
 	}
 	native, _, err := codec.NativeFromBinary(payload)
@@ -50,10 +50,29 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) 
 	if err != nil {
 		return nil, err
 	}
+	removeDefaults(parsed, map[*avro.Schema]bool{})
 	resolved, err := parsed.Format("resolved")
 	if err != nil {
 		return nil, err
 	}
 	codec, err := goavro.NewCodec(resolved)
 	return &avroCodec{codec, parsed}, err
+}
+
+// removeDefaults removes the defaults of all fields. Reading does not need them, and the library would encode each, with all
+// the defaults within it: that can be gigabytes for a short schema.
+func removeDefaults(s *avro.Schema, seen map[*avro.Schema]bool) {
+	if s == nil || seen[s] {
+		return
+	}
+	seen[s] = true
+
+	for _, field := range s.Fields {
+		field.Default = nil
+		removeDefaults(field.Type, seen)
+	}
+	for _, branch := range s.Branches {
+		removeDefaults(branch, seen)
+	}
+	removeDefaults(s.Elem, seen)
 }

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/avrorow"
+	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -72,6 +75,7 @@ type registeredConverter struct {
 	registersSchemas  bool
 	usesLatestVersion bool
 	options           schemas.RegisterOptions
+	maxDecodedSize    int
 
 	encoders lastUsed[encoderKey, *registeredEncoder]
 	decoders lastUsed[schemaUse, decoder]
@@ -111,6 +115,7 @@ func newRegistered(options Options, cfg map[string]any, format schemaFormat) (Co
 		registry:         options.Registry,
 		format:           format,
 		kind:             options.Kind,
+		maxDecodedSize:   cmp.Or(options.maxDecodedSize, math.MaxInt),
 		registersSchemas: cfg["auto.register.schemas"].(bool),
 		options: schemas.RegisterOptions{
 			Normalize:          cfg["normalize.schemas"].(bool),
@@ -150,7 +155,7 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 		if e, err = c.register(ctx, key); err != nil {
 			return nil, err
 		}
-		c.encoders.put(key, e)
+		c.encoders.put(key, e, key.schema.MemorySize()+len(e.version.Text))
 	}
 
 	encoded := c.encoded[:0]
@@ -309,11 +314,12 @@ func (c *registeredConverter) Decode(ctx context.Context, record *kgo.Record, da
 	use := schemaUse{id, record.Topic, c.kind}
 	d, ok := c.decoders.get(use)
 	if !ok {
-		if d, err = c.newDecoder(ctx, record.Topic, id); err != nil {
+		var size int
+		if d, size, err = c.newDecoder(ctx, record.Topic, id); err != nil {
 			return connectapi.Value{}, err
 		}
 		use.topic = strings.Clone(use.topic) // I4
-		c.decoders.put(use, d)
+		c.decoders.put(use, d, size)
 	}
 
 	encoded, err := d.Decode(&c.decoded, payload)
@@ -330,10 +336,13 @@ var errDomainRules = schemas.Errorf(schemas.InvalidRuleSet, "the schema has rule
 
 var errUnusableSchema = errors.New("can't be the schema of a row")
 
-// newDecoder returns a decoder for the schema with an id.
-func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id schemaID) (decoder, error) {
-	fail := func(err error) (decoder, error) {
-		return nil, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))
+// descriptorFactor is a guess of how much larger a parsed Protobuf schema is than its text.
+const descriptorFactor = 20
+
+// newDecoder returns a decoder for the schema with an id, and about how many bytes of memory it keeps.
+func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id schemaID) (decoder, int, error) {
+	fail := func(err error) (decoder, int, error) {
+		return nil, 0, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))
 	}
 
 	schema, err := schemaUse{id, topic, c.kind}.fetch(ctx, c.registry)
@@ -344,7 +353,7 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 		return fail(errDomainRules)
 	}
 	if schema.Type != c.format.schemaType() {
-		return nil, connectapi.DataError(fmt.Errorf("a %s of topic %s was written as %s (schema %s), and not as %s: "+
+		return nil, 0, connectapi.DataError(fmt.Errorf("a %s of topic %s was written as %s (schema %s), and not as %s: "+
 			"use the converter for that", c.kind, topic, schema.Type, id, c.format.schemaType()))
 	}
 
@@ -354,7 +363,20 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 	}
 	d, err := c.format.newDecoder(schema.Text, dependencies)
 	if err != nil {
-		return nil, connectapi.DataError(fmt.Errorf("schema %s of a %s of topic %s %w: %w", id, c.kind, topic, errUnusableSchema, err))
+		return nil, 0, connectapi.DataError(fmt.Errorf("schema %s of a %s of topic %s %w: %w", id, c.kind, topic, errUnusableSchema, err))
 	}
-	return d, nil
+
+	size := len(schema.Text)
+	for _, dependency := range dependencies {
+		size += len(dependency.Text)
+	}
+	switch d := d.(type) {
+	case *avrorow.Decoder:
+		d.MaxSize = min(d.MaxSize, c.maxDecodedSize)
+	case *protorow.Decoder:
+		d.MaxSize = min(d.MaxSize, c.maxDecodedSize)
+		d.OnNewSchema = func(s *connectapi.Schema) { c.decoders.grow(s.MemorySize()) }
+		return d, size * descriptorFactor, nil
+	}
+	return d, size + d.Schema().MemorySize(), nil
 }

@@ -26,6 +26,8 @@ type recordConverter struct {
 	topicIDs map[string]string // by topic; they never change, since a task fails if its topic is created again
 
 	routes       map[routeKey]*connectapi.Route
+	schemas      map[*connectapi.Schema]bool // of the routes
+	schemasSize  int
 	lastRouteKey routeKey // of the previous record, which mostly has the same route
 	lastRoute    *connectapi.Route
 }
@@ -41,7 +43,11 @@ type routeKey struct {
 }
 
 func newRecordConverter() recordConverter {
-	return recordConverter{topicIDs: map[string]string{}, routes: map[routeKey]*connectapi.Route{}}
+	return recordConverter{
+		topicIDs: map[string]string{},
+		routes:   map[routeKey]*connectapi.Route{},
+		schemas:  map[*connectapi.Schema]bool{},
+	}
 }
 
 // convert adds a record to the batch. One that can't be converted goes to the dead letter queue and the error policy. While
@@ -135,14 +141,28 @@ func (c *recordConverter) route(restoreEpoch int32) *connectapi.Route {
 			ReadFrom:  key.readFrom,
 			History:   kafka.TopicHistory(c.topicIDs[r.Origin.Topic], restoreEpoch),
 		}
-		if len(c.routes) >= maxRoutes {
-			clear(c.routes)
-		}
-		c.routes[key] = route
+		c.remember(key, route)
 	}
 
 	c.lastRouteKey, c.lastRoute = key, route
 	return route
+}
+
+// remember keeps a route. It forgets all others if they are too many, or their schemas too large.
+func (c *recordConverter) remember(key routeKey, route *connectapi.Route) {
+	if len(c.routes) >= maxRoutes || c.schemasSize > connectapi.MaxCacheMemory {
+		clear(c.routes)
+		clear(c.schemas)
+		c.schemasSize = 0
+	}
+
+	c.routes[key] = route
+	for _, s := range []*connectapi.Schema{key.key, key.value} {
+		if !c.schemas[s] {
+			c.schemas[s] = true
+			c.schemasSize += s.MemorySize()
+		}
+	}
 }
 
 // noteTopicIDs keeps the ids of the topics that were fetched.

@@ -22,6 +22,7 @@
 //	I2  Before partitions go to another task, and at a clean stop, the plugin flushes and its durable offsets are
 //	    committed.
 //	I3  The records in memory are bounded by the plugin's credit, one batch, and the client's fetch buffers.
+//	    Their schemas are bounded too: the task ends with [ErrFullOfSchemas] to be started again.
 //	I4  The records of a partition are sent in their order.
 //	I5  Nothing refers to a record after the poll that returned it was handled, since its memory is used again.
 package sink

@@ -25,6 +25,10 @@ const (
 	fetchFailureLifetime = 10 * time.Second
 )
 
+// ErrFullOfSchemas ends a task that has to be started again, so that it and its plugin forget their schemas. That is no
+// failure: all that it has sent is committed.
+var ErrFullOfSchemas = fmt.Errorf("the schemas of its records have taken %d MiB of memory", host.MaxSinkSchemaMemory>>20)
+
 // outgoingBatch is a batch for the plugin, with how far the task will have come in its partitions when it has been sent.
 type outgoingBatch struct {
 	*host.SinkBatch
@@ -214,10 +218,13 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 		}
 		record.Recycle() // the batch has a copy, and the record's fields are cleared now
 
-		if batch.Size() >= maxBatchBytes {
+		if batch.Size() >= maxBatchBytes || t.stream.IsFullOfSchemas() {
 			noteOffsets()
 			if err := t.send(batch); err != nil {
 				return err
+			}
+			if t.stream.IsFullOfSchemas() {
+				return ErrFullOfSchemas
 			}
 		}
 	}

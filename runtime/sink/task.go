@@ -218,7 +218,8 @@ func (t *Task) Run(ctx context.Context) error {
 		t.leaveGroup()
 	}
 
-	if cause := context.Cause(t.work); readErr == nil && !errors.Is(cause, errDrained) {
+	hasReadFailed := readErr != nil && !errors.Is(readErr, ErrFullOfSchemas)
+	if cause := context.Cause(t.work); !hasReadFailed && !errors.Is(cause, errDrained) {
 		return cause
 	}
 	return readErr

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -50,6 +51,12 @@ func (h *Herder) DeadLetters(ctx context.Context, name string, from deadletter.I
 	return page, err
 }
 
+// These limit the texts that come from the headers of a dead letter, which whoever writes to the queue can choose.
+const (
+	maxShownName  = 300
+	maxShownError = 16 << 10
+)
+
 // DeadLetter returns a dead letter with its content.
 func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) (shown api.DeadLetterRecord, err error) {
 	err = h.withDeadLetters(ctx, name, func(queue *runtime.DeadLetters) error {
@@ -66,8 +73,12 @@ func (h *Herder) DeadLetter(ctx context.Context, name string, id deadletter.ID) 
 		}
 		withoutSchemas := &kgo.Record{Topic: record.Topic} // the record's headers may name the schema of its value
 		for _, header := range deadletter.OwnHeaders(record) {
+			if queue.HasShownEnough() {
+				shown.OmittedHeaders++
+				continue
+			}
 			value := queue.Readable(ctx, withoutSchemas, convert.Value, header.Value)
-			shown.Headers = append(shown.Headers, api.RecordHeader{Name: header.Key, Value: value})
+			shown.Headers = append(shown.Headers, api.RecordHeader{Name: policy.CutAtWord(header.Key, maxShownName), Value: value})
 		}
 		return nil
 	})
@@ -114,9 +125,9 @@ func describeLetter(letter deadletter.Letter) api.DeadLetter {
 		ID:        letter.ID.String(),
 		Timestamp: formatTime(letter.Timestamp.UnixMilli()),
 		Replayed:  letter.IsReplayed,
-		Topic:     origin.Topic,
-		Stage:     string(letter.Failure.Stage),
-		Error:     letter.Failure.Message,
+		Topic:     policy.CutAtWord(origin.Topic, maxShownName),
+		Stage:     policy.CutAtWord(string(letter.Failure.Stage), maxShownName),
+		Error:     policy.CutAtWord(letter.Failure.Message, maxShownError),
 	}
 	if origin.Partition >= 0 {
 		described.Partition = &origin.Partition

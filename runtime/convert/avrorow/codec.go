@@ -90,6 +90,9 @@ func isPlainBytes(s *connectapi.Schema) bool {
 
 // Decoder reads Avro into values. It is not safe for concurrent use.
 type Decoder struct {
+	// MaxSize bounds a decoded value, in bytes. It may be lowered.
+	MaxSize int
+
 	root *step
 }
 
@@ -100,7 +103,7 @@ func NewDecoder(a *avro.Schema) (*Decoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading an Avro schema as one of Kafka Connect: %w", err)
 	}
-	return &Decoder{root}, nil
+	return &Decoder{MaxSize: maxSize, root: root}, nil
 }
 
 // Schema returns the schema of the values.
@@ -114,6 +117,7 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 	}
 	var w rewriter
 	w.reset((*buffer)[:0], data)
+	w.maxSize = d.MaxSize
 	w.value(d.root)
 	if err := w.check(); err != nil {
 		return nil, err

@@ -92,6 +92,7 @@ type rewriter struct {
 	dst    []byte
 	copied int // src is written up to here
 
+	maxSize  int // of dst
 	isToAvro bool
 	err      error
 }
@@ -99,6 +100,7 @@ type rewriter struct {
 // reset prepares the rewriter for a value.
 func (w *rewriter) reset(dst, src []byte) {
 	w.src, w.dst, w.copied, w.err = src, dst, 0, nil
+	w.maxSize = maxSize
 	w.reader.Reset(src)
 }
 
@@ -117,8 +119,8 @@ func (w *rewriter) skip() { w.copied = w.reader.Offset() }
 const maxSize = 64 << 20
 
 func (w *rewriter) failed() bool {
-	if len(w.dst) > maxSize {
-		w.fail("the value is longer than %d MiB", maxSize>>20)
+	if len(w.dst) > w.maxSize {
+		w.fail("the value is longer than %.3g MiB", float64(w.maxSize)/(1<<20))
 	}
 	return w.err != nil || w.reader.Err() != nil
 }

@@ -20,6 +20,12 @@ import (
 
 // Decoder reads Protobuf into values. It is not safe for concurrent use.
 type Decoder struct {
+	// MaxSize bounds a decoded value, in bytes. It may be lowered.
+	MaxSize int
+
+	// OnNewSchema is called when data has a message for the first time, whose schema the decoder keeps. It may be nil.
+	OnNewSchema func(*connectapi.Schema)
+
 	schema   *protobuf.Schema
 	messages map[string]*rootMessage // by the encoded message indexes with which data begins
 	current  *rootMessage            // the message that was read last
@@ -43,7 +49,7 @@ type occurrence struct {
 
 // NewDecoder returns a decoder for data that was written with a Protobuf schema.
 func NewDecoder(s *protobuf.Schema) *Decoder {
-	return &Decoder{schema: s, messages: map[string]*rootMessage{}}
+	return &Decoder{MaxSize: maxSize, schema: s, messages: map[string]*rootMessage{}}
 }
 
 // Schema returns the schema of the value that was decoded last: a Protobuf schema can have several messages.
@@ -88,6 +94,9 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 			return nil, err
 		}
 		d.messages[string(data[:end])] = root
+		if d.OnNewSchema != nil {
+			d.OnNewSchema(root.schema)
+		}
 	}
 	d.current = root
 	d.found = d.found[:0]
@@ -128,8 +137,8 @@ func (d *Decoder) message(dst []byte, m *message, data []byte, depth int) ([]byt
 	if depth > connectapi.MaxSchemaDepth {
 		return dst, errors.New("messages are nested too deep")
 	}
-	if len(dst) > maxSize {
-		return dst, fmt.Errorf("the value is longer than %d MiB", maxSize>>20)
+	if len(dst) > d.MaxSize {
+		return dst, fmt.Errorf("the value is longer than %.3g MiB", float64(d.MaxSize)/(1<<20))
 	}
 	first := len(d.found)
 	defer func() { d.found = d.found[:first] }()

@@ -11,14 +11,18 @@ import (
 const (
 	maxDataDepth  = 1000
 	maxDataValues = 1 << 20
+
+	// These count for the text beside the names. A record counts for more, since decoding makes a map of it.
+	valueTextSize  = 4
+	recordTextSize = 32
 )
 
 var errMalformedData = errors.New("the data does not fit its schema")
 
 // CheckData returns an error unless data is exactly one value of the schema, of a size that is safe to decode with a
-// library that trusts the counts in it.
-func (s *Schema) CheckData(data []byte) error {
-	c := dataChecker{rest: data}
+// library that trusts the counts in it, and whose JSON has about maxTextSize bytes at most.
+func (s *Schema) CheckData(data []byte, maxTextSize int) error {
+	c := dataChecker{rest: data, textSize: len(data), maxTextSize: maxTextSize}
 	c.value(s, 0)
 	if c.err == nil && len(c.rest) > 0 {
 		return fmt.Errorf("%d bytes too many", len(c.rest))
@@ -31,6 +35,9 @@ type dataChecker struct {
 	rest   []byte
 	values int
 	err    error
+
+	textSize    int // the data itself, and what the schema has added to it so far
+	maxTextSize int
 }
 
 func (c *dataChecker) value(s *Schema, depth int) {
@@ -42,6 +49,8 @@ func (c *dataChecker) value(s *Schema, depth int) {
 		return
 	}
 
+	c.addText(valueTextSize)
+
 	switch s.Kind {
 	case Boolean:
 		c.skip(1)
@@ -51,14 +60,20 @@ func (c *dataChecker) value(s *Schema, depth int) {
 		c.skip(8)
 	case Fixed:
 		c.skip(int64(s.Size))
-	case Int, Long, Enum:
+	case Int, Long:
 		c.number()
+	case Enum:
+		if symbol := c.number(); symbol >= 0 && symbol < int64(len(s.Symbols)) {
+			c.addText(len(s.Symbols[symbol]))
+		}
 	case String, Bytes:
 		c.skip(c.number())
 	case Array, Map:
 		c.blocks(s, depth)
 	case Record:
+		c.addText(recordTextSize)
 		for _, f := range s.Fields {
+			c.addText(len(f.Name))
 			c.value(f.Type, depth+1)
 		}
 	case Union:
@@ -67,7 +82,16 @@ func (c *dataChecker) value(s *Schema, depth int) {
 			c.err = errMalformedData
 			return
 		}
+		if s.Branches[branch].Kind != Null { // the value is within an object that names its type
+			c.addText(recordTextSize + len(s.Branches[branch].Name))
+		}
 		c.value(s.Branches[branch], depth+1)
+	}
+}
+
+func (c *dataChecker) addText(size int) {
+	if c.textSize += size; c.textSize > c.maxTextSize && c.err == nil {
+		c.err = fmt.Errorf("its JSON would be longer than %d bytes", c.maxTextSize)
 	}
 }
 

@@ -220,7 +220,7 @@ func TestDataThatStandsForEndlessValuesIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if err := s.CheckData([]byte(c.data)); (err == nil) != c.isValid {
+		if err := s.CheckData([]byte(c.data), 1<<30); (err == nil) != c.isValid {
 			t.Errorf("%s with %.20q: got %v", c.fieldType, c.data, err)
 		}
 	}

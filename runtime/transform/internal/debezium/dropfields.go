@@ -29,6 +29,9 @@ type dropping struct {
 	dropped string // a byte for each field: 1 if it is dropped
 }
 
+// MemorySize implements [smt.Sized].
+func (d dropping) MemorySize() int { return d.schema.MemorySize() + len(d.dropped) }
+
 // newFieldDropper returns nil if no header is configured.
 func newFieldDropper(cfg dropFieldsConfig) *fieldDropper {
 	if cfg.DropHeader == "" {

@@ -28,6 +28,9 @@ type assignment struct {
 	field  *connectapi.Schema
 }
 
+// MemorySize implements [smt.Sized].
+func (a assignment) MemorySize() int { return a.parent.MemorySize() + a.field.MemorySize() }
+
 // emptyStruct is used for a struct in a path that is not there yet.
 var emptyStruct = connectapi.NewValue(connectapi.NewStruct("").Optional().MustBuild(), []byte{})
 

@@ -59,6 +59,11 @@ type envelopeKey struct {
 	version      int32
 }
 
+// MemorySize implements [smt.Sized].
+func (k envelopeKey) MemorySize() int {
+	return k.row.MemorySize() + k.payload.MemorySize() + len(k.route)
+}
+
 func newOutbox(cfg outboxConfig) (_ smt.Transform, err error) {
 	t := &outbox{cfg: cfg, expander: newExpander(cfg)}
 	t.envelopes = smt.NewCache(t.envelopeSchema)

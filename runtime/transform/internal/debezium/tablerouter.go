@@ -34,6 +34,9 @@ type routedSchema struct {
 	topic  string
 }
 
+// MemorySize implements [smt.Sized].
+func (r routedSchema) MemorySize() int { return r.schema.MemorySize() + len(r.topic) }
+
 func newTableRouter(cfg tableRouterConfig) (smt.Transform, error) {
 	if cfg.Replacement == "" {
 		return nil, smt.Empty("topic.replacement")

@@ -35,6 +35,9 @@ type ruledSchema struct {
 	rule   *timezoneRule // may be nil
 }
 
+// MemorySize implements [smt.Sized].
+func (r ruledSchema) MemorySize() int { return r.schema.MemorySize() }
+
 func newTimezoneConverter(cfg timezoneConfig) (smt.Transform, error) {
 	z, ok := parseZone(cfg.Zone)
 	if !ok {

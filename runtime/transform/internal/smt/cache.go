@@ -1,16 +1,21 @@
 package smt
 
-import "strings"
+import (
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
 
 // maxCached limits the entries of a cache. There is mostly one for each table or topic of a task.
 const maxCached = 4096
 
-// Cache remembers the results of a function. It answers fastest for the key that was used last. When it is full, it is
-// emptied.
+// Cache remembers the results of a function. It answers fastest for the key that was used last. When it has too many
+// entries, or they take too much memory, it is emptied. Keys and values that hold schemas or texts must implement [Sized].
 type Cache[K comparable, V any] struct {
 	compute func(K) (V, error)
 	entries map[K]*entry[K, V]
 	last    *entry[K, V]
+	size    int // of the entries
 }
 
 type entry[K comparable, V any] struct {
@@ -44,11 +49,33 @@ func (c *Cache[K, V]) find(key K) *entry[K, V] {
 	}
 	e.value, e.err = c.compute(e.key)
 
-	if len(c.entries) >= maxCached {
+	if len(c.entries) >= maxCached || c.size > connectapi.MaxCacheMemory {
 		clear(c.entries)
+		c.size = 0
 	}
 	c.entries[e.key] = e
+	c.size += memorySize(e.key) + memorySize(e.value) + memorySize(e.err)
 	return e
+}
+
+// Sized is a key or a value of a cache whose size depends on records.
+type Sized interface {
+	// MemorySize returns about how many bytes of memory it keeps.
+	MemorySize() int
+}
+
+func memorySize(v any) int {
+	switch v := v.(type) {
+	case Sized:
+		return v.MemorySize()
+	case string:
+		return len(v)
+	case []string:
+		return len(strings.Join(v, ""))
+	case error:
+		return len(v.Error())
+	}
+	return 0
 }
 
 // maxKeptBuffer is the size up to which a buffer is used again. It is small, because each plan in a cache has buffers.

@@ -24,6 +24,9 @@ type Renamed struct {
 	IsMatch bool
 }
 
+// MemorySize implements [Sized].
+func (r Renamed) MemorySize() int { return len(r.Name) }
+
 // NewRenamer returns a cache that replaces the names which a regular expression matches as a whole.
 func NewRenamer(regex, replacement Setting) (*Cache[string, Renamed], error) {
 	pattern, err := compile(regex)

@@ -118,6 +118,14 @@ func (p *Planner) Build() (*Plan, error) {
 	return &Plan{from: p.from, to: to, steps: p.steps}, nil
 }
 
+// MemorySize implements [Sized]. The plan may be nil. The old schema is left out, since it is the plan's key in a cache.
+func (p *Plan) MemorySize() int {
+	if p == nil {
+		return 0
+	}
+	return p.to.MemorySize()
+}
+
 // Apply returns the new struct, which is valid until the next call. added has the values of the added fields, each
 // encoded as a whole. A struct that is null stays null.
 func (p *Plan) Apply(v connectapi.Value, added ...[]byte) (connectapi.Value, error) {
