@@ -291,7 +291,11 @@ func (r *Runner) handleTaskEnd(t *task, err error) {
 			r.statuses.forget(t.id)
 		}
 
-	case errors.Is(err, errSubscriptionChanged), errors.Is(err, sink.ErrFullOfSchemas):
+	case errors.Is(err, sink.ErrFullOfSchemas):
+		r.log.Warn("a task starts again; if that happens often, raise tasks.max", "task", t.id, "why", err)
+		delete(r.tasks, t.id)
+
+	case errors.Is(err, errSubscriptionChanged):
 		r.log.Info("a task starts again", "task", t.id, "why", err)
 		delete(r.tasks, t.id)
 

@@ -25,12 +25,12 @@ func TestSchemasOfASinkAreBounded(t *testing.T) {
 	if err := appendWithSchema(1, 100); err == nil {
 		t.Error("a schema of 100 MiB was accepted")
 	}
-	for version := range int32(8) {
+	for version := range int32(16) {
 		if s.IsFullOfSchemas() {
 			t.Fatalf("the stream is full after %d schemas", version)
 		}
 		for range 2 { // equal schemas count once
-			if err := appendWithSchema(version+1, host.MaxSinkSchemaMemory>>20/8); err != nil {
+			if err := appendWithSchema(version+1, host.MaxSinkSchemaMemory>>20/16); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -197,10 +197,11 @@ func (s *Sink) waitForCredit(ctx context.Context, bytes int) error {
 }
 
 // MaxSinkSchemaMemory is about how many bytes the schemas and routes of a sink's stream should take, on each side.
-const MaxSinkSchemaMemory = wire.MaxAnnounced
+// That is enough for the change events of 10,000 tables with 20 columns.
+const MaxSinkSchemaMemory = 2 * wire.MaxAnnounced
 
 // maxSchemaSize bounds one schema. A short text can describe a huge one, by using its parts several times.
-const maxSchemaSize = MaxSinkSchemaMemory / 4
+const maxSchemaSize = MaxSinkSchemaMemory / 8
 
 var errSchemaTooLarge = connectapi.DataError(fmt.Errorf("its schema takes more than %d MiB of memory", maxSchemaSize>>20))
 
