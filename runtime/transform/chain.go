@@ -36,6 +36,7 @@ type step struct {
 	transform smt.Transform
 	predicate smt.Predicate // nil: the transform always applies
 	isNegated bool
+	bypassed  func(*Record) // is told of the records that the predicate keeps away; may be nil
 	watches   []*topicWatch
 }
 
@@ -62,7 +63,11 @@ func (c *Chain) Warning() string {
 		}
 		if t, canWarn := s.transform.(interface{ Warning() string }); canWarn {
 			if warning := t.Warning(); warning != "" {
-				warnings = append(warnings, "transforms."+s.alias+"."+warning)
+				text, isLasting := strings.CutPrefix(warning, connectapi.LastingPrefix)
+				if text = "transforms." + s.alias + "." + text; isLasting {
+					text = connectapi.LastingPrefix + text
+				}
+				warnings = append(warnings, text)
 			}
 		}
 	}
@@ -87,6 +92,9 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 				return false, connectapi.DataError(fmt.Errorf("the predicate of transform %s: %w", s.alias, err))
 			}
 			if isTrue == s.isNegated {
+				if s.bypassed != nil {
+					s.bypassed(r)
+				}
 				continue
 			}
 		}

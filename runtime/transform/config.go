@@ -37,6 +37,9 @@ func New(cfg map[string]string) (*Chain, error) {
 	for _, alias := range r.aliases("transforms") {
 		s := step{alias: alias, transform: configure(r, transforms(), alias), watches: r.topicWatches(alias)}
 		s.predicate, s.isNegated = r.predicateOf(alias)
+		if t, isInterested := s.transform.(interface{ Bypassed(*Record) }); isInterested {
+			s.bypassed = t.Bypassed
+		}
 		chain.steps = append(chain.steps, s)
 	}
 

@@ -259,6 +259,57 @@ func TestARecordCannotGrowWithoutLimit(t *testing.T) {
 	}
 }
 
+func TestTransformsWarnOfSettingsThatGoWrongInSilence(t *testing.T) {
+	micros := connectapi.NewSchema(connectapi.TypeInt64).Name("io.debezium.time.MicroTimestamp").MustBuild()
+	rowSchema := connectapi.NewStruct("shop.t.Value").Optional().Field("created", micros).MustBuild()
+	source := connectapi.NewStruct("source").Field("table", connectapi.StringSchema).MustBuild()
+	eventSchema := connectapi.NewStruct("shop.t.Envelope").Field("before", rowSchema).Field("after", rowSchema).
+		Field("source", source).Field("op", connectapi.StringSchema).MustBuild()
+	row := Record{Value: valueOf(rowSchema, `{"created":1}`)}
+	event := Record{Value: valueOf(eventSchema, `{"after":{"created":1},"source":{"table":"t"},"op":"c"}`)}
+	tombstone := Record{Key: valueOf(connectapi.NewStruct("").Field("id", connectapi.Int32Schema).MustBuild(), `{"id":1}`)}
+
+	const (
+		timestamp = "TimestampConverter$Value target.type=Date "
+		zone      = "TimezoneConverter converted.timezone=UTC "
+		routing   = "PartitionRouting partition.topic.num=2 partition.payload.fields="
+		toKey     = "ValueToKey predicate=p negate=true fields="
+	)
+	for _, c := range []struct {
+		transform string
+		record    Record
+		want      string
+	}{
+		{timestamp + "field=created", row, "set it to microseconds"},
+		{timestamp + "field=created unix.precision=microseconds", row, ""},
+		{timestamp + "field=created_at", row, "no effect on created_at"},
+		{zone, row, "before ExtractNewRecordState"},
+		{zone + "include.list=source:shop.t", event, "include.list has matched no record"},
+		{zone + "include.list=source:t", event, ""},
+		{routing + "created", event, "change.NAME"},
+		{routing + "change.created", event, ""},
+		{toKey + "sku", tombstone, connectapi.LastingPrefix + "transforms.t.fields gives rows new keys"},
+		{toKey + "id", tombstone, ""},
+	} {
+		cfg := map[string]string{"transforms": "t", "predicates": "p", "predicates.p.type": "RecordIsTombstone"}
+		for setting := range strings.FieldsSeq("type=" + c.transform) {
+			key, value, _ := strings.Cut(setting, "=")
+			cfg["transforms.t."+key] = value
+		}
+		chain, err := New(cfg)
+		if err == nil {
+			_, err = chain.Apply(&c.record)
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", c.transform, err)
+		}
+
+		if got := chain.Warning(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: the warning is %q, want %q", c.transform, got, c.want)
+		}
+	}
+}
+
 func TestUnwrapWarnsIfOldKeysLeaveNothingOfADelete(t *testing.T) {
 	deleted := connectapi.NewValue(nil, []byte(`{"op":"d","before":{"id":1},"after":null,"source":{}}`))
 	for _, c := range []struct {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -45,6 +46,8 @@ type timestampConverter struct {
 	editor *smt.Editor
 
 	target, optionalTarget *connectapi.Schema
+
+	otherPrecision atomic.Pointer[string] // that the schema of the field names, if it is not unix.precision
 }
 
 func newTimestampConverter(part smt.Part, cfg timestampConverterConfig) (smt.Transform, error) {
@@ -65,7 +68,28 @@ func newTimestampConverter(part smt.Part, cfg timestampConverterConfig) (smt.Tra
 		optionalTarget: timestampTargets[cfg.Target].AsOptional(),
 	}
 	t.editor = smt.NewEditor(part, cfg.NullConfig, t)
+	if cfg.Field != "" {
+		t.editor.Watch("field", []string{cfg.Field})
+	}
 	return t, nil
+}
+
+// debeziumPrecisions has the units of Debezium's times that are numbers. Kafka's transform knows nothing of them.
+var debeziumPrecisions = map[string]string{
+	"io.debezium.time.Timestamp":      "milliseconds",
+	"io.debezium.time.MicroTimestamp": "microseconds",
+	"io.debezium.time.MicroTime":      "microseconds",
+	"io.debezium.time.NanoTimestamp":  "nanoseconds",
+	"io.debezium.time.NanoTime":       "nanoseconds",
+}
+
+// Warning says that the field is missing or has another unit, or is "". It is safe for concurrent use.
+func (t *timestampConverter) Warning() string {
+	if precision := t.otherPrecision.Load(); precision != nil {
+		return fmt.Sprintf("unix.precision is %s, but field %s has %s, so the times come out wrong: set it to %[3]s",
+			t.cfg.Precision, t.cfg.Field, *precision)
+	}
+	return t.editor.Warning()
 }
 
 func (t *timestampConverter) Apply(r *smt.Record) (keep bool, err error) {
@@ -89,6 +113,9 @@ func (t *timestampConverter) PlanStruct(p *smt.Planner) error {
 	p.KeepOptional()
 	for _, f := range p.Fields() {
 		if f.Name == t.cfg.Field {
+			if precision := debeziumPrecisions[f.Schema.Name()]; precision != "" && precision != t.cfg.Precision {
+				t.otherPrecision.Store(&precision)
+			}
 			p.Convert(f, t.targetFor(f.Schema), t.convert)
 		} else {
 			p.Copy(f)

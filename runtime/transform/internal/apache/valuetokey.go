@@ -1,7 +1,9 @@
 package apache
 
 import (
+	"fmt"
 	"slices"
+	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
@@ -13,6 +15,8 @@ type valueToKeyConfig struct {
 }
 
 type valueToKey struct {
+	hasOtherTombstone atomic.Bool // see Bypassed
+
 	cfg     valueToKeyConfig
 	schemas *smt.Cache[*connectapi.Schema, *connectapi.Schema]
 	buffer  smt.Buffer
@@ -41,10 +45,39 @@ func (t *valueToKey) keySchema(value *connectapi.Schema) (*connectapi.Schema, er
 	return key.Build()
 }
 
+// Bypassed is called for a record that the predicate keeps from the transform.
+func (t *valueToKey) Bypassed(r *smt.Record) {
+	if !r.Value.IsNull() || r.Key.IsNull() || t.hasOtherTombstone.Load() {
+		return
+	}
+
+	s := r.Key.Schema()
+	if isPrimitive := s != nil && s.Type() != connectapi.TypeStruct; isPrimitive { // nothing says what it stands for
+		return
+	}
+	isMissing := func(name string) bool {
+		field, err := r.Key.Field(name)
+		return err != nil || field.IsNull()
+	}
+	hasMore := s != nil && len(s.Fields()) > len(t.cfg.Fields)
+	t.hasOtherTombstone.Store(hasMore || slices.ContainsFunc(t.cfg.Fields, isMissing))
+}
+
+// Warning says that tombstones have other keys than rows, or is "". It is safe for concurrent use.
+func (t *valueToKey) Warning() string {
+	if !t.hasOtherTombstone.Load() {
+		return ""
+	}
+	return connectapi.LastingPrefix + "fields gives rows new keys, but a tombstone has passed with its old one, so it has " +
+		"deleted another row or none. " + keyAdvice + ", and rebuild the target"
+}
+
+const keyAdvice = "For deletes to work, choose the key in the source instead (message.key.columns)"
+
 func (t *valueToKey) Apply(r *smt.Record) (keep bool, err error) {
 	switch {
 	case r.Value.IsNull():
-		err = smt.ErrNull
+		err = fmt.Errorf("%w. They keep their old keys then. %s", smt.ErrNull, keyAdvice)
 	case r.Value.Schema() == nil:
 		r.Key, err = t.keyOfObject(r.Value)
 	default:

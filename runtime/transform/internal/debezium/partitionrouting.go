@@ -20,6 +20,8 @@ type partitionRouting struct {
 	paths      [][]string
 	partitions int32
 	hash       func(connectapi.Value) (int32, error)
+
+	events, fields smt.Effect // whether records were change events, and have had one of the fields
 }
 
 func newPartitionRouting(cfg partitionRoutingConfig) (smt.Transform, error) {
@@ -38,7 +40,7 @@ func newPartitionRouting(cfg partitionRoutingConfig) (smt.Transform, error) {
 }
 
 func (t *partitionRouting) Apply(r *smt.Record) (bool, error) {
-	if !isEvent(r.Value) {
+	if !noteEvent(&t.events, r.Value) {
 		return true, nil
 	}
 	if r.Origin.Topic != "" {
@@ -67,10 +69,22 @@ func (t *partitionRouting) Apply(r *smt.Record) (bool, error) {
 		sum, hasValue = sum+hash, true
 	}
 
+	t.fields.Note(hasValue)
 	if hasValue {
 		r.Partition = (sum & math.MaxInt32) % math.MaxInt32 % t.partitions
 	}
 	return true, nil
+}
+
+// Warning says why the transform has had no effect, or is "". It is safe for concurrent use.
+func (t *partitionRouting) Warning() string {
+	switch {
+	case t.events.IsIdle():
+		return needsEvents
+	case t.fields.IsIdle():
+		return "partition.payload.fields has had no effect so far: no event has had a value there. Write a column as change.NAME"
+	}
+	return ""
 }
 
 // followPath returns a field of an event, or null if it has no such field.

@@ -20,6 +20,8 @@ type timezoneConverter struct {
 	isInclusive bool // the rules are those of include.list
 	rules       map[ruleKey]*timezoneRule
 	plans       *smt.Cache[ruledSchema, *smt.Plan]
+
+	events, listed smt.Effect // whether records were change events, and were named by the list
 }
 
 type ruleKey struct {
@@ -77,17 +79,50 @@ func (t *timezoneConverter) addRules(configKey string, list []string) error {
 }
 
 func (t *timezoneConverter) Apply(r *smt.Record) (bool, error) {
-	if !isEvent(r.Value) {
+	if !noteEvent(&t.events, r.Value) {
 		return true, nil
 	}
 
-	plan, err := t.plans.Get(ruledSchema{r.Value.Schema(), t.ruleFor(r)})
+	rule := t.ruleFor(r)
+	t.listed.Note(rule != nil || len(t.rules) == 0)
+	plan, err := t.plans.Get(ruledSchema{r.Value.Schema(), rule})
 	if err != nil {
 		return false, err
 	}
 	converted, err := plan.Apply(r.Value)
 	r.Value = connectapi.NewValue(r.Value.Schema(), converted.Encoded())
 	return true, err
+}
+
+// noteEvent reports whether a value is a change event, and notes that if it is one or may have been one.
+func noteEvent(events *smt.Effect, v connectapi.Value) bool {
+	if isEvent(v) {
+		events.Note(true)
+		return true
+	}
+
+	if isRow := v.Schema() == nil || strings.HasSuffix(v.Schema().Name(), ".Value"); isRow && !v.IsNull() {
+		events.Note(false)
+	}
+	return false
+}
+
+const needsEvents = "type has had no effect so far: it needs change events with their schema, so put it before ExtractNewRecordState"
+
+// Warning says why the transform has had no effect, or is "". It is safe for concurrent use.
+func (t *timezoneConverter) Warning() string {
+	key := "exclude.list"
+	if t.isInclusive {
+		key = "include.list"
+	}
+
+	switch {
+	case t.events.IsIdle():
+		return needsEvents
+	case t.listed.IsIdle():
+		return key + " has matched no record so far: it names a table without its database, or a whole topic"
+	}
+	return ""
 }
 
 func (t *timezoneConverter) ruleFor(r *smt.Record) *timezoneRule {

@@ -188,25 +188,9 @@ func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after co
 type reference struct {
 	parent string // the struct of the event in which the field is looked for first; may be empty
 	field  string
-	name   string // of the new field or header
-	path   string // as the user wrote it
-	search *fieldSearch
-}
-
-// fieldSearch remembers whether events have had a field. One transform may get the events of several connectors, so the
-// field only counts as missing if none has had it.
-type fieldSearch struct {
-	wasFound, wasMissed atomic.Bool
-}
-
-func (s *fieldSearch) note(isFound bool) {
-	outcome := &s.wasMissed
-	if isFound {
-		outcome = &s.wasFound
-	}
-	if !outcome.Load() {
-		outcome.Store(true)
-	}
+	name   string      // of the new field or header
+	path   string      // as the user wrote it
+	search *smt.Effect // whether events have had the field
 }
 
 // Warning says that deletes are lost, or which names in add.fields or add.headers no event has had. It is "" if all is well,
@@ -229,7 +213,7 @@ func (t *unwrap) warnOfLostDeletes() string {
 func warnOfMissing(key string, references []reference) string {
 	var missing []string
 	for _, r := range references {
-		if r.search.wasMissed.Load() && !r.search.wasFound.Load() {
+		if r.search.IsIdle() {
 			missing = append(missing, r.path)
 		}
 	}
@@ -259,7 +243,7 @@ func parseReferences(key string, list []string, prefix string) ([]reference, err
 			field:  field,
 			name:   name,
 			path:   path,
-			search: &fieldSearch{},
+			search: &smt.Effect{},
 		})
 	}
 	return references, nil

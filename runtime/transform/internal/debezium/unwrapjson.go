@@ -32,7 +32,7 @@ func (t *unwrap) applyToJSON(r *smt.Record) (bool, error) {
 
 func (e *jsonEvent) lookup(r reference) (connectapi.Value, bool) {
 	v, isFound := e.find(r)
-	r.search.note(isFound)
+	r.search.Note(isFound)
 	return v, isFound
 }
 

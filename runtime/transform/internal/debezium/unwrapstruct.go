@@ -72,7 +72,7 @@ func (t *unwrap) locate(s *connectapi.Schema, references []reference) []location
 			field, isFound = parent.Schema.Field(r.field)
 			at.outer, at.inner = parent.Index, field.Index
 		}
-		r.search.note(isFound)
+		r.search.Note(isFound)
 		if !isFound {
 			t.Log(slog.LevelWarn, "add.fields or add.headers names a field that the events do not have", "field", r.field)
 			continue
