@@ -3,6 +3,7 @@ package connectapi
 import (
 	"bytes"
 	"iter"
+	"strings"
 	"time"
 )
 
@@ -34,6 +35,14 @@ type Origin struct {
 	Partition int32
 	Offset    int64
 	History   string // empty if the cluster has no topic ids (Kafka before 3.1)
+}
+
+// IsSameTopic reports whether two values of [Origin.History] belong to one topic, which may have been restored from a backup
+// in between. It returns false if the topic was deleted and created again.
+func IsSameTopic(history, other string) bool {
+	id, _, _ := strings.Cut(history, "/")
+	otherID, _, _ := strings.Cut(other, "/")
+	return id == otherID
 }
 
 // Fail reports that this record can't be written, while the others can. The error policy in the connector's

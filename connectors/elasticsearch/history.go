@@ -8,8 +8,10 @@ import (
 	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
-	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // A document's external version is the offset of the record it came from, so that a record that comes again never replaces
@@ -96,13 +98,14 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 			return least, t.tolerateRefusal(key, err)
 		}
 		meta, notes := historiesIn(current)
-		t.checkTopicsDifferInCase(key, notes)
+		t.checkNameClash(key, notes)
 
 		noted, known := notes[key.topic][key.history]
 		if known && noted >= least {
 			return noted, nil
 		}
 		n = max(least, nextHistory(notes[key.topic]))
+		t.checkRecreated(key, notes[key.topic])
 
 		err = t.admin.putMapping(ctx, key.index, current, mapping{"_meta": withHistory(meta, notes, key, n)})
 		if err != nil {
@@ -116,10 +119,21 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 	return n, nil
 }
 
-// checkTopicsDifferInCase warns if two topics share an index only because its name is in lower case.
-func (t *task) checkTopicsDifferInCase(key historyKey, notes notedHistories) {
+// checkRecreated warns if an index has documents from a topic that was deleted, and none yet from the one in its place.
+func (t *task) checkRecreated(key historyKey, known map[string]int64) {
+	isSameTopic := func(history string) bool { return connectapi.IsSameTopic(history, key.history) }
+	if len(known) == 0 || t.set.ReloadID != "" || slices.ContainsFunc(slices.Collect(maps.Keys(known)), isSameTopic) {
+		return
+	}
+	t.warnings.set("new topic "+key.topic, fmt.Sprintf("%stopic %s was deleted and created again. If the sink had not read all "+
+		"of it, index %s lacks those changes: for the table of a database, run penstock connector reload %s --from-snapshot SOURCE",
+		connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.sinkName()))
+}
+
+// checkNameClash warns if two topics share an index only because its name is in lower case, or begins with a letter.
+func (t *task) checkNameClash(key historyKey, notes notedHistories) {
 	for other := range notes {
-		if other != key.topic && strings.EqualFold(other, key.topic) && !t.set.KeyIgnore {
+		if other != key.topic && indexNameOf(other) == indexNameOf(key.topic) && !t.set.KeyIgnore {
 			t.warnings.set("case in "+key.index, fmt.Sprintf("topics %s and %s both go to index %s, so their records with the "+
 				"same key replace each other. Give one of them another index with topic.index.map, and reload",
 				min(other, key.topic), max(other, key.topic), servedNameOf(key.index)), "index", key.index)

@@ -42,7 +42,7 @@ func (s *settings) servedName(topic string) (string, error) {
 		name = s.StreamType + "-" + s.StreamDataset + "-" + truncate(namespace, maxStreamPart)
 	}
 
-	name = truncate(strings.TrimLeft(strings.ToLower(name), "-_+"), maxIndexName)
+	name = indexNameOf(name)
 	switch name {
 	case ".":
 		return "dot", nil
@@ -56,6 +56,11 @@ func (s *settings) servedName(topic string) (string, error) {
 		return "", fmt.Errorf("topic %q: %w; rename it with index.name.format or the transform RegexRouter", topic, err)
 	}
 	return name, nil
+}
+
+// indexNameOf returns a name without what Elasticsearch refuses in its case, its beginning and its length.
+func indexNameOf(name string) string {
+	return truncate(strings.TrimLeft(strings.ToLower(name), "-_+"), maxIndexName)
 }
 
 func checkIndexName(name string) error {

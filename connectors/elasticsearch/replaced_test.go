@@ -85,6 +85,30 @@ func TestRolloverIsReportedIfRecordsHaveKeys(t *testing.T) {
 	keyless.checkNoWarning(t)
 }
 
+func TestSettingsThatLeaveOldDocumentsGetAWarning(t *testing.T) {
+	for want, config := range map[string]map[string]string{
+		"an index for each period": {"transforms.t.type": "TimestampRouter"},
+		"no task can warn": {
+			"write.method": "UPSERT", "value.converter.schemas.enable": "false", "transforms.t.type": "ExtractNewRecordState",
+		},
+	} {
+		contains(t, fmt.Sprint(settingsOf(t, config).warnOfDuplicatesAndLoss()), want)
+	}
+}
+
+func TestARecreatedTopicIsReportedButARestoredOneIsNot(t *testing.T) {
+	r := newRun(t, index(t), realServer(t).URL, nil)
+
+	for _, r.history = range []string{"first", "first/1"} {
+		r.writeRow(t, 1)
+	}
+	r.checkNoWarning(t)
+
+	r.history = "second"
+	r.writeRow(t, 1)
+	contains(t, r.warning(), "was deleted and created again")
+}
+
 func TestTopicsThatDifferOnlyInCaseAreReported(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	lower, upper := newRun(t, ix, es.URL, nil), newRun(t, strings.ToUpper(ix), es.URL, nil)

@@ -120,6 +120,8 @@ func (c *commit) nextProgress(t *tables.Table) (*progress, error) {
 		c.task.status.resumed(c.name, tp, next.of(tp), span)
 		if c.buffer.key == nil {
 			c.task.status.checkRepeated(c.name, tp, next.of(tp), span)
+		} else {
+			c.task.status.checkRecreated(c.name, tp, next.of(tp), span)
 		}
 		next.set(tp, span.position)
 	}

@@ -3,7 +3,6 @@ package iceberg
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -121,7 +120,7 @@ func (w *writer) checkNameClash(p *progress) error {
 		return nil
 	}
 
-	topics := slices.Collect(maps.Keys(p.Topics))
+	topics := p.allTopics()
 	for tp := range w.buffer.spans {
 		topics = append(topics, tp.Topic)
 	}

@@ -90,6 +90,34 @@ func TestTopicsDoNotShareATableByChance(t *testing.T) {
 	l.wantRows("1|kiwi")
 }
 
+func TestAConnectorDoesNotRemoveWhatAnotherHasWritten(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables": tableName})
+	l.start(config{"name": "other"}).commit(fruit.insert(2, "plum").in("b.fruit"))
+	task := l.start()
+	task.commit(fruit.insert(1, "kiwi"))
+
+	task.refuse(fruit.event("t", nil, nil).at(0, 1, 0), "truncated", "several topics")
+	task.commit(newSource(1, "id", integer).insert(3).at(0, 2, 0))
+
+	l.wantRows("1|kiwi", "2|plum", "3|NULL")
+}
+
+func TestARecreatedTopicIsReportedButARestoredOneIsNot(t *testing.T) {
+	task := newLake(t, nil).start()
+	commitIn := func(history string) {
+		r := fruit.insert(1, "kiwi")
+		r.history = history
+		task.commit(r)
+	}
+
+	commitIn("first")
+	commitIn("first/1")
+	task.wantNoWarning()
+
+	commitIn("second")
+	task.wantWarning("was deleted and created again")
+}
+
 func TestSourceThatHasLostItsKeyReplacesNoRow(t *testing.T) {
 	l := newLake(t, nil)
 	task := l.start()

@@ -3,7 +3,9 @@ package iceberg
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/journal"
@@ -42,6 +44,8 @@ type progress struct {
 	Truncations map[string]turningPoint `json:"truncations,omitempty"`
 
 	Journal journal.Link `json:"journal,omitzero"`
+
+	topicsOfOthers []string // from which other connectors have written into the table
 }
 
 const progressVersion = 1
@@ -56,16 +60,24 @@ func (p *progress) covers(tp connectapi.TopicPartition, offset int64, history st
 	return m.covers(offset, history) || slices.ContainsFunc(m.Earlier, func(e position) bool { return e.covers(offset, history) })
 }
 
+// allTopics returns the topics of which the table has records, whichever connector has written them.
+func (p *progress) allTopics() []string {
+	return slices.AppendSeq(slices.Clone(p.topicsOfOthers), maps.Keys(p.Topics))
+}
+
+// hasOtherTopicThan reports whether the table has records from another topic.
+func (p *progress) hasOtherTopicThan(topic string) bool {
+	return slices.ContainsFunc(p.allTopics(), func(other string) bool { return other != topic })
+}
+
 // hasOtherThan reports whether the table has records from another topic or partition.
 func (p *progress) hasOtherThan(tp connectapi.TopicPartition) bool {
-	for topic, marks := range p.Topics {
-		for partition := range marks {
-			if topic != tp.Topic || partition != tp.Partition {
-				return true
-			}
+	for partition := range p.Topics[tp.Topic] {
+		if partition != tp.Partition {
+			return true
 		}
 	}
-	return false
+	return p.hasOtherTopicThan(tp.Topic)
 }
 
 func (p *progress) set(tp connectapi.TopicPartition, to position) {
@@ -96,6 +108,26 @@ func propertyName(kind, connector, branch string) string {
 
 // readProgress returns what a connector has committed to a table.
 func readProgress(t *tables.Table, s *settings) (*progress, error) {
+	p, err := readOwnProgress(t, s)
+	if err != nil {
+		return nil, err
+	}
+
+	for name, text := range t.Properties() {
+		rest, isProgress := strings.CutPrefix(name, propertyName("offsets", "", "main"))
+		connector, _, _ := strings.Cut(rest, "/")
+		if !isProgress || connector == s.connector || name != propertyName("offsets", connector, t.Branch) {
+			continue
+		}
+
+		if other, err := parseProgress(t, name, text); err == nil { // its own connector reports damage
+			p.topicsOfOthers = slices.AppendSeq(p.topicsOfOthers, maps.Keys(other.Topics))
+		}
+	}
+	return p, nil
+}
+
+func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 	name := propertyName("offsets", s.connector, t.Branch)
 	p, err := parseProgress(t, name, t.Properties()[name])
 	if err != nil || t.Properties()[name] == "" || t.HasAncestor(p.Snapshot) {

@@ -155,10 +155,8 @@ func (w *writer) planAlteration(t *tables.Table, e *event) (alteration, error) {
 
 // isOnlyTopic reports whether a table has no rows from other topics. Those may still have a column that this one has lost.
 func (w *writer) isOnlyTopic(topic string) bool {
-	for other := range w.progress.Topics {
-		if other != topic {
-			return false
-		}
+	if w.progress.hasOtherTopicThan(topic) {
+		return false
 	}
 	if w.buffer != nil {
 		for tp := range w.buffer.spans {

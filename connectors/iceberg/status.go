@@ -68,6 +68,7 @@ const (
 	repeatedKey
 	emptyValue
 	keylessChanges
+	recreatedTopic
 )
 
 type tableWarning struct {
@@ -196,9 +197,9 @@ func (s *status) skip(w *writer, e *event) {
 
 // howToFillAgain returns the remedy for a table that lacks records. A reset alone would leave out those below its last one.
 func (s *settings) howToFillAgain(table string) string {
-	return fmt.Sprintf("To fill it again, have the source load the table again (penstock connector snapshot). Or, if the topic "+
-		"still has all records: stop the connector, drop the table if it exists (penstock lake drop %s %s), reset the offsets, "+
-		"and resume", s.connector, table)
+	return fmt.Sprintf("To fill it again: stop the connector, drop the table if it exists (penstock lake drop %s %s), reset the "+
+		"offsets, and resume. If the topic no longer has all records, also have the source load the table again (penstock "+
+		"connector snapshot). A snapshot alone leaves the rows that were deleted", s.connector, table)
 }
 
 // created notes a new table. start is the offset at which the task has begun with the record's partition.
@@ -248,6 +249,14 @@ func (s *status) leftOut(table string, paths []string, e *event) {
 	s.showOnce(table, emptyValue, "table %s has no column for %.200s, which is empty at offset %d of topic %s. Until a value tells "+
 		"its type, such rows will have null instead of [] or {}. To keep those, add the column yourself, or give the records a schema",
 		table, strings.Join(paths, ", "), e.origin.Offset, e.origin.Topic)
+}
+
+// checkRecreated warns if rows are changed by a topic that has replaced the one from which the table has its rows.
+func (s *status) checkRecreated(table string, tp connectapi.TopicPartition, stored position, span *span) {
+	if stored.History != "" && !connectapi.IsSameTopic(stored.History, span.History) {
+		s.warnOnce(table, recreatedTopic, "topic %s was deleted and created again. If the sink had not read all of it, table %s "+
+			"lacks those changes. In that case: %s", tp.Topic, table, startAgain)
+	}
 }
 
 func (s *status) altered(table string, a alteration) {

@@ -41,7 +41,7 @@ func (r *replay) skip(offset int64) (bool, error) {
 	// The file has all records of its slot from the first offset to the last, unless the configuration has changed.
 	if r.skippedRows == r.rows {
 		return false, fmt.Errorf("the file %s holds %d records with offsets from %d to %d, but now more come for it. "+
-			"Transforms or the format must have changed: move the file away, or write to another location",
+			"It was written with other transforms or another format, or a record was skipped: move the file away, or write to another location",
 			r.path, r.rows, r.first, r.last)
 	}
 	r.skippedRows++
