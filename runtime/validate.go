@@ -508,6 +508,7 @@ func (v *Validation) hideValues(resolved *providers.Resolved, masked map[string]
 		}
 		item.Value.Name = providers.HideSalts(item.Value.Name)
 
+		item.Value.Recommended = slices.Clone(item.Value.Recommended) // it may be part of the key's definition
 		for _, texts := range [][]string{item.Value.Errors, item.Value.Warnings, item.Value.Recommended} {
 			for j := range texts {
 				texts[j] = providers.HideSalts(resolved.HideBeside(shown, texts[j]))

@@ -49,3 +49,17 @@ func TestValidateNamesConnectorsSimilarToAnUnknownClass(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestASecretDoesNotChangeWhichValuesAreAllowed(t *testing.T) {
+	r := newTestRuntime(t)
+	const sink = "name=out connector.class=file-sink topics=t file=/dev/null "
+	if _, err := r.Validate(t.Context(), configOf(sink+"db.password=restart")); err != nil {
+		t.Fatal(err)
+	}
+
+	v, err := r.Validate(t.Context(), configOf(sink+"config.action.reload=restart"))
+
+	if err != nil || len(v.Errors()) > 0 {
+		t.Errorf("got %v, %v", v.Errors(), err)
+	}
+}
