@@ -72,11 +72,12 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run TestAClientKeepsItsThroughput ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestOneUserCannotErase ./rest
 	cd connectors/iceberg && $(GO) test -race -timeout 30m -count 1 ./...
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 
 clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka
-	$(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestOtherClientsLogIn|TestJavaToolsManage' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused' ./internal/e2e
 	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
@@ -92,7 +93,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
 	@tools/deps.sh opensearch
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
 	@tools/deps.sh vault
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio

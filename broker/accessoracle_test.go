@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func logInAll(t *testing.T, addr string, isKafka bool) securedCluster {
 // TestAgainstKafkaWithRules sends the same random changes of rules, passwords and quotas, and requests of all kinds, to this
 // broker and to Apache Kafka with its authorizer. docs/security.md lists the input for which they differ on purpose.
 func TestAgainstKafkaWithRules(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("starts a second Kafka; make clients runs it")
+	}
 	kafka := logInAll(t, testenv.StartKafka(t,
 		"auto.create.topics.enable=false",
 		"offsets.topic.num.partitions=1",

@@ -229,6 +229,9 @@ func TestChangesAreAuditedWithoutSecrets(t *testing.T) {
 }
 
 func TestOneUserCannotEraseTheAuditLog(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("takes half a minute with the race detector; make chaos runs it")
+	}
 	cfg := newSecuredConfig(t)
 	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Connector, "*", access.AlterConfigs)
 	s := New(cfg, &fakeWorker{isReady: true})

@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -231,6 +232,9 @@ func TestCircuitBreakerIsWaitedFor(t *testing.T) {
 
 // TestSmallSecuredServer: one with passwords, API keys, small requests and a short queue.
 func TestSmallSecuredServer(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("starts a second Elasticsearch; make oracle runs it")
+	}
 	testenv.NeedServers(t)
 	const user, password = "penny", "correct-horse-battery"
 	es, err := testenv.StartElasticsearch("http.max_content_length: 16kb\nthread_pool.write.size: 1\nthread_pool.write.queue_size: 1", "ES_USER="+user+":"+password)
