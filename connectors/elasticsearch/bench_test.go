@@ -47,7 +47,7 @@ func BenchmarkDocuments(b *testing.B) {
 		warm.write(b, benchRecord(b, int(warm.offset)))
 	}
 	warm.flush(b)
-	for _, arm := range []string{"sink", "plain", "sink again", "plain again"} {
+	for _, arm := range []string{"sink to warm up", "plain to warm up", "sink", "plain", "sink again", "plain again"} {
 		b.Run(strings.ReplaceAll(arm, " ", "_"), func(b *testing.B) {
 			ix := fmt.Sprint("bench-", strings.ReplaceAll(arm, " ", ""), time.Now().UnixNano())
 			r := newRun(b, ix, es.URL, nil)

@@ -24,7 +24,7 @@ func TestSkipBringsAllTasksBackAndLeavesOutOneRecord(t *testing.T) {
 			s := server(t, "lake")
 			sh := newShell(t, s.Client().Base, s.Broker)
 			good := func(id string) *kgo.Record { return value("orders", `{"id":"`+id+`","at":1769853600000}`) }
-			produce(t, s, good("before"), value("orders", bad), good("after"))
+			produce(t, s, good("before"))
 			folder := filepath.Join(s.Dir, "lake")
 			s.Create(t, "out", config{
 				"connector.class":                "lake",
@@ -41,6 +41,7 @@ func TestSkipBringsAllTasksBackAndLeavesOutOneRecord(t *testing.T) {
 				"errors.log.include.messages":    "true",
 				"rotate.schedule.interval.ms":    "1000",
 			})
+			produce(t, s, value("orders", bad), good("after")) // only now, since Create waits for the tasks to run
 			sh.await("connector status out", "This one record has failed 2 tasks")
 
 			sh.expect(1, "connector status out", stage, "penstock connector skip out")
