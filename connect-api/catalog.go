@@ -122,6 +122,7 @@ func (c *Catalog) Schema(s *Schema) uint32 {
 	if s == nil {
 		return 0
 	}
+
 	id, isCached := c.schemaCache[s]
 	if !isCached {
 		id = c.findOrAddSchema(s)

@@ -24,7 +24,7 @@ type Finding struct {
 	Recommended []string
 	Hidden      bool // a form does not show the key
 
-	// IsUnreachable says that the errors only mean that the other system is away. A connector that exists may be
+	// IsUnreachable is set if the only cause of the errors is that the other system is away. A connector that exists may be
 	// reconfigured all the same; see [AffectsConnection].
 	IsUnreachable bool
 }

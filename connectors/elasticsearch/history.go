@@ -130,7 +130,7 @@ func (t *task) checkRecreated(key historyKey, known map[string]int64) {
 		connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.sinkName()))
 }
 
-// checkNameClash warns if two topics share an index only because its name is in lower case, or begins with a letter.
+// checkNameClash warns if two topics share an index by accident, such as Orders and _orders.
 func (t *task) checkNameClash(key historyKey, notes notedHistories) {
 	for other := range notes {
 		if other != key.topic && indexNameOf(other) == indexNameOf(key.topic) && !t.set.KeyIgnore {

@@ -10,7 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// keyCondition says when some keys have no effect.
+// keyCondition is a group of keys, with the condition under which they have no effect.
 type keyCondition struct {
 	isIdle bool
 	reason string // follows "has no effect"

@@ -16,7 +16,7 @@ const reloadSignalPrefix = "reload-"
 // maxReloadCounts is how many of the last reloads an offset remembers.
 const maxReloadCounts = 16
 
-// reloadCount says how many tables a signal has asked for, and how many of them were sent completely.
+// reloadCount counts the tables that a signal has asked for, and those of them that were sent completely.
 type reloadCount struct {
 	Signal string `json:"signal"`
 	Asked  int    `json:"asked,omitempty"`

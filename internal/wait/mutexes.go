@@ -27,7 +27,7 @@ func (m *Mutexes) Lock(ctx context.Context, name string) error {
 	}
 }
 
-// tryLock takes a lock and returns nil, or returns a channel that is closed when its holder unlocks it.
+// tryLock returns nil if it has taken the lock. Otherwise it returns a channel that is closed when the lock is released.
 func (m *Mutexes) tryLock(name string) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -37,7 +37,7 @@ func (r *Registry) SetLease(timeout time.Duration, check func() error) {
 	r.leaseTimeout, r.checkLease = timeout, check
 }
 
-// Inherit says which environment variables of this process plugins get. A name may end with *. It holds for plugins that
+// Inherit passes the named environment variables of this process to plugins. A name may end with *. It holds for plugins that
 // are started afterwards.
 func (r *Registry) Inherit(names []string) {
 	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool {

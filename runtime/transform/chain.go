@@ -52,7 +52,7 @@ func (c *Chain) SetLogger(log *slog.Logger) {
 	}
 }
 
-// Warning says which transforms do not find their fields or topics, and is "" if all do. It is safe for concurrent use.
+// Warning returns the warnings of all transforms, one a line, or "" if there are none. It is safe for concurrent use.
 func (c *Chain) Warning() string {
 	var warnings []string
 	for _, s := range c.steps {

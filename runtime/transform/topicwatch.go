@@ -74,8 +74,8 @@ func (w *topicWatch) warning() string {
 	return fmt.Sprintf("%s has matched no topic so far: %.200s must match the whole name of one, such as %s", w.key, w.pattern, *example)
 }
 
-// ExpectTopics tells a chain the topics that its connector is known to read or to have written, before the first record. It
-// does not warn of a pattern that matches one of them, although this task may get no record of it for a long time.
+// ExpectTopics marks the patterns as matched that fit a topic which the connector reads, or has written before. That avoids a
+// false warning while this task gets no record of that topic. It must be called before the first record.
 func (c *Chain) ExpectTopics(read, written []string) {
 	for _, s := range c.steps {
 		for _, w := range s.watches {

@@ -71,11 +71,12 @@ func (t *reloadTracker) forgetUnless(keep func(sink string, info api.ReloadInfo)
 // reloadProgress follows a loader that chases the end of its topics. In each lap it has to reach the offsets at which
 // they ended when the lap began.
 type reloadProgress struct {
-	isStepping atomic.Bool // a goroutine has the other fields
+	isStepping atomic.Bool // a step is running, and only that step may use lapState
 
 	lapState
 }
 
+// lapState is what a step of a reload remembers for the next one.
 type lapState struct {
 	isSnapshotDone bool
 

@@ -27,9 +27,11 @@ type failedRecord struct {
 }
 
 func (s *session) skipCommand() *cobra.Command {
-	command := s.commandForConnectors("skip CONNECTOR", "Have a sink go on without the record at which it has failed", cobra.ExactArgs(1))
-	command.Long = `Shows the records at which tasks of a sink have failed, asks, and adds them to ` + policy.SkipRecordsKey + ` in its
-configuration. That restarts all its tasks. They leave out these records and no others.`
+	command := s.commandForConnectors("skip CONNECTOR",
+		"Have a sink go on without the record at which it has failed", cobra.ExactArgs(1))
+	command.Long = `Shows the records at which tasks of a sink have failed, asks, and adds them to
+` + policy.SkipRecordsKey + ` in its configuration. That restarts all its tasks.
+They leave out these records and no others.`
 	isDryRun := command.Flags().Bool("dry-run", false, "only show the records")
 	limit := addWaitFlag(command)
 	command.MarkFlagsMutuallyExclusive("dry-run", "wait")

@@ -83,7 +83,7 @@ var debeziumPrecisions = map[string]string{
 	"io.debezium.time.NanoTime":       "nanoseconds",
 }
 
-// Warning says that the field is missing or has another unit, or is "". It is safe for concurrent use.
+// Warning returns a warning if the field is missing or has another unit, and otherwise "". It is safe for concurrent use.
 func (t *timestampConverter) Warning() string {
 	if precision := t.otherPrecision.Load(); precision != nil {
 		return fmt.Sprintf("unix.precision is %s, but field %s has %s, so the times come out wrong: set it to %[3]s",

@@ -63,7 +63,7 @@ func (t *valueToKey) Bypassed(r *smt.Record) {
 	t.hasOtherTombstone.Store(hasMore || slices.ContainsFunc(t.cfg.Fields, isMissing))
 }
 
-// Warning says that tombstones have other keys than rows, or is "". It is safe for concurrent use.
+// Warning returns a warning if tombstones have other keys than rows, and otherwise "". It is safe for concurrent use.
 func (t *valueToKey) Warning() string {
 	if !t.hasOtherTombstone.Load() {
 		return ""

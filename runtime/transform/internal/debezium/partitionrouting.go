@@ -76,7 +76,7 @@ func (t *partitionRouting) Apply(r *smt.Record) (bool, error) {
 	return true, nil
 }
 
-// Warning says why the transform has had no effect, or is "". It is safe for concurrent use.
+// Warning returns why the transform has had no effect, or "" if it has had one. It is safe for concurrent use.
 func (t *partitionRouting) Warning() string {
 	switch {
 	case t.events.IsIdle():

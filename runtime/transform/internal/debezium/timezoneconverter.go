@@ -109,7 +109,7 @@ func noteEvent(events *smt.Effect, v connectapi.Value) bool {
 
 const needsEvents = "type has had no effect so far: it needs change events with their schema, so put it before ExtractNewRecordState"
 
-// Warning says why the transform has had no effect, or is "". It is safe for concurrent use.
+// Warning returns why the transform has had no effect, or "" if it has had one. It is safe for concurrent use.
 func (t *timezoneConverter) Warning() string {
 	key := "exclude.list"
 	if t.isInclusive {

@@ -193,8 +193,8 @@ type reference struct {
 	search *smt.Effect // whether events have had the field
 }
 
-// Warning says that deletes are lost, or which names in add.fields or add.headers no event has had. It is "" if all is well,
-// and is safe for concurrent use.
+// Warning returns a warning if deletes are lost, or if no event has had a name in add.fields or add.headers, and otherwise "".
+// It is safe for concurrent use.
 func (t *unwrap) Warning() string {
 	return cmp.Or(t.warnOfLostDeletes(), warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
 }
