@@ -66,6 +66,17 @@ func (c *Comparison[S]) Compare(reader, writer S, path string) {
 	c.compare(c, reader, writer, shortened(path, maxPathSize))
 }
 
+// CompareField is like Compare for the types of a field. Paths count fields, so the problems also get its name.
+func (c *Comparison[S]) CompareField(name string, reader, writer S, path string) {
+	first := len(c.problems)
+	c.Compare(reader, writer, path)
+
+	for i := first; i < len(c.problems); i++ {
+		p := &c.problems[i]
+		p.Field = shortened(strings.TrimSuffix(name+"."+p.Field, "."), maxPathSize)
+	}
+}
+
 // CanRead reports whether a pair has no problems. It adds none.
 func (c *Comparison[S]) CanRead(reader, writer S) bool {
 	c.steps++

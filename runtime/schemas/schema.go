@@ -103,12 +103,17 @@ type Problem struct {
 	Kind string // such as TYPE_MISMATCH
 	Path string // where it is in the schema
 	Text string // calls the schemas "{reader}" and "{writer}"
+
+	Field string // the names of the fields that lead to it, joined by dots; may be empty
 }
 
 // Describe returns the problem in the form of Confluent's registry. reader and writer are "new" and "old", or the other
 // way round.
 func (p Problem) Describe(reader, writer string) string {
 	text := strings.NewReplacer("{reader}", reader, "{writer}", writer).Replace(p.Text)
+	if p.Field != "" {
+		text += " (in the field " + p.Field + ")"
+	}
 	return "{errorType:'" + p.Kind + "', description:'" + text + "'}"
 }
 

@@ -66,6 +66,13 @@ func (c comparison) compareReaderUnion(reader, writer *Schema, path string) {
 			return
 		}
 	}
+
+	// The rows of change events are optional records. What has changed in them says more than that the union has.
+	for _, branch := range reader.Branches {
+		if branch.Kind == Record && writer.Kind == Record && hasSameName(branch, writer) {
+			c.Compare(branch, writer, path)
+		}
+	}
 	c.Add("MISSING_UNION_BRANCH", path,
 		"The {reader} schema is missing a type inside a union field at path '%s' in the {writer} schema: reader "+
 			"union lacking writer type %s",
@@ -130,7 +137,7 @@ func (c comparison) compareFields(reader, writer *Schema, path string) {
 		fieldPath := fmt.Sprintf("%s/fields/%d", path, i)
 		switch written := writer.fieldsFor(field); {
 		case len(written) == 1:
-			c.Compare(field.Type, written[0].Type, fieldPath+"/type")
+			c.CompareField(field.Name, field.Type, written[0].Type, fieldPath+"/type")
 		case len(written) > 1:
 			c.Add("READER_FIELD_AMBIGUOUS", fieldPath,
 				"The field '%s' at path '%s' in the {reader} schema has an alias that is another field in the "+

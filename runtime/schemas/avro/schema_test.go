@@ -225,3 +225,20 @@ func TestDataThatStandsForEndlessValuesIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangedTypeIsReportedWithTheNameOfItsField(t *testing.T) {
+	withPrice := func(kind string) *Schema {
+		row := `{"type":"record","name":"Row","fields":[{"name":"price","type":"` + kind + `"}]}`
+		schema, err := Parse(`{"type":"record","name":"Envelope","fields":[{"name":"before","type":["null",`+row+`]}]}`, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return schema
+	}
+
+	problems := withPrice("int").CheckReads(withPrice("string"))
+
+	if len(problems) != 2 || !strings.Contains(problems[0].Describe("new", "old"), "(in the field before.price)") {
+		t.Errorf("the problems are %+v", problems)
+	}
+}
