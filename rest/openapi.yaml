@@ -855,6 +855,7 @@ components:
         commit: {type: string}
         kafka_cluster_id: {type: string}
         penstock_version: {type: string}
+        bundled_broker: {type: string, description: "Its address, if the worker runs beside it"}
 
     Health:
       type: object
@@ -881,7 +882,7 @@ components:
         tasks: {type: array, items: {$ref: "#/components/schemas/TaskID"}}
         type: {$ref: "#/components/schemas/ConnectorType"}
         warnings:
-          description: Only in the answer to a change. What it means for the records that were sent before, and what could not be checked.
+          description: Only in the answer to a call that stores a configuration. The warnings of its validation, as about the records that were sent before.
           type: array
           items: {type: string}
 

@@ -1,10 +1,12 @@
 package runtime
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -17,6 +19,9 @@ import (
 // records again by itself, so whoever hides a column has to learn that the old records still have it. And a connector
 // must not be frozen while its database is away.
 
+// ChangeWarningPrefix begins the warnings about what a change leaves behind.
+const ChangeWarningPrefix = "the change of "
+
 // Change is the replacement of a connector's configuration. References in it are not resolved.
 type Change struct {
 	Before, After map[string]string
@@ -24,16 +29,15 @@ type Change struct {
 	Others        map[string]map[string]string // the configurations of the other connectors, by name
 }
 
-// AddChange completes the validation of a configuration that replaces another one. It returns the warnings that it has added.
-func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
+// AddChange completes the validation of a configuration that replaces another one.
+func (r *Runtime) AddChange(v *Validation, change Change) {
 	if !r.SameClass(change.Before[connectorClassKey], change.After[connectorClassKey]) {
-		return nil
+		return
 	}
 
 	warn := func(key, text string) {
 		item := v.item(key)
 		item.Value.Warnings = append(item.Value.Warnings, text)
-		warnings = append(warnings, withKey(key, text))
 	}
 	changed := change.keysByEffect(v.Class)
 
@@ -46,6 +50,10 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 
 		reason := strings.Join(item.Value.Errors, "; ")
 		item.Value.Errors = nil
+		if maps.Equal(change.Before, change.After) {
+			warn(key, "the configuration is not checked against the server, which is away: "+reason)
+			continue
+		}
 		warn(key, "the change is not checked against the server, which is away; when it is back, see penstock connector status "+
 			change.After["name"]+". The reason: "+reason)
 	}
@@ -55,7 +63,7 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 		if v.Class.Sink {
 			existing = "Tables that exist stay as they are: change them with their own tools, or build them anew"
 		}
-		warn(keys[0], "the change of "+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
+		warn(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
 	}
 
 	explain := change.explainForSource
@@ -63,15 +71,47 @@ func (r *Runtime) AddChange(v *Validation, change Change) (warnings []string) {
 		explain = change.explainForSink
 	}
 	for _, effect := range effectsOnRecords {
-		if keys := changed[effect]; len(keys) > 0 {
-			key := keys[0]
-			if strings.HasPrefix(key, "transforms.") { // an alias is no key
-				key = "transforms"
-			}
-			warn(key, "the change of "+strings.Join(keys, ", ")+" only applies to new records. "+explain(effect, v.Class))
+		keys := changed[effect]
+		if len(keys) == 0 {
+			continue
+		}
+
+		key := keys[0]
+		if strings.HasPrefix(key, "transforms.") { // an alias is no key
+			key = "transforms"
+		}
+		text := ChangeWarningPrefix + strings.Join(keys, ", ") + " only applies to new records. " + explain(effect, v.Class)
+		warn(key, text)
+
+		leavesWrongData := effect == connectapi.AffectsColumns || effect == connectapi.AffectsKeys
+		if leavesWrongData && len(change.Topics) > 0 {
+			v.Lasting = append(v.Lasting, text)
 		}
 	}
-	return warnings
+}
+
+// AddStoredOffsets warns that a new connector goes on from the offsets of an earlier one with its name. Users delete a
+// connector and create it again to make it begin anew, and wonder why nothing comes.
+func (r *Runtime) AddStoredOffsets(ctx context.Context, v *Validation, cfg map[string]string) {
+	// Offsets in other places are there on purpose, and a validation must neither create a topic nor wait for another cluster.
+	keysOfOtherPlaces := []string{
+		offsetTopicKey, "consumer.override.group.id", "consumer.override.bootstrap.servers", "producer.override.bootstrap.servers",
+		"admin.override.bootstrap.servers",
+	}
+	if slices.ContainsFunc(keysOfOtherPlaces, func(key string) bool { return cfg[key] != "" }) {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	name := cfg["name"]
+	if positions, err := r.Offsets(ctx, name, cfg); err != nil || len(positions) == 0 { // the tasks report such an error
+		return
+	}
+
+	item := v.item("name")
+	item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("an earlier connector with the name %s has left offsets, so "+
+		"this one goes on from there. To begin anew, run penstock connector offsets reset %[1]s", name))
 }
 
 // effectsOnRecords lists the effects that concern records, the gravest first.

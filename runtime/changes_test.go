@@ -79,7 +79,8 @@ func TestAChangeOfASinkWarnsOfWhatStaysInItsTarget(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		got := strings.Join(r.AddChange(v, Change{Before: configOf(sink), After: configOf(sink + added)}), "\n")
+		r.AddChange(v, Change{Before: configOf(sink), After: configOf(sink + added)})
+		got := strings.Join(v.Warnings(), "\n")
 
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: the warnings are %q, want %q", added, got, want)
@@ -97,17 +98,18 @@ func TestAWarningAboutAChangeNamesTheSinksThatHaveTheOldRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	warnings := r.AddChange(v, Change{
+	r.AddChange(v, Change{
 		Before: before,
 		After:  after,
 		Topics: []string{"lines"},
 		Others: map[string]map[string]string{"search": {"topics.regex": "li.*"}, "other": {"topics": "orders"}},
 	})
 
+	warnings := v.Warnings()
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "still readable in the topics and in the sinks (search)") {
 		t.Errorf("the warnings are %q", warnings)
 	}
-	if diff := cmp.Diff(warnings, v.Warnings()); diff != "" {
-		t.Errorf("the validation has other warnings: %s", diff)
+	if diff := cmp.Diff(warnings, v.Lasting); diff != "" {
+		t.Errorf("other warnings last: %s", diff)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 const (
 	topicPrefixKey  = "topic.prefix"
+	serverIDKey     = "database.server.id"
 	historyTopicKey = "schema.history.internal.kafka.topic"
 )
 
@@ -28,6 +29,19 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 
 	v.warnIfShared(cfg, others, topicPrefixKey, "write to the same topics and take each other's signals")
 	v.warnIfShared(cfg, others, historyTopicKey, "take the definitions of the other's tables for their own")
+
+	if id := strings.TrimSpace(cfg[serverIDKey]); id != "0" { // 0 stands for a random one
+		v.warnIfShared(cfg, onSameServer(cfg, others), serverIDKey, "end each other's connections to the server")
+	}
+}
+
+// onSameServer returns those of the other connectors that name the same database server.
+func onSameServer(cfg map[string]string, others map[string]map[string]string) map[string]map[string]string {
+	same := maps.Clone(others)
+	maps.DeleteFunc(same, func(_ string, other map[string]string) bool {
+		return other["database.hostname"] != cfg["database.hostname"] || other["database.port"] != cfg["database.port"]
+	})
+	return same
 }
 
 // warnIfShared warns if another connector has the same value for a key. harm completes a sentence that begins with "both can".

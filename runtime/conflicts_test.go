@@ -19,3 +19,23 @@ func TestSharedTopicPrefixIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestSharedReplicaIDIsAWarningOnTheSameServer(t *testing.T) {
+	others := map[string]map[string]string{
+		"a": configOf("database.hostname=db database.server.id=7"),
+		"b": configOf("database.hostname=db database.server.id=0"),
+	}
+
+	for cfg, isShared := range map[string]bool{
+		"database.hostname=db database.server.id=7":    true,
+		"database.hostname=db database.server.id=0":    false,
+		"database.hostname=other database.server.id=7": false,
+	} {
+		v := &Validation{Class: &plugins.ConnectorClass{}}
+		v.AddConflicts(configOf(cfg), others)
+
+		if got := v.Warnings(); len(got) > 0 != isShared {
+			t.Errorf("%s: the warnings are %q", cfg, got)
+		}
+	}
+}

@@ -34,6 +34,9 @@ type Config struct {
 	// HasBundledBroker is set if the worker uses the broker of its own process, which keeps one replica of each topic.
 	HasBundledBroker bool
 
+	// CheckTopicSetting returns an error if the worker's broker would refuse the value. It is nil if that is not known.
+	CheckTopicSetting func(name, value string) error
+
 	// Secrets resolves references in configurations. Its store also has the rights of connectors; nil: an open one.
 	Secrets               providers.Resolver
 	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never

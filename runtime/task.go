@@ -325,7 +325,9 @@ func (r *Runner) reportTaskFailure(t *task, err error) {
 	trace := fmt.Sprintf("%v\nconnector %s, task %d\n%s", err, r.name, t.id, next)
 
 	if failed, ok := errors.AsType[*policy.RecordError](err); ok {
-		trace += "\nTo go on without this one record: penstock connector skip " + r.name
+		if isLoader := t.spec.Connector[ReloadOfKey] != ""; !isLoader { // a reload has advice of its own
+			trace += "\nIf only this record is bad, go on without it: penstock connector skip " + r.name
+		}
 		r.statuses.setFailedAtRecord(t.id, trace, failed.Record)
 	} else {
 		r.statuses.setFailed(t.id, trace, r.taskRetries[t.id])

@@ -52,6 +52,23 @@ func unknownTopicKey(name string, cfg map[string]string) (UnusedKey, bool) {
 	return UnusedKey{Name: name, Text: text}, true
 }
 
+// invalidTopicSettings returns, by key, why the broker would refuse to create the topics of a source.
+func (r *Runtime) invalidTopicSettings(cfg map[string]string) map[string][]string {
+	if r.cfg.CheckTopicSetting == nil || cfg["producer.override.bootstrap.servers"] != "" {
+		return nil
+	}
+
+	problems := map[string][]string{}
+	for name, value := range cfg {
+		if _, setting, _ := splitTopicKey(name, cfg); slices.Contains(topicSettings, setting) {
+			if err := r.cfg.CheckTopicSetting(setting, value); err != nil {
+				problems[name] = []string{fmt.Sprintf("Invalid value for configuration %s: %v", name, err)}
+			}
+		}
+	}
+	return problems
+}
+
 // unmetTopicKeys returns the keys for new topics that this worker, or its broker, does not follow.
 func (r *Runtime) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
 	hasOneBroker := r.cfg.HasBundledBroker && cfg["producer.override.bootstrap.servers"] == ""

@@ -123,6 +123,8 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 		return "records that fail are not logged without errors.log.enable=true"
 	case name == "predicates" && !usesPredicates(cfg):
 		return "no transform names one with its key predicate"
+	case strings.HasPrefix(name, "producer.override.") && class.Sink && policy.Is(cfg[policy.DeadLetterTopicKey], ""):
+		return "a sink has a producer only for a dead letter queue; it reads with the settings of consumer.override"
 	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:
 		return "a source has no consumer, and reads its own topics with the settings of producer.override"
 	}

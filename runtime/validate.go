@@ -37,6 +37,9 @@ type Validation struct {
 	Items  []Item
 	Groups []string // of keys, in the order in which forms show them
 
+	// Lasting holds the warnings about a change that leaves wrong data behind. They stay true when the change is made.
+	Lasting []string
+
 	outages map[string]int // by key: how many of its errors only mean that the connector's server is away
 }
 
@@ -63,10 +66,13 @@ func (v *Validation) Errors() []string {
 	return all
 }
 
-// Warnings returns all warnings, in the order of the keys. Each names its key.
+// Warnings returns the warnings, in the order of the keys, without those of harmless keys. Each names its key.
 func (v *Validation) Warnings() []string {
 	var all []string
 	for _, item := range v.Items {
+		if item.IsHarmless && len(item.Value.Warnings) == 1 {
+			continue
+		}
 		for _, text := range item.Value.Warnings {
 			all = append(all, withKey(item.Value.Name, text))
 		}
@@ -286,6 +292,7 @@ func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]stri
 		if _, err := r.topicGroups(cfg); err != nil {
 			v.addError("topic.creation.groups", err.Error())
 		}
+		v.addErrors(r.invalidTopicSettings(cfg))
 	}
 	return nil
 }

@@ -51,8 +51,10 @@ type Options struct {
 	// connector's reference read it.
 	DataDir string
 
-	// HasBundledBroker is set if the worker uses the broker of its own process.
-	HasBundledBroker bool
+	// BundledBroker is the address of the broker of this process, if the worker uses it. CheckTopicSetting returns an
+	// error if that broker would refuse the value.
+	BundledBroker     string
+	CheckTopicSetting func(name, value string) error
 
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
@@ -187,6 +189,7 @@ func (w *Worker) Run(ctx context.Context) error {
 			Commit:         w.opts.Commit,
 			KafkaClusterID: topics.clusterID,
 			Penstock:       w.opts.Version,
+			BundledBroker:  w.opts.BundledBroker,
 		},
 		WorkerID:     w.opts.WorkerID,
 		Group:        w.cfg.Group,
@@ -256,7 +259,8 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		TopicCreation:        w.cfg.TopicCreation,
 		ExactlyOnce:          w.cfg.ExactlyOnce == Enabled,
 		Overrides:            w.cfg.ClientOverrides,
-		HasBundledBroker:     w.opts.HasBundledBroker,
+		HasBundledBroker:     w.opts.BundledBroker != "",
+		CheckTopicSetting:    w.opts.CheckTopicSetting,
 		CheckLease:           member.Lease,
 		Schemas:              w.schemas,
 

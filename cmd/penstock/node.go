@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -242,7 +243,8 @@ func (n *node) newWorker() (*worker.Worker, error) {
 	if n.broker != nil {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
 		useOneReplica(properties)
-		options.HasBundledBroker = true
+		options.BundledBroker = n.broker.AdvertisedAddr()
+		options.CheckTopicSetting = topic.CheckSetting
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.get("data-dir", defaultDataDir)

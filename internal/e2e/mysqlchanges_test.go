@@ -42,18 +42,19 @@ func TestChangedSourceWarnsUntilTheSnapshotIsDone(t *testing.T) {
 	}
 
 	const command = "connector snapshot grown grown.u"
+	namesCommand := func(warning string) bool { return strings.Contains(warning, command) }
 	awaitOnlyTask(t, s, "grown", "the task names the new table", func(_ api.StateInfo, task api.TaskState) bool {
 		return strings.Contains(task.Warning, command)
 	})
 	sh := newShell(t, s.REST, s.Broker)
 	sh.expect(0, "connector restart grown")
 	awaitOnlyTask(t, s, "grown", "the warning outlasts a restart", func(status api.StateInfo, _ api.TaskState) bool {
-		return len(status.EarlierWarnings) == 1
+		return slices.ContainsFunc(status.EarlierWarnings, namesCommand)
 	})
 
 	sh.expect(0, command)
 	awaitOnlyTask(t, s, "grown", "the warning is gone", func(status api.StateInfo, task api.TaskState) bool {
-		return task.Warning == "" && len(status.EarlierWarnings) == 0
+		return task.Warning == "" && !slices.ContainsFunc(status.EarlierWarnings, namesCommand)
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // TestMySQLWritesDuringSnapshot changes rows while they are read, with several delays: replayed by key the topic is the
@@ -187,7 +188,9 @@ func TestMySQLPurgedLog(t *testing.T) {
 	if got := shown(t, recs[2]); got != `t r {"id":2} null {"id":2}` {
 		t.Errorf("the new snapshot's second row is %s", got)
 	}
-	awaitTask(t, s, "purged", 20*time.Second, "RUNNING")
+	awaitOnlyTask(t, s, "purged", "the task warns of deleted rows", func(_ api.StateInfo, task api.TaskState) bool {
+		return task.State == api.Running && strings.Contains(task.Warning, "was lost, so a new snapshot was taken")
+	})
 }
 
 // TestMySQLSessionsThatLogTooLittle changes rows in sessions with other settings of the log than the server's. The log does not hold

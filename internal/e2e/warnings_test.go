@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -55,4 +56,54 @@ func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T
 		t.Fatal(err)
 	}
 	await("no warning is left", func(status api.StateInfo, _ string) bool { return len(status.EarlierWarnings) == 0 })
+}
+
+func TestAnswersAndStatusesSayWhatAConfigurationLeavesBehind(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	in := filepath.Join(s.Dir, "in.txt")
+	write(t, in, "one\n")
+	source := api.Config{"connector.class": "FileStreamSource", "file": in, "topic": "lines"}
+	put := func(extra api.Config) (warnings string, err error) {
+		config := maps.Clone(source)
+		maps.Copy(config, extra)
+		info, err := s.Client().PutConfig(t.Context(), "in", config)
+		return strings.Join(info.Warnings, "\n"), err
+	}
+
+	_, err := put(api.Config{
+		"topic.creation.default.partitions":         "1",
+		"topic.creation.default.replication.factor": "1",
+		"topic.creation.default.retention.ms":       "7d",
+	})
+	if err == nil || !strings.Contains(err.Error(), "topic.creation.default.retention.ms") {
+		t.Errorf("a setting that the broker would refuse gives the error %v", err)
+	}
+
+	warnings, err := put(api.Config{"tasks.max": "3", "fille": "x"})
+	if err != nil || warnings != "fille is not known and has no effect; did you mean file?" {
+		t.Fatalf("a new connector has the warnings %q (%v)", warnings, err)
+	}
+	testenv.Eventually(t, time.Minute, "the source has written, and says that it has one task", func() bool {
+		offsets, _ := s.Client().Offsets(t.Context(), "in")
+		status, _ := s.Client().Status(t.Context(), "in")
+		return len(offsets.Offsets) == 1 && strings.Contains(strings.Join(status.Warnings, "\n"), "tasks.max=3 has no effect")
+	})
+
+	newShell(t, s.REST, s.Broker).expect(0, "topic list --url "+s.REST, "lines") // the worker names its broker
+
+	if _, err := put(api.Config{"key.converter": "StringConverter"}); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Eventually(t, time.Minute, "the status keeps the warning about the change", func() bool {
+		status, _ := s.Client().Status(t.Context(), "in")
+		return len(status.EarlierWarnings) == 1 && strings.Contains(status.EarlierWarnings[0], "the change of key.converter")
+	})
+
+	if err := s.Client().Delete(t.Context(), "in"); err != nil {
+		t.Fatal(err)
+	}
+	if warnings, err = put(nil); err != nil || !strings.Contains(warnings, "penstock connector offsets reset in") {
+		t.Errorf("a connector that is created again has the warnings %q (%v)", warnings, err)
+	}
 }

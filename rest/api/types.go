@@ -30,7 +30,10 @@ type ServerInfo struct {
 	Version        string `json:"version"`
 	Commit         string `json:"commit"`
 	KafkaClusterID string `json:"kafka_cluster_id"`
-	Penstock       string `json:"penstock_version"` // not in Kafka Connect
+
+	// Not in Kafka Connect:
+	Penstock      string `json:"penstock_version"`
+	BundledBroker string `json:"bundled_broker,omitempty"` // its address, if the worker runs beside it
 }
 
 // TaskID identifies a task.
@@ -48,8 +51,7 @@ type ConnectorInfo struct {
 	Tasks  []TaskID          `json:"tasks"`
 	Type   string            `json:"type"` // source, sink or unknown
 
-	// Not in Kafka Connect, and only in the answer to a change of the configuration: what the change means for the records
-	// that were sent before, and what could not be checked.
+	// Not in Kafka Connect, and only in the answer to a call that stores a configuration: the warnings of its validation.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -71,7 +71,8 @@ func (w *topicWatch) warning() string {
 	if example == nil || w.hasMatched.Load() {
 		return ""
 	}
-	return fmt.Sprintf("%s has matched no topic so far: %.200s must match the whole name of one, such as %s", w.key, w.pattern, *example)
+	return fmt.Sprintf("%s has matched no topic since the task started: %.200s must match the whole name of one, such as %s. "+
+		"That is harmless if it is meant for a topic that has had no record since", w.key, w.pattern, *example)
 }
 
 // ExpectTopics marks the patterns as matched that fit a topic which the connector reads, or has written before. That avoids a

@@ -27,7 +27,8 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-	if config, _, err = h.accept(ctx, config, nil); err != nil {
+	config, validation, err := h.accept(ctx, config, nil)
+	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
 
@@ -41,7 +42,19 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 		return api.ConnectorInfo{}, err
 	}
 	h.log.Info("connector created", "connector", name, "class", config["connector.class"])
-	return h.Info(name)
+	return h.reportConfigured(name, validation)
+}
+
+// reportConfigured returns the answer to a call that has stored a configuration. Warnings that last also go into the
+// connector's status, since tools do not show the answer.
+func (h *Herder) reportConfigured(name string, validation *runtime.Validation) (api.ConnectorInfo, error) {
+	for _, text := range validation.Lasting {
+		h.statusWriter.putWarning(name, runtime.ConnectorUnit, text)
+	}
+
+	info, err := h.Info(name)
+	info.Warnings = validation.Warnings()
+	return info, err
 }
 
 // parseInitialState returns the target state that a new connector shall have, or nil if none was given.
@@ -75,28 +88,27 @@ func (h *Herder) PutConfig(
 	}
 	full["name"] = name
 
-	var warnings []string
+	var validation *runtime.Validation
 	created, err = h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
 		if caller := h.limitedCaller(ctx); caller != nil && stored != nil { // it may have been created during the call
 			if err := caller.Require(access.AlterConfigs, access.Connector, name); err != nil {
 				return nil, err
 			}
 		}
-		config, warnings, err = h.accept(ctx, full, stored)
+		config, validation, err = h.accept(ctx, full, stored)
 		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, false, err
 	}
 
-	info, err = h.Info(name)
-	info.Warnings = warnings
+	info, err = h.reportConfigured(name, validation)
 	return info, created, err
 }
 
 // PatchConfig changes some keys of a connector's configuration.
 func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error) {
-	var warnings []string
+	var validation *runtime.Validation
 	_, err := h.replaceConfig(ctx, name, func(stored map[string]string) (config map[string]string, err error) {
 		if stored == nil {
 			return nil, notFoundError(name)
@@ -111,33 +123,30 @@ func (h *Herder) PatchConfig(ctx context.Context, name string, patch api.Patch) 
 			}
 		}
 		config["name"] = name
-		config, warnings, err = h.accept(ctx, config, stored)
+		config, validation, err = h.accept(ctx, config, stored)
 		return config, err
 	})
 	if err != nil {
 		return api.ConnectorInfo{}, err
 	}
-
-	info, err := h.Info(name)
-	info.Warnings = warnings
-	return info, err
+	return h.reportConfigured(name, validation)
 }
 
-// accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid. The
-// warnings are about its differences from the stored one.
-func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (config map[string]string, warnings []string, err error) {
-	if config, err = h.configToStore(ctx, given, stored); err != nil {
+// accept returns the form in which a configuration that a user has sent is stored, if it is allowed and valid.
+func (h *Herder) accept(ctx context.Context, given, stored map[string]string) (map[string]string, *runtime.Validation, error) {
+	config, err := h.configToStore(ctx, given, stored)
+	if err != nil {
 		return nil, nil, err
 	}
 
-	validation, warnings, err := h.examine(ctx, config, stored)
+	validation, err := h.examine(ctx, config, stored)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := h.requireValid(config["name"], validation); err != nil {
 		return nil, nil, err
 	}
-	return config, warnings, h.checkSealed(config)
+	return config, validation, h.checkSealed(config)
 }
 
 // updateConfig lets edit change a copy of a connector's stored configuration, and writes the result; see replaceConfig.
@@ -201,7 +210,7 @@ func notFoundError(name string) error {
 
 // validate returns an error that lists all that is wrong with the configuration of a new connector.
 func (h *Herder) validate(ctx context.Context, config map[string]string) error {
-	validation, _, err := h.examine(ctx, config, nil)
+	validation, err := h.examine(ctx, config, nil)
 	if err != nil {
 		return err
 	}
@@ -209,29 +218,34 @@ func (h *Herder) validate(ctx context.Context, config map[string]string) error {
 }
 
 // examine validates a configuration by itself, beside the other connectors, and as a change of the stored one, which may be
-// nil. The warnings about the change are also part of the validation.
-func (h *Herder) examine(
-	ctx context.Context, config, stored map[string]string,
-) (validation *runtime.Validation, changeWarnings []string, err error) {
-	if validation, err = h.cfg.Runtime.Validate(ctx, config); err != nil {
-		return nil, nil, validationError(err)
+// nil.
+func (h *Herder) examine(ctx context.Context, config, stored map[string]string) (*runtime.Validation, error) {
+	validation, err := h.cfg.Runtime.Validate(ctx, config)
+	if err != nil {
+		return nil, validationError(err)
 	}
 
 	name := config["name"]
 	others := h.configsExcept(ctx, name)
 	validation.AddConflicts(config, others)
 
-	// The warnings would tell anybody whether they have guessed a stored value.
-	caller := h.limitedCaller(ctx)
-	if stored == nil || caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
-		return validation, nil, nil
+	// The other warnings would tell anybody whether they have guessed a stored value, or an earlier name.
+	if caller := h.limitedCaller(ctx); caller != nil && !caller.IsAllowed(access.AlterConfigs, access.Connector, name) {
+		return validation, nil
 	}
-	return validation, h.cfg.Runtime.AddChange(validation, runtime.Change{
-		Before: h.plainConfig(name, stored),
-		After:  h.plainConfig(name, config),
-		Topics: h.ActiveTopics(name),
-		Others: others,
-	}), nil
+
+	switch {
+	case stored != nil:
+		h.cfg.Runtime.AddChange(validation, runtime.Change{
+			Before: h.plainConfig(name, stored),
+			After:  h.plainConfig(name, config),
+			Topics: h.ActiveTopics(name),
+			Others: others,
+		})
+	case len(validation.Errors()) == 0:
+		h.cfg.Runtime.AddStoredOffsets(ctx, validation, config)
+	}
+	return validation, nil
 }
 
 // requireValid returns an error that lists all that a validation has found wrong. If there is nothing, it logs the warnings.

@@ -87,6 +87,11 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	}
 
 	awaitsNewTasks := connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
+	limit, _ := strconv.Atoi(strings.TrimSpace(connector.Config["tasks.max"])) // it was validated
+	if len(connector.Tasks) == 1 && limit > 1 && !awaitsNewTasks {
+		info.Warnings = append(info.Warnings, fmt.Sprintf("tasks.max=%d has no effect: this connector works with one task", limit))
+	}
+
 	for _, task := range h.cfg.Statuses.Tasks(name) {
 		if task.ID >= len(connector.Tasks) {
 			continue // the connector had more tasks before; this state will be deleted soon

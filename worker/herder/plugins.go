@@ -58,7 +58,7 @@ func (h *Herder) Validate(ctx context.Context, class string, config api.Config) 
 		return api.ConfigInfos{}, err
 	}
 
-	validation, _, err := h.examine(ctx, config, stored.Config)
+	validation, err := h.examine(ctx, config, stored.Config)
 	if err != nil {
 		return api.ConfigInfos{}, err
 	}

@@ -39,6 +39,15 @@ func (r reload) id() string       { return r.config[runtime.ReloadIDKey] }
 func (r reload) source() string   { return r.config[runtime.ReloadSourceKey] }
 func (r reload) topics() []string { return strings.Split(r.config["topics"], ",") }
 
+// reloadTimeLayout is the form of the time with which the id of a reload begins.
+const reloadTimeLayout = "20060102-150405-"
+
+// startedAt returns the end of the second in which the reload began.
+func (r reload) startedAt() time.Time {
+	second, _ := time.Parse(reloadTimeLayout, r.id()[:min(len(r.id()), len(reloadTimeLayout))]) // only planReload makes ids
+	return second.Add(time.Second)
+}
+
 // signalID returns the id of the signal for the snapshot. Sources recognize a reload by its beginning.
 func (r reload) signalID() string { return "reload-" + r.id() }
 
@@ -117,7 +126,7 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 	}
 
 	r.config["topics"] = strings.Join(chosen, ",")
-	r.config[runtime.ReloadIDKey] = time.Now().UTC().Format("20060102-150405-") + uuid.NewString()[:6]
+	r.config[runtime.ReloadIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.NewString()[:6]
 	r.config[runtime.ReloadForceKey] = strconv.FormatBool(request.Force)
 	r.config[runtime.ReloadOfKey] = name
 	runtime.SetLoaderSkipping(r.config, request.SkipBadRecords)

@@ -356,6 +356,8 @@ func (h *Herder) finishReload(ctx context.Context, r reload) error {
 	if _, err := h.editStopped(ctx, runtime.OffsetsEdit{Connector: r.sink, Config: sink.Config, Request: reached}); err != nil {
 		return err
 	}
+
+	h.withdrawChangeWarnings(r)
 	return h.endReload(ctx, r, api.ReloadDone)
 }
 

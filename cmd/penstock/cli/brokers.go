@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
 	"os"
 	"strings"
 
@@ -58,8 +59,9 @@ func (s *session) completeFromBrokers(list lister) cobra.CompletionFunc {
 // connectToBrokers sets s.brokers, which the caller has to close.
 func (s *session) connectToBrokers(ctx context.Context) error {
 	if s.target.Brokers == "" {
-		return usageErrorf("the brokers of %s are not known: give --bootstrap-servers, here or in the context", s.target.URL)
+		return s.connectToBundledBroker(ctx)
 	}
+
 	login, err := newBrokerLogin(s.target, s.transport.credentials)
 	if err != nil {
 		return err
@@ -73,6 +75,46 @@ func (s *session) connectToBrokers(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// errUnknownBrokers means that neither the user nor the worker has named the brokers.
+var errUnknownBrokers = errors.New("give --bootstrap-servers, here or in the context")
+
+// connectToBundledBroker connects to the broker that runs beside the worker. It must be on the worker's host, since it
+// gets the user's login.
+func (s *session) connectToBundledBroker(ctx context.Context) error {
+	unknown := usageErrorf("the brokers of %s are not known: %w", s.target.URL, errUnknownBrokers)
+	server, err := s.worker.Server(ctx)
+	if err != nil || !isSameHost(s.target.URL, server.BundledBroker) {
+		return unknown
+	}
+
+	s.target.Brokers = server.BundledBroker
+	if err := s.connectToBrokers(ctx); err != nil {
+		return err
+	}
+
+	// Through a tunnel, the same address can be that of another broker.
+	if cluster, err := s.brokers.BrokerMetadata(ctx); err != nil || cluster.Cluster != server.KafkaClusterID {
+		s.brokers.Close()
+		return unknown
+	}
+	return nil
+}
+
+// isSameHost reports whether a URL and an address name the same host.
+func isSameHost(workerURL, address string) bool {
+	worker, err := url.Parse(workerURL)
+	if err != nil {
+		return false
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+
+	isLocal := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+	return host == worker.Hostname() || isLocal(host) && isLocal(worker.Hostname())
 }
 
 func (s *session) logInAtBrokers(ctx context.Context, login brokerLogin) error {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -14,11 +15,12 @@ import (
 )
 
 func (d *doctor) checkBrokers(ctx context.Context) {
-	if d.target.Brokers == "" {
-		d.report("brokers", severityWarn, "not checked: give --bootstrap-servers, here or in the context")
+	err := d.connectToBrokers(ctx)
+	if errors.Is(err, errUnknownBrokers) {
+		d.report("brokers", severityWarn, "not checked: %v", errUnknownBrokers)
 		return
 	}
-	if err := d.connectToBrokers(ctx); err != nil {
+	if err != nil {
 		d.report("brokers", severityFail, "%v", err)
 		return
 	}
