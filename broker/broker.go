@@ -98,6 +98,15 @@ const (
 // ErrNotRunning is returned by Dial and Health before Start and after Close.
 var ErrNotRunning = errors.New("the broker is not running")
 
+// Check returns an error if Open would refuse one of the settings by itself. It opens nothing, and reads no certificate.
+func Check(cfg Config, log *slog.Logger) error {
+	if err := checkProtections(cfg.Settings); err != nil {
+		return err
+	}
+	_, err := resolveSettings(cfg.Settings, log)
+	return err
+}
+
 // Open checks the configuration, binds the listeners and locks the data directory. Nothing is served before
 // Start. Call Close also if Start is never called. registerer may be nil.
 func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Broker, err error) {

@@ -37,10 +37,38 @@ func Listen(addresses string) ([]net.Listener, error) {
 	return listeners, nil
 }
 
-func listen(address string) (net.Listener, error) {
-	hostPort := strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(address), "http://"), "/")
-	hostPort, isHTTPS := strings.CutPrefix(hostPort, "https://")
+// Unopened is like Listen, but opens no port. Its listeners are only for checking a configuration.
+func Unopened(addresses string) ([]net.Listener, error) {
+	var listeners []net.Listener
+	for address := range strings.SplitSeq(addresses, ",") {
+		hostPort, isHTTPS := splitScheme(strings.TrimSpace(address))
+		resolved, err := net.ResolveTCPAddr("tcp", hostPort)
+		if err != nil {
+			return nil, fmt.Errorf("reading the address of the REST listener (listeners=%s): %w", address, err)
+		}
 
+		var listener net.Listener = unopenedListener{resolved}
+		if isHTTPS {
+			listener = httpsListener{listener}
+		}
+		listeners = append(listeners, listener)
+	}
+	return listeners, nil
+}
+
+type unopenedListener struct{ address net.Addr }
+
+func (l unopenedListener) Addr() net.Addr          { return l.address }
+func (unopenedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (unopenedListener) Close() error              { return nil }
+
+func splitScheme(address string) (hostPort string, isHTTPS bool) {
+	hostPort = strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(address), "http://"), "/")
+	return strings.CutPrefix(hostPort, "https://")
+}
+
+func listen(address string) (net.Listener, error) {
+	hostPort, isHTTPS := splitScheme(address)
 	listener, err := net.Listen("tcp", hostPort)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,6 +129,24 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)
 	return w, nil
+}
+
+// Check returns what a worker, or its tasks, would refuse in a configuration. It starts nothing.
+func Check(cfg Config, log *slog.Logger) error {
+	_, secretsErr := newResolver(cfg, Options{})
+	_, clientsErr := kafka.New(kafka.Config{Bootstrap: cfg.Bootstrap, Props: cfg.Properties}, log)
+	problems := []error{secretsErr, clientsErr}
+
+	for _, key := range slices.Sorted(maps.Keys(cfg.Properties)) {
+		client, setting, _ := strings.Cut(key, ".")
+		if isOfClient := client == "producer" || client == "consumer" || client == "admin"; !isOfClient || kafka.IsIgnored(key) {
+			continue
+		}
+		if err := kafka.CheckSetting(client, setting, cfg.Properties[key]); err != nil {
+			problems = append(problems, fmt.Errorf("invalid value for configuration %s: %w", key, err))
+		}
+	}
+	return errors.Join(problems...)
 }
 
 // Schemas returns the schema registry.

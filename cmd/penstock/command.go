@@ -98,7 +98,7 @@ func nodeCommand(use, short string, p parts) *cobra.Command {
 	file := command.Flags().String("config", "",
 		"configuration file, .properties or .yaml; each key is also an environment variable PENSTOCK_…")
 	printConfig := command.Flags().Bool("print-config", false,
-		"print the configuration with where each value comes from, and end; secrets are hidden")
+		"print the configuration with where each value comes from, check it, and end; secrets are hidden")
 	for _, flag := range nodeFlags {
 		if flag.isFor == nil || flag.isFor(p) {
 			command.Flags().String(flag.name, "", flag.doc)
@@ -121,7 +121,10 @@ func nodeCommand(use, short string, p parts) *cobra.Command {
 		}
 
 		if *printConfig {
-			return s.print(command.OutOrStdout(), p)
+			if err := s.print(command.OutOrStdout(), p); err != nil {
+				return err
+			}
+			return checkNode(s, p)
 		}
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()

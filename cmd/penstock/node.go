@@ -43,21 +43,13 @@ type node struct {
 	server     *rest.Server
 }
 
-// runNode starts the parts of a node, and waits until ctx ends or one of them fails. Then it stops them: first the REST
-// interface, then the worker, then the broker.
-func runNode(ctx context.Context, s *settings, p parts) (err error) {
-	resolved, err := s.resolveReferences()
-	if err != nil {
-		return err
-	}
-	defer func() { err = resolved.HideInError(err) }() // removes secrets from the error's text
-
+// newNode returns a node that has read its settings, but has opened no port and written no file.
+func newNode(s *settings, p parts) (*node, error) {
 	logRing := &logging.Ring{}
 	log, levels, err := newLogger(s.get("log.level", "info"), s.get("log.format", "text"), logRing)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	slog.SetDefault(log)
 	for _, problem := range s.findUnknown(knownKeys()) {
 		log.Warn("unknown configuration key", "key", problem)
 	}
@@ -65,7 +57,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 		log.Warn("a key of Kafka Connect's that changes nothing here", "key", problem)
 	}
 	if err := errors.Join(s.checkProtections(p), s.checkBootstrapServers(p, log)); err != nil {
-		return err
+		return nil, err
 	}
 
 	n := &node{
@@ -77,18 +69,32 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 	}
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", defaultShutdownTimeout)); err != nil {
-		return fmt.Errorf("shutdown.timeout: %w", err)
+		return nil, fmt.Errorf("shutdown.timeout: %w", err)
 	}
-	if err := errors.Join(n.readRESTConfig(), n.openAccess(p)); err != nil {
+	return n, errors.Join(n.readRESTConfig(), n.openAccess(p))
+}
+
+// runNode starts the parts of a node, and waits until ctx ends or one of them fails. Then it stops them: first the REST
+// interface, then the worker, then the broker.
+func runNode(ctx context.Context, s *settings, p parts) (err error) {
+	resolved, err := s.resolveReferences()
+	if err != nil {
 		return err
 	}
+	defer func() { err = resolved.HideInError(err) }() // removes secrets from the error's text
+
+	n, err := newNode(s, p)
+	if err != nil {
+		return err
+	}
+	slog.SetDefault(n.log)
 	tuneMemory(p)
 	if p.worker {
 		relaxTimers()
 	}
 
 	defer func() { err = errors.Join(err, n.close(), n.audit.Close()) }()
-	if err := n.openListeners(p); err != nil {
+	if err := n.openListeners(p, rest.Listen); err != nil {
 		return err
 	}
 	if err := n.readRESTSecurity(); err != nil {
@@ -129,31 +135,38 @@ func (n *node) close() error {
 }
 
 func (n *node) startBroker(ctx context.Context) error {
+	cfg, err := n.brokerConfig()
+	if err != nil {
+		return err
+	}
+	if n.broker, err = broker.Open(cfg, n.log.With(logging.NameKey, "broker"), n.metrics); err != nil {
+		return err
+	}
+	return n.broker.Start(ctx)
+}
+
+func (n *node) brokerConfig() (broker.Config, error) {
 	listeners, err := broker.ParseListeners(n.settings.get("broker.listeners", defaultBrokerListeners))
 	if err != nil {
-		return fmt.Errorf("broker.listeners: %w", err)
+		return broker.Config{}, fmt.Errorf("broker.listeners: %w", err)
 	}
 	var advertised []broker.Listener
 	if list := n.settings.get("broker.advertised.listeners", ""); list != "" {
 		if advertised, err = broker.ParseListeners(list); err != nil {
-			return fmt.Errorf("broker.advertised.listeners: %w", err)
+			return broker.Config{}, fmt.Errorf("broker.advertised.listeners: %w", err)
 		}
 	}
 	brokerSettings := n.settings.withPrefix("broker.")
 	delete(brokerSettings, "listeners")
 	delete(brokerSettings, "advertised.listeners")
 
-	n.broker, err = broker.Open(broker.Config{
+	return broker.Config{
 		DataDir:             n.settings.get("data-dir", defaultDataDir),
 		Listeners:           listeners,
 		AdvertisedListeners: advertised,
 		Settings:            brokerSettings,
 		Security:            n.security,
-	}, n.log.With(logging.NameKey, "broker"), n.metrics)
-	if err != nil {
-		return err
-	}
-	return n.broker.Start(ctx)
+	}, nil
 }
 
 // runMonitor waits until ctx ends. Meanwhile it serves the health and the metrics of the broker, if a listener is

@@ -121,3 +121,29 @@ func TestLogToolsFindTheDataWhereTheServerDoes(t *testing.T) {
 		t.Errorf("got %v, want an error about %s", err, dir)
 	}
 }
+
+func TestPrintConfigFailsIfTheStartWould(t *testing.T) {
+	for line, want := range map[string]string{
+		"value.converter=com.example.My":                      "com.example.My",
+		"offset.flush.interval.ms=abc":                        "offset.flush.interval.ms",
+		"rest.extension.classes=x.Y":                          "Java classes can't be loaded",
+		"config.providers=p\nconfig.providers.p.class=x.Y":    "x.Y",
+		"security.protocol=SASL_PLAINTEXT":                    "Kerberos",
+		"producer.linger.ms=soon":                             "linger.ms",
+		"listeners=https://127.0.0.1:1":                       "listeners has https",
+		"listeners=127.0.0.1":                                 "listeners=127.0.0.1",
+		"connector.client.config.override.policy=com.example": "com.example",
+		"broker.num.partitions=many":                          "num.partitions",
+	} {
+		command := "worker"
+		if strings.HasPrefix(line, "broker.") {
+			command = "server"
+		}
+
+		_, err := runCommand(command, "--print-config", "--config", writeFile(t, "w.properties", line))
+
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: the error is %v", line, err)
+		}
+	}
+}

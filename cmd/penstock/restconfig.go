@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/penstockio/penstock/access"
@@ -30,13 +31,13 @@ func (n *node) readRESTConfig() (err error) {
 
 // openListeners opens the listeners of the REST interface, and adds them to n.restConfig. A node without a worker has a
 // listener only if one is configured.
-func (n *node) openListeners(p parts) (err error) {
+func (n *node) openListeners(p parts, listen func(addresses string) ([]net.Listener, error)) (err error) {
 	defaultAddress := ""
 	if p.worker {
 		defaultAddress = "127.0.0.1:8083"
 	}
 	if addresses := n.settings.get("listeners", defaultAddress); addresses != "" {
-		if n.restConfig.Listeners, err = rest.Listen(addresses); err != nil {
+		if n.restConfig.Listeners, err = listen(addresses); err != nil {
 			return err
 		}
 	}
@@ -45,7 +46,7 @@ func (n *node) openListeners(p parts) (err error) {
 	addresses, isGiven := n.settings.values["admin.listeners"]
 	n.restConfig.SeparateAdmin = isGiven && p.worker
 	if n.restConfig.SeparateAdmin && strings.TrimSpace(addresses) != "" {
-		if n.restConfig.AdminListeners, err = rest.Listen(addresses); err != nil {
+		if n.restConfig.AdminListeners, err = listen(addresses); err != nil {
 			return fmt.Errorf("admin.listeners: %w", err)
 		}
 	}
