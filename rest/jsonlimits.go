@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -13,11 +14,22 @@ const maxJSONDepth = 64
 // jsonLevel is an object or an array that has begun.
 type jsonLevel struct {
 	isObject   bool
-	keys       map[string]bool
-	needsValue bool // the last token was a key
+	values     map[string]json.Token // by key: the first token of its value
+	key        string                // the last one
+	needsValue bool                  // the last token was that key
 }
 
-// checkJSONLimits returns an error if a body is nested too deeply, or has a key twice in one object. A proxy or a reviewer may
+// setValue notes the value of the last key. It returns false if that key has had another value.
+func (l *jsonLevel) setValue(token json.Token) bool {
+	earlier, isRepeated := l.values[l.key]
+	l.values[l.key], l.needsValue = token, false
+
+	_, isNested := token.(json.Delim)
+	isComment := strings.HasPrefix(l.key, "_") || strings.HasPrefix(l.key, "#") || strings.HasPrefix(l.key, "//")
+	return !isRepeated || isComment || earlier == token && !isNested
+}
+
+// checkJSONLimits returns an error if a body is nested too deeply, or has two values for a key in one object. A proxy or a reviewer may
 // take another of the two values than this server. reason is for the metric. Malformed JSON is left to the call's handler.
 func checkJSONLimits(body []byte) (reason string, err error) {
 	body = bytes.TrimPrefix(body, byteOrderMark)
@@ -28,18 +40,18 @@ func checkJSONLimits(body []byte) (reason string, err error) {
 	for token, err := decoder.Token(); err == nil; token, err = decoder.Token() {
 		level := &levels[len(levels)-1]
 		if key, isText := token.(string); isText && level.isObject && !level.needsValue {
-			if level.keys[key] {
-				return jsonDuplicateKey, api.Errorf(http.StatusBadRequest, "the JSON has the key %.100q twice, at %s: remove one",
-					key, position(body, decoder.InputOffset()))
-			}
-			level.keys[key], level.needsValue = true, true
+			level.key, level.needsValue = key, true
 			continue
 		}
+		if level.needsValue && !level.setValue(token) {
+			return jsonDuplicateKey, api.Errorf(http.StatusBadRequest,
+				"the JSON has the key %.100q twice, with different values, at %s: remove one",
+				level.key, position(body, decoder.InputOffset()))
+		}
 
-		level.needsValue = false
 		switch token {
 		case json.Delim('{'):
-			levels = append(levels, jsonLevel{isObject: true, keys: map[string]bool{}})
+			levels = append(levels, jsonLevel{isObject: true, values: map[string]json.Token{}})
 		case json.Delim('['):
 			levels = append(levels, jsonLevel{})
 		case json.Delim('}'), json.Delim(']'):

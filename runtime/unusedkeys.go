@@ -254,6 +254,9 @@ func (s configSections) check(name string, class *plugins.ConnectorClass) (key U
 		if slices.Contains(javaOnlySettings[client], nameInSection) {
 			return UnusedKey{Name: name, Text: name + " has no effect: Penstock sizes batches itself", IsHarmless: true}, true
 		}
+		if reason := fixedSettings[nameInSection]; reason != "" {
+			return UnusedKey{Name: name, Text: name + " has no effect: " + reason}, true
+		}
 	}
 
 	key = section.unknownKey(nameInSection)
@@ -282,6 +285,15 @@ func overrideAdvice(name string, class *plugins.ConnectorClass) string {
 
 // javaOnlySettings are common settings of Java's clients that ours do not have.
 var javaOnlySettings = map[string][]string{"consumer": {"max.poll.records"}, "producer": {"batch.size"}}
+
+// fixedSettings are settings of Java's clients that can't be chosen here, with what happens instead.
+var fixedSettings = map[string]string{
+	"partitioner.class":             "records are partitioned by the hash of their key, as by Kafka's default; see the transform PartitionRouting",
+	"partition.assignment.strategy": "the worker chooses how a sink's tasks share partitions",
+	"interceptor.classes":           "Java classes can't be loaded",
+	"client.id":                     "clients are named after their connector and task",
+	"group.instance.id":             "each task has its own",
+}
 
 // unlistedAliasKey describes a key of a transform or predicate whose alias is not in the list. It returns false for
 // other keys.

@@ -139,7 +139,11 @@ type schemaText struct {
 // parseSchema returns the schema that a JSON text describes.
 func parseSchema(text []byte) (*connectapi.Schema, error) {
 	var parsed schemaText
-	if err := json.Unmarshal(text, &parsed); err != nil {
+	err := json.Unmarshal(text, &parsed)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
+		return nil, fmt.Errorf("the member %s of a schema can't be a JSON %s", wrong.Field, wrong.Value)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("a schema must be a JSON object: %w", err)
 	}
 	return parsed.build(0)

@@ -1,8 +1,10 @@
 package kafka
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -126,6 +128,10 @@ func saslOptions(settings map[string]string) ([]kgo.Opt, error) {
 		return []kgo.Opt{kgo.SASL(mechanism)}, nil
 	}
 
+	if cmp.Or(settings["sasl.mechanism"], "GSSAPI") == "GSSAPI" {
+		return nil, errors.New("sasl.mechanism is GSSAPI, which is also Kafka's default, but Kerberos is not supported: " +
+			"set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
+	}
 	if settings[JAASKey] == "" {
 		return nil, fmt.Errorf("%w A connector that overrides bootstrap.servers needs its own", errLoginModule)
 	}

@@ -185,6 +185,7 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 	}
 	tp := connectapi.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	t.cfg.Metrics.read.Add(float64(len(p.Records)))
+	t.cfg.OnTopicUsed(p.Topic)
 
 	// The offsets go into the batch's maps once for all records, not for each. -1 stands for none.
 	read, sent := int64(-1), int64(-1)
@@ -230,7 +231,6 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 	}
 
 	noteOffsets()
-	t.cfg.OnTopicUsed(p.Topic)
 	t.noteFetchSuccess()
 	return nil
 }

@@ -3,7 +3,6 @@ package expression
 import (
 	"cmp"
 	"math"
-	"math/big"
 	"slices"
 	"unicode/utf16"
 
@@ -34,8 +33,8 @@ func (l Language) compareFunction() cel.EnvOption {
 		if result, isCertain := compare(args[0], args[1]); isCertain {
 			return types.Int(result)
 		}
-		return types.NewErr("the script compares values of the types %s and %s, whose result in %s is not certain; "+
-			"set language=cel and write it in CEL", args[0].Type().TypeName(), args[1].Type().TypeName(), l)
+		return types.NewErr("the script compares values of the types %s and %s, whose result in %s is not certain "+
+			"(times, and decimals in JavaScript, count as bytes); set language=cel and write it in CEL", args[0].Type().TypeName(), args[1].Type().TypeName(), l)
 	})
 
 	parameters := []*cel.Type{cel.DynType, cel.DynType, cel.BoolType}
@@ -45,7 +44,7 @@ func (l Language) compareFunction() cel.EnvOption {
 // canCompare reports whether a script sees a value with a schema as a plain string, number or boolean.
 func (l Language) canCompare(v connectapi.Value) bool {
 	if v.Schema().Name() == connectapi.DecimalName {
-		return l == Groovy && connectapi.ParseUnscaled(v.Encoded()).CmpAbs(big.NewInt(maxExact)) < 0
+		return l == Groovy
 	}
 	return v.Schema().Type() <= connectapi.TypeString && !javatext.IsTime(v.Schema())
 }
@@ -83,7 +82,22 @@ func (l Language) order(a, b ref.Val) (result int, isCertain bool) {
 
 	x, isXPlain := plainNumber(a)
 	y, isYPlain := plainNumber(b)
-	return cmp.Compare(x, y), isXPlain && isYPlain
+	mayOnlyLookEqual := x == y && (isRounded(a) || isRounded(b)) // rounding never turns an order around
+	return cmp.Compare(x, y), isXPlain && isYPlain && !mayOnlyLookEqual
+}
+
+// roundedDecimal is a decimal with more digits than its double has.
+type roundedDecimal struct{ types.Double }
+
+// isRounded reports whether other numbers may have the same double as this one.
+func isRounded(v ref.Val) bool {
+	switch v := v.(type) {
+	case roundedDecimal:
+		return true
+	case types.Int:
+		return v <= -maxExact || v >= maxExact
+	}
+	return false
 }
 
 // plainNumber returns a number that both languages compare as Go does. JavaScript orders null as 0.
@@ -92,7 +106,9 @@ func plainNumber(v ref.Val) (float64, bool) {
 	case types.Null:
 		return 0, true
 	case types.Int:
-		return float64(v), -maxExact < v && v < maxExact
+		return float64(v), true
+	case roundedDecimal:
+		return float64(v.Double), true
 	case types.Double:
 		f := float64(v)
 		isNegativeZero := f == 0 && math.Signbit(f)

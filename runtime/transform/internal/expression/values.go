@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
+	"strings"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
@@ -79,16 +80,19 @@ func (l Language) valueOf(v connectapi.Value) ref.Val {
 		return types.WrapErr(err)
 	}
 	if decimal, ok := decoded.(connectapi.Decimal); ok {
-		return numberOf(decimal)
+		return l.numberOf(decimal)
 	}
 	return types.DefaultTypeAdapter.NativeToValue(decoded)
 }
 
-func numberOf(d connectapi.Decimal) ref.Val {
+func (l Language) numberOf(d connectapi.Decimal) ref.Val {
 	if d.Scale == 0 && d.Unscaled.IsInt64() {
 		return types.Int(d.Unscaled.Int64())
 	}
 	f, _ := strconv.ParseFloat(d.String(), 64) // a number that is too large becomes infinite
+	if digits := strings.Trim(d.Unscaled.String(), "-0"); l != CEL && len(digits) > exactDigits {
+		return roundedDecimal{types.Double(f)}
+	}
 	return types.Double(f)
 }
 
