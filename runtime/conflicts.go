@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,7 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 			v.addError(policy.DeadLetterTopicKey, fmt.Sprintf("its dead letters would come back to this sink through those "+
 				"of %s, so a record that fails in each would go round for ever: name another topic", strings.Join(loop, ", ")))
 		}
+		v.warnOfHistoryTopics(cfg, others)
 		return
 	}
 
@@ -32,6 +34,25 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 
 	if id := strings.TrimSpace(cfg[serverIDKey]); id != "0" { // 0 stands for a random one
 		v.warnIfShared(cfg, onSameServer(cfg, others), serverIDKey, "end each other's connections to the server")
+	}
+}
+
+// warnOfHistoryTopics warns if the pattern of a sink matches the schema history of a source, which has no rows.
+func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[string]map[string]string) {
+	if cfg["topics.regex"] == "" {
+		return
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		prefix := strings.TrimSpace(others[name][topicPrefixKey])
+		history := cmp.Or(strings.TrimSpace(others[name][historyTopicKey]), prefix+".schema-history")
+		if prefix != "" && sink.Reads(cfg, history) {
+			item := v.item("topics.regex")
+			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("topics.regex also matches %s, the schema history "+
+				"of connector %s, whose records are no rows. Match only the topics of tables, as with %s\\.[^.]+\\..+",
+				history, name, prefix))
+			return
+		}
 	}
 }
 

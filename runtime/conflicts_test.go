@@ -39,3 +39,17 @@ func TestSharedReplicaIDIsAWarningOnTheSameServer(t *testing.T) {
 		}
 	}
 }
+
+func TestASinkIsWarnedOfASchemaHistoryAmongItsTopics(t *testing.T) {
+	others := map[string]map[string]string{"source": {topicPrefixKey: "shop"}}
+
+	for pattern, readsHistory := range map[string]bool{`shop.*`: true, `shop\.[^.]+\..+`: false} {
+		v := &Validation{Class: &plugins.ConnectorClass{}}
+		v.Class.Sink = true
+		v.AddConflicts(map[string]string{"topics.regex": pattern}, others)
+
+		if got := v.Warnings(); len(got) > 0 != readsHistory {
+			t.Errorf("%s: the warnings are %q", pattern, got)
+		}
+	}
+}

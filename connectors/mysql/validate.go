@@ -203,12 +203,51 @@ func (c *checker) checkOperation() {
 	if err := checkReplicaID(c.settings, c.conn); err != nil {
 		c.warn("database.server.id", "%v", err)
 	}
+	c.checkGTIDSources()
 
 	for _, name := range []string{"binlog_rows_query_log_events", "binlog_annotate_row_events"} {
 		if c.SendsQueries && c.variable(name) == "0" {
 			c.warn("include.query", "the server does not log statements beside rows. Run: SET GLOBAL %s=ON", name)
 		}
 	}
+}
+
+// checkGTIDSources warns of a filter that leaves out the server's changes, as one that was copied from another server does.
+func (c *checker) checkGTIDSources() {
+	key := "gtid.source.includes"
+	if c.GTIDSourceInclude == "" {
+		key = "gtid.source.excludes"
+	}
+	if c.GTIDSourceInclude == "" && c.GTIDSourceExclude == "" || !c.FiltersRowsByGTID {
+		return
+	}
+
+	own, logged := c.gtidSourcesOfServer()
+	if c.gtidSources(own) {
+		return
+	}
+	isReplica, _ := c.conn.IsReplica() // on MariaDB the user may lack the privilege
+	if !isReplica || !slices.ContainsFunc(logged, c.gtidSources) {
+		c.warn(key, "%s leaves out all changes that are made on this server, whose GTIDs have the source %s. "+
+			"Unless that is meant, change or remove the key", key, own)
+	}
+}
+
+// gtidSourcesOfServer returns the source of the server's own transactions, and the sources of those in its log.
+func (c *checker) gtidSourcesOfServer() (own string, logged []string) {
+	own, gtids := c.variable("server_uuid"), c.variable("gtid_executed")
+	if c.conn.Dialect.IsMariaDB {
+		own, gtids = c.variable("gtid_domain_id")+"-"+c.variable("server_id"), c.variable("gtid_binlog_state")
+	}
+
+	for gtid := range strings.SplitSeq(gtids, ",") {
+		source, _, _ := strings.Cut(strings.TrimSpace(gtid), ":")
+		if c.conn.Dialect.IsMariaDB { // domain-server-sequence
+			source = source[:max(strings.LastIndexByte(source, '-'), 0)]
+		}
+		logged = append(logged, source)
+	}
+	return own, logged
 }
 
 func (c *checker) checkSignalTable() {
