@@ -35,6 +35,8 @@ type observable interface {
 	Report() host.Report   // what the plugin last reported
 	Waits() waiting.Reason // what the task itself waits for
 	Progress() uint64      // grows when records get through
+
+	LastingActivities() <-chan string // those that change the plugin's lasting warnings
 }
 
 // activity is what a task is doing, and what went wrong without making it fail.
@@ -69,10 +71,10 @@ type observer struct {
 	activityReportedAt time.Time
 }
 
-// start observes the task in a goroutine, until ctx ends or stop is called.
+// start observes the task in a goroutine, until stop is called. When ctx has ended, the task drains, and only its lasting
+// warnings are still reported.
 func (o *observer) start(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
+	stopped, done := make(chan struct{}), make(chan struct{})
 
 	go func() {
 		defer close(done)
@@ -82,18 +84,37 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 
 		for {
 			select {
-			case <-ctx.Done():
-				o.reportLasting(o.reportMended(o.warningsOf(o.task.Report().Activity))) // those of its last second
-				return
+			case activity := <-o.task.LastingActivities():
+				o.keepWarnings(activity)
+
 			case now := <-tick.C:
-				o.update(now)
+				if o.keepWaitingWarnings(); ctx.Err() == nil {
+					o.update(now)
+				}
+
+			case <-stopped:
+				o.keepWaitingWarnings()
+				o.keepWarnings(o.task.Report().Activity) // for those of the worker's own parts
+				return
 			}
 		}
 	}()
 
 	return func() {
-		cancel()
+		close(stopped)
 		<-done
+	}
+}
+
+// keepWarnings stores and deletes the lasting warnings that an activity names.
+func (o *observer) keepWarnings(activity string) {
+	o.reportLasting(o.reportMended(o.warningsOf(activity)))
+}
+
+// keepWaitingWarnings calls keepWarnings with the activities that have arrived, so that none comes after a newer report.
+func (o *observer) keepWaitingWarnings() {
+	for range len(o.task.LastingActivities()) {
+		o.keepWarnings(<-o.task.LastingActivities())
 	}
 }
 

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -18,7 +19,10 @@ import (
 type fakeTask struct {
 	pluginWaitsFor string
 	taskWaits      waiting.Reason
+	lasting        chan string
 }
+
+func (f *fakeTask) LastingActivities() <-chan string { return f.lasting }
 
 func (f *fakeTask) Report() host.Report   { return host.Report{WaitingFor: f.pluginWaitsFor} }
 func (f *fakeTask) Waits() waiting.Reason { return f.taskWaits }
@@ -169,5 +173,27 @@ func TestOnlyTheTargetsOfTheLastReportAreShown(t *testing.T) {
 	}
 	if d := cmp.Diff(map[string]float64{"": 5, "shop.orders": 4}, got); d != "" {
 		t.Error(d)
+	}
+}
+
+func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
+	task := &fakeTask{lasting: make(chan string, 2)}
+	var kept []string
+	o := &observer{
+		task:        task,
+		onLasting:   func(warning string) { kept = append(kept, warning) },
+		hideSecrets: func(text string) string { return text },
+		metrics:     newMetrics(prometheus.NewRegistry()).task("c", 0),
+	}
+	ctx, drain := context.WithCancel(t.Context())
+	drain()
+	stop := o.start(ctx)
+
+	task.lasting <- connectapi.WarningPrefix + connectapi.LastingPrefix + "one"
+	task.lasting <- connectapi.WarningPrefix + connectapi.LastingPrefix + "two"
+	stop()
+
+	if diff := cmp.Diff([]string{"one", "two"}, kept); diff != "" {
+		t.Error(diff)
 	}
 }

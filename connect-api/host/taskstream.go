@@ -35,6 +35,7 @@ type taskStream struct {
 	ctx     context.Context // of the stream; its cause tells why the stream has ended
 	cancel  context.CancelCauseFunc
 	report  atomic.Pointer[Report]
+	lasting chan string // see LastingActivities
 
 	sending sync.Mutex // gRPC allows only one goroutine to send
 
@@ -54,6 +55,7 @@ var (
 func (s *taskStream) open(ctx context.Context, p *Process, method, name string, first proto.Message) error {
 	s.process, s.name = p, name
 	s.opened, s.ended = make(chan struct{}), make(chan struct{})
+	s.lasting = make(chan string, maxLastingActivities)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 
 	stream, err := p.conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -180,15 +182,29 @@ func (s *taskStream) Report() Report {
 	return Report{}
 }
 
+// maxLastingActivities is how many activities wait for the reader of LastingActivities. Further ones are dropped.
+const maxLastingActivities = 32
+
+// LastingActivities delivers each activity that changes the task's lasting warnings, even if the next report follows at once.
+func (s *taskStream) LastingActivities() <-chan string { return s.lasting }
+
 func (s *taskStream) setReport(m *connectpb.Report) error {
 	if err := checkReportedMetrics(m.GetMetrics()); err != nil {
 		return s.protocolError(err)
 	}
 
+	activity := shorten(m.GetActivity(), connectpb.MaxActivityBytes)
+	if wire.LastingLines(activity) != wire.LastingLines(s.Report().Activity) {
+		select {
+		case s.lasting <- activity:
+		default:
+		}
+	}
+
 	s.report.Store(&Report{
 		At:         time.Now(),
 		WaitingFor: shorten(m.GetWaitingFor(), maxWaitingForBytes),
-		Activity:   shorten(m.GetActivity(), connectpb.MaxActivityBytes),
+		Activity:   activity,
 		Metrics:    m.GetMetrics(),
 	})
 	return nil

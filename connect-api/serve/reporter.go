@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
 
 // reportInterval is the shortest time between two reports that give the same reason for waiting.
 const reportInterval = 500 * time.Millisecond
 
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
-// one is sent. A new reason for waiting is sent at once.
+// one is sent. A new reason for waiting, and a change of the lasting warnings, are sent at once.
 //
 // Each report contains the activity and the last value of every metric, since the worker keeps only the last report.
 type reporter struct {
@@ -56,8 +57,12 @@ func (r *reporter) reportActivity(text string) {
 		return
 	}
 
+	isUrgent := wire.LastingLines(text) != wire.LastingLines(r.activity)
 	r.activity = text
 	r.sendSoon()
+	if isUrgent { // it must reach the worker before the offset that passes its cause
+		r.sendPending()
+	}
 }
 
 // reportRetry sends a report that says why a method of the task is retried. An empty reason ends that.

@@ -74,3 +74,17 @@ func TestTargetsBeyondTheLimitAreReportedTogether(t *testing.T) {
 		}
 	}
 }
+
+func TestLastingWarningsAreNotDelayed(t *testing.T) {
+	var last *connectpb.Report
+	r := &reporter{send: func(m *connectpb.Report) { last = m }}
+	const warning = connectapi.WarningPrefix + connectapi.LastingPrefix + "rows are missing"
+
+	r.reportActivity("streaming")
+	r.reportActivity(warning)
+	r.close()
+
+	if last.Activity != warning {
+		t.Errorf("the last report is %v", last)
+	}
+}

@@ -128,9 +128,9 @@ func (m *rowMaker) warnOfDelete(r *connectapi.Record) {
 	}
 
 	m.hasWarnedOfDeletes = true
-	m.host.ReportActivity(fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
+	m.host.ReportActivity(fmt.Sprintf("%s%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
 		"ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore",
-		connectapi.WarningPrefix, r.Original.Topic))
+		connectapi.WarningPrefix, connectapi.LastingPrefix, r.Original.Topic))
 }
 
 // nextFormat returns the format of the next value that is added to the row.

@@ -39,6 +39,7 @@ type status struct {
 	hints           map[hint]string   // warnings that stay in the status until their cause is gone
 	dueSnapshots    map[string]string // by table: the line that asks for its snapshot, or that withdraws the request
 	acceptedSignals []string          // the last few, as parts of the activity
+	activity        string            // the last one that was reported, without the warnings
 	failedSignal    string            // the last one, as a part of the activity
 	capturedUntil   time.Time         // at first, the start of the task
 }
@@ -81,27 +82,34 @@ func (s *status) reportInterruption(reason string) {
 	defer s.mu.Unlock()
 
 	s.host.Report(reason, map[string]float64{"seconds_behind_source": time.Since(s.capturedUntil).Seconds()})
-	s.host.ReportActivity(s.warningText() + "interrupted")
+	s.activity = "interrupted"
+	s.reportActivity()
+}
+
+// reportActivity sends the activity with the warnings. Each change of a warning is sent at once, since the task may end
+// before its next report. The caller holds mu.
+func (s *status) reportActivity() {
+	s.host.ReportActivity(s.warningText() + s.activity)
 }
 
 // report shows what the task is doing, where in the log it stands, and its metrics.
 func (s *status) report(activity string, o *offset, metrics map[string]float64) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	if seconds, isStreaming := metrics["seconds_behind_source"]; isStreaming {
 		s.capturedUntil = time.Now().Add(-time.Duration(seconds) * time.Second)
 	} else {
 		metrics["seconds_behind_source"] = time.Since(s.capturedUntil).Seconds()
 	}
 	maps.Copy(metrics, s.counters)
-	activity = s.warningText() + activity + strings.Join(s.acceptedSignals, "") + s.failedSignal
-	s.mu.Unlock()
 	s.host.Report("", metrics)
 
-	activity += fmt.Sprintf("; at %s", o.position)
+	s.activity = activity + strings.Join(s.acceptedSignals, "") + s.failedSignal + fmt.Sprintf("; at %s", o.position)
 	if gtids := o.gtidText(); gtids != "" {
-		activity += ", GTIDs " + gtids
+		s.activity += ", GTIDs " + gtids
 	}
-	s.host.ReportActivity(activity)
+	s.reportActivity()
 }
 
 // count counts a problem, and warns of it as warn does.
@@ -125,15 +133,20 @@ func (s *status) warn(w warning, details ...any) {
 	}
 }
 
-// show puts a warning into the task's status, from the next report until a user acknowledges it. It is for problems that leave
+// show puts a warning into the task's status, until a user acknowledges it. It is for problems that leave
 // consumers with wrong rows.
 func (s *status) show(w warning) {
 	const maxShown = 8
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.shownWarnings = append(slices.DeleteFunc(s.shownWarnings, func(old warning) bool { return old == w }), w)
+	if slices.Contains(s.shownWarnings, w) {
+		return
+	}
+
+	s.shownWarnings = append(s.shownWarnings, w)
 	s.shownWarnings = s.shownWarnings[max(len(s.shownWarnings)-maxShown, 0):]
+	s.reportActivity()
 }
 
 // warnAndShow logs a warning as warn does, and shows it in the task's status.
@@ -178,6 +191,7 @@ func (s *status) showDueSnapshot(table, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dueSnapshots[table] = connectapi.LastingPrefix + dueSnapshotPrefix(table) + text
+	s.reportActivity()
 }
 
 // withdrawDueSnapshot removes the warnings that ask for a snapshot of a table, including those of earlier tasks.
@@ -189,13 +203,17 @@ func (s *status) withdrawDueSnapshot(table string) {
 		maps.DeleteFunc(s.dueSnapshots, func(_, line string) bool { return strings.HasPrefix(line, connectapi.MendedPrefix) })
 	}
 	s.dueSnapshots[table] = connectapi.MendedPrefix + dueSnapshotPrefix(table)
+	s.reportActivity()
 }
 
 // showHint puts a warning into the task's status, until clearHint is called.
 func (s *status) showHint(kind hint, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hints[kind] = text
+	if s.hints[kind] != text {
+		s.hints[kind] = text
+		s.reportActivity()
+	}
 }
 
 func (s *status) clearHint(kind hint) {

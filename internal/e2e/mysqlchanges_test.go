@@ -103,3 +103,24 @@ func TestChangedSourceWaitsForAServerThatIsAway(t *testing.T) {
 		return isStreaming(status, task) && task.WaitingFor == "" && slices.ContainsFunc(status.Warnings, namesTypo)
 	})
 }
+
+func TestAWarningOutlastsAStopRightAfterItsCause(t *testing.T) {
+	t.Parallel()
+	db := testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE emptied; CREATE TABLE emptied.t (id INT PRIMARY KEY); INSERT INTO emptied.t VALUES (1)")
+	s := server(t, "mysql")
+	s.Create(t, "emptied", mysqlSource(db, "emptied", "emptied", config{"skipped.operations": "t"}))
+	rows := newTap(t, s, "emptied.emptied.t")
+	rows.count(t, time.Minute, 1)
+
+	db.Exec(t, "TRUNCATE emptied.t; INSERT INTO emptied.t VALUES (2)")
+	rows.count(t, time.Minute, 2)
+	if err := s.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	s.Start(t)
+
+	awaitOnlyTask(t, s, "emptied", "the status has the warning", func(status api.StateInfo, _ api.TaskState) bool {
+		return len(status.EarlierWarnings) == 1 && strings.Contains(status.EarlierWarnings[0], "emptied.t")
+	})
+}

@@ -228,6 +228,9 @@ func (t *Task) Run(ctx context.Context) error {
 // Report returns what the plugin last reported about the task.
 func (t *Task) Report() host.Report { return t.stream.Report() }
 
+// LastingActivities delivers each activity of the plugin that changes its lasting warnings.
+func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
+
 // Waits returns what the task itself waits for.
 func (t *Task) Waits() waiting.Reason { return t.waits.Longest() }
 

@@ -240,6 +240,9 @@ func (t *Task) readTopic(ctx context.Context, topic string, follow bool, w *host
 // Report returns what the plugin last reported about the task.
 func (t *Task) Report() host.Report { return t.stream.Report() }
 
+// LastingActivities delivers each activity of the plugin that changes its lasting warnings.
+func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
+
 // Waits returns what the task itself waits for. Records that are not acknowledged yet are the reason only if there is no other:
 // a batch is not acknowledged either while its rows wait for a schema registry or for a new topic.
 func (t *Task) Waits() waiting.Reason {
