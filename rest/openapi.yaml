@@ -1042,7 +1042,7 @@ components:
       type: object
       properties:
         topics: {type: [array, "null"], items: {type: string}, description: "Without any, all topics of the sink"}
-        from_snapshot: {type: [string, "null"], description: The source connector that loads the tables again}
+        from_snapshot: {type: [string, "null"], description: "The source connector that loads the tables again, or auto for the one that writes the topics"}
         force: {type: [boolean, "null"], description: Even if the new indices may lack documents of the old ones}
         skip_bad_records: {type: [boolean, "null"], description: "Skip the records that the sink would skip or drop, instead of stopping at the first"}
 

@@ -353,6 +353,9 @@ func mayReload(g *guardedCall) error {
 	if err := g.decode(&request); err != nil || request.FromSnapshot == "" {
 		return err
 	}
+	if request.FromSnapshot == api.AutoSource {
+		return nil // the worker checks the right on the source that it finds
+	}
 	return g.require(access.Alter, access.Connector, request.FromSnapshot)
 }
 

@@ -126,8 +126,8 @@ func (t *task) checkRecreated(key historyKey, known map[string]int64) {
 		return
 	}
 	t.warnings.set("new topic "+key.topic, fmt.Sprintf("%stopic %s was deleted and created again. If the sink had not read all "+
-		"of it, index %s lacks those changes: for the table of a database, run penstock connector reload %s --from-snapshot SOURCE",
-		connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.sinkName()))
+		"of it, index %s lacks those changes: for the table of a database, run %s",
+		connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.snapshotReloadCommand()))
 }
 
 // checkNameClash warns if two topics share an index by accident, such as Orders and _orders.

@@ -228,7 +228,7 @@ func (x *indices) followSchema(ctx context.Context, need indexNeed, chosen chose
 	for attempt := 1; ; attempt++ {
 		properties := propertiesOf(current.newest)
 		if mismatches := findMismatches(document, served, properties, chosen); len(mismatches) > 0 {
-			return mismatchError(served, mismatches, chosen)
+			return x.t.set.mismatchError(served, mismatches, chosen)
 		}
 
 		added := missing(wanted, properties)
@@ -264,7 +264,7 @@ func (x *indices) warnOfOtherTypes(served string, chosen chosenTypes, properties
 		}
 
 		text := fmt.Sprintf("%s chooses %s for field %s, but index %s has it as %s. The type changes when the index is "+
-			"rebuilt with `penstock connector reload`", fieldTypesKey, wanted, path, served, typeOf(field))
+			"rebuilt with `%s`", fieldTypesKey, wanted, path, served, typeOf(field), x.t.set.reloadCommand())
 		if x.t.set.ReloadID != "" {
 			text += ", if the entry names the index: several topics are written to it"
 		}

@@ -1,7 +1,6 @@
 package elasticsearch
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -143,10 +142,7 @@ func (t *task) warnOfKeyChange(key indexTopic, note keyNote) {
 		lists = append(lists, "("+strings.Join(fields, ", ")+")")
 	}
 	text := fmt.Sprintf("the key fields of topic %s have changed from %s, so index %s may hold rows twice, and keep "+
-		"deleted ones, under their old ids. To rebuild it, run `penstock connector reload %s --from-snapshot SOURCE`",
-		key.topic, strings.Join(lists, " to "), servedNameOf(key.index), cmp.Or(t.set.sinkName(), "CONNECTOR"))
+		"deleted ones, under their old ids. To rebuild it, run `%s`",
+		key.topic, strings.Join(lists, " to "), servedNameOf(key.index), t.set.snapshotReloadCommand())
 	t.warnings.set(key.warningSubject(), text, "index", key.index, "topic", key.topic)
 }
-
-// sinkName returns the name of the connector. In a reload, it returns that of the connector that is reloaded.
-func (s *settings) sinkName() string { return cmp.Or(s.Raw["reload.of"], s.Raw["name"]) }

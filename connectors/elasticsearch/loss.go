@@ -98,17 +98,13 @@ func (a *admin) putLoss(ctx context.Context, index string, l *loss) error {
 	return a.putMapping(ctx, index, current, mapping{"_meta": withNote(meta, lossNote, l)})
 }
 
-// rebuildAdvice tells users how to get a complete index again.
-const rebuildAdvice = "To rebuild it, run `penstock connector reload`. For the table of a database, add --from-snapshot: " +
-	"the topic may have lost records to retention, or still have truncated rows and dropped columns"
-
 // warnOfLoss shows a loss in the log and in the task's status, unless it is nil or accepted. It is safe for concurrent use.
 func (t *task) warnOfLoss(l *loss) {
 	if l == nil || !l.At.After(t.set.lossAcceptedUntil) {
 		return
 	}
 
-	advice := rebuildAdvice
+	advice := t.set.rebuildAdvice()
 	if t.set.writeOp == opCreate {
 		advice = "To write what is left in the topic again, reset the connector's offsets"
 	}

@@ -47,7 +47,7 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 	idle.checkNothingIsLost(t)
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
-	idle.awaitWarning(t, ix+" was deleted: earlier documents are missing. "+rebuildAdvice)
+	idle.awaitWarning(t, ix+" was deleted: earlier documents are missing. "+idle.set.rebuildAdvice())
 	idle.close()
 
 	restarted := resume(t, ix, 1, nil)
@@ -58,7 +58,7 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 
 	for _, config := range []map[string]string{nil, {"topics": "", "topics.regex": ix}} {
 		later := resume(t, ix, 2, config)
-		later.awaitWarning(t, "earlier documents are missing. "+rebuildAdvice)
+		later.awaitWarning(t, "earlier documents are missing. "+later.set.rebuildAdvice())
 		later.close()
 	}
 

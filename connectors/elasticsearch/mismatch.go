@@ -110,7 +110,7 @@ func (m mismatch) commonType() string {
 }
 
 // mismatchError returns the error for the records of a schema with mismatches. It tells the user what to do.
-func mismatchError(index string, mismatches []mismatch, chosen chosenTypes) error {
+func (s *settings) mismatchError(index string, mismatches []mismatch, chosen chosenTypes) error {
 	var problems, entries []string
 	needsRebuild := false
 	for _, m := range mismatches {
@@ -130,7 +130,7 @@ func mismatchError(index string, mismatches []mismatch, chosen chosenTypes) erro
 		text += fmt.Sprintf(" Add %s to the connector's key %s.", strings.Join(entries, ","), fieldTypesKey)
 	}
 	if needsRebuild {
-		text += " The type changes when the index is rebuilt. " + rebuildAdvice
+		text += " The type changes when the index is rebuilt. " + s.rebuildAdvice()
 	}
 	return &recordError{text}
 }

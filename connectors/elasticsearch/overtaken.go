@@ -24,8 +24,8 @@ func (t *task) warnOfOvertaking(index string) {
 func (t *task) describeOvertaking(index string) string {
 	return fmt.Sprintf("index %s keeps old or deleted documents, because their records are in several partitions or topics, "+
 		"as after partitions were added, topic.prefix was changed, or the broker went back to the data from before a restore. "+
-		"Rebuild it: penstock connector reload %s --from-snapshot SOURCE. If several topics go on writing the same documents, "+
-		"set external.version.field", index, t.set.sinkName())
+		"Rebuild it: %s. If several topics go on writing the same documents, "+
+		"set external.version.field", servedNameOf(index), t.set.snapshotReloadCommand())
 }
 
 // originSample remembers where the newest record of some documents came from. It finds two records of a document that
@@ -130,8 +130,8 @@ func versionInConflict(r *itemReply) (version int64) {
 func (t *task) checkEdited(it *item, r *itemReply) {
 	if it.isNew && versionInConflict(r) == it.history<<historyShift|it.origin.Offset {
 		t.warnings.set("edits in "+it.index, fmt.Sprintf("%sindex %s has missed a change, because somebody else has written its "+
-			"document, which raises the version. Rebuild it with penstock connector reload %s. If others go on writing there, "+
-			"set write.method=UPSERT", connectapi.LastingPrefix, servedNameOf(it.index), t.set.sinkName()), "id", it.id)
+			"document, which raises the version. Rebuild it with %s. If others go on writing there, "+
+			"set write.method=UPSERT", connectapi.LastingPrefix, servedNameOf(it.index), t.set.reloadCommand()), "id", it.id)
 	}
 }
 

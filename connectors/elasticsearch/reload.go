@@ -34,6 +34,19 @@ func (s *settings) reloadSuffix() string {
 	return reloadInfix + s.ReloadID
 }
 
+// sinkName returns the name of the connector. In a reload, it returns that of the connector that is reloaded.
+func (s *settings) sinkName() string { return cmp.Or(s.Raw["reload.of"], s.Raw["name"]) }
+
+func (s *settings) reloadCommand() string { return "penstock connector reload " + s.sinkName() }
+
+func (s *settings) snapshotReloadCommand() string { return s.reloadCommand() + " --from-snapshot auto" }
+
+// rebuildAdvice tells users how to get a complete index again.
+func (s *settings) rebuildAdvice() string {
+	return "To rebuild it, run `" + s.reloadCommand() + "`. For the table of a database, add `--from-snapshot auto`: " +
+		"the topic may have lost records to retention, or still have truncated rows and dropped columns"
+}
+
 // commitOften asks for a commit each second until the task ends. The worker follows a reload by its committed offsets.
 func (t *task) commitOften() {
 	for sleep(t.ctx, time.Second) == nil {

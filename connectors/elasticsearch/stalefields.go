@@ -40,8 +40,8 @@ func (t *task) checkStaleFields(ctx context.Context, topic, index string, schema
 
 	if lost := slices.DeleteFunc(earlier, func(name string) bool { return slices.Contains(columns, name) }); len(lost) > 0 {
 		t.warnings.set("stale fields of "+topic, fmt.Sprintf("%sindex %s keeps the old values of %s, which topic %s no longer has, "+
-			"because write.method=UPSERT removes no field. Rebuild it: penstock connector reload %s --from-snapshot SOURCE",
-			connectapi.LastingPrefix, servedNameOf(index), strings.Join(lost, ", "), topic, t.set.sinkName()))
+			"because write.method=UPSERT removes no field. Rebuild it: %s",
+			connectapi.LastingPrefix, servedNameOf(index), strings.Join(lost, ", "), topic, t.set.snapshotReloadCommand()))
 	}
 }
 

@@ -210,7 +210,7 @@ func TestReloadMendsAnIndexAfterThePrimaryKeyHasChanged(t *testing.T) {
 	expect(t, s, "PUT /connectors/search/resume", 202)
 	awaitAnswer(t, s, status, warning)
 
-	newShell(t, s.REST, s.Broker).expect(0, "connector reload search --yes --from-snapshot rekeyed --wait 2m", "DONE")
+	newShell(t, s.REST, s.Broker).expect(0, "connector reload search --yes --from-snapshot auto --wait 2m", "DONE")
 
 	db.Exec(t, "UPDATE rekeyed.k SET n = 2")
 	awaitHits(t, es, "rekeyed", "n:2", 1)

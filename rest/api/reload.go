@@ -15,6 +15,10 @@ type ReloadRequest struct {
 	SkipBadRecords bool `json:"skip_bad_records,omitempty"`
 }
 
+// AutoSource as [ReloadRequest.FromSnapshot] stands for the one source that writes the topics of the reload. Connectors use it
+// in their advice, since they know no other connector.
+const AutoSource = "auto"
+
 // ReloadState is how far a reload has come.
 type ReloadState string
 

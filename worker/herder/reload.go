@@ -134,6 +134,11 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		return r, nil, err
 	}
 
+	if request.FromSnapshot == api.AutoSource {
+		if request.FromSnapshot, err = h.onlySourceOf(ctx, chosen); err != nil {
+			return r, nil, err
+		}
+	}
 	if caller := h.limitedCaller(ctx); caller != nil { // the source gets a signal
 		if err := caller.Require(access.Alter, access.Connector, request.FromSnapshot); err != nil {
 			return r, nil, err
@@ -142,6 +147,21 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
 	signal, err := h.snapshotSignal(ctx, r)
 	return r, signal, err
+}
+
+// onlySourceOf returns the connector that writes the changes of a database to some topics. It returns an error if there are
+// several, since the snapshot of one would lack the rows of the others.
+func (h *Herder) onlySourceOf(ctx context.Context, topics []string) (string, error) {
+	switch sources := h.changeSourcesOf(ctx, topics); len(sources) {
+	case 0:
+		return "", errs.Errorf(errs.Invalid, "no source on these workers is known to write the changes of a database to %.300s. "+
+			"Name the source instead of %s, or reload from the topics", strings.Join(topics, ", "), api.AutoSource)
+	case 1:
+		return sources[0], nil
+	default:
+		return "", errs.Errorf(errs.Invalid, "the topics are written by several sources: %.300s. Name the topics of one at a time",
+			strings.Join(sources, ", "))
+	}
 }
 
 // chooseTopics returns the topics of a reload, given the first offsets of all topics of the sink.

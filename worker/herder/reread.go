@@ -1,6 +1,7 @@
 package herder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -85,6 +86,11 @@ func isChangeSource(config map[string]string) bool { return config["topic.prefix
 // changeSourceOf returns a connector that writes the changes of a database to one of the topics, or "" if the caller
 // can see none.
 func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
+	return cmp.Or(h.changeSourcesOf(ctx, topics)...)
+}
+
+// changeSourcesOf is like changeSourceOf, but returns all such connectors.
+func (h *Herder) changeSourcesOf(ctx context.Context, topics []string) (sources []string) {
 	caller := h.limitedCaller(ctx)
 	slices.Sort(topics)
 	isAsked := func(topic string) bool {
@@ -96,8 +102,8 @@ func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
 		connector, _ := h.cfg.Configs.Get(name)
 		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, name)
 		if isVisible && isChangeSource(connector.Config) && slices.ContainsFunc(h.ActiveTopics(name), isAsked) {
-			return name
+			sources = append(sources, name)
 		}
 	}
-	return ""
+	return sources
 }

@@ -19,7 +19,8 @@ func (s *session) reloadCommand() *cobra.Command {
 
 	var request api.ReloadRequest
 	flags := command.Flags()
-	flags.StringVar(&request.FromSnapshot, "from-snapshot", "", "have this source load the tables again, instead of reading the topics from their start")
+	flags.StringVar(&request.FromSnapshot, "from-snapshot", "",
+		"have this source load the tables again, instead of reading the topics from their start; auto finds the source")
 	flags.BoolVar(&request.Force, "force", false, "even if the new indices may lack documents of the old ones")
 	flags.BoolVar(&request.SkipBadRecords, "skip-bad-records", false,
 		"skip the records that the sink would skip or drop, instead of stopping at the first")

@@ -2,11 +2,12 @@
 # start.sh DIR PORT   start a real OpenSearch on 127.0.0.1:PORT, with everything under DIR.
 # This process becomes the server, and SIGTERM stops it. The slim distribution is fetched by Maven and unpacked once into
 # OS_CACHE. With OS_ONLY_FETCH set, the script ends after that. User nobody must be able to search both folders.
+# OS_VERSION chooses another version, and OS_JAVA_HOME the Java for it: OpenSearch 3 needs 21 or later.
 set -euo pipefail
 DIR=$(mkdir -p "$1" && cd "$1" && pwd)
 PORT=$2
-VERSION=2.19.6
-JAVA=$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")
+VERSION=${OS_VERSION:-2.19.6}
+JAVA=${OS_JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 CACHE=$(mkdir -p "$OS_CACHE" && cd "$OS_CACHE" && pwd)
 SERVER=$CACHE/opensearch-$VERSION
 
