@@ -140,7 +140,7 @@ func (x *indices) prepare(ctx context.Context, need indexNeed) error {
 
 	current, err := x.t.admin.readMapping(ctx, index)
 	if hasStatus(err, http.StatusNotFound) {
-		if err = x.create(ctx, index, chosen); err == nil {
+		if err = x.create(ctx, need, chosen); err == nil {
 			current, err = x.t.admin.readMapping(ctx, index)
 		}
 	}
@@ -175,14 +175,15 @@ func (x *indices) checkSingleIndex(need indexNeed, current indexMapping) {
 	}
 }
 
-func (x *indices) create(ctx context.Context, index string, chosen chosenTypes) (err error) {
-	set, admin := x.t.set, x.t.admin
+func (x *indices) create(ctx context.Context, need indexNeed, chosen chosenTypes) (err error) {
+	index, set, admin := need.index, x.t.set, x.t.admin
 	var definition indexDefinition
 	switch {
 	case set.ReloadID != "":
 		if definition, err = admin.successorOf(ctx, x.servedName(index), chosen); err != nil {
 			return err
 		}
+		x.followSnapshot(need, chosen, definition.Mappings)
 	case set.resourceByTopic != nil:
 		return missingResourceError(index)
 	case set.writeOp == opCreate:
@@ -194,6 +195,18 @@ func (x *indices) create(ctx context.Context, index string, chosen chosenTypes) 
 		x.t.log.Info("created an index", "index", index)
 	}
 	return err
+}
+
+// followSnapshot gives the mapping of a new index the types of the snapshot that fills it. A topic would have the old ones too.
+func (x *indices) followSnapshot(need indexNeed, chosen chosenTypes, m mapping) {
+	if need.schema == nil || x.t.set.Raw[snapshotSourceKey] == "" {
+		return
+	}
+
+	if document, err := x.t.trans.node(need.schema); err == nil { // followSchema reports the error
+		retype(propertiesOf(m), document)
+		chosen.apply(x.servedName(need.index), "", propertiesOf(m))
+	}
 }
 
 // servedName returns the name under which users know an index. It differs only in a reload.

@@ -100,6 +100,7 @@ func TestDocumentAndMappingGolden(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			one = []byte(strings.ReplaceAll(string(one), `"meta":{"penstock":"from schema"},`, "")) // all single values have it
 			field, err := v.FieldAt(i)
 			if err != nil {
 				t.Fatal(err)

@@ -69,6 +69,7 @@ func fieldMapping(n *node) mapping {
 	}
 
 	m := mappingOfType(fieldType(n))
+	m["meta"] = mapping{originKey: originSchema}
 	if n.schema.Name() == "" {
 		switch value := n.schema.Default(); value.(type) {
 		case bool, int8, int16, int32, int64, float32, float64:
@@ -76,6 +77,19 @@ func fieldMapping(n *node) mapping {
 		}
 	}
 	return m
+}
+
+// A field whose type follows from a schema says so in its mapping: {"type": "date", "meta": {"penstock": "from schema"}}
+const (
+	originKey    = "penstock"
+	originSchema = "from schema"
+)
+
+// isFromSchema reports whether this connector has mapped a field by a schema. Any other type is somebody's decision, or a guess
+// of Elasticsearch.
+func isFromSchema(field mapping) bool {
+	meta, _ := field["meta"].(mapping)
+	return meta[originKey] == originSchema
 }
 
 // integerTypes are ordered by their size, like the integer types of schemas.

@@ -120,3 +120,88 @@ func TestFieldsOfATemplateComeFirst(t *testing.T) {
 		t.Errorf("the mapping is %v", fieldTypes(t, es, ix))
 	}
 }
+
+func TestWhichChangesOfAColumnKeepItsField(t *testing.T) {
+	named := func(typ connectapi.Type, name string) *connectapi.Schema {
+		return connectapi.NewSchema(typ).Name(name).MustBuild()
+	}
+	const strings, dates = "string enum time ", "date datetime zoned millis "
+	types := map[string]struct {
+		schema *connectapi.Schema
+		holds  string // the types that a field of this one takes
+	}{
+		"int8":     {connectapi.Int8Schema, "int8 "},
+		"int16":    {connectapi.Int16Schema, "int8 int16 "},
+		"int32":    {connectapi.Int32Schema, "int8 int16 int32 "},
+		"int64":    {connectapi.Int64Schema, "int8 int16 int32 int64 whole "},
+		"float32":  {connectapi.Float32Schema, "int8 int16 float32 "},
+		"float64":  {connectapi.Float64Schema, "int8 int16 int32 float32 float64 whole decimal "},
+		"whole":    {connectapi.NewDecimal(0).MustBuild(), "int8 int16 int32 float32 float64 whole decimal "},
+		"decimal":  {connectapi.NewDecimal(2).MustBuild(), "int8 int16 int32 float32 float64 whole decimal "},
+		"boolean":  {connectapi.BooleanSchema, "boolean "},
+		"bytes":    {connectapi.BytesSchema, "bytes "},
+		"string":   {connectapi.StringSchema, strings},
+		"enum":     {named(connectapi.TypeString, "io.debezium.data.Enum"), strings},
+		"time":     {named(connectapi.TypeInt64, debeziumTime+"MicroTime"), strings},
+		"date":     {named(connectapi.TypeInt32, debeziumTime+"Date"), dates},
+		"datetime": {named(connectapi.TypeInt64, debeziumTime+"Timestamp"), dates},
+		"zoned":    {named(connectapi.TypeString, debeziumTime+"ZonedTimestamp"), dates},
+		"millis":   {named(connectapi.TypeInt64, connectapi.TimestampName), dates},
+		"struct":   {connectapi.NewStruct("o").Field("n", connectapi.Int64Schema).MustBuild(), "struct "},
+	}
+	set := settingsOf(t, nil)
+	rowOf := func(field *connectapi.Schema) *node {
+		n, err := compile(connectapi.NewStruct("row").Field("f", field).MustBuild(), set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+
+	for from, before := range types {
+		for to, after := range types {
+			mismatches := findMismatches(rowOf(after.schema), "index", mappingOf(rowOf(before.schema)), nil)
+
+			if isHeld := regexp.MustCompile(`\b` + to + ` `).MatchString(before.holds); isHeld != (len(mismatches) == 0) {
+				t.Errorf("from %s to %s: %d mismatches", from, to, len(mismatches))
+			}
+		}
+	}
+}
+
+func TestReloadFromASnapshotGivesAFieldItsNewType(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	datetime := connectapi.NewSchema(connectapi.TypeInt64).Name(debeziumTime + "Timestamp").MustBuild()
+	changed := rowWith(t, "new", "at", connectapi.Int64Schema, int64(20260131100000))
+	sink := newRun(t, ix, es.URL, map[string]string{"name": "search"})
+
+	sink.write(t, rowWith(t, "old", "at", datetime, int64(0)), changed)
+	sink.flush(t)
+
+	contains(t, fmt.Sprint(sink.host.failures()[1]), "field at is INT64 in the record, but date in the index",
+		"`penstock connector reload search --from-snapshot auto`")
+
+	reload := reloadConfig(es.URL, ix, "types")
+	reload[snapshotSourceKey] = "source"
+	loader := newRun(t, ix, es.URL, reload)
+	loader.write(t, changed)
+	loader.flush(t)
+	mustFinishReload(t, reload)
+
+	types := fieldTypes(t, es, ix+loader.set.reloadSuffix())
+	if typeOf(findField(types, "at")) != "long" || len(documents(t, es, ix)) != 1 {
+		t.Errorf("the index has the types %v; failed: %v", types, loader.host.failures())
+	}
+}
+
+func TestAChosenIntegerTypeCutsOffNoFractions(t *testing.T) {
+	set := settingsOf(t, map[string]string{fieldTypesKey: "f:long"})
+	document, err := compile(connectapi.NewStruct("row").Field("f", connectapi.NewDecimal(2).MustBuild()).MustBuild(), set)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	mismatches := findMismatches(document, "items", mapping{"f": mappingOfType("long")}, set.chosenTypes)
+
+	contains(t, set.mismatchError("items", mismatches, set.chosenTypes).Error(), "Add items:f:double")
+}

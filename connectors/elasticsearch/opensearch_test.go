@@ -38,6 +38,7 @@ func TestOpenSearch(t *testing.T) {
 	t.Run("ids", TestIDsOnARealServer)
 	t.Run("mappings", TestMappingsOnARealServer)
 	t.Run("changed-types", TestChangedTypeFailsTheRecordAndItsRemedyWorks)
+	t.Run("new-types", TestReloadFromASnapshotGivesAFieldItsNewType)
 	t.Run("blocks", TestBlocksAreWaitedFor)
 	t.Run("histories", TestRecordsOfARecreatedTopicAreNewer)
 	t.Run("lost-index", TestDeletedIndexIsMadeAgainWithAWarning)
