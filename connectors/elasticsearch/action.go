@@ -110,7 +110,7 @@ func (s *settings) opOf(r *connectapi.Record) (op, error) {
 func (t *transcoder) routing() (string, error) {
 	name := t.set.RoutingField
 	for _, field := range t.keyFields {
-		if field.name == name && len(field.text) > 0 {
+		if field.Name == name && len(field.text) > 0 {
 			return string(field.text), nil
 		}
 	}

@@ -39,7 +39,7 @@
 // goes for an index that was restored from a snapshot (restored.go).
 //
 // In a reload, a copy of the connector writes new indices, which then replace the old ones (reload.go). An index also
-// needs that when ids are made from other fields of the key than before, and tasks warn until then (keychange.go).
+// needs that when ids are made from other fields or types of the key than before, and tasks warn until then (keychange.go).
 //
 // # Invariants
 //

@@ -48,30 +48,87 @@ func (t *transcoder) keyText(key connectapi.Value) (string, error) {
 		return t.jsonKeyText(key)
 	}
 
+	n, err := t.keyNode(schema)
+	if err != nil {
+		return "", err
+	}
+
 	switch schema.Type() {
 	case connectapi.TypeString:
+		t.idFields = append(t.idFields, idField{Form: n.idForm})
 		return key.Text()
+
 	case connectapi.TypeInt8, connectapi.TypeInt16, connectapi.TypeInt32, connectapi.TypeInt64:
-		n, err := key.Int64()
-		return strconv.FormatInt(n, 10), err
+		form := formNumber
+		if n.kind != kindInt {
+			form = describeType(n) // a number of days, milliseconds and so on
+		}
+		t.idFields = append(t.idFields, idField{Form: form})
+		number, err := key.Int64()
+		return strconv.FormatInt(number, 10), err
+
 	case connectapi.TypeStruct:
-		return t.structKeyText(key)
+		return t.structKeyText(key, n)
 	}
 	return "", fmt.Errorf("a key must be a string, an integer or a struct, and it is %s; set key.ignore=true", schema)
 }
 
+// idField is a part of an id. Two types have the same form if they write the same value as the same text.
+type idField struct {
+	Name string `json:"name,omitempty"` // empty if the key is a single value
+	Form string `json:"form"`
+}
+
+const (
+	formNumber  = "number"
+	formString  = "string"
+	formBoolean = "boolean"
+)
+
+func idFormOf(n *node) string {
+	switch n.kind {
+	case kindInt:
+		return formNumber
+	case kindBool:
+		return formBoolean
+	case kindString:
+		if fieldType(n) == "date" {
+			return "zoned date and time"
+		}
+		return formString
+	case kindDecimal:
+		if n.scale == 0 {
+			return formNumber
+		}
+		return fmt.Sprintf("decimal of scale %d", n.scale)
+	case kindDate:
+		return "date"
+	case kindMillis, kindMicros, kindNanos:
+		return "date and time"
+	case kindTimeMillis, kindTimeMicros, kindTimeNanos:
+		return "time of day"
+	}
+	return describeType(n)
+}
+
+func idFormOfJSON(value []byte) string {
+	switch value[0] {
+	case '"':
+		return formString
+	case 't', 'f':
+		return formBoolean
+	}
+	return formNumber
+}
+
 // keyField is a field of a composite key.
 type keyField struct {
-	name string
+	idField
 	text []byte // nil if the field is null, an array or an object
 }
 
 // structKeyText returns the id for a struct. Each field is written as in a document, but without quotes.
-func (t *transcoder) structKeyText(key connectapi.Value) (string, error) {
-	n, err := t.keyNode(key.Schema())
-	if err != nil {
-		return "", err
-	}
+func (t *transcoder) structKeyText(key connectapi.Value, n *node) (string, error) {
 	if n.kind != kindStruct {
 		return "", fmt.Errorf("a key can't be a %s; set key.ignore=true", describeType(n))
 	}
@@ -89,7 +146,7 @@ func (t *transcoder) structKeyText(key connectapi.Value) (string, error) {
 			t.keyTexts = value.appendPresent(t.keyTexts, &reader)
 			text = scalarText(t.keyTexts[start:])
 		}
-		t.keyFields = append(t.keyFields, keyField{field.Name, text})
+		t.keyFields = append(t.keyFields, keyField{idField{field.Name, n.fields[i].node.idForm}, text})
 	}
 	if err := reader.Err(); err != nil {
 		return "", err
@@ -101,9 +158,11 @@ func (t *transcoder) structKeyText(key connectapi.Value) (string, error) {
 func (t *transcoder) jsonKeyText(key connectapi.Value) (string, error) {
 	if !bytes.HasPrefix(bytes.TrimSpace(key.Encoded()), []byte("{")) {
 		if text, err := key.Text(); err == nil {
+			t.idFields = append(t.idFields, idField{Form: formString})
 			return text, nil
 		}
 		if n, err := key.Int64(); err == nil {
+			t.idFields = append(t.idFields, idField{Form: formNumber})
 			return strconv.FormatInt(n, 10), nil
 		}
 		return "", fmt.Errorf("a key must be a string, an integer or an object, and it is the JSON %.100q; "+
@@ -122,7 +181,7 @@ func (t *transcoder) jsonKeyText(key connectapi.Value) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("reading the key as JSON: %w", err)
 		}
-		t.keyFields = append(t.keyFields, keyField{fmt.Sprint(name), scalarText(value)})
+		t.keyFields = append(t.keyFields, keyField{idField{fmt.Sprint(name), idFormOfJSON(value)}, scalarText(value)})
 	}
 	return t.joinKeyFields(t.keyFields)
 }
@@ -154,7 +213,7 @@ func (t *transcoder) joinKeyFields(fields []keyField) (string, error) {
 	if len(t.set.KeyFields) > 0 {
 		chosen := make([]keyField, 0, 4)
 		for _, name := range t.set.KeyFields {
-			i := slices.IndexFunc(fields, func(f keyField) bool { return f.name == name })
+			i := slices.IndexFunc(fields, func(f keyField) bool { return f.Name == name })
 			if i < 0 {
 				return "", fmt.Errorf("the key has no field %s, which key.fields names", name)
 			}
@@ -165,9 +224,9 @@ func (t *transcoder) joinKeyFields(fields []keyField) (string, error) {
 
 	for _, field := range fields {
 		if field.text == nil {
-			return "", fmt.Errorf("field %s of the key is null, an array or an object; %s", field.name, keyAdvice)
+			return "", fmt.Errorf("field %s of the key is null, an array or an object; %s", field.Name, keyAdvice)
 		}
-		t.idFields = append(t.idFields, field.name)
+		t.idFields = append(t.idFields, field.idField)
 	}
 	if len(fields) == 1 {
 		return string(fields[0].text), nil

@@ -43,6 +43,7 @@ type node struct {
 	optional bool
 	text     bool // decimals as strings
 	scale    int
+	idForm   string // see idField
 	schema   *connectapi.Schema
 	key      *node
 	elem     *node
@@ -82,6 +83,7 @@ func compile(s *connectapi.Schema, set *settings) (*node, error) {
 			n.fields = append(n.fields, fn)
 		}
 	}
+	n.idForm = idFormOf(n)
 	return n, err
 }
 

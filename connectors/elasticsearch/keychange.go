@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,12 +12,13 @@ import (
 	"strings"
 )
 
-// When a table gets another primary key, its rows get other ids, and nothing replaces or deletes the documents with the
-// old ones. To notice that, the mapping of an index notes under _meta from which fields the ids of each topic were made:
+// When a table gets another primary key, or a column of it another type, its rows get other ids, and nothing replaces or deletes
+// the documents with the old ones. To notice that, the mapping of an index notes under _meta from which
+// fields the ids of each topic were made:
 //
-//	{"penstock": {"keys": {"orders": {"connector": "search", "fields": [["id"], ["id", "region"]]}}}}
+//	{"penstock": {"keys": {"orders": {"connector": "search", "fields": [[{"name": "id", "form": "number"}], …]}}}}
 //
-// Tasks warn for as long as a topic has more than one list of fields. The new index of a reload begins without any.
+// Tasks warn for as long as a topic has lists of fields that make different ids. The new index of a reload begins without any.
 
 const (
 	keysNote = "keys"
@@ -27,8 +29,8 @@ const (
 
 // keyNote is what an index notes about the keys of a topic.
 type keyNote struct {
-	Connector string     `json:"connector"`
-	Fields    [][]string `json:"fields"` // in the order in which they came
+	Connector string      `json:"connector"`
+	Fields    [][]idField `json:"fields"` // in the order in which they came
 }
 
 // keyNotesIn returns the notes in the _meta of a mapping, by topic.
@@ -43,9 +45,49 @@ func keyNotesIn(m mapping) map[string]keyNote {
 }
 
 // covers reports whether a list of fields needs no further note.
-func (n keyNote) covers(fields []string) bool {
-	isSame := func(noted []string) bool { return slices.Equal(noted, fields) }
+func (n keyNote) covers(fields []idField) bool {
+	isSame := func(noted []idField) bool { return slices.Equal(noted, fields) }
 	return len(n.Fields) >= maxKeyLists || slices.ContainsFunc(n.Fields, isSame)
+}
+
+// hasOtherIDs reports whether any list of fields gives rows other ids than an earlier one.
+func (n keyNote) hasOtherIDs() bool {
+	for i, later := range n.Fields {
+		for _, earlier := range n.Fields[:i] {
+			if !slices.EqualFunc(earlier, later, keepsID) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// keepsID reports whether a field has the same text after a change. The number 7 becomes the string 7, but the string 007 becomes
+// the number 7 too.
+func keepsID(before, after idField) bool {
+	return isSameField(before, after) && (before.Form == after.Form || before.Form == formNumber && after.Form == formString)
+}
+
+// isSameField reports whether two fields may be the same column. A transform may have taken it out of its key.
+func isSameField(a, b idField) bool { return a.Name == b.Name || a.Name == "" || b.Name == "" }
+
+// String returns the lists of fields for users. It names the forms of those fields that have had several.
+func (n keyNote) String() string {
+	all := slices.Concat(n.Fields...)
+
+	var lists []string
+	for _, fields := range n.Fields {
+		var names []string
+		for _, field := range fields {
+			name := cmp.Or(field.Name, "the key")
+			if slices.ContainsFunc(all, func(other idField) bool { return isSameField(field, other) && other.Form != field.Form }) {
+				name += " as " + field.Form
+			}
+			names = append(names, name)
+		}
+		lists = append(lists, "("+strings.Join(names, ", ")+")")
+	}
+	return strings.Join(lists, " to ")
 }
 
 type indexTopic struct{ index, topic string }
@@ -67,7 +109,7 @@ type keyChanges struct {
 }
 
 // check notes the fields of a record's id if they are new, and warns if the index has had others. An error ends the task.
-func (c *keyChanges) check(ctx context.Context, key indexTopic, fields []string) error {
+func (c *keyChanges) check(ctx context.Context, key indexTopic, fields []idField) error {
 	if len(fields) == 0 || c.t.set.writeOp == opCreate || c.notes[key].covers(fields) {
 		return nil
 	}
@@ -89,7 +131,7 @@ func (c *keyChanges) check(ctx context.Context, key indexTopic, fields []string)
 
 // note adds a list of fields to the note in an index. It returns the note with that list, even after an error.
 // Another task may replace _meta at the same time, so the note is read again until it is there.
-func (c *keyChanges) note(ctx context.Context, key indexTopic, fields []string) (keyNote, error) {
+func (c *keyChanges) note(ctx context.Context, key indexTopic, fields []idField) (keyNote, error) {
 	note := keyNote{Connector: c.t.set.sinkName(), Fields: append(slices.Clone(c.notes[key].Fields), fields)}
 	for range historyAttempts {
 		current, err := c.t.admin.readMapping(ctx, key.index)
@@ -131,18 +173,14 @@ func (c *keyChanges) forget(index string) {
 	})
 }
 
-// warnOfKeyChange warns if a note has several lists of fields. It is safe for concurrent use.
+// warnOfKeyChange warns if a note says that ids have changed. It is safe for concurrent use.
 func (t *task) warnOfKeyChange(key indexTopic, note keyNote) {
-	if len(note.Fields) < 2 {
+	if !note.hasOtherIDs() {
 		return
 	}
 
-	var lists []string
-	for _, fields := range note.Fields {
-		lists = append(lists, "("+strings.Join(fields, ", ")+")")
-	}
 	text := fmt.Sprintf("the key fields of topic %s have changed from %s, so index %s may hold rows twice, and keep "+
 		"deleted ones, under their old ids. To rebuild it, run `%s`",
-		key.topic, strings.Join(lists, " to "), servedNameOf(key.index), t.set.snapshotReloadCommand())
+		key.topic, note, servedNameOf(key.index), t.set.snapshotReloadCommand())
 	t.warnings.set(key.warningSubject(), text, "index", key.index, "topic", key.topic)
 }

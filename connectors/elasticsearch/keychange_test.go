@@ -3,6 +3,8 @@ package elasticsearch
 import (
 	"fmt"
 	"maps"
+	"math/big"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,4 +89,66 @@ func TestOnlyKeyFieldsThatMakeTheIDCountAsAChange(t *testing.T) {
 
 	contains(t, all.warning(), "from (id) to (id, r)")
 	chosen.checkNoWarning(t)
+}
+
+func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {
+	inStruct := func(schema *connectapi.Schema, value any) connectapi.Value {
+		return structOf(t, connectapi.NewStruct("key").Field("id", schema).MustBuild(), map[string]any{"id": value})
+	}
+	decimal := func(scale int, unscaled int64) connectapi.Value {
+		return inStruct(connectapi.NewDecimal(scale).MustBuild(), connectapi.Decimal{Unscaled: big.NewInt(unscaled), Scale: scale})
+	}
+	named := func(name string) *connectapi.Schema {
+		return connectapi.NewSchema(connectapi.TypeInt64).Name(debeziumTime + name).MustBuild()
+	}
+	seven, millis, micros := inStruct(connectapi.Int32Schema, int32(7)), named("Timestamp"), named("MicroTimestamp")
+
+	for _, c := range []struct {
+		before, after connectapi.Value
+		want          string // empty if the id stays
+	}{
+		{seven, inStruct(connectapi.Int64Schema, int64(7)), ""},
+		{seven, inStruct(connectapi.StringSchema, "7"), ""},
+		{seven, decimal(0, 7), ""},
+		{seven, number(7), ""},
+		{seven, jsonValue(`{"id":7}`), ""},
+		{inStruct(millis, int64(1)), inStruct(micros, int64(1000)), ""},
+		{seven, decimal(2, 700), "(id as number) to (id as decimal of scale 2)"},
+		{decimal(1, 70), decimal(2, 700), "scale 1) to"},
+		{seven, inStruct(connectapi.Float64Schema, 7.0), "FLOAT64"},
+		{inStruct(connectapi.StringSchema, "007"), seven, "(id as string) to (id as number)"},
+		{inStruct(connectapi.StringSchema, "a"), inStruct(connectapi.BytesSchema, []byte("a")), "BYTES"},
+		{inStruct(millis, int64(1)), seven, "date and time"},
+		{encoded(t, millis, int64(1)), encoded(t, micros, int64(1000)), "(the key as Timestamp) to (the key as MicroTimestamp)"},
+		{jsonValue(`{"id":"007"}`), jsonValue(`{"id":7}`), "(id as string) to (id as number)"},
+		{jsonValue(`7`), jsonValue(`{"id":7,"r":1}`), "(the key) to (id, r)"},
+	} {
+		trans := newTranscoder(settingsOf(t, nil))
+		var note keyNote
+		var ids []string
+		for _, key := range []connectapi.Value{c.before, c.after} {
+			a, err := trans.action(&connectapi.Record{Topic: "t", Key: key, Value: jsonValue(`{}`)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ids, note.Fields = append(ids, a.id), append(note.Fields, slices.Clone(trans.idFields))
+		}
+
+		isChanged := ids[0] != ids[1]
+		if note.hasOtherIDs() != isChanged || isChanged != (c.want != "") || !strings.Contains(note.String(), c.want) {
+			t.Errorf("%s: the ids are %q, and the note says that they differ: %t", note, ids, note.hasOtherIDs())
+		}
+	}
+}
+
+func TestAChangedTypeOfTheKeyIsShownAfterARestart(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	var r *run
+
+	for _, key := range []connectapi.Value{text("007"), number(7)} {
+		r = newRun(t, ix, es.URL, nil)
+		r.write(t, rec{key: key, value: jsonValue(`{}`)})
+	}
+
+	contains(t, r.warning(), "from (the key as string) to (the key as number)")
 }

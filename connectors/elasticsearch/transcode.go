@@ -21,7 +21,7 @@ type transcoder struct {
 	document  []byte
 	keyFields []keyField
 	keyTexts  []byte
-	idFields  []string // the names of those fields of the key that make the id
+	idFields  []idField // those fields of the key that make the id
 }
 
 type compiledSchema struct {
