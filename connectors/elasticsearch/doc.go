@@ -40,6 +40,7 @@
 //
 // In a reload, a copy of the connector writes new indices, which then replace the old ones (reload.go). An index also
 // needs that when ids are made from other fields or types of the key than before, and tasks warn until then (keychange.go).
+// A reload withdraws the lasting warnings whose cause it removes (mended.go).
 //
 // # Invariants
 //

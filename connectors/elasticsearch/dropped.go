@@ -42,12 +42,14 @@ func (t *task) malformed(it *item, err error) {
 	t.indexCounts.addFailed(it)
 }
 
+func droppedWarning(topic string) string { return "records of topic " + topic + " were dropped" }
+
 func (t *task) logDropped(level slog.Level, key string, origin connectapi.Origin, err error) {
 	t.log.Log(context.Background(), level, "dropped a record ("+key+")",
 		"topic", origin.Topic, "partition", origin.Partition, "offset", origin.Offset, "error", err.Error())
 
-	t.warnings.setQuietly("dropped from "+origin.Topic, fmt.Sprintf("%srecords of topic %s were dropped (%s), so documents are "+
-		"missing or old. To see which: penstock connector logs %s", connectapi.LastingPrefix, origin.Topic, key, t.set.sinkName()))
+	t.warnings.setQuietly("dropped from "+origin.Topic, fmt.Sprintf("%s%s (%s), so documents are "+
+		"missing or old. To see which: penstock connector logs %s", connectapi.LastingPrefix, droppedWarning(origin.Topic), key, t.set.sinkName()))
 }
 
 // workerSkipsFailures reports whether the task goes on after a failed record, which the worker then queues or logs.

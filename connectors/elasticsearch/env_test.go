@@ -138,7 +138,7 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	if err != nil {
 		t.Fatal(err)
 	}
-	task.longPause = 20 * time.Millisecond
+	task.longPause, task.mendedTime = 20*time.Millisecond, 0
 	r := &run{task: task, host: h, catalog: connectapi.NewCatalog(), dir: connectapi.NewDirectory(), topic: topic}
 	r.batch = connectapi.NewBatch(r.catalog)
 	t.Cleanup(r.close)

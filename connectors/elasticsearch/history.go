@@ -119,15 +119,19 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 	return n, nil
 }
 
+func recreatedWarning(topic string) string {
+	return "topic " + topic + " was deleted and created again"
+}
+
 // checkRecreated warns if an index has documents from a topic that was deleted, and none yet from the one in its place.
 func (t *task) checkRecreated(key historyKey, known map[string]int64) {
 	isSameTopic := func(history string) bool { return connectapi.IsSameTopic(history, key.history) }
 	if len(known) == 0 || t.set.ReloadID != "" || slices.ContainsFunc(slices.Collect(maps.Keys(known)), isSameTopic) {
 		return
 	}
-	t.warnings.set("new topic "+key.topic, fmt.Sprintf("%stopic %s was deleted and created again. If the sink had not read all "+
+	t.warnings.set("new topic "+key.topic, fmt.Sprintf("%s%s. If the sink had not read all "+
 		"of it, index %s lacks those changes: for the table of a database, run %s",
-		connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.snapshotReloadCommand()))
+		connectapi.LastingPrefix, recreatedWarning(key.topic), servedNameOf(key.index), t.set.snapshotReloadCommand()))
 }
 
 // checkNameClash warns if two topics share an index by accident, such as Orders and _orders.

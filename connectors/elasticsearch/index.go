@@ -180,7 +180,7 @@ func (x *indices) create(ctx context.Context, need indexNeed, chosen chosenTypes
 	var definition indexDefinition
 	switch {
 	case set.ReloadID != "":
-		if definition, err = admin.successorOf(ctx, x.servedName(index), chosen); err != nil {
+		if definition, err = admin.successorOf(ctx, indexTopic{x.servedName(index), need.topic}); err != nil {
 			return err
 		}
 		x.followSnapshot(need, chosen, definition.Mappings)

@@ -62,9 +62,11 @@ func (x *indices) recordLoss(index, what string) {
 
 	// The next task can't tell the name of an index that is still missing, so the worker has to remember the loss.
 	if _, isKnown := x.t.set.routedTopic(""); !isKnown && l.At.After(x.t.set.lossAcceptedUntil) {
-		x.t.warnings.setQuietly("lasting loss of "+l.Index, connectapi.LastingPrefix+"index "+l.Index+" has lost documents")
+		x.t.warnings.setQuietly("lasting loss of "+l.Index, connectapi.LastingPrefix+lostDocumentsWarning(l.Index))
 	}
 }
+
+func lostDocumentsWarning(served string) string { return "index " + served + " has lost documents" }
 
 // noteLoss makes sure that an index notes the loss that this task has seen, if the index exists again.
 func (x *indices) noteLoss(ctx context.Context, index string, state *indexState) {

@@ -39,6 +39,7 @@ func TestOpenSearch(t *testing.T) {
 	t.Run("mappings", TestMappingsOnARealServer)
 	t.Run("changed-types", TestChangedTypeFailsTheRecordAndItsRemedyWorks)
 	t.Run("new-types", TestReloadFromASnapshotGivesAFieldItsNewType)
+	t.Run("mended", TestAReloadWithdrawsTheWarningOfStaleFieldsOnce)
 	t.Run("blocks", TestBlocksAreWaitedFor)
 	t.Run("histories", TestRecordsOfARecreatedTopicAreNewer)
 	t.Run("lost-index", TestDeletedIndexIsMadeAgainWithAWarning)

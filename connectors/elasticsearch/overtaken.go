@@ -21,11 +21,15 @@ func (t *task) warnOfOvertaking(index string) {
 	t.warnings.set("order in "+index, connectapi.LastingPrefix+t.describeOvertaking(index), "index", index)
 }
 
+func overtakingWarning(served string) string {
+	return "index " + served + " keeps old or deleted documents"
+}
+
 func (t *task) describeOvertaking(index string) string {
-	return fmt.Sprintf("index %s keeps old or deleted documents, because their records are in several partitions or topics, "+
+	return fmt.Sprintf("%s, because their records are in several partitions or topics, "+
 		"as after partitions were added, topic.prefix was changed, or the broker went back to the data from before a restore. "+
 		"Rebuild it: %s. If several topics go on writing the same documents, "+
-		"set external.version.field", servedNameOf(index), t.set.snapshotReloadCommand())
+		"set external.version.field", overtakingWarning(servedNameOf(index)), t.set.snapshotReloadCommand())
 }
 
 // originSample remembers where the newest record of some documents came from. It finds two records of a document that
@@ -125,13 +129,15 @@ func versionInConflict(r *itemReply) (version int64) {
 	return version
 }
 
+func editedWarning(served string) string { return "index " + served + " has missed a change" }
+
 // checkEdited warns if a document has the version of an item that is sent for the first time. Any change by somebody else
 // adds one to the version, so the item looks like one that is sent again.
 func (t *task) checkEdited(it *item, r *itemReply) {
 	if it.isNew && versionInConflict(r) == it.history<<historyShift|it.origin.Offset {
-		t.warnings.set("edits in "+it.index, fmt.Sprintf("%sindex %s has missed a change, because somebody else has written its "+
+		t.warnings.set("edits in "+it.index, fmt.Sprintf("%s%s, because somebody else has written its "+
 			"document, which raises the version. Rebuild it with %s. If others go on writing there, "+
-			"set write.method=UPSERT", connectapi.LastingPrefix, servedNameOf(it.index), t.set.reloadCommand()), "id", it.id)
+			"set write.method=UPSERT", connectapi.LastingPrefix, editedWarning(servedNameOf(it.index)), t.set.reloadCommand()), "id", it.id)
 	}
 }
 

@@ -90,7 +90,8 @@ var uncopiedSettings = []string{
 
 // successorOf returns the definition of the index that will replace a served one. It keeps what users may have set up,
 // such as shards, analyzers and the mapping. Only the fields in field.types change.
-func (a *admin) successorOf(ctx context.Context, served string, chosen chosenTypes) (indexDefinition, error) {
+func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinition, error) {
+	served := key.index
 	_, old, err := a.readServed(ctx, served)
 	if err != nil {
 		return indexDefinition{}, err
@@ -118,7 +119,9 @@ func (a *admin) successorOf(ctx context.Context, served string, chosen chosenTyp
 		return indexDefinition{}, err
 	}
 
-	chosen.apply(served, "", propertiesOf(old.Mappings))
+	old.Mappings = a.set.noteMended(key, old.Mappings)
+
+	a.set.chosenTypes.forTopic(key.topic, served).apply(served, "", propertiesOf(old.Mappings))
 	return indexDefinition{Mappings: old.Mappings, Settings: settings}, nil
 }
 
@@ -256,7 +259,7 @@ func (a *admin) createUnwritten(ctx context.Context) error {
 			continue
 		}
 
-		definition, err := a.successorOf(ctx, served, a.set.chosenTypes.forTopic(topic, served))
+		definition, err := a.successorOf(ctx, indexTopic{served, topic})
 		if err != nil {
 			return err
 		}

@@ -4,8 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -13,63 +16,141 @@ import (
 // An upsert changes only the fields that a record has. So documents keep the value of a column that was dropped, renamed or
 // excluded, whatever is sent later. The column may go while no task runs, so the mapping notes the last ones of each topic:
 //
-//	{"penstock": {"columns": {"orders": ["id", "total"]}}}
+//	{"penstock": {"columns": {"orders": {"names": ["id", "total"]}}}}
+//
+// The name of a schema tells whether records are the rows of a table. Records without one count as rows until a member that
+// a partition has lost comes back.
 
 const columnsNote = "columns"
 
-// checkStaleFields warns if the rows of a table have lost a column, and are written as upserts. Other records may be partial on
-// purpose. The caller holds writeMu.
-func (t *task) checkStaleFields(ctx context.Context, topic, index string, schema *connectapi.Schema) {
-	if t.set.writeOp != opUpdate || schema == nil || t.rowSchemas[topic] == schema || !strings.HasSuffix(schema.Name(), ".Value") {
-		return
-	}
-	columns, before := columnsOf(schema), t.rowSchemas[topic]
-	t.rowSchemas[topic] = schema
-	if before != nil && slices.Equal(columnsOf(before), columns) {
-		return
-	}
-
-	earlier, err := t.noteColumns(ctx, topic, index, columns)
-	if err != nil {
-		t.log.Warn("the columns can't be noted in the index, so one that goes while the task is stopped is not noticed",
-			"topic", topic, "index", index, "error", err.Error())
-	}
-	if before != nil { // the note may be from another task, which is further on
-		earlier = columnsOf(before)
-	}
-
-	if lost := slices.DeleteFunc(earlier, func(name string) bool { return slices.Contains(columns, name) }); len(lost) > 0 {
-		t.warnings.set("stale fields of "+topic, fmt.Sprintf("%sindex %s keeps the old values of %s, which topic %s no longer has, "+
-			"because write.method=UPSERT removes no field. Rebuild it: %s",
-			connectapi.LastingPrefix, servedNameOf(index), strings.Join(lost, ", "), topic, t.set.snapshotReloadCommand()))
-	}
+// notedColumns is what an index notes about the records of a topic.
+type notedColumns struct {
+	Names     []string `json:"names"`
+	IsPartial bool     `json:"partial,omitempty"` // records without a schema leave out members on purpose
 }
 
-func columnsOf(schema *connectapi.Schema) (names []string) {
+// seenColumns is what a task knows of the records of a partition.
+type seenColumns struct {
+	schema    *connectapi.Schema // of the last record
+	names     map[string]bool    // of the last record; nil before the first
+	lost      []string
+	isPartial bool
+}
+
+// isAsBefore reports whether a record needs no closer look.
+func (c *seenColumns) isAsBefore(schema *connectapi.Schema, document []byte) bool {
+	if schema != nil {
+		return schema == c.schema || !strings.HasSuffix(schema.Name(), ".Value")
+	}
+	if c.isPartial {
+		return true
+	}
+
+	count, areKnown := 0, c.names != nil
+	for name := range gjson.ParseBytes(document).Keys() {
+		count++
+		areKnown = areKnown && c.names[name.Str]
+	}
+	return areKnown && count == len(c.names)
+}
+
+func columnsOf(schema *connectapi.Schema, document []byte) map[string]bool {
+	names := map[string]bool{}
+	if schema == nil {
+		for name := range gjson.ParseBytes(document).Keys() {
+			names[strings.Clone(name.Str)] = true
+		}
+		return names
+	}
+
 	for _, field := range schema.Fields() {
-		names = append(names, field.Name)
+		names[field.Name] = true
 	}
 	return names
 }
 
-// noteColumns notes the columns of a topic in an index, and returns those that it has noted before.
-func (t *task) noteColumns(ctx context.Context, topic, index string, columns []string) (earlier []string, err error) {
+// checkStaleFields warns if the rows of a table have lost a column, and are written as upserts. The caller holds writeMu.
+func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index string) {
+	if t.set.writeOp != opUpdate {
+		return
+	}
+	tp, schema := partitionOf(r.Original), r.Value.Schema()
+	seen := t.columns[tp]
+	if seen == nil {
+		seen = &seenColumns{}
+		t.columns[tp] = seen
+	}
+	if seen.isAsBefore(schema, t.trans.document) {
+		return
+	}
+
+	before, names := seen.names, columnsOf(schema, t.trans.document)
+	seen.schema, seen.names = schema, names
+	if before != nil && maps.Equal(before, names) {
+		return
+	}
+	isPresent := func(name string) bool { return names[name] }
+	hasReturned := schema == nil && slices.ContainsFunc(seen.lost, isPresent)
+
+	noted, err := t.noteColumns(ctx, indexTopic{index, tp.Topic}, notedColumns{slices.Sorted(maps.Keys(names)), hasReturned})
+	if err != nil {
+		t.log.Warn("the columns can't be noted in the index, so one that goes while the task is stopped is not noticed",
+			"topic", tp.Topic, "index", index, "error", err.Error())
+	}
+	if seen.isPartial = schema == nil && (hasReturned || noted.IsPartial); seen.isPartial {
+		return
+	}
+
+	earlier := noted.Names
+	if before != nil { // the note may be from another partition, which is further on
+		earlier = slices.Sorted(maps.Keys(before))
+	}
+	if lost := slices.DeleteFunc(earlier, isPresent); len(lost) > 0 {
+		seen.lost = append(seen.lost[max(0, len(seen.lost)-maxLostColumns):], lost...)
+		t.warnOfStaleFields(ctx, r, index, lost)
+	}
+}
+
+// maxLostColumns is about how many lost columns of a partition a task remembers.
+const maxLostColumns = 1000
+
+func staleFieldsWarning(served string) string { return "index " + served + " keeps the old values" }
+
+func (t *task) warnOfStaleFields(ctx context.Context, r *connectapi.Record, index string, lost []string) {
+	topic, beginning := r.Original.Topic, staleFieldsWarning(servedNameOf(index))
+	advice := "Rebuild it: "
+	if r.Value.Schema() == nil {
+		advice = "That is right if records leave out fields on purpose. For the rows of a table, rebuild it: "
+	}
+	t.warnings.set("stale fields of "+topic, fmt.Sprintf("%s%s of %.500s, which topic %s no longer has, "+
+		"because write.method=UPSERT removes no field. %s%s",
+		connectapi.LastingPrefix, beginning, strings.Join(lost, ", "), topic, advice, t.set.snapshotReloadCommand()))
+
+	if t.set.ReloadID != "" { // the column has gone during the reload, so the new index has it too
+		t.dropMended(ctx, index, []string{beginning})
+	}
+}
+
+// noteColumns notes the columns of a topic in an index, and returns what it has noted before.
+func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notedColumns) (earlier notedColumns, err error) {
 	ctx, cancel := context.WithTimeout(ctx, noteLossTimeout)
 	defer cancel()
-	current, err := t.quiet.readMapping(ctx, index)
+	current, err := t.quiet.readMapping(ctx, key.index)
 	if err != nil {
-		return nil, err
+		return earlier, err
 	}
 
 	meta, _ := current.newest["_meta"].(map[string]any)
-	var notes map[string][]string
+	var notes map[string]notedColumns
 	if err := json.NewDecoder(jsonBody(ownMeta(meta)[columnsNote])).Decode(&notes); err != nil || notes == nil {
-		notes = map[string][]string{} // notes that somebody has spoiled are written anew
+		notes = map[string]notedColumns{} // notes that somebody has spoiled are written anew
 	}
-	if earlier = notes[topic]; slices.Equal(earlier, columns) {
+	earlier = notes[key.topic]
+	columns.IsPartial = columns.IsPartial || earlier.IsPartial
+	if slices.Equal(earlier.Names, columns.Names) && earlier.IsPartial == columns.IsPartial {
 		return earlier, nil
 	}
 
-	notes[topic] = columns
-	return earlier, t.quiet.putMapping(ctx, index, current, mapping{"_meta": withNote(meta, columnsNote, notes)})
+	notes[key.topic] = columns
+	return earlier, t.quiet.putMapping(ctx, key.index, current, mapping{"_meta": withNote(meta, columnsNote, notes)})
 }

@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -34,6 +35,74 @@ func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
 
 			if activity := r.host.activity.String(); strings.Contains(activity, "keeps the old values of email") != c.warns {
 				t.Errorf("the task reports %q", activity)
+			}
+		})
+	}
+}
+
+func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	warningAfter := func(documents ...string) string {
+		r := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
+		for _, document := range documents {
+			r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
+		}
+		return r.warning()
+	}
+
+	if warning := warningAfter(`{"a":1,"b":1}`, `{"b":null,"a":1}`, `{"a":1,"b":1,"c":1,"d":1}`); warning != "" {
+		t.Errorf("no column has gone, and the task warns: %s", warning)
+	}
+	contains(t, warningAfter(`{"a":1,"b":1,"c":1}`), "keeps the old values of d,")
+	contains(t, warningAfter(`{"a":1,"b":1,"c":1}`, `{"a":1,"b":1}`, `{"c":1}`), "keeps the old values of c,")
+	if warning := warningAfter(`{"a":1}`, `{"b":1}`); warning != "" {
+		t.Errorf("the records are known to be partial, and the task warns: %s", warning)
+	}
+}
+
+func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
+	es := realServer(t)
+	for name, c := range map[string]struct {
+		source   string
+		reloaded []string
+		isMended bool
+	}{
+		"snapshot":       {"shop", []string{`{"a":1}`}, true},
+		"topic":          {"", []string{`{"a":1}`}, false},
+		"drop-meanwhile": {"shop", []string{`{"a":1}`, `{}`}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ix := index(t)
+			config := map[string]string{"name": ix, "topics": ix, "write.method": "UPSERT"}
+			write := func(config map[string]string, documents ...string) string {
+				r := newRun(t, ix, es.URL, config)
+				for _, document := range documents {
+					r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
+				}
+				r.flush(t)
+				return r.warning()
+			}
+			warning := write(config, `{"a":1,"b":1}`, `{"a":1}`)
+			isWithdrawnAtStart := func() bool {
+				r := newRun(t, ix, es.URL, config)
+				r.recallWarnings()
+				r.checkNoWarning(t)
+				beginning := staleFieldsWarning(ix)
+				contains(t, warning, connectapi.LastingPrefix+beginning)
+				return strings.Contains(r.host.activity.String(), connectapi.MendedPrefix+beginning)
+			}
+
+			reload := reloadConfig(es.URL, ix, "stale")
+			maps.Copy(reload, config)
+			reload[snapshotSourceKey] = c.source
+			write(reload, c.reloaded...)
+			if isWithdrawnAtStart() {
+				t.Error("the warning is withdrawn before the new index serves")
+			}
+			mustFinishReload(t, reload)
+
+			if first, second := isWithdrawnAtStart(), isWithdrawnAtStart(); first != c.isMended || second {
+				t.Errorf("the warning is withdrawn at the first start: %t, at the second: %t", first, second)
 			}
 		})
 	}

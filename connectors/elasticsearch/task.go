@@ -39,7 +39,7 @@ type task struct {
 	seed       maphash.Seed                       // for choosing a lane
 	lines      []byte                             // of the last record
 
-	rowSchemas map[string]*connectapi.Schema // the last of each topic, see checkStaleFields
+	columns map[connectapi.TopicPartition]*seenColumns
 
 	lanes  []*lane
 	track  *tracker
@@ -52,6 +52,7 @@ type task struct {
 	slowAfter  time.Duration // how long a request may take before the status shows it
 	watchPause time.Duration // between two rounds of watchIndices
 	quietTime  time.Duration // see the constant
+	mendedTime time.Duration // see the constant
 
 	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	hurry            atomic.Int32 // while it is above 0, lanes do not linger
@@ -111,6 +112,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		slowAfter:   slowAfter,
 		watchPause:  watchPause,
 		quietTime:   quietTime,
+		mendedTime:  mendedTime,
 		origins:     new(originSample),
 		failed:      make(chan struct{}),
 		waitOf:      map[int]string{},
@@ -128,7 +130,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
 	t.warnings = &warnings{host: host, bySubject: map[string]string{}}
 	t.unmatched = newUnmatchedEntries(t)
-	t.rowSchemas = map[string]*connectapi.Schema{}
+	t.columns = map[connectapi.TopicPartition]*seenColumns{}
 	t.bulkBytes.Store(set.BulkBytes)
 
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
@@ -240,7 +242,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
-		t.checkStaleFields(ctx, r.Original.Topic, a.index, r.Value.Schema())
+		t.checkStaleFields(ctx, r, a.index)
 	}
 
 	history, err := t.historyOf(ctx, r, &a)
@@ -428,6 +430,7 @@ func (t *task) Revoked(_ context.Context, gone []connectapi.TopicPartition, _ bo
 	for _, tp := range gone {
 		delete(t.assigned, tp)
 		delete(t.resumed, tp)
+		delete(t.columns, tp)
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ type warnings struct {
 
 	mu        sync.Mutex
 	bySubject map[string]string
+	mended    []string // lines that withdraw lasting warnings
 }
 
 // set shows a warning in the place of the last one about the subject. It logs the warning if it is new.
@@ -59,20 +60,31 @@ func (w *warnings) remove(subject string) {
 	}
 }
 
+// setMended replaces the lines that withdraw lasting warnings.
+func (w *warnings) setMended(lines []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.mended = lines
+	w.report()
+}
+
 func (w *warnings) report() {
-	if len(w.bySubject) == 0 {
+	lines := slices.Concat(w.mended, slices.Sorted(maps.Values(w.bySubject)))
+	if len(lines) == 0 {
 		w.host.ReportActivity("")
 		return
 	}
-	w.host.ReportActivity(connectapi.WarningPrefix + strings.Join(slices.Sorted(maps.Values(w.bySubject)), "\n"))
+	w.host.ReportActivity(connectapi.WarningPrefix + strings.Join(lines, "\n"))
 }
 
 // recallWarnings warns of the losses and changes of keys that earlier tasks have noted, since no record may come for a
 // long time. If the configuration does not tell the indices, it looks for the connector's name in the notes of all.
+// Then it withdraws the warnings that a reload has mended.
 func (t *task) recallWarnings() {
 	request := esapi.IndicesGetMappingRequest{
 		IgnoreUnavailable: esapi.BoolPtr(true),
-		FilterPath:        []string{"**._meta.penstock." + keysNote, "**._meta.penstock." + lossNote},
+		FilterPath:        []string{"**._meta.penstock." + keysNote, "**._meta.penstock." + lossNote, "**._meta.penstock." + mendedNote},
 	}
 	const maxNamed = 10 // their names must fit into a URL
 	known := t.set.knownIndices()
@@ -90,7 +102,11 @@ func (t *task) recallWarnings() {
 		t.log.Info("an earlier loss of an index or change of key fields is only shown after the next record", "error", err.Error())
 	}
 
+	mendedByIndex := map[string][]string{}
 	for index, definition := range byIndex {
+		if beginnings := t.set.mendedIn(definition.Mappings); len(beginnings) > 0 {
+			mendedByIndex[servedNameOf(index)] = beginnings
+		}
 		if l := lossIn(definition.Mappings); l != nil && l.Connector != "" && l.Connector == t.set.sinkName() {
 			t.warnOfLoss(l)
 		}
@@ -99,5 +115,9 @@ func (t *task) recallWarnings() {
 				t.warnOfKeyChange(indexTopic{index, topic}, note)
 			}
 		}
+	}
+
+	if len(mendedByIndex) > 0 {
+		t.reportMended(mendedByIndex)
 	}
 }
