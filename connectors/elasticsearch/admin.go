@@ -54,6 +54,10 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if errors.Is(err, errLongReply) {
+			a.reportWait("")
+			return fmt.Errorf("%s at %s: %w", doing, a.set.hosts(), err)
+		}
 		if err != nil && permanent(err) {
 			return connectionProblem(a.set, err)
 		}
@@ -85,7 +89,7 @@ func (a *admin) attempt(ctx context.Context, doing string, request esapi.Request
 		stop := a.watchAnswer(doing)
 		defer stop()
 	}
-	return a.client.do(ctx, a.set.ReadTimeout, request)
+	return a.client.do(ctx, a.set.ReadTimeout, maxIndexReply, request)
 }
 
 // decode reads an answer into result, or returns the error that it stands for.
@@ -125,11 +129,11 @@ type indexMapping struct {
 }
 
 func (a *admin) readMapping(ctx context.Context, index string) (indexMapping, error) {
-	var answer map[string]struct {
-		Mappings mapping `json:"mappings"`
+	answer, err := a.readMappings(ctx, index)
+	if errors.Is(err, errLongReply) {
+		answer, err = a.readNewestMapping(ctx, index)
 	}
-	request := func() esapi.Request { return esapi.IndicesGetMappingRequest{Index: inPath(index)} }
-	if err := a.call(ctx, "reading the mapping of index "+index, request, &answer); err != nil {
+	if err != nil {
 		return indexMapping{}, err
 	}
 
@@ -139,6 +143,26 @@ func (a *admin) readMapping(ctx context.Context, index string) (indexMapping, er
 		result.newest = answer[name].Mappings
 	}
 	return result, nil
+}
+
+func (a *admin) readMappings(ctx context.Context, index string) (byIndex map[string]indexDefinition, err error) {
+	request := func() esapi.Request { return esapi.IndicesGetMappingRequest{Index: inPath(index)} }
+	err = a.call(ctx, "reading the mapping of index "+index, request, &byIndex)
+	return byIndex, err
+}
+
+// readNewestMapping is like readMappings, but only the newest index has its mapping. A data stream may have hundreds.
+func (a *admin) readNewestMapping(ctx context.Context, index string) (byIndex map[string]indexDefinition, err error) {
+	err = a.call(ctx, "listing the indices of "+index, func() esapi.Request {
+		return esapi.IndicesGetSettingsRequest{Index: inPath(index), Name: []string{"index.uuid"}}
+	}, &byIndex)
+	if err != nil || len(byIndex) == 0 {
+		return byIndex, err
+	}
+
+	newest, err := a.readMappings(ctx, slices.Max(slices.Collect(maps.Keys(byIndex))))
+	maps.Copy(byIndex, newest)
+	return byIndex, err
 }
 
 // putMapping adds to the current mapping of an index. Of several indices, it only changes the one that is written.

@@ -20,16 +20,21 @@ import (
 
 // These limit the size of an answer, in bytes.
 const (
-	maxReply           = 256 << 20
-	maxValidationReply = 4 << 20
+	maxShortReply = 4 << 20  // about the server, or the names of indices
+	maxIndexReply = 16 << 20 // with mappings
 )
+
+// maxBulkReply returns how many bytes the answer to a bulk request can need. Each item may have its id and an error, which may
+// quote the document again in its cause.
+func maxBulkReply(items, bodyBytes int) int { return 1<<20 + items<<10 + 2*bodyBytes }
+
+var errLongReply = errors.New("the answer is too long")
 
 // client sends requests to the servers in turn, and leaves out for a while those that do not answer. It never sends a
 // request twice by itself. It is safe for concurrent use.
 type client struct {
 	http      *http.Transport
 	transport *elastictransport.Client
-	maxReply  int
 }
 
 func newClient(set *settings) (*client, error) {
@@ -65,13 +70,13 @@ func newClient(set *settings) (*client, error) {
 	if err != nil {
 		return nil, connectapi.ConfigError("connection.url", fmt.Errorf("making a client for %s: %w", set.hosts(), err))
 	}
-	return &client{http: httpTransport, transport: transport, maxReply: maxReply}, nil
+	return &client{http: httpTransport, transport: transport}, nil
 }
 
 func (c *client) close() { c.http.CloseIdleConnections() }
 
 // do sends one request, and returns the status and the whole answer. An error means that there was no whole answer.
-func (c *client) do(ctx context.Context, timeout time.Duration, request esapi.Request) (int, []byte, error) {
+func (c *client) do(ctx context.Context, timeout time.Duration, maxReply int, request esapi.Request) (int, []byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
 
@@ -85,13 +90,13 @@ func (c *client) do(ctx context.Context, timeout time.Duration, request esapi.Re
 	length, _ := strconv.Atoi(resp.Header.Get("Content-Length"))
 	var buffer bytes.Buffer
 	buffer.Grow(min(max(length, 0), maxTrustedLength) + bytes.MinRead)
-	_, err = buffer.ReadFrom(io.LimitReader(resp.Body, int64(c.maxReply)+1))
+	_, err = buffer.ReadFrom(io.LimitReader(resp.Body, int64(maxReply)+1))
 	reply := buffer.Bytes()
 	switch {
 	case err != nil:
 		return 0, nil, transportError(ctx, err)
-	case len(reply) > c.maxReply:
-		return 0, nil, fmt.Errorf("the answer is larger than %d bytes", c.maxReply)
+	case len(reply) > maxReply:
+		return 0, nil, fmt.Errorf("%w: it is larger than %d bytes", errLongReply, maxReply)
 	}
 	return resp.StatusCode, reply, nil
 }
@@ -113,8 +118,8 @@ func transportError(ctx context.Context, err error) error {
 // bulkReplyParts are the parts of the answer to a bulk request that are read.
 var bulkReplyParts = []string{"errors", "items.*.status", "items.*._id", "items.*.error"}
 
-func (c *client) bulk(ctx context.Context, timeout time.Duration, body []byte) (int, []byte, error) {
-	return c.do(ctx, timeout, esapi.BulkRequest{
+func (c *client) bulk(ctx context.Context, timeout time.Duration, body []byte, items int) (int, []byte, error) {
+	return c.do(ctx, timeout, maxBulkReply(items, len(body)), esapi.BulkRequest{
 		Body:       bytes.NewReader(body),
 		FilterPath: bulkReplyParts,
 		Header:     http.Header{"Content-Type": {"application/x-ndjson"}},

@@ -185,12 +185,16 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 		return outcome{}, err
 	}
 	stopWatching := l.t.watchAnswer(l.number, "sending documents")
-	status, reply, err := l.t.client.bulk(ctx, timeout, body)
+	status, reply, err := l.t.client.bulk(ctx, timeout, body, len(pending))
 	stopWatching()
 	l.t.counters.requests.Add(1)
 
 	var out outcome
 	switch {
+	case errors.Is(err, errLongReply) && len(pending) > 1:
+		out = outcome{verdict: split, reason: err.Error()}
+	case errors.Is(err, errLongReply):
+		out = outcome{verdict: again, reason: err.Error()}
 	case err != nil:
 		out = l.judgeLostRequest(err)
 	case status >= 200 && status < 300:

@@ -119,7 +119,7 @@ func (x *indices) checkResumed(ctx context.Context, index string, origin connect
 // identify asks the server once. It never fails or waits for a server that is away: documents don't depend on it.
 func (x *indices) identify(ctx context.Context, index string) identity {
 	set := x.t.set
-	status, reply, err := x.t.client.do(ctx, min(set.ReadTimeout, identifyTimeout), esapi.IndicesGetSettingsRequest{
+	status, reply, err := x.t.client.do(ctx, min(set.ReadTimeout, identifyTimeout), maxShortReply, esapi.IndicesGetSettingsRequest{
 		Index:        inPath(index),
 		Name:         []string{"index.creation_date", "index.uuid", "index.history.uuid"},
 		FlatSettings: esapi.BoolPtr(true),

@@ -47,7 +47,7 @@ type serverCheck struct {
 }
 
 func (c serverCheck) ask(ctx context.Context, request esapi.Request) (status int, reply []byte, err error) {
-	return c.client.do(ctx, min(c.set.ReadTimeout, checkTimeout), request)
+	return c.client.do(ctx, min(c.set.ReadTimeout, checkTimeout), maxShortReply, request)
 }
 
 // validateAt returns an error if the server can't be used, and otherwise what it has against the configuration.
@@ -59,7 +59,6 @@ func validateAt(ctx context.Context, set *settings, u *url.URL) ([]connectapi.Fi
 		return nil, err
 	}
 	defer client.close()
-	client.maxReply = maxValidationReply
 
 	c := serverCheck{&one, client}
 	if err := c.checkProduct(ctx); err != nil {

@@ -9,11 +9,11 @@ import (
 
 func TestValidationDoesNotReadALongAnswer(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(make([]byte, 2*maxValidationReply))
+		_, _ = w.Write(make([]byte, 2*maxShortReply))
 	}))
 	defer server.Close()
 
 	findings, err := validate(t.Context(), configOf(t, map[string]string{"connection.url": server.URL}))
 
-	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", maxValidationReply))
+	contains(t, fmt.Sprint(findings, err), fmt.Sprint("larger than ", maxShortReply))
 }
