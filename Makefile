@@ -93,7 +93,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
 	@tools/deps.sh opensearch
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer' ./connectors/elasticsearch
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer|TestAReloadWithdraws' ./connectors/elasticsearch
 	@tools/deps.sh vault
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio

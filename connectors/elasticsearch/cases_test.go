@@ -207,7 +207,7 @@ func TestMappingRequestGolden(t *testing.T) {
 		}
 		f.serve(w, r)
 	})
-	r := newRun(t, "x", f.URL, nil)
+	r := newRun(t, "x", f.URL, map[string]string{"key.ignore": "true"}) // so that no key is noted
 
 	r.write(t, rec{key: text("a"), value: allTypes(t)})
 

@@ -37,7 +37,7 @@ func (s *settings) mendedIn(m mapping) []string {
 	meta, _ := m["_meta"].(map[string]any)
 
 	var note mended
-	if json.NewDecoder(jsonBody(ownMeta(meta)[mendedNote])).Decode(&note) != nil || note.Connector != s.sinkName() {
+	if json.NewDecoder(jsonBody(ownMeta(meta)[mendedNote])).Decode(&note) != nil || note.Connector == "" || note.Connector != s.sinkName() {
 		return nil
 	}
 	return note.Warnings

@@ -61,6 +61,7 @@ func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
 }
 
 func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
+	skipUnlessSlow(t)
 	es := realServer(t)
 	for name, c := range map[string]struct {
 		source   string

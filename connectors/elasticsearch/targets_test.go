@@ -46,7 +46,7 @@ func TestDataStreamTakesEachRecordOnce(t *testing.T) {
 			t.Errorf("record %d has the timestamp %v, want %v", offset, got, want)
 		}
 	}
-	contains(t, fmt.Sprint(do(t, es, "GET", "/"+stream+"/_mapping", "", 200)), "small:map[type:byte]")
+	contains(t, fmt.Sprint(do(t, es, "GET", "/"+stream+"/_mapping", "", 200)), "small:map[meta:map[penstock:from schema] type:byte]")
 }
 
 func TestExternalResourcesAreNeverCreated(t *testing.T) {
