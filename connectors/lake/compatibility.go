@@ -14,7 +14,7 @@ func (m *rowMaker) projects(v connectapi.Value) bool {
 }
 
 // project returns the value of a record in the version of its schema that its topic partition writes at present. If the
-// value can't be projected to that, or its own version takes precedence, then its own is written from now on.
+// value can't be projected to that exactly, or its own version takes precedence, then its own is written from now on.
 func (m *rowMaker) project(p *partition, r *connectapi.Record) (connectapi.Value, error) {
 	own := r.Value.Schema()
 	family := schemaFamily{topic: r.Topic, name: own.Name()}
@@ -25,8 +25,10 @@ func (m *rowMaker) project(p *partition, r *connectapi.Record) (connectapi.Value
 
 	if project := m.projection(own, current); project != nil {
 		m.reader.Reset(r.Value.Encoded())
-		v := m.grow(project(m.arena, &m.reader), current)
-		return v, checkEnd(&m.reader)
+		m.isAltered = false
+		if arena := project(m.arena, &m.reader); !m.isAltered {
+			return m.grow(arena, current), checkEnd(&m.reader)
+		}
 	}
 
 	if _, err := m.formats[0].layouts.of(own); err != nil { // other records must not be projected to it
@@ -55,9 +57,9 @@ func (m *rowMaker) projection(from, to *connectapi.Schema) projection {
 	isToOlder := to.Version() < from.Version()
 	switch {
 	case !isOrderKnown:
-		project = projector{}.present(from, to)
+		project = projector{isAltered: &m.isAltered}.present(from, to)
 	case isToOlder == (m.cfg.Compatibility == "FORWARD"):
-		project = projector{mayLoseData: true}.present(from, to)
+		project = projector{mayDropFields: true, isAltered: &m.isAltered}.present(from, to)
 	}
 
 	if m.projections == nil || len(m.projections) >= maxCachedSchemas {

@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"path/filepath"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -42,6 +43,31 @@ func TestInterleavedVersionsMakeFewFiles(t *testing.T) {
 	}
 }
 
+func TestAValueThatAProjectionWouldAlterKeepsItsOwnVersion(t *testing.T) {
+	seven := connectapi.NewSchema(connectapi.TypeFloat64).Default(7.0).MustBuild()
+	older := connectapi.NewStruct("v").Version(1).Field("n", connectapi.OptionalInt64Schema).MustBuild()
+	newer := connectapi.NewStruct("v").Version(2).Field("n", seven).MustBuild()
+
+	for want, value := range map[string]any{
+		"3.0":                 int64(3),
+		"9007199254740993":    int64(1<<53 + 1),
+		"9223372036854775807": int64(1<<63 - 1),
+		"NULL":                nil,
+	} {
+		dir := t.TempDir()
+		h := newHarness(t, "location", dir, "schema.compatibility", "BACKWARD")
+
+		h.write(
+			rec{topic: "t", offset: 0, schema: newer, value: structOf(newer, 0.5)},
+			rec{topic: "t", offset: 1, schema: older, value: structOf(older, value)},
+		)
+		h.commit(true)
+
+		files, _ := filepath.Glob(dir + "/t/*/*.parquet")
+		wantRows(t, dir, "SELECT n::VARCHAR FROM '"+files[len(files)-1]+"' WHERE __offset = 1", want)
+	}
+}
+
 func TestProjection(t *testing.T) {
 	field := func(name string, s *connectapi.Schema) *connectapi.Builder {
 		return connectapi.NewStruct("v").Field(name, s)
@@ -56,10 +82,10 @@ func TestProjection(t *testing.T) {
 	seven := connectapi.NewSchema(connectapi.TypeInt32).Default(int32(7)).MustBuild()
 
 	for name, c := range map[string]struct {
-		from, to  *connectapi.Builder
-		value     string
-		want      string // empty: it is not possible
-		losesData bool
+		from, to   *connectapi.Builder
+		value      string
+		want       string // empty: it is not possible
+		dropsField bool
 	}{
 		"fields in another order": {
 			field("a", int32s).Field("b", connectapi.StringSchema),
@@ -74,8 +100,8 @@ func TestProjection(t *testing.T) {
 			field("a", mapOf(connectapi.Float32Schema)), field("a", mapOf(floats)), `{"a":{"k":0.5}}`, `{"a":{"k":0.5}}`, false,
 		},
 		"dropped field":         {field("a", int32s).Field("b", int32s), field("b", int32s), `{"a":1,"b":2}`, `{"b":2}`, true},
-		"null to default":       {field("a", connectapi.OptionalInt32Schema), field("a", seven), `{"a":null}`, `{"a":7}`, true},
-		"rounded integer":       {field("a", int64s), field("a", floats), `{"a":3}`, `{"a":3.0}`, true},
+		"required now":          {field("a", connectapi.OptionalInt32Schema), field("a", seven), `{"a":1}`, `{"a":1}`, false},
+		"exact integer":         {field("a", int64s), field("a", floats), `{"a":3}`, `{"a":3.0}`, false},
 		"narrower integer":      {from: field("a", int64s), to: field("a", int32s)},
 		"new required field":    {from: field("a", int32s), to: field("a", int32s).Field("b", int32s)},
 		"another logical type":  {from: field("a", int32s), to: field("a", connectapi.NewDate().MustBuild())},
@@ -83,10 +109,10 @@ func TestProjection(t *testing.T) {
 	} {
 		from, to := c.from.MustBuild(), c.to.MustBuild()
 
-		project := projector{mayLoseData: true}.present(from, to)
+		project := projector{mayDropFields: true, isAltered: new(bool)}.present(from, to)
 		isLossless := projector{}.present(from, to) != nil
 
-		if (project != nil) != (c.want != "") || isLossless != (c.want != "" && !c.losesData) {
+		if (project != nil) != (c.want != "") || isLossless != (c.want != "" && !c.dropsField) {
 			t.Errorf("%s: it is possible: %t, without loss: %t", name, project != nil, isLossless)
 		}
 		if project == nil {

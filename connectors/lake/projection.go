@@ -18,8 +18,10 @@ var numberTypes = []connectapi.Type{
 
 // projector makes projections. Its methods return nil if a projection is not possible.
 type projector struct {
-	// mayLoseData allows that fields are left out, that nulls become defaults, and that integers are rounded.
-	mayLoseData bool
+	mayDropFields bool
+
+	// isAltered is set by a projection that has rounded an integer, or met a null for a required field. Its result must not be used then.
+	isAltered *bool
 }
 
 // nested returns the projection for a value that is part of another one, and so may be null.
@@ -29,17 +31,14 @@ func (p projector) nested(from, to *connectapi.Schema) projection {
 		return nil
 	}
 
-	null := connectapi.AppendNull(nil)
-	if from.Optional() && !to.Optional() {
-		var hasDefault bool
-		if null, hasDefault = encodedDefault(to); !hasDefault || !p.mayLoseData {
-			return nil
-		}
+	if _, hasDefault := encodedDefault(to); from.Optional() && !to.Optional() && !hasDefault {
+		return nil
 	}
 
 	return func(dst []byte, in *connectapi.Reader) []byte {
 		if from.Optional() && !in.Union() {
-			return append(dst, null...)
+			*p.isAltered = *p.isAltered || !to.Optional()
+			return connectapi.AppendNull(dst)
 		}
 		if to.Optional() {
 			dst = connectapi.AppendNotNull(dst)
@@ -79,21 +78,27 @@ func (p projector) promotion(from, to connectapi.Type) projection {
 		return nil
 	}
 
-	isRounded := from == connectapi.TypeInt64 || (from == connectapi.TypeInt32 && to == connectapi.TypeFloat32)
-	if isRounded && !p.mayLoseData {
-		return nil
-	}
-
 	return func(dst []byte, in *connectapi.Reader) []byte {
-		switch {
-		case from == connectapi.TypeFloat32:
+		if from == connectapi.TypeFloat32 {
 			return connectapi.AppendFloat64(dst, float64(in.Float32()))
-		case to == connectapi.TypeFloat32:
-			return connectapi.AppendFloat32(dst, float32(in.Int()))
-		case to == connectapi.TypeFloat64:
-			return connectapi.AppendFloat64(dst, float64(in.Int()))
 		}
-		return connectapi.AppendInt(dst, in.Int())
+
+		n := in.Int()
+		switch to {
+		case connectapi.TypeFloat32:
+			p.checkExact(n, float64(float32(n)))
+			return connectapi.AppendFloat32(dst, float32(n))
+		case connectapi.TypeFloat64:
+			p.checkExact(n, float64(n))
+			return connectapi.AppendFloat64(dst, float64(n))
+		}
+		return connectapi.AppendInt(dst, n)
+	}
+}
+
+func (p projector) checkExact(n int64, converted float64) {
+	if converted >= 1<<63 || int64(converted) != n {
+		*p.isAltered = true
 	}
 }
 
@@ -119,7 +124,7 @@ func projectBlocks(from *connectapi.Schema, parts ...projection) projection {
 // fields returns the projection for a struct. Fields are matched by name.
 func (p projector) fields(from, to *connectapi.Schema) projection {
 	isDropped := func(f connectapi.Field) bool { return to.FieldIndex(f.Name) < 0 }
-	if !p.mayLoseData && slices.ContainsFunc(from.Fields(), isDropped) {
+	if !p.mayDropFields && slices.ContainsFunc(from.Fields(), isDropped) {
 		return nil
 	}
 

@@ -56,6 +56,7 @@ type rowMaker struct {
 	hasWarnedOfType bool
 	projections     map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
 	reader          connectapi.Reader                    // of the value that is projected
+	isAltered       bool                                 // by its projection; see projector
 
 	row   row
 	arena []byte // the values that were made for this batch. Staged rows refer to them.

@@ -333,13 +333,19 @@ func (s *shape) appendOptional(dst []byte, value any) ([]byte, error) {
 // maxExactInteger is the largest number up to which a float64 holds all integers.
 const maxExactInteger = 1 << 53
 
-var errNumberTooLarge = errors.New("a number is too large to be stored exactly. Write it as a string, or give the records a schema")
+var (
+	errNumberTooLarge = errors.New("a number is too large to be stored exactly. Write it as a string, or give the records a schema")
+	errNumberTooSmall = errors.New("a number is so small that it would be stored as 0. Write it as a string")
+)
 
 func (s *shape) appendNumber(dst []byte, text string) ([]byte, error) {
 	if strings.ContainsAny(text, ".eE") {
 		f, err := strconv.ParseFloat(text, 64)
 		if err != nil {
 			return nil, errNumberTooLarge
+		}
+		if f == 0 && !isZero(text) {
+			return nil, errNumberTooSmall
 		}
 		return connectapi.AppendFloat64(dst, f), nil
 	}
@@ -352,4 +358,10 @@ func (s *shape) appendNumber(dst []byte, text string) ([]byte, error) {
 		return connectapi.AppendFloat64(dst, float64(n)), nil
 	}
 	return nil, errNumberTooLarge
+}
+
+// isZero reports whether a JSON number has only zeros before its exponent.
+func isZero(text string) bool {
+	rest := strings.TrimLeft(text, "-0.")
+	return rest == "" || rest[0] == 'e' || rest[0] == 'E'
 }

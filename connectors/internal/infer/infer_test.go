@@ -38,6 +38,7 @@ func TestValuesThatNoColumnHoldsAreRefused(t *testing.T) {
 		`{"a":[1,[]]}`:                 "beside empty ones",
 		`{"a":9223372036854775808}`:    `member "a": a number is too large`,
 		`{"a":[9007199254740993,0.5]}`: "too large",
+		`{"a":-0.01e-400}`:             "stored as 0",
 		`{"a":1e999}`:                  "too large",
 		`{"a":`:                        "as JSON",
 		strings.Repeat("[", 200) + "1" + strings.Repeat("]", 200): "nested more than",
