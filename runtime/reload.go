@@ -41,6 +41,12 @@ func (r *Runtime) CanReload(ctx context.Context, cfg map[string]string) bool {
 	return hasKey
 }
 
+// IsIcebergSink reports whether a connector is the sink for Iceberg, whose tables store how far they have got in each partition.
+func (r *Runtime) IsIcebergSink(ctx context.Context, cfg map[string]string) bool {
+	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
+	return err == nil && class.Sink && class.Name == "iceberg"
+}
+
 // LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys above.
 func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[string]string) (map[string]string, error) {
 	class, err := r.plugins.Find(ctx, plugins.SelectorOf(sink))

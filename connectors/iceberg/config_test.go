@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -187,6 +188,9 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 		"iceberg.tables.auto-create-props.write.format.default": {"iceberg.tables.auto-create-props.write.format.default": "orc"},
 		"iceberg.tables.delete-mode":                            {"iceberg.tables.delete-mode": "equality", "iceberg.tables.write-mode": "append"},
 		"iceberg.tables.on-type-change":                         {"iceberg.tables.on-type-change": "replace", "transforms.u.type": "ExtractNewRecordState"},
+		"iceberg.catalog.s3.access-key-id":                      {"iceberg.catalog.s3.access-key-id": "key"},
+		"iceberg.catalog.token":                                 {"iceberg.catalog.token": "secret"},
+		"iceberg.catalog.jdbc.user":                             {"iceberg.catalog.jdbc.user": "me"},
 		"transforms.u.delete.tombstone.handling.mode": {
 			"transforms.u.delete.tombstone.handling.mode": "drop", "transforms.u.type": "ExtractNewRecordState",
 		},
@@ -198,6 +202,32 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 
 		if err != nil || len(findings) != 1 || findings[0].Key != key || len(findings[0].Warnings) != 1 {
 			t.Errorf("want a warning for %s, got %+v, %v", key, findings, err)
+		}
+	}
+}
+
+func TestWhichAccessKeysAreIdle(t *testing.T) {
+	const rest, postgres = "http://127.0.0.1:1", "jdbc:postgresql://127.0.0.1:1/db"
+	for _, c := range []struct {
+		uri, warehouse, keys, idle string
+	}{
+		{rest, "/w", "token s3.endpoint header.x rest.sigv4-enabled", ""},
+		{rest, "w", "credential scope", ""},
+		{rest, "w", "token credential scope jdbc.user", "credential scope jdbc.user"},
+		{rest, "w", "scope", "scope"},
+		{postgres, "s3://b/p", "jdbc.user jdbc.password s3.region token prefix", "token prefix"},
+		{postgres, "file:///w", "client.region s3.session-token credential", "client.region s3.session-token credential"},
+	} {
+		values := config{"iceberg.catalog.uri": c.uri, "iceberg.catalog.warehouse": c.warehouse, "iceberg.index.dir": "/i"}
+		for key := range strings.FieldsSeq(c.keys) {
+			values["iceberg.catalog."+key] = "http://x"
+		}
+		s := must1(newSettings(decode(t, values)))
+
+		idle := slices.DeleteFunc(strings.Fields(c.keys), func(key string) bool { return s.whyIdle("iceberg.catalog."+key) == "" })
+
+		if strings.Join(idle, " ") != c.idle {
+			t.Errorf("%+v: these are idle: %v", c, idle)
 		}
 	}
 }

@@ -162,6 +162,20 @@ func TestARecordThatHasFailedTheTaskIsWrittenOnceTheCauseIsMended(t *testing.T) 
 	l.wantRows("1|NULL", "2|1", "3|NULL", "4|NULL")
 }
 
+func TestTheActivitySaysThatSkippedRecordsStayOutAfterAReset(t *testing.T) {
+	l := newLake(t, nil)
+	records := numbers(0, 3)
+	l.start().commit(records[0], records[2])
+
+	task := l.start()
+	task.commit(records...)
+
+	l.wantRows("0", "2")
+	if activity := task.worker.activity; !strings.Contains(activity, "3 records were left out") {
+		t.Errorf("the activity is %q", activity)
+	}
+}
+
 func TestPropertiesKeepTheirFormat(t *testing.T) {
 	l := newLake(t, nil)
 	r := fruit.insert(1, "kiwi").at(2, 41, 1700000000000)

@@ -53,6 +53,7 @@ type status struct {
 	task       *task
 	retired    statistics // of writers that are gone
 	skipped    int64
+	lastSkip   string // the table for which a record was left out, until the next commit
 	lastCommit string
 	warnings   []string
 	hasMore    bool // than are shown
@@ -108,6 +109,10 @@ func (s *status) report() {
 		s.task.host.ReportActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
 	case idleKeys != "":
 		s.task.host.ReportActivity(connectapi.WarningPrefix + idleKeys)
+	case s.lastSkip != "":
+		s.task.host.ReportActivity(fmt.Sprintf("%d records were left out, because table %s is past their offsets, as after a crash "+
+			"or a reset. Those that were skipped the first time stay out too: to get them, see penstock lake drop --help",
+			s.skipped, s.lastSkip))
 	case s.lastCommit != "":
 		s.task.host.ReportActivity(fmt.Sprintf("%d rows were committed, the last %s", total.rows, s.lastCommit))
 	}
@@ -188,8 +193,10 @@ func (s *status) retire(w *writer) {
 
 // skip counts a record that a table has already. That is usual after a crash, but not what a reset of offsets is meant for.
 func (s *status) skip(w *writer, e *event) {
+	s.lastSkip = w.name
 	if s.skipped++; s.skipped == 1 {
-		s.task.host.Log().Info("records that a table has already are left out; to write them again, drop the table (penstock lake drop)",
+		s.task.host.Log().Info("records below a table's offsets are left out, even if they were skipped the first time; to write "+
+			"them, drop the table (penstock lake drop)",
 			"table", w.name, "topic", e.origin.Topic, "partition", e.origin.Partition,
 			"from", e.origin.Offset, "until", w.progress.of(e.partition()).Next)
 	}
@@ -276,6 +283,7 @@ func (s *status) committed(w *writer, c *commit) {
 		w.statistics.rows += f.Count()
 		w.statistics.bytes += f.FileSizeBytes()
 	}
+	s.lastSkip = ""
 	s.lastCommit = fmt.Sprintf("to table %s at %s", w.name, time.Now().UTC().Format(time.RFC3339))
 
 	if slices.ContainsFunc(w.buffer.entries, func(e entry) bool { return e.isPartial }) {

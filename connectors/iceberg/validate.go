@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ func validate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.checkAccess(ctx), s.warnOfIdleKeys())
+	return errors.Join(s.checkAccess(ctx), s.warnOfIdleKeys(), s.warnOfIdleAccessKeys())
 }
 
 // warnOfIdleKeys warns of keys that have no effect with the connector's topics and transforms.
@@ -66,6 +67,45 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 	return errors.Join(warnings...)
+}
+
+var (
+	keyOfS3         = regexp.MustCompile(`^iceberg\.catalog\.(s3\..+|client\.region)$`)
+	keyOfPostgreSQL = regexp.MustCompile(`^iceberg\.catalog\.jdbc\.(user|password)$`)
+	keyOfOAuth      = regexp.MustCompile(`^iceberg\.catalog\.(credential|scope|audience|resource|oauth2-server-uri)$`)
+	keyOfREST       = regexp.MustCompile(`^iceberg\.catalog\.(token|prefix|header\..+|rest\..+)$`)
+)
+
+// warnOfIdleAccessKeys warns of keys that are for another kind of catalog or storage.
+func (s *settings) warnOfIdleAccessKeys() error {
+	var warnings []error
+	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
+		if reason := s.whyIdle(key); reason != "" && strings.TrimSpace(s.Raw[key]) != "" {
+			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: "this key has no effect " + reason})
+		}
+	}
+	return errors.Join(warnings...)
+}
+
+// whyIdle returns the end of the warning for a key that the catalog and the storage do not use, and otherwise "".
+func (s *settings) whyIdle(key string) string {
+	isREST := s.catalog.Kind == tables.REST
+	isPostgreSQL := s.catalog.Kind == tables.SQL && strings.HasPrefix(strings.TrimPrefix(s.CatalogURI, "jdbc:"), "postgres")
+
+	switch {
+	case keyOfS3.MatchString(key) && !isREST && tables.LocalFolder(s.Warehouse) != "":
+		return fmt.Sprintf("on tables in the local folder %s; for S3, set iceberg.catalog.warehouse to an address that begins with s3://",
+			s.Warehouse)
+	case keyOfPostgreSQL.MatchString(key) && !isPostgreSQL:
+		return "unless iceberg.catalog.uri is the address of a PostgreSQL"
+	case (keyOfREST.MatchString(key) || keyOfOAuth.MatchString(key)) && !isREST:
+		return fmt.Sprintf("with a %s catalog; for a REST catalog, set iceberg.catalog.uri to its address", s.catalog.Kind)
+	case keyOfOAuth.MatchString(key) && s.Token != "":
+		return "beside iceberg.catalog.token, which is used instead; remove one of them"
+	case keyOfOAuth.MatchString(key) && s.Credential == "":
+		return "without iceberg.catalog.credential"
+	}
+	return ""
 }
 
 func (s *settings) checkAccess(ctx context.Context) error {

@@ -44,6 +44,12 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 			"transforms have changed. To rebuild the indices, run `penstock connector reload %s`.", sink))
 	}
 
+	if h.cfg.Runtime.IsIcebergSink(ctx, config) {
+		warnings = append(warnings, "a table leaves out all records up to the last one that it has, also those that were skipped "+
+			"or had failed. To get those, replay the dead letter queue, or drop the table before the connector resumes: see "+
+			"`penstock lake drop --help`.")
+	}
+
 	source := h.changeSourceOf(ctx, reread)
 	switch {
 	case source == "":
