@@ -71,9 +71,10 @@ func columnsOf(schema *connectapi.Schema, document []byte) map[string]bool {
 
 // checkStaleFields warns if the rows of a table have lost a column, and are written as upserts. The caller holds writeMu.
 func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index string) {
-	if t.set.writeOp != opUpdate {
+	if t.set.writeOp != opUpdate || t.set.ignoresKey(r) { // without keys, each record has a document of its own
 		return
 	}
+
 	tp, schema := partitionOf(r.Original), r.Value.Schema()
 	seen := t.columns[tp]
 	if seen == nil {
