@@ -329,3 +329,41 @@ func TestReloadLosesNoChangeThatComesMeanwhile(t *testing.T) {
 	awaitHits(t, es, "busy", "added:true", rounds)
 	awaitHits(t, es, "busy", "changed:true", rounds)
 }
+
+func TestReloadFromASnapshotMendsAChangedTypeAndEndsALastingWarning(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("set PENSTOCK_SLOW=1 to run it")
+	}
+	t.Parallel()
+	const index, status, stale = "retyped.retyped.t", "/connectors/search/status", "keeps the old values of gone"
+	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE retyped; CREATE TABLE retyped.t (id INT PRIMARY KEY, at DATETIME, gone INT); "+
+		"INSERT INTO retyped.t VALUES (1, '2026-01-31 10:00:00', 1)")
+	s := server(t, "mysql", "elasticsearch")
+	withSchemas := config{"key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true"}
+	s.Create(t, "retyped", mysqlSource(db, "retyped", "retyped", withSchemas))
+	s.Create(t, "search", map[string]string{
+		"connector.class":     "elasticsearch",
+		"connection.url":      es.URL,
+		"topics":              index,
+		"write.method":        "UPSERT",
+		"key.converter":       jsonConverter,
+		"value.converter":     jsonConverter,
+		"transforms":          "row",
+		"transforms.row.type": "ExtractNewRecordState",
+	})
+	awaitHits(t, es, index, "*", 1)
+
+	db.Exec(t, "ALTER TABLE retyped.t DROP gone; INSERT INTO retyped.t VALUES (2, NULL)")
+	awaitAnswer(t, s, status, stale)
+	db.Exec(t, "ALTER TABLE retyped.t MODIFY at BIGINT; INSERT INTO retyped.t VALUES (3, 5)")
+	awaitAnswer(t, s, status, "field at is INT64 in the record, but date in the index")
+	awaitAnswer(t, s, status, stale)
+
+	newShell(t, s.REST, s.Broker).expect(0, "connector reload search --from-snapshot auto --yes --wait 2m", "DONE")
+
+	awaitHits(t, es, index, "at:20260131100000", 1)
+	testenv.Eventually(t, time.Minute, "the warning is gone", func() bool {
+		return !strings.Contains(call(t, s, "GET", status, "").body, stale)
+	})
+}
