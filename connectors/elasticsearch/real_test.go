@@ -209,6 +209,9 @@ func TestIndexThatMayNotBeMade(t *testing.T) {
 
 // TestCircuitBreakerIsWaitedFor: requests are refused with 429 while memory is short.
 func TestCircuitBreakerIsWaitedFor(t *testing.T) {
+	if strings.HasPrefix(os.Getenv("ES_VERSION"), "9.") {
+		t.Skip("Elasticsearch 9 does not refuse bulk requests for this breaker")
+	}
 	es := realServer(t)
 	ix := index(t)
 	set := func(v string) {
