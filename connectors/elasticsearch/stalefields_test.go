@@ -46,6 +46,7 @@ func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
 		r := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
 		for _, document := range documents {
 			r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
+			r.flush(t) // when Elasticsearch maps a new field, it can put back the notes from a moment before
 		}
 		return r.warning()
 	}
@@ -79,8 +80,8 @@ func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
 				r := newRun(t, ix, es.URL, config)
 				for _, document := range documents {
 					r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
+					r.flush(t)
 				}
-				r.flush(t)
 				return r.warning()
 			}
 			warning := write(config, `{"a":1,"b":1}`, `{"a":1}`)
