@@ -66,7 +66,7 @@ const (
 const maxClockError = time.Minute
 
 func (s *sourceSchema) orderOf(e *event) order {
-	if !e.isWholeSchema || e.envelope.IsNull() || s.Topic != "" && s.Topic != e.origin.Topic {
+	if e.envelope.IsNull() || s.Topic != "" && s.Topic != e.origin.Topic {
 		return unknownOrder
 	}
 	place := logPlaceOf(e.envelope)

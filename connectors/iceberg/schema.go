@@ -110,21 +110,48 @@ type alteration struct {
 	doubts     []string
 }
 
+// onClash is what becomes of a column that can't take the type of its field.
+type onClash int
+
+const (
+	keepColumns onClash = iota
+	replaceColumns
+)
+
 func (w *writer) planAlteration(t *tables.Table, e *event) (alteration, error) {
-	s, order := w.task.settings, w.source.orderOf(e)
-	a := alteration{fields: e.row.Schema().Fields()}
+	s, policy := w.task.settings, keepColumns
 	if !s.evolves {
-		return a, nil
+		return alteration{fields: e.row.Schema().Fields()}, nil
+	}
+	if s.OnTypeChange == "replace" {
+		policy = replaceColumns
 	}
 
+	a, err := w.planEvolution(t, e, policy)
+	return a, w.withRemedy(err, t, e)
+}
+
+// planEvolution returns the alteration with which a table takes a record. It changes nothing.
+func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alteration, error) {
+	s, order := w.task.settings, w.source.orderOf(e)
+	a := alteration{fields: e.row.Schema().Fields()}
+
 	rules := w.rules()
+	rules.AreTypesInferred = !e.isWholeSchema
 	isFollowed := order == later && w.isOnlyTopic(e.origin.Topic)
+	columns := namesOf(a.fields)
 	switch {
+	case order == earlier && !e.isWholeSchema:
+		if policy == replaceColumns {
+			a.fields = withoutReplaced(t, a.fields, rules)
+		}
 	case order == earlier:
-		a.fields, rules.Previous = w.underPresentNames(t, a.fields, rules), w.layout.Names()
+		a.fields, rules.Previous = w.underPresentNames(t, a.fields, rules, policy), w.layout.Names()
+	case isFollowed && !e.isWholeSchema: // a null is missing like a column that was dropped, so only types are followed
+		rules.Kept, rules.ReplacesColumns, columns = w.keptColumns(t, e), policy == replaceColumns, w.source.Columns
 	case isFollowed:
 		rules.Previous, rules.Kept = w.source.Columns, w.keptColumns(t, e)
-		rules.DropsColumns, rules.ReplacesColumns = s.DropsColumns, s.OnTypeChange == "replace"
+		rules.DropsColumns, rules.ReplacesColumns = s.DropsColumns, policy == replaceColumns
 	case e.isWholeSchema:
 		rules.Previous = w.layout.Names()
 	}
@@ -140,14 +167,14 @@ func (w *writer) planAlteration(t *tables.Table, e *event) (alteration, error) {
 		return a, err
 	}
 	if _, err := rows.NewConverter(rows.NewLayout(a.schema), e.row.Schema(), a.fields, s.IgnoreCase); err != nil {
-		return a, withRemedy(err, e) // the table is not altered for a record that fails anyway
+		return a, err // the table is not altered for a record that fails anyway
 	}
 
 	if a.doubts = evolution.Doubts; a.schema.Equals(t.Schema()) {
 		a.schema = nil
 	}
-	if isFollowed && (a.schema != nil || !slices.Equal(w.source.Columns, namesOf(a.fields))) {
-		encoded, _ := json.Marshal(sourceSchema{namesOf(a.fields), e.origin.Topic, logPlaceOf(e.envelope)})
+	if isFollowed && (a.schema != nil || w.source.Topic == "" || !slices.Equal(w.source.Columns, columns)) {
+		encoded, _ := json.Marshal(sourceSchema{columns, e.origin.Topic, logPlaceOf(e.envelope)})
 		a.properties = map[string]string{propertyName("source-schema", s.connector, t.Branch): string(encoded)}
 	}
 	return a, nil
@@ -224,7 +251,9 @@ func (w *writer) evolvedSchema(
 
 // underPresentNames returns the fields of an earlier event with the names that their columns have now. It leaves out those
 // whose columns were dropped or replaced.
-func (w *writer) underPresentNames(t *tables.Table, fields []connectapi.Field, rules rows.Rules) (renamed []connectapi.Field) {
+func (w *writer) underPresentNames(
+	t *tables.Table, fields []connectapi.Field, rules rows.Rules, policy onClash,
+) (renamed []connectapi.Field) {
 	// The record belongs to the schema with the most names in common, and of several to the newest.
 	then, best := t.Schema(), -1<<31
 	for _, schema := range t.Metadata().Schemas() {
@@ -242,7 +271,7 @@ func (w *writer) underPresentNames(t *tables.Table, fields []connectapi.Field, r
 	for _, f := range fields {
 		if column, wasThere := then.FindFieldByName(f.Name); wasThere {
 			present, isThere := t.Schema().FindFieldByID(column.ID)
-			isReplaced := isThere && w.task.settings.OnTypeChange == "replace" && !rules.Fits(present.Type, f.Schema)
+			isReplaced := isThere && policy == replaceColumns && !rules.Fits(present.Type, f.Schema)
 			if !isThere || isReplaced {
 				continue
 			}
@@ -253,19 +282,14 @@ func (w *writer) underPresentNames(t *tables.Table, fields []connectapi.Field, r
 	return renamed
 }
 
-// withRemedy adds to a clash of types what can be done about it.
-func withRemedy(err error, e *event) error {
-	var clash *rows.ClashError
-	switch {
-	case !errors.As(err, &clash):
-		return err
-	case e.isWholeSchema && !e.envelope.IsNull():
-		return fmt.Errorf("%w. Set iceberg.tables.on-type-change=replace; for a column of the key or of the partitions, "+
-			"drop the table (penstock lake drop). Then have the source load the table again", err)
-	case e.isWholeSchema:
-		return fmt.Errorf("%w. After ExtractNewRecordState, iceberg.tables.on-type-change can't replace a column. %s", err, startAgain)
-	}
-	return fmt.Errorf("%w. Rename the table's column with a query engine, so that the sink adds a new one, or let "+
-		"iceberg.tables name a new table. A field at the top of the value can also be converted with the transform Cast, or "+
-		"renamed with ReplaceField. iceberg.tables.on-type-change applies only to upserts of change events", err)
+// withoutReplaced returns the fields of an earlier event without a schema, except for those whose columns have another type now.
+func withoutReplaced(t *tables.Table, fields []connectapi.Field, rules rows.Rules) []connectapi.Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(f connectapi.Field) bool {
+		column, isThere := t.Schema().FindFieldByName(f.Name)
+		wasReplaced := slices.ContainsFunc(t.Metadata().Schemas(), func(earlier *iceberg.Schema) bool {
+			then, wasThere := earlier.FindFieldByName(f.Name)
+			return wasThere && then.ID != column.ID
+		})
+		return isThere && wasReplaced && rules.HasOtherType(column.Type, f.Schema)
+	})
 }

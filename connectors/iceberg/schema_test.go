@@ -410,3 +410,55 @@ func TestEmptyJSONValuesAreKeptOnceTheyHaveAColumn(t *testing.T) {
 		t.Errorf("the table has %q, want %q", got, want)
 	}
 }
+
+// withoutSchema returns a change event as JsonConverter reads it with schemas.enable=false. Its key is the id.
+func withoutSchema(id int, qty string) record {
+	r := jsonRecord(fmt.Sprintf(`{"op":"u","after":{"id":%d,"qty":%s},"source":{"ts_ms":1700000000000,"file":"log.000001","pos":%d}}`,
+		id, qty, logPosition.Add(1)))
+	r.key = jsonRecord(fmt.Sprintf(`{"id":%d}`, id)).value
+	return r
+}
+
+func TestColumnIsReplacedForChangeEventsWithoutASchema(t *testing.T) {
+	l := newLake(t, nil)
+	old := withoutSchema(1, `"few"`)
+	changed := withoutSchema(2, "1.75").at(0, 1, 0)
+	task := l.start()
+	task.commit(old)
+	task.refuse(changed, "column qty", "Set iceberg.tables.on-type-change=replace")
+
+	task = l.start(config{"iceberg.tables.on-type-change": "replace"})
+	task.commit(numbered(1, changed, old, withoutSchema(3, "null"), withoutSchema(4, "2"))...)
+
+	// Neither the old event, nor the null, nor the whole number has replaced the column again.
+	l.wantColumns("id long, qty double")
+	l.wantRows("1|NULL", "2|1.75", "3|NULL", "4|2.0")
+	task.wantWarning("column qty was replaced")
+}
+
+func TestClashOfTypesNamesOnlyRemediesThatApply(t *testing.T) {
+	const replace, cast, latest = "on-type-change=replace", "Cast", "offsets set"
+	textKey := newSource(1, "id", connectapi.StringSchema, "name", text)
+	for name, c := range map[string]struct {
+		config        config
+		first, second record
+		want, wantNot string
+	}{
+		"key":      {nil, fruit.insert(1, "a"), textKey.insert("x", "b"), latest, replace},
+		"nested":   {nil, withoutSchema(1, `{"a":1}`), withoutSchema(2, `{"a":1.5}`), latest, replace},
+		"fraction": {nil, jsonRecord(`{"qty":1}`), jsonRecord(`{"qty":1.5}`), "spec=qty:float64, stop the connector", replace},
+		"text":     {nil, jsonRecord(`{"qty":"a"}`), jsonRecord(`{"qty":1}`), "spec=qty:string. Or", replace},
+		"appended": {config{"iceberg.tables.write-mode": "append"}, withoutSchema(1, "1"), withoutSchema(2, "1.5"), "Rename", cast},
+	} {
+		t.Run(name, func(t *testing.T) {
+			task := newLake(t, c.config).start()
+			task.commit(c.first)
+
+			must(t, task.tryWrite(c.second.at(0, 1, 0)))
+
+			if got := fmt.Sprint(task.failures); !strings.Contains(got, c.want) || strings.Contains(got, c.wantNot) {
+				t.Errorf("got %s, want %q and not %q", got, c.want, c.wantNot)
+			}
+		})
+	}
+}

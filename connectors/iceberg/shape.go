@@ -44,7 +44,7 @@ type shape struct {
 	err       error            // the records fail
 	errTime   time.Time
 
-	hasPresentColumns bool // the records have just the columns that the source's table has now
+	hasPresentColumns bool // the records have just the columns that the source's table has now, or say nothing of those
 }
 
 func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
@@ -140,7 +140,8 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 // shapeOfRow returns the shape of a record with a row, whose fields have these names in the table.
 func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field) (_ *shape, err error) {
 	s := &shape{layout: w.layout, spec: w.spec}
-	s.hasPresentColumns = len(fields) == len(e.row.Schema().Fields()) && slices.Equal(namesOf(e.row.Schema().Fields()), w.source.Columns)
+	s.hasPresentColumns = len(fields) == len(e.row.Schema().Fields()) &&
+		(!e.isWholeSchema || slices.Equal(namesOf(e.row.Schema().Fields()), w.source.Columns))
 	if s.key, err = w.keyOf(t, e, fields); err != nil {
 		return nil, blame(err)
 	}
@@ -159,7 +160,7 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 		if err == nil && len(s.converter.LeftOut) > 0 {
 			w.task.status.leftOut(w.name, s.converter.LeftOut, e)
 		}
-		return s, blame(withRemedy(err, e))
+		return s, blame(w.withRemedy(err, t, e))
 	}
 
 	// The row of a delete may have only some of its values, but the record's key is whole.

@@ -234,6 +234,14 @@ type columnError struct {
 func (e *columnError) Error() string { return "column " + e.path + ": " + e.err.Error() }
 func (e *columnError) Unwrap() error { return e.err }
 
+// ColumnOf returns the path of the column that an error is about, or "".
+func ColumnOf(err error) string {
+	if inner, ok := errors.AsType[*columnError](err); ok {
+		return inner.path
+	}
+	return ""
+}
+
 // inColumn adds the name of a column to an error, which may be that of a column within it. It returns nil for nil.
 func inColumn(name string, err error) error {
 	if err == nil {

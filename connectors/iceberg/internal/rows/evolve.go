@@ -26,7 +26,11 @@ type Rules struct {
 	DropsColumns bool
 
 	// ReplacesColumns lets a column of Previous be dropped and added again if it can't take the type of its field.
+	// With AreTypesInferred, that holds for all columns.
 	ReplacesColumns bool
+
+	// AreTypesInferred says that the fields have the types of JSON values, and not those of the source's columns.
+	AreTypesInferred bool
 
 	// Kept has the ids of columns that can't be dropped or replaced, such as the sources of partitions.
 	Kept []int
@@ -51,6 +55,9 @@ func NewColumns(fields []connectapi.Field, rules Rules) ([]iceberg.NestedField, 
 func Evolve(schema *iceberg.Schema, lastID int, fields []connectapi.Field, rules Rules) (Evolution, error) {
 	e := evolver{Rules: rules, lastID: lastID, key: schema.IdentifierFieldIDs}
 	columns := e.followRemovals(schema.Fields(), fields)
+	if e.ReplacesColumns {
+		columns = e.dropReplaced(columns, fields)
+	}
 
 	before := len(columns)
 	columns, err := e.merge(columns, fields)
@@ -83,7 +90,7 @@ func (e *evolver) doubt(format string, args ...any) {
 	e.doubts = append(e.doubts, fmt.Sprintf(format, args...))
 }
 
-// followRemovals renames or drops the columns that records no longer have, and drops those that are to be replaced.
+// followRemovals renames or drops the columns that records no longer have.
 func (e *evolver) followRemovals(columns []iceberg.NestedField, fields []connectapi.Field) []iceberg.NestedField {
 	for place, name := range e.Previous {
 		i := indexOfName(columns, name, e.IgnoreCase)
@@ -104,13 +111,44 @@ func (e *evolver) followRemovals(columns []iceberg.NestedField, fields []connect
 			e.doubt("column %s was taken to be renamed to %s", name, fields[place].Name)
 		case field < 0 && canDrop:
 			columns = slices.Delete(columns, i, i+1)
-		case field >= 0 && canDrop && e.ReplacesColumns && !e.Fits(column.Type, fields[field].Schema):
-			columns = slices.Delete(columns, i, i+1)
-			e.doubt("column %s was replaced by an empty one, because its type has changed from %s to %s",
-				name, column.Type, describe(fields[field].Schema))
 		}
 	}
 	return columns
+}
+
+// dropReplaced drops the columns that are to be added again with the type of their field.
+func (e *evolver) dropReplaced(columns []iceberg.NestedField, fields []connectapi.Field) []iceberg.NestedField {
+	return slices.DeleteFunc(columns, func(column iceberg.NestedField) bool {
+		field := e.indexOfField(fields, column.Name)
+		isOfSource := e.AreTypesInferred || slices.ContainsFunc(e.Previous, func(name string) bool {
+			return name == column.Name || e.IgnoreCase && strings.EqualFold(name, column.Name)
+		})
+		if field < 0 || !isOfSource || slices.Contains(e.Kept, column.ID) || !e.HasOtherType(column.Type, fields[field].Schema) {
+			return false
+		}
+
+		e.doubt("column %s was replaced by an empty one, because its type has changed from %s to %s",
+			column.Name, column.Type, describe(fields[field].Schema))
+		return true
+	})
+}
+
+// HasOtherType reports whether a schema shows that the source's column no longer has the type of the table's column.
+//
+// A JSON value shows that only if the column can't take it, and has a type that JSON values get. A date is a number in JSON,
+// and a double may be written as a whole number.
+func (r Rules) HasOtherType(column iceberg.Type, s *connectapi.Schema) bool {
+	if !r.AreTypesInferred {
+		return !r.Fits(column, s)
+	}
+
+	switch column.Type() {
+	case "long", "double", "boolean", "string":
+		return !infer.IsUntyped(s) && planPrimitive(column, s) == nil
+	case "list", "struct":
+		return !infer.IsUntyped(s) && !r.Fits(column, s)
+	}
+	return false
 }
 
 // indexInOtherCase returns the index of a new field whose name is that of a column except for its case, or -1.
