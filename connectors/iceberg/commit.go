@@ -43,7 +43,7 @@ func (w *writer) commit(ctx context.Context) error {
 
 	if len(w.buffer.spans) > 0 { // otherwise the table had all records, and nothing was committed
 		w.progress = c.next
-		w.task.receipts.save(w.name, w.progress)
+		w.task.receipts.save(w.name, w.uuid, w.progress)
 	}
 	w.task.status.committed(w, c)
 	w.dropBuffer()

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -187,7 +188,7 @@ func TestTableThatWasDroppedWhileNoTaskRanIsNoticedOnce(t *testing.T) {
 
 	task = l.resumeAt(2)
 	task.commit()
-	task.wantWarning(connectapi.LastingPrefix + "table x.a has lost records")
+	task.wantWarning(connectapi.LastingPrefix + "table x.a lacks its earlier rows")
 
 	task = l.resumeAt(2)
 	task.commit()
@@ -204,7 +205,29 @@ func TestTableThatWasDroppedWhileItGotNoRecordsIsNoticed(t *testing.T) {
 
 	task.write(numbers(2, 3)...)
 
-	task.wantWarning("has lost records, up to offset 1")
+	task.wantWarning("it was dropped after offset 1")
+}
+
+func TestSnapshotWithdrawsTheWarningOfADroppedTable(t *testing.T) {
+	read := func(offset int64, mark string) record {
+		r := jsonRecord(`{"op":"r","after":{"id":1},"source":{"snapshot":"` + mark + `"}}`)
+		r.key = jsonRecord(`{"id":1}`).value
+		return r.at(0, offset, 0)
+	}
+	l := newLake(t, nil)
+	l.start().commit(read(0, "true"))
+	must(t, os.RemoveAll(l.table(tableName).Location()))
+	lasting := connectapi.LastingPrefix + earlierRowsWarning(tableName)
+
+	task := l.resumeAt(5)
+	task.commit(read(5, "true")) // the rest of a snapshot that has begun before
+	task.wantWarning(lasting)
+	task.commit(read(6, "incremental"))
+
+	task.wantWarning(connectapi.MendedPrefix + earlierRowsWarning(tableName))
+	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
+		t.Errorf("the activity is still %q", task.worker.activity)
+	}
 }
 
 func TestColumnIsAddedAfterTheClockWasSetBack(t *testing.T) {

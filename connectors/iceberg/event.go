@@ -29,6 +29,7 @@ type event struct {
 	envelope  connectapi.Value // null if the record has none
 
 	isInsert      bool // the row is known to be new, so a table without a key can take it
+	isRead        bool // the row is from a snapshot
 	isWholeSchema bool // the schema has all columns of the source's table
 	marksDeletes  bool // a delete is a record like this one, so the tombstone after it is not needed
 
@@ -172,6 +173,7 @@ func (e *event) readEnvelope(value connectapi.Value, fields *envelope) error {
 	switch string(op.Encoded()) {
 	case "c", "r":
 		e.operation, e.row, e.isInsert = upsertRow, after, true
+		e.isRead = string(op.Encoded()) == "r"
 	case "u":
 		e.operation, e.row, e.before = upsertRow, after, before
 	case "d":

@@ -6,9 +6,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
@@ -21,6 +24,7 @@ import (
 type receipt struct {
 	Version int                       `json:"version"`
 	Table   string                    `json:"table"`
+	UUID    uuid.UUID                 `json:"uuid,omitzero"` // of the table
 	Topics  map[string]map[int32]mark `json:"topics"`
 }
 
@@ -82,8 +86,8 @@ func (r *receipts) read(path string) {
 }
 
 // save notes the progress of a table. A failure does not stop the task, since the records are safe in the table.
-func (r *receipts) save(table string, p *progress) {
-	content, _ := json.Marshal(receipt{receiptVersion, table, p.Topics}) // can't fail for these types
+func (r *receipts) save(table string, id uuid.UUID, p *progress) {
+	content, _ := json.Marshal(receipt{receiptVersion, table, id, p.Topics}) // can't fail for these types
 
 	err := replaceFile(r.path(table), content)
 	r.isOwn[table] = err == nil
@@ -124,7 +128,8 @@ func (r *receipts) checkSome(ctx context.Context) {
 
 // check warns if a table lacks records that it had, and that the task will not read again.
 func (r *receipts) check(ctx context.Context, table string) {
-	passed := r.passedPositions(r.unchecked[table])
+	noted := r.unchecked[table]
+	passed := r.passedPositions(noted)
 	delete(r.unchecked, table)
 	if len(passed) == 0 {
 		return
@@ -139,10 +144,15 @@ func (r *receipts) check(ctx context.Context, table string) {
 		return // the table's writer meets the error too, and reports it
 	}
 
+	wasDropped := err != nil || noted.UUID != uuid.Nil && noted.UUID != t.Metadata().TableUUID()
 	for tp, had := range passed {
 		if !present.covers(tp, had.Next-1, had.History) {
 			r.hasLost[table] = true
-			r.task.status.lostRecords(table, tp, had.Next-1)
+			if wasDropped {
+				r.task.status.lacksEarlierRows(table, fmt.Sprintf("it was dropped after offset %d of topic %s", had.Next-1, tp.Topic))
+			} else {
+				r.task.status.lostRecords(table, tp, had.Next-1)
+			}
 			os.Remove(r.path(table)) // the warning lasts, and must not come back once it is acknowledged
 			return
 		}

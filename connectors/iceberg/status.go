@@ -59,6 +59,11 @@ type status struct {
 	hasMore    bool // than are shown
 	warnedAt   time.Time
 	said       map[tableWarning]bool
+
+	isLoaded    map[string]bool // by table: the task has had events of a snapshot; see noteSnapshot
+	mended      []string        // the beginnings of warnings that the worker is to withdraw
+	mendedShown int             // how many of them the activity has
+	mendedAt    time.Time       // since when
 }
 
 // warningKind is a kind of warning that a task gives once for each table.
@@ -106,15 +111,15 @@ func (s *status) report() {
 	case time.Since(s.warnedAt) < warningTime:
 		s.reportWarnings()
 	case upkeepErr != nil:
-		s.task.host.ReportActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
+		s.setActivity(connectapi.WarningPrefix + (*upkeepErr).Error())
 	case idleKeys != "":
-		s.task.host.ReportActivity(connectapi.WarningPrefix + idleKeys)
+		s.setActivity(connectapi.WarningPrefix + idleKeys)
 	case s.lastSkip != "":
-		s.task.host.ReportActivity(fmt.Sprintf("%d records were left out, because table %s is past their offsets, as after a crash "+
+		s.setActivity(fmt.Sprintf("%d records were left out, because table %s is past their offsets, as after a crash "+
 			"or a reset. Those that were skipped the first time stay out too: to get them, see penstock lake drop --help",
 			s.skipped, s.lastSkip))
 	case s.lastCommit != "":
-		s.task.host.ReportActivity(fmt.Sprintf("%d rows were committed, the last %s", total.rows, s.lastCommit))
+		s.setActivity(fmt.Sprintf("%d rows were committed, the last %s", total.rows, s.lastCommit))
 	}
 }
 
@@ -138,7 +143,7 @@ func (s *status) wait(what string) (end func()) {
 func (s *status) indexing(table string, rowsLeft int64) {
 	const rowsWorthShowing = 2_000_000 // they take some seconds
 	if rowsLeft >= rowsWorthShowing {
-		s.task.host.ReportActivity(fmt.Sprintf("building the index of table %s: the keys of %d rows are left", table, rowsLeft))
+		s.setActivity(fmt.Sprintf("building the index of table %s: the keys of %d rows are left", table, rowsLeft))
 	}
 }
 
@@ -184,7 +189,7 @@ func (s *status) reportWarnings() {
 	if s.hasMore {
 		text += "\nthe log has more warnings"
 	}
-	s.task.host.ReportActivity(connectapi.WarningPrefix + text)
+	s.setActivity(connectapi.WarningPrefix + text)
 }
 
 func (s *status) retire(w *writer) {
@@ -215,14 +220,74 @@ func (s *status) created(table string, e *event, start int64) {
 
 	hasOwnTopic := s.task.settings.RouteField == ""
 	if start > 0 && hasOwnTopic && !s.task.receipts.hasLost[table] {
-		s.warn("table %s was created at offset %d of topic %s, and lacks the rows from before. %s",
-			table, e.origin.Offset, e.origin.Topic, s.task.settings.howToFillAgain(table))
+		s.lacksEarlierRows(table, fmt.Sprintf("it was created at offset %d of topic %s", e.origin.Offset, e.origin.Topic))
 	}
+}
+
+func earlierRowsWarning(table string) string { return "table " + table + " lacks its earlier rows" }
+
+// lacksEarlierRows warns of a table that begins in the middle of its topic. It has no wrong rows, so a snapshot mends it.
+func (s *status) lacksEarlierRows(table, reason string) {
+	if s.isLoaded[table] {
+		return
+	}
+	s.warn("%s: %s. Have the source load the table again (penstock connector snapshot). If it has done so and this warning "+
+		"stays, run penstock connector acknowledge %s. Without such a source: stop the connector, drop the table if it exists "+
+		"(penstock lake drop %[3]s %s), reset the offsets, and resume", earlierRowsWarning(table), reason, s.task.settings.connector, table)
+}
+
+// noteSnapshot withdraws the warning of lacksEarlierRows if an event shows that the source loads the table again. An earlier
+// task may have given that warning.
+func (s *status) noteSnapshot(table string, e *event) {
+	if !e.isRead || s.isLoaded[table] {
+		return
+	}
+
+	// A table that begins in the middle of another snapshot lacks its first rows.
+	mark, _ := textAt(e.envelope, snapshotMarkPath)
+	if mark != "incremental" && !strings.HasPrefix(mark, "first") {
+		return
+	}
+
+	s.isLoaded[table] = true
+	s.mended = append(s.mended, earlierRowsWarning(table))
+	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
+		return strings.HasPrefix(warning, connectapi.LastingPrefix+earlierRowsWarning(table))
+	})
+	if len(s.warnings) == 0 {
+		s.warnedAt = time.Time{}
+	}
+}
+
+var snapshotMarkPath = []string{"source", "snapshot"}
+
+// setActivity reports an activity, together with the warnings that have just been withdrawn.
+func (s *status) setActivity(text string) {
+	const (
+		mendedTime = 5 * time.Second // the worker looks once a second
+		maxMended  = 25              // at a time
+	)
+	if s.mendedShown == 0 || time.Since(s.mendedAt) > mendedTime {
+		s.mended, s.mendedAt = s.mended[s.mendedShown:], time.Now()
+		s.mendedShown = min(len(s.mended), maxMended)
+	}
+	if s.mendedShown == 0 {
+		s.task.host.ReportActivity(text)
+		return
+	}
+
+	lines := connectapi.MendedPrefix + strings.Join(s.mended[:s.mendedShown], "\n"+connectapi.MendedPrefix)
+	if warnings, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
+		lines += "\n" + warnings
+	} else {
+		lines += connectapi.ActivitySeparator + text
+	}
+	s.task.host.ReportActivity(connectapi.WarningPrefix + lines)
 }
 
 // lostRecords warns that a table had the record at an offset, and no longer has it.
 func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset int64) {
-	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was dropped or restored from a backup. "+
+	s.warn("table %s has lost records, up to offset %d of topic %s, partition %d. It was probably restored from a backup. "+
 		"%s", table, offset, tp.Topic, tp.Partition, s.task.settings.howToFillAgain(table))
 }
 

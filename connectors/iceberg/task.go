@@ -117,7 +117,8 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		t.events.cdcField = strings.Split(s.CDCField, ".")
 	}
 	t.contents, _ = simplelru.NewLRU[string, *tables.Contents](maxCachedContents, nil) // fails only for a size below 1
-	t.status, t.receipts = &status{task: t, said: map[tableWarning]bool{}}, newReceipts(t)
+	t.status = &status{task: t, said: map[tableWarning]bool{}, isLoaded: map[string]bool{}}
+	t.receipts = newReceipts(t)
 	t.housekeeper = startHousekeeper(s, catalog, host.Log())
 	return t, nil
 }

@@ -133,6 +133,7 @@ func (w *writer) add(s *shape, e *event) (err error) {
 	before := w.buffer.size
 	w.buffer.noteKey(s, e)
 	w.addToBuffer(s, e)
+	t.status.noteSnapshot(w.name, e)
 	t.bufferedBytes += w.buffer.size - before
 	return nil
 }
