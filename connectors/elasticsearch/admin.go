@@ -28,6 +28,9 @@ type admin struct {
 
 	// watchAnswer is called before each attempt, and its result afterwards. It may be nil.
 	watchAnswer func(doing string) (stop func())
+
+	// kept gets the notes that are written. It may be nil.
+	kept *keptNotes
 }
 
 // statusError is the server's refusal of a request.
@@ -167,13 +170,18 @@ func (a *admin) readNewestMapping(ctx context.Context, index string) (byIndex ma
 
 // putMapping adds to the current mapping of an index. Of several indices, it only changes the one that is written.
 func (a *admin) putMapping(ctx context.Context, index string, current indexMapping, added mapping) error {
-	return a.call(ctx, "changing the mapping of index "+index, func() esapi.Request {
+	err := a.call(ctx, "changing the mapping of index "+index, func() esapi.Request {
 		request := esapi.IndicesPutMappingRequest{Index: inPath(index), Body: jsonBody(added)}
 		if len(current.byIndex) > 1 {
 			request.WriteIndexOnly = esapi.BoolPtr(true)
 		}
 		return request
 	}, nil)
+
+	if err == nil && a.kept != nil && added["_meta"] != nil {
+		a.kept.remember(index, current.newest, added)
+	}
+	return err
 }
 
 // createIndex creates an index with the settings and mappings in definition. It is no error if the index exists.

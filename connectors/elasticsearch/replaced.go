@@ -78,6 +78,7 @@ func (x *indices) recheck(ctx context.Context, index string, state *indexState) 
 	x.last = indexNeed{}
 	x.t.past.forget(index)
 	x.t.keys.forget(index)
+	x.t.kept.forget(index, time.Now())
 
 	switch {
 	case current.isRestoredFrom(before):

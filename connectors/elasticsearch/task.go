@@ -22,6 +22,7 @@ type task struct {
 	admin  *admin
 	quiet  *admin // for requests that no document waits for; the status does not show them
 
+	kept      *keptNotes
 	warnings  *warnings
 	startOnce sync.Once // for what begins with the first assignment
 
@@ -117,14 +118,16 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 		failed:      make(chan struct{}),
 		waitOf:      map[int]string{},
 	}
+	t.kept = &keptNotes{byIndex: map[string]map[noteID]keptNote{}}
 	t.admin = &admin{
+		kept:        t.kept,
 		set:         set,
 		client:      client,
 		newPause:    t.pause,
 		reportWait:  func(why string) { t.waits(adminWaiter, why) },
 		watchAnswer: func(doing string) func() { return t.watchAnswer(adminWaiter, doing) },
 	}
-	t.quiet = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}}
+	t.quiet = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}, kept: t.kept}
 	t.index = &indices{t: t, states: map[string]*indexState{}, watched: map[string]watchedIndex{}}
 	t.past = &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}}
 	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
@@ -370,7 +373,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 	t.report()
 	t.unmatched.warn()
 	o, idle, moved := t.track.state()
-	if !all || idle {
+	if !all {
 		return o, nil
 	}
 	defer t.push()()
@@ -393,6 +396,8 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 		}
 		o, idle, moved = t.track.state()
 	}
+
+	t.restoreAllNotes(ctx)
 	return o, nil
 }
 

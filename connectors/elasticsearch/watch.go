@@ -86,6 +86,13 @@ func (t *task) watchIndices() {
 			}
 		}
 
+		for _, index := range t.kept.indices() {
+			t.restoreNotes(t.ctx, index)
+			if sleep(t.ctx, watchStepPause) != nil {
+				return
+			}
+		}
+
 		t.checkConflicts()
 		if sleep(t.ctx, t.watchPause) != nil {
 			return
