@@ -67,24 +67,6 @@ func (s *settings) warnOfUnknownNames() []connectapi.Finding {
 	return findings
 }
 
-// warnOfLoneKeys warns of keys that have no effect without another one.
-func (s *settings) warnOfLoneKeys() (findings []connectapi.Finding) {
-	warn := func(key, defaultValue, needs string) {
-		if value := strings.TrimSpace(s.Raw[key]); value != "" && value != defaultValue {
-			findings = append(findings, connectapi.Finding{Key: key, Warnings: []string{"this key has no effect without " + needs}})
-		}
-	}
-
-	if s.ProxyHost == "" {
-		warn("proxy.port", "8080", "proxy.host")
-	}
-	if s.writeOp != opCreate {
-		warn("data.stream.namespace", "${topic}", "data.stream.type")
-		warn("data.stream.timestamp.field", "", "data.stream.type")
-	}
-	return findings
-}
-
 const (
 	// unmatchedLogDelay is how long after its first document a task logs the entries that it can't be sure about.
 	unmatchedLogDelay = time.Minute

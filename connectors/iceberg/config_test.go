@@ -187,7 +187,7 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 		"iceberg.table.shop.fruits.partition-by":                {"iceberg.table.shop.fruits.partition-by": "name"},
 		"iceberg.tables.auto-create-props.write.format.default": {"iceberg.tables.auto-create-props.write.format.default": "orc"},
 		"iceberg.tables.delete-mode":                            {"iceberg.tables.delete-mode": "equality", "iceberg.tables.write-mode": "append"},
-		"iceberg.tables.on-type-change":                         {"iceberg.tables.on-type-change": "replace", "transforms.u.type": "ExtractNewRecordState"},
+		"iceberg.tables.on-type-change":                         {"iceberg.tables.on-type-change": "replace", "transforms": "u", "transforms.u.type": "ExtractNewRecordState"},
 		"iceberg.catalog.s3.access-key-id":                      {"iceberg.catalog.s3.access-key-id": "key"},
 		"iceberg.catalog.token":                                 {"iceberg.catalog.token": "secret"},
 		"iceberg.catalog.jdbc.user":                             {"iceberg.catalog.jdbc.user": "me"},

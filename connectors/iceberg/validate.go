@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
 const validationTimeout = 20 * time.Second
@@ -26,7 +27,7 @@ func validate(ctx context.Context, cfg Config) error {
 	return errors.Join(s.checkAccess(ctx), s.warnOfIdleKeys(), s.warnOfIdleAccessKeys())
 }
 
-// warnOfIdleKeys warns of keys that have no effect with the connector's topics and transforms.
+// warnOfIdleKeys warns of keys that have no effect with the connector's other keys, topics and transforms.
 func (s *settings) warnOfIdleKeys() error {
 	var tablesOfTopics []string
 	if s.router.namesAfterTopics() && s.Raw["topics"] != "" {
@@ -35,13 +36,7 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 
-	var warnings []error
-	for _, key := range []string{"on-type-change", "delete-mode", "drop-columns-enabled"} {
-		if key = "iceberg.tables." + key; s.Mode == appendMode && s.Raw[key] != "" {
-			const text = "this key has no effect, since records are appended; it is for iceberg.tables.write-mode=upsert"
-			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
-		}
-	}
+	warnings := []error{idlekeys.Warnings[Config](s.Raw, s.keyConditions())}
 
 	const formatKey = "iceberg.tables.auto-create-props.write.format.default"
 	if format := s.Raw[formatKey]; format != "" && !strings.EqualFold(format, "parquet") {
@@ -60,10 +55,6 @@ func (s *settings) warnOfIdleKeys() error {
 		if flattens && s.Mode != appendMode && strings.EqualFold(strings.TrimSpace(s.Raw[modeKey]), "drop") {
 			const text = "with drop, deleted rows stay in the tables; set it to tombstone to delete them"
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: modeKey, Text: text})
-		}
-		if flattens && s.OnTypeChange == "replace" {
-			const text = "this key has no effect after ExtractNewRecordState; leave that transform out, since the sink reads envelopes"
-			warnings = append(warnings, &connectapi.ConfigWarning{Key: "iceberg.tables.on-type-change", Text: text})
 		}
 	}
 	return errors.Join(warnings...)

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
 // dependentKey is a key that has an effect only with certain values of other keys.
@@ -19,8 +21,10 @@ type dependentKey struct {
 // warnings returns a [connectapi.ConfigWarning] for each key that the user has changed, but that has no effect.
 func (c *Config) warnings(formats []*format) error {
 	var warnings []error
-	for _, key := range slices.Concat(c.partitioningKeys(), c.formatKeys(formats), c.storeKeys(), c.roleKeys(), c.aivenKeys()) {
-		if key.isChanged && !key.hasEffect {
+	hasWarning := map[string]bool{}
+	for _, key := range c.dependentKeys(formats) {
+		if key.isChanged && !key.hasEffect && !hasWarning[key.name] {
+			hasWarning[key.name] = true
 			text := fmt.Sprintf("%s has no effect: it needs %s", key.name, key.needs)
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: key.name, Text: text})
 		}
@@ -28,15 +32,47 @@ func (c *Config) warnings(formats []*format) error {
 	return errors.Join(warnings...)
 }
 
+// dependentKeys lists the keys whose effect depends on others. One that needs several things is there several times.
+func (c *Config) dependentKeys(formats []*format) []dependentKey {
+	return slices.Concat(c.partitioningKeys(), c.rotationKeys(), c.formatKeys(formats), c.storeKeys(), c.roleKeys(), c.aivenKeys())
+}
+
+// hasTimeInNames reports whether file.name.template or its prefix has a {{timestamp}}.
+func (c *Config) hasTimeInNames() bool {
+	t, err := parseTemplate(c.template())
+	return c.isAiven() && err == nil && t.timeUnits > 0
+}
+
+// usesEventTime reports whether file.name.timestamp.source takes the place of timestamp.extractor.
+func (c *Config) usesEventTime() bool { return c.isAiven() && c.NameClock == "event" }
+
+func (c *Config) rotationKeys() []dependentKey {
+	holdsSeveral := c.maxRecords() > 1
+	isWallclock := class(c.Extractor, "TimestampExtractor") == "wallclock" && !c.usesEventTime()
+	comesFirst := func(span time.Duration) bool { return c.RotateSchedule <= 0 || span < c.RotateSchedule }
+
+	const several = "files of more than one record"
+	longer := fmt.Sprintf("a longer rotate.schedule.interval.ms or -1, since files now end each %d ms", c.RotateSchedule.Milliseconds())
+	return []dependentKey{
+		{"rotate.bytes", c.RotateBytes != 128<<20, holdsSeveral, several},
+		{"rotate.interval.ms", c.RotateInterval > 0, holdsSeveral, several},
+		{"rotate.idle.ms", c.RotateIdle > 0, holdsSeveral, several},
+		{"rotate.schedule.interval.ms", c.RotateSchedule > 0 && c.RotateSchedule != time.Minute, holdsSeveral, several},
+		{"rotate.interval.ms", c.RotateInterval > 0, !isWallclock || comesFirst(c.RotateInterval), longer},
+		{"rotate.idle.ms", c.RotateIdle > 0, comesFirst(c.RotateIdle), longer},
+	}
+}
+
 func (c *Config) partitioningKeys() []dependentKey {
 	partitioner := class(c.Partitioner, "Partitioner")
 	extractor := class(c.Extractor, "TimestampExtractor")
 	isTimeBased := partitioner == "timebased"
-	hasTimeFolders := isTimeBased || partitioner == "daily" || partitioner == "hourly" || c.isAiven()
+	hasTimeFolders := isTimeBased || partitioner == "daily" || partitioner == "hourly" || c.hasTimeInNames()
 
 	const (
 		timeBased   = "partitioner.class=TimeBasedPartitioner"
 		timeFolders = "partitioner.class=TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner"
+		noEventTime = "that file.name.timestamp.source is not event"
 		ownNames    = "the file names of Confluent's S3 sink, but file.name.template makes the names"
 	)
 	return []dependentKey{
@@ -52,6 +88,10 @@ func (c *Config) partitioningKeys() []dependentKey {
 			timeFolders + ", or rotate.interval.ms",
 		},
 		{"timestamp.field", c.TimestampField != "timestamp", extractor == "recordfield", "timestamp.extractor=RecordField"},
+		{"timestamp.extractor", extractor != "wallclock", !c.usesEventTime(), noEventTime},
+		{"timestamp.field", c.TimestampField != "timestamp", !c.usesEventTime(), noEventTime},
+		{"timezone", c.Timezone != "UTC", !c.isAiven() || c.NameTimezone == "", "that file.name.timestamp.timezone is not set"},
+		{"locale", c.Locale != "en", hasTimeFolders && !c.isAiven(), timeFolders},
 		{"file.delim", c.FileDelimiter != "+", !c.isAiven(), ownNames},
 		{"filename.offset.zero.pad.width", c.OffsetDigits != 10, !c.isAiven(), ownNames},
 	}
@@ -61,19 +101,29 @@ func (c *Config) formatKeys(formats []*format) []dependentKey {
 	writes := func(names ...formatName) bool {
 		return slices.ContainsFunc(formats, func(f *format) bool { return slices.Contains(names, f.name) })
 	}
-	isCompressed := slices.ContainsFunc(formats, func(f *format) bool { return f.compression == c.Compression })
+	ofConfluent := formats // Aiven's format has file.compression.type
+	if c.isAiven() {
+		ofConfluent = formats[1:]
+	}
+	isCompressed := slices.ContainsFunc(ofConfluent, func(f *format) bool { return f.compression == c.Compression })
+	hasCodec := slices.ContainsFunc(ofConfluent, func(f *format) bool { return f.name == parquetFormat })
+	hasGzip := slices.ContainsFunc(formats, func(f *format) bool { return f.compression == "gzip" })
+	mayHaveSchemas := !idlekeys.LacksSchemas(c.Raw) || len(formats) > 1 || c.isAiven() || c.NullValues == "write"
 
+	const schemas = "values with schemas, but value.converter.schemas.enable is false"
 	const withColumns = "format.class=ParquetFormat, AvroFormat or CsvFormat"
 	return []dependentKey{
 		{
 			"s3.compression.type", c.Compression != "none", isCompressed,
 			"format.class=JsonFormat, CsvFormat or ByteArrayFormat; the others have parquet.codec and avro.codec",
 		},
-		{"s3.compression.level", c.CompressionLevel != -1, c.Compression == "gzip", "s3.compression.type=gzip"},
+		{"s3.compression.level", c.CompressionLevel != -1, hasGzip, "s3.compression.type=gzip"},
 		{"json.decimal.format", c.Decimals != "BASE64", writes(jsonFormat), "format.class=JsonFormat"},
-		{"parquet.codec", c.ParquetCodec != "snappy", writes(parquetFormat) && !c.isAiven(), "format.class=ParquetFormat"},
+		{"parquet.codec", c.ParquetCodec != "snappy", hasCodec, "format.class=ParquetFormat"},
 		{"avro.codec", c.AvroCodec != "null", writes(avroFormat), "format.class=AvroFormat"},
 		{"time.type", c.TimeType != "time", writes(parquetFormat, avroFormat), "format.class=ParquetFormat or AvroFormat"},
+		{"json.decimal.format", c.Decimals != "BASE64", mayHaveSchemas, schemas},
+		{"time.type", c.TimeType != "time", mayHaveSchemas, schemas},
 		{"infer.columns", !c.InfersColumns, formats[0].hasColumns(), withColumns},
 		{"schema.compatibility", c.Compatibility != "NONE", formats[0].hasColumns(), withColumns},
 		{"keys.format.class", class(c.KeysFormat, "Format") != "avro", c.StoresKeys, "store.kafka.keys=true"},
@@ -86,12 +136,14 @@ func (c *Config) formatKeys(formats []*format) []dependentKey {
 func (c *Config) storeKeys() []dependentKey {
 	l, _ := c.location() // there are no warnings if it is wrong
 	isS3 := l.bucket != ""
+	_, endpoint := c.endpoint()
 
 	const bucket = "a bucket, but location is a local folder"
 	return []dependentKey{
 		{"s3.region", c.Region != "", isS3, bucket},
 		{"store.url", c.StoreURL != "", isS3, bucket},
 		{"s3.path.style.access.enabled", !c.PathStyle, isS3, bucket},
+		{"s3.path.style.access.enabled", !c.PathStyle, endpoint != "", "store.url"},
 		{"aws.access.key.id", c.AccessKey != "", isS3, bucket},
 		{"s3.ssea.name", c.Encryption != "", isS3, bucket},
 		{"s3.sse.kms.key.id", c.KMSKey != "", isS3, bucket},
@@ -122,6 +174,14 @@ func (c *Config) roleKeys() []dependentKey {
 		{"aws.sts.config.endpoint", c.STSEndpoint != "", hasRole, role},
 		{"s3.credentials.provider.sts.role.external.id", c.ConfluentExternalID != "", hasRole, role},
 		{"s3.credentials.provider.sts.role.session.name", c.ConfluentSession != "", hasRole, role},
+		{
+			"s3.credentials.provider.sts.role.external.id", c.ConfluentExternalID != "", c.RoleExternalID == "",
+			"that aws.sts.role.external.id is not set",
+		},
+		{
+			"s3.credentials.provider.sts.role.session.name", c.ConfluentSession != "", c.RoleSession == "",
+			"that aws.sts.role.session.name is not set",
+		},
 	}
 }
 
@@ -139,6 +199,18 @@ func (c *Config) aivenKeys() []dependentKey {
 		{"format.output.fields", !slices.Equal(c.OutputFields, []string{valueField}), isAiven, outputType},
 		{"format.output.envelope", !c.HasEnvelope, isAiven && !isCSV, "format.output.type=json, jsonl, parquet or avro"},
 		{"format.output.fields.value.encoding", c.ValueEncoding != "base64", isCSV, "format.output.type=csv"},
+		{
+			"format.output.fields.value.encoding", c.ValueEncoding != "base64", slices.Contains(c.OutputFields, valueField),
+			"value in format.output.fields",
+		},
+		{
+			"file.name.timestamp.timezone", c.NameTimezone != "", c.hasTimeInNames() || c.RotateSchedule > 0,
+			"{{timestamp}} in file.name.template, or rotate.schedule.interval.ms",
+		},
+		{
+			"file.name.timestamp.source", c.NameClock != "wallclock", c.hasTimeInNames() || c.RotateInterval > 0,
+			"{{timestamp}} in file.name.template, or rotate.interval.ms",
+		},
 		{"flush.size", c.FlushSize != 100_000, c.MaxRecords == 0, "that file.max.records is not set"},
 
 		// Its default is not refused, because forms send defaults.

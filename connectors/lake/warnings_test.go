@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
 func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
@@ -31,6 +32,15 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		"keys.format.class=JsonFormat":                                                    {"keys.format.class"},
 		"schema.compatibility=BACKWARD format.class=JsonFormat":                           {"schema.compatibility"},
 		"file.compression.type=none":                                                      {"file.compression.type"},
+		"rotate.idle.ms=300000":                                                           {"rotate.idle.ms"},
+		"rotate.idle.ms=300000 rotate.schedule.interval.ms=-1":                            nil,
+		"rotate.interval.ms=600000":                                                       {"rotate.interval.ms"},
+		"rotate.interval.ms=600000 timestamp.extractor=Record":                            nil,
+		"flush.size=1 rotate.bytes=1000":                                                  {"rotate.bytes"},
+		"locale=US":                                                                       {"locale"},
+		"format.output.type=jsonl s3.compression.level=9":                                 nil,
+		"format.output.type=jsonl s3.compression.type=gzip":                               {"s3.compression.type"},
+		"format.output.type=jsonl file.name.timestamp.source=event":                       {"file.name.timestamp.source"},
 		"s3.ssea.name=AES256":                                                             {"s3.ssea.name"},
 		"s3.region=eu-west-1":                                                             {"s3.region"},
 	} {
@@ -51,5 +61,24 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: got warnings for %q and the error %v, want warnings for %q", settings, got, err, want)
 		}
+	}
+}
+
+func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
+	// Some of these are refused where they would have no effect.
+	// The secrets and the other name of the role share the warning of the key that they go with.
+	const always = `
+		location s3.bucket.name aws.secret.access.key topics.dir buffer.bytes partitioner.max.open.files partitioner.class
+		behavior.on.null.values store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
+		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type`
+	var dependent idlekeys.Condition
+	for _, key := range new(Config).dependentKeys([]*format{{}}) {
+		dependent.Keys = append(dependent.Keys, key.name)
+	}
+
+	undecided, err := idlekeys.Undecided[Config]([]idlekeys.Condition{dependent}, always)
+
+	if err != nil || len(undecided) > 0 {
+		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
 	}
 }

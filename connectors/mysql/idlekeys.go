@@ -8,24 +8,17 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
-// keyCondition is a group of keys, with the condition under which they have no effect.
-type keyCondition struct {
-	isIdle bool
-	reason string // follows "has no effect"
-	keys   []string
-}
-
 // keyConditions lists the keys whose effect depends on other keys.
-func (s *settings) keyConditions() []keyCondition {
+func (s *settings) keyConditions() []idlekeys.Condition {
 	const based, only = "snapshot.mode.configuration.based.", "schema.history.internal.store.only.captured."
-	when := func(isIdle bool, reason string, keys ...string) keyCondition {
-		return keyCondition{isIdle, reason, keys}
-	}
+	when := idlekeys.When
+	skips := func(operation string) bool { return slices.Contains(s.SkippedOperations, operation) }
 	mode, tls := "with snapshot.mode="+s.SnapshotMode, &s.connection
 
-	return []keyCondition{
+	return []idlekeys.Condition{
 		when(s.HeartbeatInterval == 0, "without heartbeat.interval.ms",
 			"heartbeat.action.query", "topic.heartbeat.prefix", "topic.heartbeat.name"),
 		when(s.HeartbeatInterval > 0 && s.HeartbeatTopic != "", "beside topic.heartbeat.name", "topic.heartbeat.prefix"),
@@ -42,7 +35,14 @@ func (s *settings) keyConditions() []keyCondition {
 			based+"snapshot.data", based+"start.stream", based+"snapshot.on.schema.error", based+"snapshot.on.data.error"),
 		when(!s.ReadsRows, mode+", whose first snapshot reads no rows",
 			"snapshot.include.collection.list", "snapshot.tables.order.by.row.count"),
-		when(!s.Streams, mode+", which does not follow the log", "streaming.delay.ms"),
+		when(!s.Streams, mode+", which does not follow the log",
+			"streaming.delay.ms", "skip.messages.without.change", "tombstones.on.delete", "include.query",
+			"reload.after.schema.change", "incremental.snapshot.chunk.size", "read.only", "connect.keep.alive.interval.ms",
+			"gtid.source.filter.dml.events", "inconsistent.schema.handling.mode", "unavailable.value.placeholder",
+			"event.processing.failure.handling.mode", "event.deserialization.failure.handling.mode", "skipped.operations"),
+		when(skips("u"), "with u in skipped.operations", "skip.messages.without.change"),
+		when(skips("u") && skips("d"), "with u and d in skipped.operations", "tombstones.on.delete"),
+		when(s.SignalTable == "", "without signal.data.collection, since nothing else is ever written", "read.only"),
 
 		when(s.GTIDSourceInclude == "" && s.GTIDSourceExclude == "", "without gtid.source.includes or gtid.source.excludes",
 			"gtid.source.filter.dml.events"),
@@ -52,31 +52,15 @@ func (s *settings) keyConditions() []keyCondition {
 
 		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
 		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
-		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore"),
+		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore", "database.ssl.keystore.password"),
 	}
 }
 
-// warnOfIdleKeys returns a warning for each key that has no effect because of another one. It needs no server. A key that
-// has its default is left alone, since forms write those out.
+// warnOfIdleKeys returns a warning for each key that has no effect because of another one. It needs no server.
 func (s *settings) warnOfIdleKeys() error {
-	definition, err := connectapi.ConfigOf[Config]()
-	if err != nil {
-		return err
-	}
-
-	var warnings []error
+	warnings := []error{idlekeys.Warnings[Config](s.Raw, s.keyConditions())}
 	warn := func(key, format string, args ...any) {
 		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
-	}
-
-	for _, condition := range s.keyConditions() {
-		for _, name := range condition.keys {
-			key, _ := definition.Key(name)
-			value := strings.TrimSpace(s.Raw[name])
-			if condition.isIdle && value != "" && !strings.EqualFold(value, *key.Default) {
-				warn(name, "%s has no effect %s", name, condition.reason)
-			}
-		}
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {

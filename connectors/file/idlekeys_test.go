@@ -1,0 +1,29 @@
+package file
+
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+)
+
+func TestEachKeyOfTheSourceIsAlwaysInEffect(t *testing.T) {
+	const always = `
+		file topic batch.size line.max.bytes rotate.wait.ms`
+
+	undecided, err := idlekeys.Undecided[SourceConfig](nil, always)
+
+	if err != nil || len(undecided) > 0 {
+		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
+	}
+}
+
+func TestEachKeyOfTheSinkIsAlwaysInEffect(t *testing.T) {
+	const always = `
+		file`
+
+	undecided, err := idlekeys.Undecided[SinkConfig](nil, always)
+
+	if err != nil || len(undecided) > 0 {
+		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
+	}
+}

@@ -1,0 +1,89 @@
+// Package idlekeys warns of configuration keys that have no effect because of other keys.
+//
+// A connector lists its conditions in a table. A test of each connector names all other keys, and checks with [Undecided]
+// that none is forgotten. So whoever adds a key has to decide whether it is always in effect.
+package idlekeys
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Condition is a group of keys, with the condition under which they have no effect.
+type Condition struct {
+	IsIdle bool
+	Reason string // follows "has no effect"
+	Keys   []string
+}
+
+// When returns a condition.
+func When(isIdle bool, reason string, keys ...string) Condition {
+	return Condition{isIdle, reason, keys}
+}
+
+// Warnings returns a [connectapi.ConfigWarning] for each key that has no effect, with the first reason that holds. C is the
+// connector's configuration. A key that has its default is left alone, since forms write those out.
+func Warnings[C any](values map[string]string, conditions []Condition) error {
+	definition, err := connectapi.ConfigOf[C]()
+	if err != nil {
+		return err
+	}
+
+	var warnings []error
+	hasWarning := map[string]bool{}
+	for _, condition := range conditions {
+		for _, name := range condition.Keys {
+			if condition.IsIdle && !hasWarning[name] && isChanged(definition, values, name) {
+				hasWarning[name] = true
+				warnings = append(warnings, &connectapi.ConfigWarning{Key: name, Text: name + " has no effect " + condition.Reason})
+			}
+		}
+	}
+	return errors.Join(warnings...)
+}
+
+func isChanged(definition *connectapi.ConfigDef, values map[string]string, name string) bool {
+	value := strings.TrimSpace(values[name])
+	key, isDefined := definition.Key(name)
+	if !isDefined || key.Default == nil {
+		return value != ""
+	}
+
+	value = cmp.Or(value, strings.TrimSpace(values[key.OldName]))
+	return value != "" && !strings.EqualFold(value, *key.Default)
+}
+
+// WithoutSchemas is the reason that goes with [LacksSchemas].
+const WithoutSchemas = "with value.converter.schemas.enable=false"
+
+// LacksSchemas reports whether the configuration of a sink says that its values have no schemas.
+func LacksSchemas(values map[string]string) bool {
+	return strings.HasSuffix(strings.TrimSpace(values["value.converter"]), "JsonConverter") &&
+		strings.EqualFold(strings.TrimSpace(values["value.converter.schemas.enable"]), "false")
+}
+
+// Undecided returns the keys of C that are not either in a condition or among those that are always in effect, and the names
+// among the latter that are no keys. It is for tests. The names in always are separated by white space.
+func Undecided[C any](conditions []Condition, always string) (names []string, err error) {
+	definition, err := connectapi.ConfigOf[C]()
+	if err != nil {
+		return nil, err
+	}
+
+	for _, key := range definition.Keys() {
+		hasCondition := slices.ContainsFunc(conditions, func(c Condition) bool { return slices.Contains(c.Keys, key.Name) })
+		if hasCondition == slices.Contains(strings.Fields(always), key.Name) {
+			names = append(names, key.Name)
+		}
+	}
+	for name := range strings.FieldsSeq(always) {
+		if _, isDefined := definition.Key(name); !isDefined {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
