@@ -81,13 +81,8 @@ func (w *writer) remedyForRows(t *tables.Table, e *event, clash *rows.ClashError
 		}
 	}
 
-	switch {
-	case len(s.Tables) > 0:
-		remedies = append(remedies, "Let iceberg.tables name a new table for the records from here on")
-	case !s.IsDynamic:
-		remedies = append(remedies, "Set iceberg.tables.namespace to a new one, whose tables get the records from here on")
-	default:
-		remedies = append(remedies, "Have the field "+s.RouteField+" name a new table for such records")
+	if len(remedies) == 0 {
+		return "Replace the table's column by one of the field's type, with a query engine"
 	}
 	return strings.Join(remedies, ". Or: ")
 }

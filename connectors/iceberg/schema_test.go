@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/iceberg-go"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -447,7 +449,7 @@ func TestClashOfTypesNamesOnlyRemediesThatApply(t *testing.T) {
 		"key":      {nil, fruit.insert(1, "a"), textKey.insert("x", "b"), latest, replace},
 		"nested":   {nil, withoutSchema(1, `{"a":1}`), withoutSchema(2, `{"a":1.5}`), latest, replace},
 		"fraction": {nil, jsonRecord(`{"qty":1}`), jsonRecord(`{"qty":1.5}`), "spec=qty:float64, stop the connector", replace},
-		"text":     {nil, jsonRecord(`{"qty":"a"}`), jsonRecord(`{"qty":1}`), "spec=qty:string. Or", replace},
+		"text":     {nil, jsonRecord(`{"qty":"a"}`), jsonRecord(`{"qty":1}`), "spec=qty:string]", replace},
 		"appended": {config{"iceberg.tables.write-mode": "append"}, withoutSchema(1, "1"), withoutSchema(2, "1.5"), "Rename", cast},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -461,4 +463,21 @@ func TestClashOfTypesNamesOnlyRemediesThatApply(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRenamingTheColumnMendsAClashWithinOneCommit(t *testing.T) {
+	l := newLake(t, config{"errors.tolerance": "none"})
+	records := numbered(0, jsonRecord(`{"qty":1}`), jsonRecord(`{"qty":1.5}`), jsonRecord(`{"qty":2}`))
+	task := l.start()
+	task.write(records[0])
+	task.refuse(records[1], "Rename the table's column")
+	task.crash()
+
+	table := l.table(tableName)
+	column := table.Schema().Field(0)
+	column.Name = "old"
+	must(t, table.Alter(t.Context(), iceberg.NewSchema(0, column), nil))
+	l.start().commit(records...)
+
+	l.wantRows("1|NULL", "NULL|1.5", "NULL|2.0")
 }

@@ -66,7 +66,7 @@ func (w *writer) write(ctx context.Context, e *event) error {
 	case s.isIgnored:
 		return nil
 	case s.err != nil:
-		return blame(s.err)
+		return w.refuse(ctx, s.err)
 	}
 
 	if w.buffer != nil && !w.buffer.takes(s, e) {
@@ -76,6 +76,17 @@ func (w *writer) write(ctx context.Context, e *event) error {
 		return w.write(ctx, e) // the commit may have found another schema
 	}
 	return blame(w.add(s, e))
+}
+
+// refuse returns the error of a record. If a clash of types ends the task, it first commits the records before. They have the
+// old type, and would give it to a new column when they are read again.
+func (w *writer) refuse(ctx context.Context, cause error) error {
+	if _, isClash := errors.AsType[*rows.ClashError](cause); isClash && w.buffer != nil && !w.task.settings.skipsFailures {
+		if err := w.commit(ctx); err != nil {
+			return err
+		}
+	}
+	return blame(cause)
 }
 
 // has reports whether the table or the buffer has a record already.
