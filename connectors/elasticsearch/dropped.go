@@ -67,7 +67,7 @@ func warnOfBypassedQueue(values map[string]string) []connectapi.Finding {
 	}
 
 	warnings := []string{"records that this key drops are only logged; " +
-		"set errors.tolerance=all to get them into the dead letter queue " + queue}
+		"set errors.tolerance=all in its place to get them into the dead letter queue " + queue}
 	var findings []connectapi.Finding
 	if mode := values[onMalformedKey]; isWord(mode, "warn") || isWord(mode, "ignore") {
 		findings = append(findings, connectapi.Finding{Key: onMalformedKey, Warnings: warnings})

@@ -42,8 +42,8 @@ func TestValidationWarnsOfAQueueThatMissesDroppedRecords(t *testing.T) {
 			onMalformedKey:                      "WARN",
 			dropInvalidKey:                      "true",
 		})
-		if err != nil || len(findings) != want {
-			t.Errorf("%s: got %v, %v; want %d warnings", tolerance, findings, err, want)
+		if err != nil || strings.Count(fmt.Sprint(findings), "dead letter queue") != want {
+			t.Errorf("%s: got %v, %v; want %d warnings of the queue", tolerance, findings, err, want)
 		}
 	}
 }
