@@ -7,14 +7,13 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 )
 
-// checkTurns limits how many record batches of one user are checked at a time. Decompressions wait in one queue for their
-// memory, so one user with many connections could make all others wait for seconds. It is safe for concurrent use.
-type checkTurns struct {
+// userTurns limits how many requests of one user do something at a time. It is safe for concurrent use.
+type userTurns struct {
 	mu     sync.Mutex
 	byUser map[string]chan struct{}
 }
 
-func (c *checkTurns) of(user string) chan struct{} {
+func (c *userTurns) of(user string) chan struct{} {
 	const maxUsers = 10_000 // tokens can name any number
 
 	c.mu.Lock()
@@ -28,8 +27,9 @@ func (c *checkTurns) of(user string) chan struct{} {
 	return c.byUser[user]
 }
 
-// check is batch.Check in a user's turn.
-func (c *checkTurns) check(user string, records []byte, rules batch.Rules) (batch.Batch, error) {
+// check is batch.Check in a user's turn. Decompressions wait in one queue for their memory, so without turns one user with
+// many connections could make all others wait for seconds.
+func (c *userTurns) check(user string, records []byte, rules batch.Rules) (batch.Batch, error) {
 	turns := c.of(user)
 	turns <- struct{}{}
 	defer func() { <-turns }()

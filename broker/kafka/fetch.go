@@ -29,6 +29,8 @@ type fetchRequest struct {
 	release       func() // frees the memory of the record batches
 	hasError      bool   // some partition has an error, so the request is answered without waiting
 
+	endTurn func() // not nil while the response may hold a large batch; see largebatches.go
+
 	// The partitions to read. Each of these lists has one element for each partition.
 	cursors    []store.Cursor
 	partitions []*kmsg.FetchResponseTopicPartition
@@ -253,7 +255,13 @@ func (f *fetchRequest) read() {
 	hasWaited, isTimeUp := false, false
 	for {
 		result, ok := f.readOnce()
+		if ok && result.isHeldBack {
+			result.release()
+			f.waitForTurn(waiting)
+			result, ok = f.readOnce()
+		}
 		if !ok {
+			f.releaseTurn()
 			return
 		}
 
@@ -263,11 +271,15 @@ func (f *fetchRequest) read() {
 		hasError := f.hasError || result.hasError
 		if isEnough || hasError || isTimeUp || waiting.Err() != nil {
 			f.fill(result.Result)
-			f.release = result.release
+			f.release = func() {
+				result.release()
+				f.releaseTurn()
+			}
 			return
 		}
 
 		result.release()
+		f.releaseTurn()
 		// Wait returns an error if waiting has to end or the store was closed. In both cases, read once more and
 		// answer.
 		isTimeUp = f.server.store.Wait(waiting, max(minBytes, 1), f.cursors...) != nil
@@ -278,10 +290,11 @@ func (f *fetchRequest) read() {
 // fetchResult is what was read for a Fetch.
 type fetchResult struct {
 	*store.Result
-	budget   *fetchBudget
-	bytes    int // size of all record batches
-	inMemory int // the part of them that is in memory, and not in files
-	hasError bool
+	budget     *fetchBudget
+	bytes      int // size of all record batches
+	inMemory   int // the part of them that is in memory, and not in files
+	hasError   bool
+	isHeldBack bool // a large batch was left out
 }
 
 // release frees the memory of the record batches.
@@ -298,6 +311,7 @@ func (f *fetchRequest) readOnce() (fetchResult, bool) {
 	}
 	budget := &f.server.fetchBudget
 	reserved := budget.reserve(maxBytes)
+	f.limitFirstBatch(reserved)
 
 	// The request's context ends when the server stops taking requests. Those that were begun still get a response.
 	ctx := context.WithoutCancel(f.request.ctx)
@@ -315,6 +329,7 @@ func (f *fetchRequest) readOnce() (fetchResult, bool) {
 		total, inMemory := stored.Parts[i].Size()
 		result.bytes += total
 		result.inMemory += inMemory
+		result.isHeldBack = result.isHeldBack || stored.Parts[i].IsHeldBack
 		result.hasError = result.hasError || stored.Parts[i].Err != nil
 	}
 	budget.adjust(reserved, result.inMemory)

@@ -18,7 +18,8 @@ const (
 // least the minimum.
 //
 // So all responses together hold at most the size of the budget plus a minimum for each Fetch. They can hold more if
-// single batches are larger, because the first batch of a response is always returned whole.
+// single batches are larger, because the first batch of a response is always returned whole. See
+// largebatches.go for those.
 type fetchBudget struct {
 	size    int
 	minimum int

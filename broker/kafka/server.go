@@ -54,7 +54,8 @@ type Server struct {
 	startDraining  context.CancelFunc
 	connGoroutines sync.WaitGroup
 
-	checkTurns checkTurns
+	checkTurns      userTurns
+	largeBatchTurns userTurns
 
 	mu          sync.Mutex
 	conns       map[*conn]struct{}

@@ -110,6 +110,9 @@ type Cursor struct {
 	MaxBytes      int
 	ReadCommitted bool // only what is below the last stable offset
 	AllowFiles    bool // batches may be returned as places in their files; see Part.Pieces
+
+	// MaxFirstBatch is the size up to which the first batch of a result may be copied into memory; 0: any. See Part.IsHeldBack.
+	MaxFirstBatch int
 }
 
 // Bounds are the offsets at which a queue begins and ends.
@@ -155,6 +158,8 @@ type Part struct {
 
 	Aborted []AbortedTransaction // those that overlap the batches, if the cursor asked for committed records
 	Err     error                // such as ErrNoQueue, *OffsetError or *commitlog.CorruptError; then there are no batches
+
+	IsHeldBack bool // the part is empty because its first batch is above Cursor.MaxFirstBatch
 }
 
 // Size returns how many bytes of batches the part has, and how many of them are in memory.

@@ -147,6 +147,9 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	bufferStart := len(r.buffer)
 	var readTo int64
 	readTo, p.Err = r.addBatches(c, end)
+	if errors.Is(p.Err, errHeldBack) {
+		p.IsHeldBack, p.Err = true, nil
+	}
 	if c.ReadCommitted && readTo > c.Offset {
 		var err error
 		if p.Aborted, err = r.abortedTransactions(c.Queue, c.Offset, readTo); err != nil {
@@ -155,6 +158,8 @@ func (r *reading) readPart(c Cursor, p *Part) {
 		}
 	}
 }
+
+var errHeldBack = errors.New("the batch is too large to be copied")
 
 // maxLookups bounds how often a batch is looked up again because it was relocated before it could be read.
 const maxLookups = 5
@@ -216,6 +221,10 @@ func (r *reading) addBatch(c Cursor, e *index.Entry) (bool, error) {
 			r.fileBytes += e.Size
 			return true, nil
 		}
+	}
+
+	if r.size() == 0 && c.MaxFirstBatch > 0 && e.Size > c.MaxFirstBatch {
+		return false, errHeldBack
 	}
 
 	start := len(r.buffer)

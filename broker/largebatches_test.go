@@ -1,0 +1,46 @@
+package broker
+
+import (
+	"io"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestOnlyAFewResponsesOfAUserHoldALargeBatch(t *testing.T) {
+	b := startBroker(t, t.TempDir(), map[string]string{"message.max.bytes": "4000000", "log.segment.bytes": "33554432"})
+	producer := newClient(t, b, kgo.ProducerBatchMaxBytes(4_000_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "large", Value: make([]byte, 3<<20)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	connect := func() *wireClient { // inside the process, where no batch is sent from its file
+		conn, err := b.Dial(t.Context(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		return &wireClient{t: t, conn: conn}
+	}
+	req := newFetchRequest("large", 0, 10*time.Millisecond)
+	req.MaxBytes = 1 << 20
+
+	var slow *wireClient
+	for range runtime.GOMAXPROCS(0) {
+		slow = connect()
+		slow.send(req)
+		if _, err := io.ReadFull(slow.conn, make([]byte, 4)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if p := fetchResult(connect().mustRequest(req)); p.ErrorCode != 0 || len(p.RecordBatches) > 0 {
+		t.Errorf("without a turn: error %d, %d bytes", p.ErrorCode, len(p.RecordBatches))
+	}
+
+	slow.conn.Close()
+	req.MaxWaitMillis = int32(endlessWait.Milliseconds())
+	if p := fetchResult(connect().mustRequest(req)); len(p.RecordBatches) < 3<<20 {
+		t.Errorf("after a slow client has left: error %d, %d bytes", p.ErrorCode, len(p.RecordBatches))
+	}
+}
