@@ -74,6 +74,7 @@ func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
 
 	b.errorPolicy = policy.New(b.connectorConfig, b.log, b.rt.policyMetrics, b.connector, b.taskLabel())
 	b.errorPolicy.HideSecrets = b.hideSecrets
+	b.onClose(b.errorPolicy.FlushLog)
 	b.onClose(func() { b.rt.policyMetrics.Forget(b.connector, b.taskLabel()) })
 
 	if b.task.class.Sink {

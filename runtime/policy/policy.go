@@ -44,6 +44,7 @@ type Policy struct {
 	log           *slog.Logger
 
 	detailedLines *rate.Limiter // of the log, see logFailure
+	flood         floodLog
 
 	listed map[RecordID]bool // errors.skip.records
 
@@ -127,11 +128,12 @@ const (
 	detailedLinesPerSecond = 10
 )
 
-// logFailure writes a line that says where a record is. When many records fail, it has no content and a shortened error.
+// logFailure writes a line that says where a record is. When many records are skipped, they share lines.
 func (p *Policy) logFailure(message string, stage Stage, origin connectapi.Origin, err error, content []any) {
 	reason := p.Describe(err)
-	if !p.detailedLines.Allow() {
-		reason, content = CutAtWord(reason, maxReasonBytes), []any{"content", "omitted"}
+	if p.skipsFailures && !p.detailedLines.Allow() {
+		p.noteInFlood(stage, origin, reason)
+		return
 	}
 
 	args := []any{"stage", string(stage), "error", reason, "topic", origin.Topic}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -111,20 +112,25 @@ func TestOnlyTheListedRecordIsSkipped(t *testing.T) {
 	}
 }
 
-func TestFloodOfFailuresIsLoggedWithoutContent(t *testing.T) {
-	const records = 5 * detailedLinesAtOnce
-	cfg := map[string]string{"errors.tolerance": "all", LogContentKey: "true"}
-	var out bytes.Buffer
-	p := New(cfg, slog.New(slog.NewTextHandler(&out, nil)), NewMetrics(prometheus.NewRegistry()), "c", "0")
+func TestFloodOfFailuresIsLoggedAsRanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := map[string]string{"errors.tolerance": "all", LogContentKey: "true"}
+		var out bytes.Buffer
+		p := New(cfg, slog.New(slog.NewTextHandler(&out, nil)), NewMetrics(prometheus.NewRegistry()), "c", "0")
 
-	for offset := range int64(records) {
-		_ = p.Handle(ValueConverter, connectapi.Origin{Topic: "t", Offset: offset}, errors.New("bad"), "value", "v")
-	}
+		for offset := range int64(5000) {
+			if offset != 2000 && offset != 2002 {
+				_ = p.Handle(ValueConverter, connectapi.Origin{Topic: "t", Offset: offset}, errors.New("bad"), "value", "v")
+			}
+		}
+		time.Sleep(floodInterval) // of the test's own clock
+		synctest.Wait()
 
-	if got := strings.Count(out.String(), " offset="); got != records {
-		t.Errorf("the log names %d of %d records", got, records)
-	}
-	if got := strings.Count(out.String(), " value=v"); got < detailedLinesAtOnce || got > 2*detailedLinesAtOnce {
-		t.Errorf("%d lines have content", got)
-	}
+		if got := strings.Count(out.String(), " value=v"); got != detailedLinesAtOnce {
+			t.Errorf("%d lines have content", got)
+		}
+		if want := "count=3998 topic=t partition=0 offsets=1000-1999,2001,2003-4999 "; !strings.Contains(out.String(), want) {
+			t.Errorf("the log ends with %s, want %s", out.String()[out.Len()-300:], want)
+		}
+	})
 }

@@ -68,6 +68,8 @@ func (t *Task) commit(ctx context.Context) error {
 	if len(offsets) == 0 {
 		return nil
 	}
+	t.cfg.ErrorPolicy.FlushLog()
+
 	byTopic := map[string]map[int32]kgo.EpochOffset{}
 	for tp, offset := range offsets {
 		if byTopic[tp.Topic] == nil {
