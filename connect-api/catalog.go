@@ -159,6 +159,9 @@ func (c *Catalog) findOrAddSchema(s *Schema) uint32 {
 // it ends.
 func (c *Catalog) MemorySize() int { return c.memorySize }
 
+// CachedSize returns about how many bytes the schemas take that the catalog keeps besides those, as equal copies.
+func (c *Catalog) CachedSize() int { return c.cachedSize }
+
 // Announce returns the schemas and routes that are new since the last call. The schemas have to be sent first.
 func (c *Catalog) Announce() ([]AnnouncedSchema, []AnnouncedRoute) {
 	schemas, routes := c.newSchemas, c.newRoutes

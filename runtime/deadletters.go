@@ -167,7 +167,7 @@ func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error 
 // newPipeline returns the transforms and converters of a source.
 func (r *Runtime) newPipeline(cfg map[string]string, rights *connectorRights) (source.Pipeline, error) {
 	transforms, transformsErr := transform.New(cfg)
-	converters, err := newConverters(cfg, r.cfg.Defaults, r.schemasFor(rights))
+	converters, err := newConverters(cfg, r.cfg.Defaults, convert.Options{Registry: r.schemasFor(rights)})
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }
 

@@ -13,6 +13,7 @@
 //   - task.go, taskphase.go and taskbuilder.go: the tasks, whose work packages source and sink do
 //   - taskrestarts.go: automatic restarts of failed tasks; restarts.go: restarts that users ask for
 //   - rights.go: what a connector may read and write; secrets.go: restarts when a secret has changed
+//   - memory.go: charging tasks and plugin processes to the budget of their owner
 //   - drain.go: waiting until tasks have stopped
 //   - status.go, observe.go, configwarnings.go and metrics.go: what users see of all this
 //
@@ -28,6 +29,6 @@
 //	I2  When a plugin process dies, everything that ran in it fails with the reason, and is started again with a new
 //	    process.
 //	I3  After Runner.Close no plugin process and no task of the connector is left.
-//	I4  A failure of one connector never affects another one.
+//	I4  A failure of one connector never affects another one, except that those of one owner share its memory.
 //	I5  A task uses no topic that its connector may not, and ends when it loses a right that it uses.
 package runtime

@@ -123,7 +123,7 @@ func (r *Runtime) editSourceOffsets(
 	if err != nil {
 		return result, err
 	}
-	process, err := r.plugins.Start(ctx, class, r.pluginLog(edit.Connector, class, config))
+	process, err := r.startPlugin(ctx, class, OwnerOf(edit.Config).User, r.pluginLog(edit.Connector, class, config))
 	if err != nil {
 		return result, err
 	}

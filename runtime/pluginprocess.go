@@ -18,6 +18,7 @@ type pluginProcess struct {
 	running    *host.Process // nil: none
 	class      *plugins.ConnectorClass
 	selector   plugins.Selector // for which it was started
+	owner      string           // of the connector, when it was started
 	startedAt  time.Time
 	isStarting bool
 
@@ -37,10 +38,10 @@ func (p *pluginProcess) died() <-chan struct{} {
 }
 
 // ensureProcess reports whether a process runs that has the desired connector class. If not, it starts one, or stops
-// the one with the other class. The loop reconciles again when that is done.
+// the one with the other class or owner. The loop reconciles again when that is done.
 func (r *Runner) ensureProcess(desired DesiredState) bool {
 	p := &r.process
-	if p.running != nil && desired.connectorClass() != p.selector {
+	if p.running != nil && (desired.connectorClass() != p.selector || OwnerOf(desired.Config).User != p.owner) {
 		for _, t := range r.tasks {
 			if t.phase.isAlive() {
 				t.stop(desired.MembershipLost)
@@ -56,18 +57,18 @@ func (r *Runner) ensureProcess(desired DesiredState) bool {
 		return !wait.IsClosed(p.died()) // if it has died, the loop handles that next
 	}
 	if !p.isStarting && !p.retry.mustWait() {
-		p.isStarting = true
-		go r.startProcess(desired.connectorClass())
+		p.isStarting, p.owner = true, OwnerOf(desired.Config).User
+		go r.startProcess(desired.connectorClass(), p.owner)
 	}
 	return false
 }
 
 // startProcess runs beside the loop, since a plugin may take long to start.
-func (r *Runner) startProcess(selector plugins.Selector) {
+func (r *Runner) startProcess(selector plugins.Selector, owner string) {
 	class, err := r.rt.plugins.Find(r.ctx, selector)
 	var process *host.Process
 	if err == nil {
-		process, err = r.rt.plugins.Start(r.ctx, class, r.log.With("plugin", class.Name))
+		process, err = r.rt.startPlugin(r.ctx, class, owner, r.log.With("plugin", class.Name))
 	}
 
 	r.schedule(func() {

@@ -151,7 +151,7 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 	if err != nil {
 		return err
 	}
-	process, err := r.plugins.Start(ctx, class, r.pluginLog(loader, class, resolved))
+	process, err := r.startPlugin(ctx, class, OwnerOf(cfg).User, r.pluginLog(loader, class, resolved))
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -41,6 +42,9 @@ type Config struct {
 	Secrets               providers.Resolver
 	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never
 
+	// UserMemory bounds what the connectors of each owner take together.
+	UserMemory budget.Config
+
 	InternalTopics []string // of the workers, which connectors must not use for other things
 	OffsetTopic    string   // offset.storage.topic
 
@@ -65,6 +69,7 @@ type Runtime struct {
 	plugins *plugins.Registry
 	clients *kafka.Clients
 	offsets OffsetTopic
+	budgets *budget.Budgets
 	log     *slog.Logger
 
 	metrics       *metrics
@@ -90,6 +95,7 @@ func New(
 		plugins:       registry,
 		clients:       clients,
 		offsets:       offsets,
+		budgets:       budget.New(cfg.UserMemory, prom),
 		log:           log,
 		metrics:       newMetrics(prom),
 		sourceMetrics: source.NewMetrics(prom),

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -182,6 +183,13 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	}()
 	go r.restartOnNewSecret(ctx, connectorConfig, func() { r.restartTask(t.id) })
 
+	account, err := r.rt.openAccount(t, connectorConfig.Values, taskConfig.Values)
+	if err != nil {
+		return fmt.Errorf("starting the task: %w", err)
+	}
+	defer account.Close()
+	defer func() { err = cmp.Or(account.Err(), err) }()
+
 	log := r.log.With("task", t.id)
 	builder := taskBuilder{
 		rt:              r.rt,
@@ -190,6 +198,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		connectorConfig: connectorConfig.Values,
 		taskConfig:      taskConfig.Values,
 		rights:          rights,
+		account:         account,
 		log:             log,
 		hideSecrets:     connectorConfig.Hide,
 	}

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
-	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
 	"github.com/penstockio/penstock/runtime/transform"
@@ -38,6 +38,7 @@ type taskBuilder struct {
 	connectorConfig map[string]string // with references resolved
 	taskConfig      map[string]string // with references resolved
 	rights          *connectorRights
+	account         *budget.Account
 	log             *slog.Logger
 	hideSecrets     func(string) string
 
@@ -68,7 +69,12 @@ func (b *taskBuilder) clientRole(kind string) string {
 
 // open opens the task in its plugin.
 func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
-	if err := b.readConfig(); err != nil {
+	if err := b.account.TakeTurn(ctx); err != nil {
+		return nil, err
+	}
+	err := b.readConfig()
+	b.account.EndTurn()
+	if err != nil {
 		return nil, &permanentError{err}
 	}
 
@@ -89,7 +95,7 @@ func (b *taskBuilder) readConfig() (err error) {
 	if err := b.rt.checkAllowed(b.connectorConfig); err != nil {
 		return err
 	}
-	if b.transforms, err = transform.New(b.connectorConfig); err != nil {
+	if b.transforms, err = transform.NewCharged(b.connectorConfig, b.account); err != nil {
 		return err
 	}
 	b.transforms.SetLogger(b.log)
@@ -99,7 +105,8 @@ func (b *taskBuilder) readConfig() (err error) {
 		b.transforms.ExpectTopics(nil, b.knownTopics())
 	}
 
-	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, b.rt.schemasFor(b.rights))
+	options := convert.Options{Registry: b.rt.schemasFor(b.rights), Account: b.account}
+	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, options)
 	return err
 }
 
@@ -159,6 +166,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		TaskConfig: b.taskConfig,
 		Process:    b.task.process,
 		Pause:      b.task.pause,
+		Account:    b.account,
 
 		Producer:              producer,
 		TransactionalProducer: transactional,
@@ -209,7 +217,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 	return &sourceTopics{
 		groups:   groups,
 		rights:   b.rights,
-		clients:  b.rt.clients.OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
+		clients:  b.rt.clients.ChargedTo(b.account).OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
 		producer: producer,
 		creator:  creator,
 	}, nil
@@ -231,7 +239,8 @@ func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
 }
 
 func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
-	deadLetterQueue, err := sink.OpenDeadLetterQueue(ctx, b.connectorConfig, b.rt.clients, b.connector, b.task.id)
+	clients := b.rt.clients.ChargedTo(b.account)
+	deadLetterQueue, err := sink.OpenDeadLetterQueue(ctx, b.connectorConfig, clients, b.connector, b.task.id)
 	if err != nil {
 		return nil, err
 	}
@@ -245,8 +254,9 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		TaskConfig: b.taskConfig,
 		Process:    b.task.process,
 		Pause:      b.task.pause,
+		Account:    b.account,
 
-		Clients:           b.rt.clients,
+		Clients:           clients,
 		ConsumerOverrides: kafka.Overrides(b.connectorConfig, "consumer"),
 		Group:             b.rt.consumerGroup(b.connector, b.connectorConfig),
 		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
@@ -308,7 +318,7 @@ func (c converters) after(transforms *transform.Chain) source.Pipeline {
 
 // newConverters returns the converters that a connector's configuration names, and the worker's where it names none.
 // The error holds everything that is wrong.
-func newConverters(connector, worker map[string]string, registry schemas.Registry) (converters, error) {
+func newConverters(connector, worker map[string]string, options convert.Options) (converters, error) {
 	var problems []error
 	addProblem := func(key string, err error) {
 		if err != nil {
@@ -317,18 +327,18 @@ func newConverters(connector, worker map[string]string, registry schemas.Registr
 	}
 
 	class, config := converterConfig(connector, worker, "key.converter")
-	key, err := convert.New(class, convert.Options{Kind: convert.Key, Registry: registry}, config)
+	key, err := convert.New(class, options.Of(convert.Key), config)
 	addProblem("key.converter", err)
 
 	class, config = converterConfig(connector, worker, "value.converter")
 	if unpacksPayload(connector) {
 		config["envelopes.pass"] = "true"
 	}
-	value, err := convert.New(class, convert.Options{Kind: convert.Value, Registry: registry}, config)
+	value, err := convert.New(class, options.Of(convert.Value), config)
 	addProblem("value.converter", err)
 
 	class, config = converterConfig(connector, worker, "header.converter")
-	header, err := convert.NewHeader(class, convert.Options{Registry: registry}, config)
+	header, err := convert.NewHeader(class, options, config)
 	addProblem("header.converter", err)
 
 	return converters{key: key, value: value, header: header}, errors.Join(problems...)
@@ -358,7 +368,7 @@ func converterConfig(connector, worker map[string]string, key string) (class str
 // CheckConverters returns an error if the converters in a worker's configuration can't be used. Otherwise only the
 // first task that needs them would find out.
 func CheckConverters(worker map[string]string) error {
-	_, err := newConverters(nil, worker, nil)
+	_, err := newConverters(nil, worker, convert.Options{})
 	return err
 }
 

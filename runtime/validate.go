@@ -153,7 +153,11 @@ func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
 	if err := v.addKeys(cfg, "", frameworkKeysFor(v.Class)); err != nil {
 		return err
 	}
-	v.addTransforms(cfg)
+	if err := r.checkTransformMemory(cfg); err != nil {
+		v.addError("transforms", err.Error())
+	} else {
+		v.addTransforms(cfg)
+	}
 	if err := v.addKeys(cfg, "", v.Class.Config.Keys()); err != nil {
 		return err
 	}
@@ -239,7 +243,7 @@ func frameworkKeysFor(class *plugins.ConnectorClass) []connectapi.ConfigKey {
 // validateWithPlugin starts the plugin and lets it check the configuration.
 func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolved *providers.Resolved) error {
 	cfg := resolved.Values
-	process, err := r.plugins.Start(ctx, v.Class, r.pluginLog(cfg["name"], v.Class, resolved))
+	process, err := r.startPlugin(ctx, v.Class, OwnerOf(cfg).User, r.pluginLog(cfg["name"], v.Class, resolved))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/peer"
 )
@@ -46,6 +48,7 @@ type Config struct {
 	ShowsSecrets          bool
 
 	MaxUserConnectors, MaxUserTasks int
+	MaxUserMemory                   int64 // bytes
 
 	// Properties has all keys that were given, and the classes of the default converters. Kafka clients and converters
 	// read their settings from it.
@@ -143,8 +146,13 @@ func ParseConfig(properties map[string]string) (Config, error) {
 
 		MaxUserConnectors: int(values.MaxUserConnectors),
 		MaxUserTasks:      int(values.MaxUserTasks),
+		MaxUserMemory:     cmp.Or(values.MaxUserMemory, budget.DefaultBytes()),
 
 		Properties: maps.Clone(properties),
+	}
+
+	if c.MaxUserMemory < budget.MinBytes {
+		return c, fmt.Errorf("%s=%d is too small: it is in bytes, and must be at least %d", budget.Key, c.MaxUserMemory, budget.MinBytes)
 	}
 
 	c.ClientOverrides, err = runtime.NewOverridePolicy(values.OverridePolicy, values.OverrideAllowlist)

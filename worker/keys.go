@@ -242,6 +242,10 @@ type configValues struct {
 	// The limit for the sum of their tasks.max.
 	MaxUserTasks int32 `connect:"max.tasks.per.user,default=200,min=1"`
 
+	// Bytes of memory that those connectors may take together on this worker, with their plugin processes; at least 67108864.
+	// 0: a quarter of the memory of the machine or the container.
+	MaxUserMemory int64 `connect:"max.memory.per.user,default=0,min=0"`
+
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 

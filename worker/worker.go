@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -285,6 +286,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		CheckTopicSetting:    w.opts.CheckTopicSetting,
 		CheckLease:           member.Lease,
 		Schemas:              w.schemas,
+		UserMemory:           budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,

@@ -83,10 +83,11 @@ type Process struct {
 	conn   *grpc.ClientConn
 	api    connectpb.ConnectorClient
 
-	exited         chan struct{} // closed when the process has ended
-	exitStatus     string        // how it ended; valid when exited is closed
-	isUnresponsive atomic.Bool   // it was killed because its server did not answer
-	done           chan struct{} // closed when the process has ended and its output was read
+	exited         chan struct{}          // closed when the process has ended
+	exitStatus     string                 // how it ended; valid when exited is closed
+	isUnresponsive atomic.Bool            // it was killed because its server did not answer
+	killedFor      atomic.Pointer[string] // see KillFor
+	done           chan struct{}          // closed when the process has ended and its output was read
 
 	stopOnce sync.Once
 	stopping chan struct{} // closed when Stop is called
@@ -265,6 +266,9 @@ func (p *Process) Err() error {
 	exit := &ExitError{Path: p.opts.Path, Status: p.exitStatus, Stderr: p.Stderr()}
 	if p.isUnresponsive.Load() {
 		exit.Status = fmt.Sprintf("it had not answered for %v and was killed", p.opts.AnswerTimeout)
+	}
+	if reason := p.killedFor.Load(); reason != nil {
+		exit.Status = *reason
 	}
 	return exit
 }

@@ -64,3 +64,5 @@ func (t *processTree) killSnapshot(int) {
 func terminate(p *os.Process) error {
 	return p.Signal(syscall.SIGTERM)
 }
+
+func residentBytes(pid int) int { return descendants.ResidentBytes(pid) }

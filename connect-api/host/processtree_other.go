@@ -39,3 +39,5 @@ func (*processTree) killSnapshot(pid int) {
 func terminate(p *os.Process) error {
 	return p.Signal(syscall.SIGTERM)
 }
+
+func residentBytes(int) int { return 0 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -41,12 +42,13 @@ type SourceOptions struct {
 // concurrent use.
 type Source struct {
 	taskStream
-	opts       SourceOptions
-	batches    chan *SourceBatch // received, but not yet returned by Recv
-	credit     sourceCredit
-	acks       ackSender
-	topicReads topicReads
-	stopOnce   sync.Once
+	opts            SourceOptions
+	batches         chan *SourceBatch // received, but not yet returned by Recv
+	credit          sourceCredit
+	acks            ackSender
+	topicReads      topicReads
+	stopOnce        sync.Once
+	announcedMemory atomic.Int64 // of announcements, for MemorySize
 
 	directory     *connectapi.Directory // of routes and schemas
 	announcements *wire.Announcements   // fill the directory; only used by the receiving goroutine
@@ -127,6 +129,7 @@ func (s *Source) handle(f *connectpb.Frame) error {
 		return s.handleBatch(f)
 	}
 
+	defer func() { s.announcedMemory.Store(int64(s.announcements.MemorySize())) }()
 	switch m := f.Msg.(*connectpb.FromSource).Msg.(type) {
 	case *connectpb.FromSource_Opened:
 		s.setOpened()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
@@ -30,6 +31,8 @@ type topicReads struct {
 	// routes that have to be announced before it.
 	sending sync.Mutex
 	catalog *connectapi.Catalog
+
+	catalogMemory atomic.Int64 // for Source.MemorySize
 }
 
 func (t *topicReads) init(s *Source) {
@@ -144,6 +147,7 @@ func (w *TopicWriter) Flush() error {
 	defer w.reads.sending.Unlock()
 
 	source := w.reads.source
+	w.reads.catalogMemory.Store(int64(w.reads.catalog.MemorySize()))
 	schemas, routes := w.reads.catalog.Announce()
 	for _, s := range schemas {
 		message := &connectpb.ToSource_Schema{Schema: wire.EncodeSchema(s.ID, s.Schema)}

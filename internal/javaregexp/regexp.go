@@ -11,6 +11,10 @@ import (
 // MatchTimeout limits the time to match one text. Patterns are matched by backtracking, as in Java.
 const MatchTimeout = 5 * time.Second
 
+// BytesPerPatternByte is about the most memory that a compiled pattern takes for each of its bytes. One character of Java's,
+// such as $, can stand for many in the translation.
+const BytesPerPatternByte = 750
+
 // Regexp is a compiled pattern. It is safe for concurrent use.
 type Regexp struct {
 	pattern string

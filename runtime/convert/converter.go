@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -50,7 +51,16 @@ type Options struct {
 	// Registry is the worker's own schema registry. Converters use it unless their configuration names another one.
 	Registry schemas.Registry
 
+	// Account is charged with the caches. It may be nil.
+	Account *budget.Account
+
 	maxDecodedSize int // lowers the limit for a value that is decoded from Avro or Protobuf; 0 does not
+}
+
+// Of returns the same options for a kind.
+func (o Options) Of(kind Kind) Options {
+	o.Kind = kind
+	return o
 }
 
 var factories = map[string]factory{

@@ -76,8 +76,19 @@ var jsonDefinition = mustDefine(
 	},
 )
 
-// maxKeptBuffer is the size up to which a converter keeps its buffers for the next value.
-const maxKeptBuffer = 8 << 20
+// A converter keeps its buffers for the next value up to these sizes. They are not charged, so the second one is for
+// converters with an account.
+const (
+	maxKeptBuffer      = 8 << 20
+	maxUnchargedBuffer = 128 << 10
+)
+
+func keptBufferSize(options Options) int {
+	if options.Account != nil {
+		return maxUnchargedBuffer
+	}
+	return maxKeptBuffer
+}
 
 // jsonConverter is org.apache.kafka.connect.json.JsonConverter. With schemas.enable, each value is an envelope: an
 // object with the members "schema" and "payload".
@@ -91,14 +102,15 @@ type jsonConverter struct {
 	format     jsonvalue.Format
 
 	passesEnvelopes bool // as plain JSON, if hasSchemas is false
+	maxKept         int  // see keptBufferSize
 
 	encoded  []byte
-	prefixes lastUsed[*connectapi.Schema, []byte] // what comes before the payload, for each schema
+	prefixes *lastUsed[*connectapi.Schema, []byte] // what comes before the payload, for each schema
 
 	decoded   []byte
 	parser    jsonvalue.Parser
 	envelopes recentEnvelopes
-	schemas   lastUsed[string, *connectapi.Schema] // by their JSON
+	schemas   *lastUsed[string, *connectapi.Schema] // by their JSON
 }
 
 // RepeatsSchemas reports whether a converter writes the whole schema into each record.
@@ -118,17 +130,20 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 	}
 
 	cacheSize := int(cfg["schemas.cache.size"].(int32))
-	return &jsonConverter{
+	c := &jsonConverter{
 		kind:       options.Kind,
 		hasSchemas: cfg["schemas.enable"].(bool),
 		content:    content,
 		format:     format.LikeJackson(),
-		prefixes:   newLastUsed[*connectapi.Schema, []byte](cacheSize),
+		prefixes:   newLastUsed[*connectapi.Schema, []byte](cacheSize, options.Account),
 		parser:     jsonvalue.Parser{Format: format.Remembering()},
-		schemas:    newLastUsed[string, *connectapi.Schema](cacheSize),
+		schemas:    newLastUsed[string, *connectapi.Schema](cacheSize, options.Account),
 
 		passesEnvelopes: cfg["envelopes.pass"].(bool) || options.Kind == Key, // many sinks do not use their keys
-	}, nil
+		maxKept:         keptBufferSize(options),
+	}
+	c.schemas.onEmpty = func() { c.envelopes, c.parser = nil, jsonvalue.Parser{Format: format.Remembering()} }
+	return c, nil
 }
 
 func checkSchemaContent(value any) (err error) {
@@ -171,7 +186,7 @@ func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Va
 		encoded = append(encoded, '}')
 	}
 
-	c.encoded = reusable(encoded)
+	c.encoded = reusable(encoded, c.maxKept)
 	return encoded, nil
 }
 
@@ -309,7 +324,7 @@ func (c *jsonConverter) decodePayload(s *connectapi.Schema, payload []byte) (con
 		return connectapi.Value{}, err
 	}
 	if decoded != nil {
-		c.decoded = reusable(decoded)
+		c.decoded = reusable(decoded, c.maxKept)
 	}
 	return connectapi.NewValue(s, decoded), nil
 }
@@ -331,8 +346,8 @@ func (c *jsonConverter) schema(text []byte) (*connectapi.Schema, error) {
 }
 
 // reusable returns a buffer that may be used for the next value, or nil if it is too large to be kept.
-func reusable(buffer []byte) []byte {
-	if cap(buffer) > maxKeptBuffer {
+func reusable(buffer []byte, maxKept int) []byte {
+	if cap(buffer) > maxKept {
 		return nil
 	}
 	return buffer

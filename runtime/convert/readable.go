@@ -24,9 +24,9 @@ type Reader struct {
 	registry   schemas.Registry // nil: there is none, or it does not answer
 	log        *slog.Logger
 	converters map[readerKey]Converter
-	types      lastUsed[schemaUse, schemas.Type] // "" if the schema was not found
-	warned     lastUsed[schemaUse, struct{}]
-	avroCodecs lastUsed[schemaUse, *avroCodec]
+	types      *lastUsed[schemaUse, schemas.Type] // "" if the schema was not found
+	warned     *lastUsed[schemaUse, struct{}]
+	avroCodecs *lastUsed[schemaUse, *avroCodec]
 	parser     jsonvalue.Parser
 }
 
@@ -43,9 +43,9 @@ func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 		registry:   registry,
 		log:        log,
 		converters: map[readerKey]Converter{},
-		types:      newLastUsed[schemaUse, schemas.Type](maxCachedSchemas),
-		avroCodecs: newLastUsed[schemaUse, *avroCodec](maxCachedSchemas),
-		warned:     newLastUsed[schemaUse, struct{}](maxCachedSchemas),
+		types:      newLastUsed[schemaUse, schemas.Type](maxCachedSchemas, nil),
+		avroCodecs: newLastUsed[schemaUse, *avroCodec](maxCachedSchemas, nil),
+		warned:     newLastUsed[schemaUse, struct{}](maxCachedSchemas, nil),
 	}
 }
 

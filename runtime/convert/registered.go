@@ -76,9 +76,10 @@ type registeredConverter struct {
 	usesLatestVersion bool
 	options           schemas.RegisterOptions
 	maxDecodedSize    int
+	maxKept           int // see keptBufferSize
 
-	encoders lastUsed[encoderKey, *registeredEncoder]
-	decoders lastUsed[schemaUse, decoder]
+	encoders *lastUsed[encoderKey, *registeredEncoder]
+	decoders *lastUsed[schemaUse, decoder]
 	encoded  []byte
 	decoded  []byte
 }
@@ -116,13 +117,14 @@ func newRegistered(options Options, cfg map[string]any, format schemaFormat) (Co
 		format:           format,
 		kind:             options.Kind,
 		maxDecodedSize:   cmp.Or(options.maxDecodedSize, math.MaxInt),
+		maxKept:          keptBufferSize(options),
 		registersSchemas: cfg["auto.register.schemas"].(bool),
 		options: schemas.RegisterOptions{
 			Normalize:          cfg["normalize.schemas"].(bool),
 			AcceptIncompatible: cfg["auto.register.incompatible.schemas"].(bool),
 		},
-		encoders: newLastUsed[encoderKey, *registeredEncoder](maxCachedSchemas),
-		decoders: newLastUsed[schemaUse, decoder](maxCachedSchemas),
+		encoders: newLastUsed[encoderKey, *registeredEncoder](maxCachedSchemas, options.Account),
+		decoders: newLastUsed[schemaUse, decoder](maxCachedSchemas, options.Account),
 	}
 	c.usesLatestVersion = cfg["use.latest.version"].(bool) && !c.registersSchemas
 
@@ -173,7 +175,7 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 	if encoded == nil {
 		encoded = []byte{} // a value without any bytes is not null
 	}
-	c.encoded = reusable(encoded)
+	c.encoded = reusable(encoded, c.maxKept)
 	return encoded, nil
 }
 
@@ -327,7 +329,7 @@ func (c *registeredConverter) Decode(ctx context.Context, record *kgo.Record, da
 		err = fmt.Errorf("reading a %s of topic %s with schema %s: %w", c.kind, record.Topic, id, err)
 		return connectapi.Value{}, connectapi.DataError(err)
 	}
-	c.decoded = reusable(c.decoded)
+	c.decoded = reusable(c.decoded, c.maxKept)
 	return connectapi.NewValue(d.Schema(), encoded), nil
 }
 

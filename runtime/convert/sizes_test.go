@@ -70,7 +70,7 @@ func TestReaderBuildsLittleMoreThanItMayShow(t *testing.T) {
 }
 
 func TestCacheIsBoundedBySize(t *testing.T) {
-	cache := newLastUsed[int, int](maxCachedSchemas)
+	cache := newLastUsed[int, int](maxCachedSchemas, nil)
 
 	for key := range 5 {
 		cache.put(key, key, connectapi.MaxCacheMemory/2)

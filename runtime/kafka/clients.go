@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // MaxDecompressed is how many bytes a fetched batch may have after it is decompressed, in every client of a worker.
@@ -53,8 +55,9 @@ type Config struct {
 type Clients struct {
 	cfg          Config
 	log          *slog.Logger
-	records      recordPool
+	records      *recordPool
 	decompressor kgo.Decompressor
+	account      *budget.Account // see ChargedTo
 }
 
 // New returns the clients of a worker, or an error if the configuration is wrong. It does not connect.
@@ -65,8 +68,8 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 	}
 
 	// The first client checks the configuration, and has the decompressor that ours wraps.
-	c := &Clients{cfg: cfg, log: log}
-	client, err := c.newClient("check", nil, kgo.WithPools(&c.records))
+	c := &Clients{cfg: cfg, log: log, records: &recordPool{}}
+	client, err := c.newClient("check", nil, kgo.WithPools(c.records))
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +123,7 @@ func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clien
 	if servers := SplitList(settings["bootstrap.servers"]); len(servers) > 0 {
 		cfg.Bootstrap, cfg.Dialer = servers, nil
 	}
-	return &Clients{cfg: cfg, log: c.log, decompressor: c.decompressor}
+	return &Clients{cfg: cfg, log: c.log, records: c.records, decompressor: c.decompressor, account: c.account}
 }
 
 // Internal returns a client for one of the worker's own topics. It chooses partitions by key as Java's clients do, so
@@ -197,15 +200,16 @@ func (c *Clients) Consumer(role, group string, overrides map[string]string, opts
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxPartitionBytes(maxFetchPerPartition),
-		kgo.FetchMaxBytes(maxFetchPerBroker),
 		kgo.MaxConcurrentFetches(2),
-		kgo.WithPools(&c.records),
+		kgo.WithPools(c.records),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.MetadataMaxAge(5 * time.Second), // so that new topics are found soon; Kafka's default is 5 minutes
 	}
+	fetchOption, fetchLimit := c.limitFetches(settings)
+	fromSettings = append(fromSettings, fetchOption)
 	if settings["fetch.max.bytes"] == "" && settings["max.partition.fetch.bytes"] == "" {
-		base = append(base, kgo.WithHooks(&fetchSizer{}))
+		base = append(base, kgo.WithHooks(&fetchSizer{limit: fetchLimit}))
 	}
 	return c.newClient(role, settings, append(append(base, fromSettings...), opts...)...)
 }
@@ -346,8 +350,13 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 		kgo.WithLogger(newClientLogger(c.log.With("client", id))),
 	}
 	if c.decompressor != nil { // the first client has the library's
-		budget := &fetchBudget{Decompressor: c.decompressor}
-		all = append(all, kgo.WithDecompressor(budget), kgo.WithHooks(budget)) // I1
+		limit := &fetchBudget{Decompressor: c.decompressor}
+		var hook kgo.Decompressor = limit
+		if c.account != nil {
+			meter := newFetchMeter(limit, c.account)
+			hook, all = meter, append(all, kgo.Dialer(meter.guard(dial)))
+		}
+		all = append(all, kgo.WithDecompressor(hook), kgo.WithHooks(hook)) // I1
 	}
 	all = append(all, fromWorker...)
 	all = append(all, authentication...)

@@ -90,7 +90,7 @@ func TestLZ4FramesNameTheirSizeAndComeBack(t *testing.T) {
 }
 
 func TestFetchLimitsFollowTheCompression(t *testing.T) {
-	sizer := &fetchSizer{}
+	sizer := &fetchSizer{limit: maxFetchPerBroker}
 	client, err := newOfflineClients(t).Raw("test", kgo.WithHooks(sizer))
 	if err != nil {
 		t.Fatal(err)

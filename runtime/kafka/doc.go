@@ -11,4 +11,5 @@
 //	    records and headers take more than twice that. Of one fetch it decompresses no further batch once it has that
 //	    much. So small batches can't make a worker run out of memory.
 //	I2  No error and no log line of this package has a password in it.
+//	I3  Clients from ChargedTo charge the records that they fetch, and their consumers wait for room (fetchmeter.go).
 package kafka

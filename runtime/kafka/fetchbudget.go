@@ -45,6 +45,11 @@ func (b *fetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 
 // Poll is PollRecords for the clients of this package, which must not be polled in another way. A limit of 0 is none.
 func Poll(ctx context.Context, client *kgo.Client, maxRecords int) kgo.Fetches {
+	if meter, isCharged := client.OptValue(kgo.WithDecompressor).(*fetchMeter); isCharged {
+		meter.setPolling(true)
+		defer meter.setPolling(false)
+	}
+
 	fetches := client.PollRecords(ctx, maxRecords)
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {

@@ -9,6 +9,8 @@ import (
 // fetchSizer is a hook of a consumer that makes its fetch limits count decompressed bytes. Brokers count compressed
 // ones, and a megabyte of JSON with schemas becomes fifty, all of which the client keeps in memory.
 type fetchSizer struct {
+	limit int32 // of a whole answer
+
 	mu     sync.Mutex
 	client *kgo.Client
 
@@ -39,6 +41,6 @@ func (s *fetchSizer) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, b
 	}
 
 	ratio := int32(min(max(s.decompressed/max(s.compressed, 1), 1), maxFetchRatio))
-	s.client.UpdateFetchMaxBytes(maxFetchPerBroker/ratio, maxFetchPerPartition/ratio)
+	s.client.UpdateFetchMaxBytes(s.limit/ratio, min(s.limit, maxFetchPerPartition)/ratio)
 	s.compressed, s.decompressed = 0, 0
 }

@@ -8,14 +8,17 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
-// maxRoutes bounds the routes that a task remembers.
-const maxRoutes = 1 << 14
+const (
+	maxRoutes = 1 << 14 // that a task remembers
+	routeSize = 200     // bytes, without its names and schemas
+)
 
 // recordConverter is what a task keeps between the records that it converts.
 type recordConverter struct {
@@ -27,7 +30,7 @@ type recordConverter struct {
 
 	routes       map[routeKey]*connectapi.Route
 	schemas      map[*connectapi.Schema]bool // of the routes
-	schemasSize  int
+	memory       *budget.Cache
 	lastRouteKey routeKey // of the previous record, which mostly has the same route
 	lastRoute    *connectapi.Route
 }
@@ -42,12 +45,14 @@ type routeKey struct {
 	value        *connectapi.Schema
 }
 
-func newRecordConverter() recordConverter {
-	return recordConverter{
+func newRecordConverter(account *budget.Account) *recordConverter {
+	c := &recordConverter{
 		topicIDs: map[string]string{},
 		routes:   map[routeKey]*connectapi.Route{},
 		schemas:  map[*connectapi.Schema]bool{},
 	}
+	c.memory = account.NewCache(func() { c.routes, c.schemas = map[routeKey]*connectapi.Route{}, map[*connectapi.Schema]bool{} })
+	return c
 }
 
 // convert adds a record to the batch. One that can't be converted goes to the dead letter queue and the error policy. While
@@ -62,13 +67,21 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 		return err
 	}
 
+	t.endTurn()
 	t.cfg.Log.Warn("waiting for the schema registry", "error", err)
 	defer t.waits.Begin("the schema registry: " + err.Error())()
-	return convert.Retry(ctx, t.cfg.ErrorPolicy.Retry, err, func() error { return t.tryConvert(ctx, batch, r) })
+	return convert.Retry(ctx, t.cfg.ErrorPolicy.Retry, err, func() error {
+		defer t.endTurn()
+		return t.tryConvert(ctx, batch, r)
+	})
 }
 
 func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record) (err error) {
 	defer policy.RecoverPanic(&err)
+
+	if err := t.cfg.Account.TakeTurn(ctx); err != nil {
+		return err
+	}
 
 	// The fields are set one by one, because a literal would be built elsewhere and copied. That was the most expensive
 	// part of this function.
@@ -82,10 +95,10 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	}
 
 	if record.Key, err = t.cfg.KeyConverter.Decode(ctx, r, r.Key); err != nil {
-		return t.handleFailed(policy.KeyConverter, r, err)
+		return t.handleUnconverted(policy.KeyConverter, r, err)
 	}
 	if record.Value, err = t.cfg.ValueConverter.Decode(ctx, r, r.Value); err != nil {
-		return t.handleFailed(policy.ValueConverter, r, err)
+		return t.handleUnconverted(policy.ValueConverter, r, err)
 	}
 	for _, h := range r.Headers {
 		if convert.OwnsHeader(t.cfg.ValueConverter, h.Key) || convert.OwnsHeader(t.cfg.KeyConverter, h.Key) {
@@ -97,7 +110,7 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 
 	keep, err := t.cfg.Transforms.Apply(record)
 	if err != nil {
-		return t.handleFailed(policy.Transformation, r, err)
+		return t.handleUnconverted(policy.Transformation, r, err)
 	}
 	if !keep {
 		return nil
@@ -106,7 +119,7 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	route := t.converter.route(kafka.RestoreEpoch(r.LeaderEpoch))
 	err = batch.Append(route, record.Millis, r.Offset, record.Key.Encoded(), record.Value.Encoded(), record.Headers...)
 	if err != nil {
-		return t.handleFailed(policy.TaskPut, r, err)
+		return t.handleUnconverted(policy.TaskPut, r, err)
 	}
 	return nil
 }
@@ -150,19 +163,18 @@ func (c *recordConverter) route(restoreEpoch int32) *connectapi.Route {
 
 // remember keeps a route. It forgets all others if they are too many, or their schemas too large.
 func (c *recordConverter) remember(key routeKey, route *connectapi.Route) {
-	if len(c.routes) >= maxRoutes || c.schemasSize > connectapi.MaxCacheMemory {
-		clear(c.routes)
-		clear(c.schemas)
-		c.schemasSize = 0
+	if len(c.routes) >= maxRoutes {
+		c.memory.Empty()
 	}
 
-	c.routes[key] = route
+	size := routeSize + len(key.topic) + len(key.readFrom)
 	for _, s := range []*connectapi.Schema{key.key, key.value} {
 		if !c.schemas[s] {
-			c.schemas[s] = true
-			c.schemasSize += s.MemorySize()
+			size += s.MemorySize()
 		}
 	}
+	c.memory.Grow(size)
+	c.routes[key], c.schemas[key.key], c.schemas[key.value] = route, true, true
 }
 
 // noteTopicIDs keeps the ids of the topics that were fetched.

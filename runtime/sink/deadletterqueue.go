@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -25,8 +26,9 @@ type DeadLetterQueue struct {
 
 	addsContext bool // to the headers: what failed, where and why
 
-	mu      sync.Mutex
-	earlier map[letterKey]bool // the latest dead letters that the queue had when it was read; nil: it has to be read
+	mu          sync.Mutex
+	earlier     map[letterKey]bool // the latest dead letters that the queue had when it was read; nil: it has to be read
+	earlierSize int                // bytes that are charged for them
 }
 
 // letterKey identifies a record that failed. Its origin is not enough, since a topic can be created again.
@@ -35,6 +37,9 @@ type letterKey struct {
 	key, value [sha256.Size]byte
 	timestamp  int64
 }
+
+// letterKeySize is about how many bytes a key takes in a map, without its topic.
+const letterKeySize = 200
 
 func newLetterKey(origin connectapi.Origin, r *kgo.Record) letterKey {
 	return letterKey{origin, sha256.Sum256(r.Key), sha256.Sum256(r.Value), r.Timestamp.UnixMilli()}
@@ -132,8 +137,10 @@ func (q *DeadLetterQueue) has(ctx context.Context, key letterKey) bool {
 		}
 		if failure := deadletter.FailureOf(letter); failure.Connector == q.connector {
 			q.earlier[newLetterKey(failure.Origin, letter)] = true
+			q.earlierSize += letterKeySize + len(failure.Origin.Topic)
+			q.cluster.Account().Add(budget.Tasks, letterKeySize+len(failure.Origin.Topic))
 		}
-		return nil
+		return q.cluster.Account().Err()
 	})
 	return q.earlier[key]
 }
@@ -143,6 +150,7 @@ func (q *DeadLetterQueue) notePartitionsAssigned() {
 	if q != nil {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.earlier = nil
+		q.cluster.Account().Add(budget.Tasks, -q.earlierSize)
+		q.earlier, q.earlierSize = nil, 0
 	}
 }

@@ -27,7 +27,7 @@ const (
 
 // ErrFullOfSchemas ends a task that has to be started again, so that it and its plugin forget their schemas. That is no
 // failure: all that it has sent is committed.
-var ErrFullOfSchemas = fmt.Errorf("the schemas of its records have taken %d MiB of memory", host.MaxSinkSchemaMemory>>20)
+var ErrFullOfSchemas = errors.New("the schemas of its records take too much memory")
 
 // outgoingBatch is a batch for the plugin, with how far the task will have come in its partitions when it has been sent.
 type outgoingBatch struct {
@@ -161,6 +161,7 @@ func (t *Task) expireFetchFailure(ctx context.Context, now time.Time) {
 
 // sendRecords converts fetched records and sends them to the plugin.
 func (t *Task) sendRecords(ctx context.Context, batch *outgoingBatch, fetches kgo.Fetches) error {
+	defer t.endTurn()
 	t.converter.noteTopicIDs(fetches)
 
 	var err error
@@ -219,12 +220,12 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 		}
 		record.Recycle() // the batch has a copy, and the record's fields are cleared now
 
-		if batch.Size() >= maxBatchBytes || t.stream.IsFullOfSchemas() {
+		if isFull := t.isFullOfSchemas(); isFull || batch.Size() >= maxBatchBytes {
 			noteOffsets()
 			if err := t.send(batch); err != nil {
 				return err
 			}
-			if t.stream.IsFullOfSchemas() {
+			if isFull {
 				return ErrFullOfSchemas
 			}
 		}
@@ -239,6 +240,9 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 func (t *Task) send(batch *outgoingBatch) error {
 	t.partitions.noteSent(batch.read, batch.sent)
 	t.cfg.Metrics.sent.Add(float64(batch.Len()))
+
+	defer t.chargeOutgoing(batch.Size())()
+	t.endTurn()
 
 	endWait := t.waits.Begin("the plugin to take more records")
 	err := t.stream.Send(t.work, batch.SinkBatch, batch.read)

@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/pause"
@@ -31,6 +32,7 @@ type Config struct {
 	TaskConfig map[string]string // with references resolved
 	Process    *host.Process
 	Pause      *pause.Switch
+	Account    *budget.Account // nil: the connector has no owner
 
 	Clients           *kafka.Clients
 	ConsumerOverrides map[string]string // the connector's keys consumer.override.*, without that prefix
@@ -103,7 +105,9 @@ type Task struct {
 	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread, or may have been
 	missingTopics    atomic.Pointer[string] // the warning about them; nil until they were looked for
 
-	converter recordConverter // of fetchLoop alone
+	// Only fetchLoop uses these:
+	converter      *recordConverter
+	chargedSchemas int // bytes
 }
 
 // Open opens the task in its plugin. Run joins the consumer group.
@@ -114,7 +118,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		clientReady:     make(chan struct{}),
 		commitRequested: wait.NewSignal(),
 		hasPartitions:   make(chan struct{}),
-		converter:       newRecordConverter(),
+		converter:       newRecordConverter(cfg.Account),
 	}
 	t.work, t.endWork = context.WithCancelCause(context.Background())
 
@@ -232,7 +236,7 @@ func (t *Task) Report() host.Report { return t.stream.Report() }
 func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
 
 // Waits returns what the task itself waits for.
-func (t *Task) Waits() waiting.Reason { return t.waits.Longest() }
+func (t *Task) Waits() waiting.Reason { return t.cfg.Account.Waits(t.waits.Longest()) }
 
 // Progress returns a number that grows when records become durable.
 func (t *Task) Progress() uint64 { return t.durableUpdates.Load() }

@@ -78,6 +78,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 		return err
 	}
 
+	defer t.endTurn()
 	memory := &recordMemory{rowsLeft: batch.Count}
 	submitted := t.submitted.add(batch.ID, batch.Marks, func() {
 		batch.Release()

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -141,8 +142,9 @@ func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failur
 }
 
 // newLetterConverter returns a converter that loses nothing of a value or its schema.
-func newLetterConverter() (convert.Converter, error) {
-	return convert.New("JsonConverter", convert.Options{Kind: convert.Value}, map[string]string{"replace.null.with.default": "false"})
+func newLetterConverter(account *budget.Account) (convert.Converter, error) {
+	options := convert.Options{Kind: convert.Value, Account: account}
+	return convert.New("JsonConverter", options, map[string]string{"replace.null.with.default": "false"})
 }
 
 // Restore returns the record for the row in a dead letter, or nil if a transform drops it.
@@ -165,7 +167,7 @@ func decodeLetter(ctx context.Context, letter *kgo.Record) (*transform.Record, e
 	if deadletter.Header(letter, formatHeader) != jsonFormat {
 		return nil, errors.New("it does not hold a source's row as JSON")
 	}
-	converter, err := newLetterConverter()
+	converter, err := newLetterConverter(nil)
 	if err != nil {
 		return nil, err
 	}

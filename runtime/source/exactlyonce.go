@@ -218,6 +218,7 @@ func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceB
 		return err
 	}
 
+	defer l.endTurn()
 	marks := batch.Marks
 	applyMarks := func(rowsBefore int) error {
 		for len(marks) > 0 && marks[0].RowsBefore <= rowsBefore {
@@ -380,6 +381,7 @@ func (l *exactlyOnceLoop) commit(work context.Context) error {
 	if !l.canCommit() {
 		return nil
 	}
+	l.endTurn()
 	if err := l.waitForLease(work); err != nil {
 		return err
 	}

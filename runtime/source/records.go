@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
@@ -24,6 +25,10 @@ import (
 func (t *Task) prepareRecord(
 	work context.Context, row *connectapi.RawRow, place rowPlace, memory *recordMemory, clock func() time.Time,
 ) (*kgo.Record, error) {
+	if err := t.takeTurn(work); err != nil {
+		return nil, err
+	}
+
 	record := memory.newRecord()
 	ok, err := t.convert(work, row, record, memory)
 	if convert.IsRegistryUnavailable(err) {
@@ -37,22 +42,30 @@ func (t *Task) prepareRecord(
 	}
 
 	if err != nil {
-		return t.handleFailed(work, row, place, err)
+		record, err = t.handleFailed(work, row, place, err)
+	} else if !ok {
+		record = nil
 	}
-	if !ok {
-		return nil, nil
+	if t.cfg.Account != nil && record != nil {
+		t.countOutgoing(record)
 	}
-	return record, nil
+	return record, err
 }
 
 // convertWhenAvailable tries to convert a row until the schema registry can be reached, see [convert.Retry].
 func (t *Task) convertWhenAvailable(
 	work context.Context, row *connectapi.RawRow, record *kgo.Record, memory *recordMemory, failure error,
 ) (ok bool, err error) {
+	t.endTurn()
 	t.cfg.Log.Warn("waiting for the schema registry", "error", failure)
 	defer t.waits.Begin("the schema registry: " + failure.Error())()
 	err = convert.Retry(work, t.cfg.ErrorPolicy.Retry, failure, func() error {
-		ok, err = t.convert(work, row, record, memory)
+		if err := t.takeTurn(work); err != nil {
+			return err
+		}
+		if ok, err = t.convert(work, row, record, memory); convert.IsRegistryUnavailable(err) {
+			t.endTurn()
+		}
 		return err
 	})
 	return ok, err
@@ -217,6 +230,7 @@ func (t *Task) beginTopicWait(topic string) (end func()) {
 func (t *Task) setRules(topic string, rules *kafka.TopicRules) {
 	t.cfg.BatchLimits.Set(topic, rules.MaxBatchBytes)
 	t.topicRules[topic] = rules
+	t.cfg.Account.Add(budget.Tasks, topicSize)
 }
 
 // produceRaw produces a row of a raw route, as it is, and waits until it is durable. The MySQL connector writes its

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/pause"
@@ -45,6 +46,7 @@ type Config struct {
 	TaskConfig map[string]string // with references resolved
 	Process    *host.Process
 	Pause      *pause.Switch
+	Account    *budget.Account // nil: the connector has no owner
 
 	// Producer writes the records of at-least-once tasks, and the rows of raw routes. TransactionalProducer has the
 	// task's transactional id. It writes source offsets, and the records of exactly-once tasks.
@@ -87,6 +89,7 @@ type Task struct {
 	isCutOff            atomic.Bool // the task did not stop within the drain timeout
 	waits               waiting.Reasons
 	acknowledgedRecords atomic.Uint64
+	outgoing            outgoingRecords
 
 	// Only the goroutine that produces records uses these:
 	topicRules      map[string]*kafka.TopicRules // of the topics that were written to
@@ -99,7 +102,7 @@ type Task struct {
 
 // Open fences earlier instances of the task, reads the committed source offsets, and opens the task in its plugin.
 func Open(ctx context.Context, cfg Config) (*Task, error) {
-	letterConverter, err := newLetterConverter()
+	letterConverter, err := newLetterConverter(cfg.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +132,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		Task:      cfg.Task,
 		Config:    cfg.TaskConfig,
 		Committed: committed,
-		Credit:    credit,
+		Credit:    cfg.Account.BufferSize(credit),
 		ReadTopic: t.readTopic,
 
 		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
@@ -138,6 +141,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.measureMemory()
 	return t, nil
 }
 
@@ -246,7 +250,7 @@ func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivi
 // Waits returns what the task itself waits for. Records that are not acknowledged yet are the reason only if there is no other:
 // a batch is not acknowledged either while its rows wait for a schema registry or for a new topic.
 func (t *Task) Waits() waiting.Reason {
-	reason := t.waits.Longest()
+	reason := t.cfg.Account.Waits(t.waits.Longest())
 
 	since := t.submitted.oldest()
 	if since.IsZero() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -27,8 +28,16 @@ func (p *Problem) Unwrap() error { return p.Err }
 
 // New returns the chain of a connector's configuration. It reads the keys transforms, transforms.<alias>.*, predicates
 // and predicates.<alias>.*. The error joins a [*Problem] for everything that is wrong.
-func New(cfg map[string]string) (*Chain, error) {
-	r := &configReader{cfg: cfg, predicates: map[string]smt.Predicate{}}
+func New(cfg map[string]string) (*Chain, error) { return NewCharged(cfg, nil) }
+
+// NewCharged is like New, for a chain whose caches are charged to an account. See [MemorySize] for the rest.
+func NewCharged(cfg map[string]string, account *budget.Account) (*Chain, error) {
+	r := &configReader{
+		cfg:        cfg,
+		account:    account,
+		predicates: map[string]smt.Predicate{},
+		matchers:   map[string]*smt.Cache[string, bool]{},
+	}
 	for _, alias := range r.aliases("predicates") {
 		r.predicates[alias] = configure(r, predicates(), alias)
 	}
@@ -52,7 +61,9 @@ func New(cfg map[string]string) (*Chain, error) {
 // configReader reads a configuration and collects its problems.
 type configReader struct {
 	cfg        map[string]string
-	predicates map[string]smt.Predicate // by alias; nil for one that has a problem
+	account    *budget.Account
+	predicates map[string]smt.Predicate            // by alias; nil for one that has a problem
+	matchers   map[string]*smt.Cache[string, bool] // by key, see matcherOf
 	problems   []error
 }
 
@@ -107,7 +118,7 @@ func configure[T any](r *configReader, c catalog[T], alias string) (instance T) 
 		}
 	}
 
-	instance, err := class.New(keys)
+	instance, err := class.New(keys, r.account)
 	findings, otherErr := connectapi.FindingsOf(err)
 	for _, finding := range findings {
 		for _, text := range finding.Errors {

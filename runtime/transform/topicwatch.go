@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -35,17 +34,25 @@ func (r *configReader) topicWatches(alias string) (watches []*topicWatch) {
 	}
 
 	for _, key := range keys {
-		pattern, err := javaregexp.Compile(r.value(key))
-		if r.value(key) != "" && err == nil { // the transform reports a pattern that is not valid
+		if matches := r.matcherOf(key); matches != nil {
 			watches = append(watches, &topicWatch{
 				key:     key,
 				pattern: r.value(key),
-				matches: smt.NewCache(pattern.Matches),
+				matches: matches,
 				renames: isRouter && !strings.HasPrefix(key, "predicates."),
 			})
 		}
 	}
 	return watches
+}
+
+// matcherOf returns the matcher for the pattern of a key. It is compiled once, though many transforms may name its predicate.
+// The result is nil if there is no pattern, or one that is not valid; the transform reports that.
+func (r *configReader) matcherOf(key string) *smt.Cache[string, bool] {
+	if _, isKnown := r.matchers[key]; !isKnown && r.value(key) != "" {
+		r.matchers[key], _ = smt.NewMatcher(r.account, smt.Setting{Key: key, Value: r.value(key)})
+	}
+	return r.matchers[key]
 }
 
 // see is called with the topic of each record.

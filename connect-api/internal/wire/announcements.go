@@ -45,6 +45,9 @@ func NewAnnouncements(directory *connectapi.Directory, maxMemory int) *Announcem
 	}
 }
 
+// MemorySize returns about how many bytes the announcements take.
+func (a *Announcements) MemorySize() int { return a.memory }
+
 // AddSchema adds an announced schema.
 func (a *Announcements) AddSchema(m *connectpb.Schema) error {
 	if s, isKnown := a.directory.Schema(m.GetId()); isKnown && s != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert/javatext"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
@@ -12,6 +13,7 @@ import (
 type castConfig struct {
 	Spec []string `connect:"spec,required" doc:"Pairs such as price:float64, or one type for the whole key or value. The types are int8, int16, int32, int64, float32, float64, boolean and string."`
 	smt.NullConfig
+	smt.Charged
 }
 
 // castFields is the transform Cast for fields.
@@ -36,7 +38,7 @@ func newCast(part smt.Part, cfg castConfig) (smt.Transform, error) {
 			if len(cfg.Spec) > 1 {
 				return nil, smt.Invalid("spec", cfg.Spec, "it must be either one type, or pairs such as price:float64")
 			}
-			return newCastWhole(part, typ), nil
+			return newCastWhole(cfg.Account, part, typ), nil
 		}
 
 		name = strings.TrimSpace(name)
@@ -45,7 +47,7 @@ func newCast(part smt.Part, cfg castConfig) (smt.Transform, error) {
 		}
 		t.targets[name] = connectapi.NewSchema(typ).MustBuild()
 	}
-	return smt.NewEditor(part, cfg.NullConfig, t).Watch("spec", t.names), nil
+	return smt.NewEditor(cfg.Account, part, cfg.NullConfig, t).Watch("spec", t.names), nil
 }
 
 func (t *castFields) PlanStruct(p *smt.Planner) error {
@@ -78,9 +80,9 @@ func (t *castFields) EditObject(o *smt.Object) error {
 }
 
 // newCastWhole returns the transform Cast for whole keys or values.
-func newCastWhole(part smt.Part, typ connectapi.Type) smt.Transform {
+func newCastWhole(account *budget.Account, part smt.Part, typ connectapi.Type) smt.Transform {
 	cast := castTo(typ)
-	schemas := smt.NewCache(func(from *connectapi.Schema) (*connectapi.Schema, error) {
+	schemas := smt.NewCache(account, func(from *connectapi.Schema) (*connectapi.Schema, error) {
 		to := connectapi.NewSchema(typ)
 		if from == nil {
 			return to.Build()

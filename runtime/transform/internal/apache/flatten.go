@@ -15,6 +15,7 @@ var errTooLargeToFlatten = fmt.Errorf("the value is nested deeper than %d, or it
 
 type flattenConfig struct {
 	Delimiter string `connect:"delimiter,default=." doc:"What stands between the joined names."`
+	smt.Charged
 }
 
 type flatten struct {
@@ -26,7 +27,7 @@ type flatten struct {
 
 func newFlatten(part smt.Part, cfg flattenConfig) (smt.Transform, error) {
 	t := &flatten{part: part, delimiter: cfg.Delimiter}
-	t.schemas = smt.NewCache(t.flatSchema)
+	t.schemas = smt.NewCache(cfg.Account, t.flatSchema)
 	return t, nil
 }
 

@@ -61,6 +61,7 @@ type headerFromConfig struct {
 	Headers   []string `connect:"headers,required" doc:"Names of the headers, one for each field."`
 	Operation string   `connect:"operation,required,suggest=move|copy" doc:"Whether the fields are removed or stay."`
 	smt.NullConfig
+	smt.Charged
 }
 
 // maxHeaderFields limits how often a record is searched for a field.
@@ -79,7 +80,7 @@ func newHeaderFrom(part smt.Part, cfg headerFromConfig) (smt.Transform, error) {
 	if len(cfg.Fields) > maxHeaderFields {
 		return nil, smt.Invalid("fields", cfg.Fields[0]+",…", fmt.Sprintf("it may have %d names at most", maxHeaderFields))
 	}
-	remover := smt.NewEditor(part, cfg.NullConfig, &replaceField{exclude: cfg.Fields})
+	remover := smt.NewEditor(cfg.Account, part, cfg.NullConfig, &replaceField{exclude: cfg.Fields})
 	return &headerFrom{part: part, cfg: cfg, remover: remover}, nil
 }
 

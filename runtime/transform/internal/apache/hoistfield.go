@@ -7,6 +7,7 @@ import (
 
 type hoistFieldConfig struct {
 	Field string `connect:"field,required" doc:"Name of the field."`
+	smt.Charged
 }
 
 type hoistField struct {
@@ -20,7 +21,7 @@ func newHoistField(part smt.Part, cfg hoistFieldConfig) (smt.Transform, error) {
 	if cfg.Field == "" {
 		return nil, smt.Empty("field")
 	}
-	schemas := smt.NewCache(func(s *connectapi.Schema) (*connectapi.Schema, error) {
+	schemas := smt.NewCache(cfg.Account, func(s *connectapi.Schema) (*connectapi.Schema, error) {
 		return connectapi.NewStruct("").Field(cfg.Field, s).Build()
 	})
 	return &hoistField{part: part, name: cfg.Field, schemas: schemas}, nil

@@ -17,6 +17,7 @@ type insertFieldConfig struct {
 	StaticValue string `connect:"static.value" doc:"A fixed text."`
 	smt.NullConfig
 	connectapi.RawConfig
+	smt.Charged
 }
 
 type insertField struct {
@@ -53,7 +54,7 @@ func newInsertField(part smt.Part, cfg insertFieldConfig) (smt.Transform, error)
 		return nil, errors.New("set one of topic.field, partition.field, offset.field, timestamp.field and static.field")
 	}
 
-	t.plans = smt.NewCache(t.plan)
+	t.plans = smt.NewCache(cfg.Account, t.plan)
 	t.values = make([][]byte, len(t.insertions))
 	return t, nil
 }

@@ -15,6 +15,7 @@ type maskFieldConfig struct {
 	Fields      []string `connect:"fields,required,selects" doc:"Names of the fields."`
 	Replacement string   `connect:"replacement,importance=low" doc:"The new value of strings and numbers. Without it, fields become zero, false or empty."`
 	smt.NullConfig
+	smt.Charged
 }
 
 type maskField struct {
@@ -27,7 +28,7 @@ type maskField struct {
 
 func newMaskField(part smt.Part, cfg maskFieldConfig) (smt.Transform, error) {
 	t := &maskField{part: part, cfg: cfg}
-	t.editor = smt.NewEditor(part, cfg.NullConfig, t).Watch("fields", cfg.Fields)
+	t.editor = smt.NewEditor(cfg.Account, part, cfg.NullConfig, t).Watch("fields", cfg.Fields)
 	return t, nil
 }
 

@@ -36,13 +36,14 @@ func newRecordIsTombstone(struct{}) (smt.Predicate, error) {
 
 type topicNameMatchesConfig struct {
 	Pattern string `connect:"pattern,required,format=regex" doc:"Regular expression for the whole name of the topic."`
+	smt.Charged
 }
 
 func newTopicNameMatches(cfg topicNameMatchesConfig) (smt.Predicate, error) {
 	if cfg.Pattern == "" {
 		return nil, smt.Empty("pattern")
 	}
-	matches, err := smt.NewMatcher(smt.Setting{Key: "pattern", Value: cfg.Pattern})
+	matches, err := smt.NewMatcher(cfg.Account, smt.Setting{Key: "pattern", Value: cfg.Pattern})
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ type replaceFieldConfig struct {
 	Blacklist []string `connect:"blacklist,selects,importance=low" doc:"The name of exclude before Kafka 4."`
 	Whitelist []string `connect:"whitelist,selects,importance=low" doc:"The name of include before Kafka 4."`
 	smt.NullConfig
+	smt.Charged
 }
 
 type replaceField struct {
@@ -39,7 +40,7 @@ func newReplaceField(part smt.Part, cfg replaceFieldConfig) (smt.Transform, erro
 		}
 		t.renames[names[0]] = names[1]
 	}
-	return smt.NewEditor(part, cfg.NullConfig, t).Watch("exclude", t.exclude), nil
+	return smt.NewEditor(cfg.Account, part, cfg.NullConfig, t).Watch("exclude", t.exclude), nil
 }
 
 func (t *replaceField) keeps(name string) bool {

@@ -12,10 +12,11 @@ import (
 type regexRouterConfig struct {
 	Regex       string `connect:"regex,required,format=regex" doc:"Regular expression for the whole name of the topic."`
 	Replacement string `connect:"replacement,required" doc:"The new name, in which $1 or ${name} stands for a group."`
+	smt.Charged
 }
 
 func newRegexRouter(cfg regexRouterConfig) (smt.Transform, error) {
-	topics, err := smt.NewRenamer(
+	topics, err := smt.NewRenamer(cfg.Account,
 		smt.Setting{Key: "regex", Value: cfg.Regex},
 		smt.Setting{Key: "replacement", Value: cfg.Replacement},
 	)
@@ -35,6 +36,7 @@ func newRegexRouter(cfg regexRouterConfig) (smt.Transform, error) {
 type timestampRouterConfig struct {
 	Topic  string `connect:"topic.format,default=${topic}-${timestamp}" doc:"The new name of the topic."`
 	Format string `connect:"timestamp.format,default=yyyyMMdd" doc:"Pattern of Java's SimpleDateFormat. Times are in UTC."`
+	smt.Charged
 }
 
 type timestampRouter struct {
@@ -51,7 +53,7 @@ func newTimestampRouter(cfg timestampRouterConfig) (smt.Transform, error) {
 		return nil, smt.Invalid("timestamp.format", cfg.Format, err.Error())
 	}
 
-	pieces := smt.NewCache(func(topic string) ([]string, error) {
+	pieces := smt.NewCache(cfg.Account, func(topic string) ([]string, error) {
 		return strings.Split(strings.ReplaceAll(cfg.Topic, "${topic}", topic), "${timestamp}"), nil
 	})
 	return &timestampRouter{format: format, pieces: pieces}, nil

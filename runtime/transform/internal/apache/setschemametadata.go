@@ -12,6 +12,7 @@ type setSchemaMetadataConfig struct {
 	Name    string `connect:"schema.name" doc:"The new name."`
 	Version int32  `connect:"schema.version" doc:"The new version."`
 	smt.NullConfig
+	smt.Charged
 }
 
 type setSchemaMetadata struct {
@@ -25,10 +26,10 @@ func newSetSchemaMetadata(part smt.Part, cfg setSchemaMetadataConfig) (smt.Trans
 		return nil, errors.New("set schema.name or schema.version")
 	}
 
-	schemas := smt.NewCache(func(s *connectapi.Schema) (*connectapi.Schema, error) {
+	schemas := smt.NewCache(cfg.Account, func(s *connectapi.Schema) (*connectapi.Schema, error) {
 		return s.Builder().Name(cmp.Or(cfg.Name, s.Name())).Version(cmp.Or(cfg.Version, s.Version())).Build()
 	})
-	copier := smt.NewEditor(part, cfg.NullConfig, &replaceField{})
+	copier := smt.NewEditor(cfg.Account, part, cfg.NullConfig, &replaceField{})
 	return &setSchemaMetadata{part: part, schemas: schemas, copier: copier}, nil
 }
 

@@ -21,6 +21,7 @@ type timestampConverterConfig struct {
 	Format    string `connect:"format,default=" doc:"Pattern of Java's SimpleDateFormat, for times that are read or written as text."`
 	Precision string `connect:"unix.precision,default=milliseconds,suggest=seconds|milliseconds|microseconds|nanoseconds,importance=low" doc:"Unit of times that are read or written as numbers."`
 	smt.NullConfig
+	smt.Charged
 }
 
 var unixUnits = map[string]time.Duration{
@@ -67,7 +68,7 @@ func newTimestampConverter(part smt.Part, cfg timestampConverterConfig) (smt.Tra
 		target:         timestampTargets[cfg.Target],
 		optionalTarget: timestampTargets[cfg.Target].AsOptional(),
 	}
-	t.editor = smt.NewEditor(part, cfg.NullConfig, t)
+	t.editor = smt.NewEditor(cfg.Account, part, cfg.NullConfig, t)
 	if cfg.Field != "" {
 		t.editor.Watch("field", []string{cfg.Field})
 	}

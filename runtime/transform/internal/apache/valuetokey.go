@@ -12,6 +12,7 @@ import (
 type valueToKeyConfig struct {
 	Fields []string `connect:"fields,required" doc:"Names of the fields, in the order that they get in the key."`
 	smt.NullConfig
+	smt.Charged
 }
 
 type valueToKey struct {
@@ -29,7 +30,7 @@ func newValueToKey(cfg valueToKeyConfig) (smt.Transform, error) {
 			t.cfg.Fields = append(t.cfg.Fields, name)
 		}
 	}
-	t.schemas = smt.NewCache(t.keySchema)
+	t.schemas = smt.NewCache(cfg.Account, t.keySchema)
 	return t, nil
 }
 

@@ -30,10 +30,11 @@ func Transforms() []smt.Class[smt.Transform] {
 
 type dropConfig struct {
 	Behavior string `connect:"schema.behavior,default=nullify,suggest=nullify|retain|validate|force_optional" doc:"Whether the schema is removed, stays, must be optional, or becomes optional."`
+	smt.Charged
 }
 
 func newDrop(part smt.Part, cfg dropConfig) (smt.Transform, error) {
-	schemas := smt.NewCache(func(s *connectapi.Schema) (*connectapi.Schema, error) {
+	schemas := smt.NewCache(cfg.Account, func(s *connectapi.Schema) (*connectapi.Schema, error) {
 		switch {
 		case s == nil || cfg.Behavior == "nullify":
 			return nil, nil

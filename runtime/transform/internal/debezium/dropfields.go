@@ -15,6 +15,7 @@ type dropFieldsConfig struct {
 	DropHeader    string `connect:"drop.fields.header.name,importance=low" doc:"Header with the names of fields to drop, as ExtractChangedRecordState writes it."`
 	DropsFromKey  bool   `connect:"drop.fields.from.key,default=false,importance=low" doc:"Whether they are dropped from the key, too."`
 	KeepsRequired bool   `connect:"drop.fields.keep.schema.compatible,default=true,importance=low" doc:"Whether only optional fields are dropped."`
+	smt.Charged
 }
 
 // fieldDropper is the part of ExtractNewRecordState that drops the fields which a header lists.
@@ -37,7 +38,7 @@ func newFieldDropper(cfg dropFieldsConfig) *fieldDropper {
 	if cfg.DropHeader == "" {
 		return nil
 	}
-	return &fieldDropper{cfg: cfg, plans: smt.NewCache(dropping.plan)}
+	return &fieldDropper{cfg: cfg, plans: smt.NewCache(cfg.Account, dropping.plan)}
 }
 
 func (d dropping) plan() (*smt.Plan, error) {

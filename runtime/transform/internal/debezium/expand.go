@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/internal/avroname"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -17,7 +18,7 @@ const (
 	// maxExpandedSize limits an expanded payload. Each object in an array gets the fields of all others.
 	maxExpandedSize = 32 << 20
 
-	// maxSchemaBytes limits the estimated memory of one schema, and of all that are remembered.
+	// maxSchemaBytes limits the estimated memory of one schema.
 	maxSchemaBytes = 16 << 20
 	bytesPerSchema = 256
 )
@@ -33,7 +34,7 @@ type expander struct {
 	// known has earlier schemas by their fingerprints. Equal schemas must be the same pointer, or the caches of later
 	// transforms and of converters would miss for every record.
 	known         map[uint64]*connectapi.Schema
-	knownBytes    int
+	knownMemory   *budget.Cache
 	inferredBytes int // of the current schema
 }
 
@@ -48,7 +49,9 @@ type node struct {
 func (n node) isNull() bool { return n.typ == connectapi.TypeBytes }
 
 func newExpander(cfg outboxConfig) *expander {
-	return &expander{cfg: cfg, known: map[uint64]*connectapi.Schema{}}
+	e := &expander{cfg: cfg, known: map[uint64]*connectapi.Schema{}}
+	e.knownMemory = cfg.Account.NewCache(func() { e.known = map[uint64]*connectapi.Schema{} })
+	return e
 }
 
 func (e *expander) expand(text []byte) (connectapi.Value, error) {
@@ -75,10 +78,7 @@ func (e *expander) remember(s *connectapi.Schema) *connectapi.Schema {
 		return known
 	}
 
-	if e.knownBytes += e.inferredBytes; e.knownBytes > maxSchemaBytes {
-		clear(e.known)
-		e.knownBytes = e.inferredBytes
-	}
+	e.knownMemory.Grow(e.inferredBytes)
 	e.known[s.Fingerprint()] = s
 	return s
 }

@@ -14,6 +14,7 @@ type headerToValueConfig struct {
 	Headers   []string `connect:"headers,required" doc:"Names of the headers."`
 	Fields    []string `connect:"fields,required" doc:"A field for each header. It may be a path such as source.trace."`
 	Operation string   `connect:"operation,required,suggest=move|copy" doc:"Whether the headers are removed or stay."`
+	smt.Charged
 }
 
 type headerToValue struct {
@@ -38,7 +39,7 @@ func newHeaderToValue(cfg headerToValueConfig) (smt.Transform, error) {
 	if len(cfg.Fields) != len(cfg.Headers) {
 		return nil, smt.Invalid("fields", cfg.Fields, "it must have as many names as the key headers")
 	}
-	return &headerToValue{cfg: cfg, plans: smt.NewCache(assignment.plan)}, nil
+	return &headerToValue{cfg: cfg, plans: smt.NewCache(cfg.Account, assignment.plan)}, nil
 }
 
 func (a assignment) plan() (*smt.Plan, error) {

@@ -35,6 +35,7 @@ type outboxConfig struct {
 	Regex           string `connect:"route.topic.regex,default=(?<routedByValue>.*),format=regex" doc:"Regular expression for its value."`
 	Replacement     string `connect:"route.topic.replacement,default=outbox.event.${routedByValue}" doc:"The topic if the expression matches."`
 	MakesTombstones bool   `connect:"route.tombstone.on.empty.payload,default=false" doc:"Whether a payload that is null or empty becomes a tombstone."`
+	smt.Charged
 }
 
 // outbox is the transform EventRouter.
@@ -66,7 +67,7 @@ func (k envelopeKey) MemorySize() int {
 
 func newOutbox(cfg outboxConfig) (_ smt.Transform, err error) {
 	t := &outbox{cfg: cfg, expander: newExpander(cfg)}
-	t.envelopes = smt.NewCache(t.envelopeSchema)
+	t.envelopes = smt.NewCache(cfg.Account, t.envelopeSchema)
 	for _, text := range cfg.Placements {
 		if !t.addPlacement(text) {
 			return nil, smt.Invalid("table.fields.additional.placement", text,
@@ -74,7 +75,7 @@ func newOutbox(cfg outboxConfig) (_ smt.Transform, err error) {
 		}
 	}
 
-	t.topics, err = smt.NewRenamer(
+	t.topics, err = smt.NewRenamer(cfg.Account,
 		smt.Setting{Key: "route.topic.regex", Value: cfg.Regex},
 		smt.Setting{Key: "route.topic.replacement", Value: cfg.Replacement},
 	)

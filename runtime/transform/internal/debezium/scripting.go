@@ -12,6 +12,7 @@ type scriptConfig struct {
 	Language string `connect:"language,default=cel,suggest=cel|jsr223.groovy|jsr223.graal.js" doc:"Language of the expression. Of Groovy and JavaScript, only simple comparisons are taken."`
 	Topics   string `connect:"topic.regex,format=regex,selects" doc:"If set, the records of other topics pass as they are."`
 	OnNull   string `connect:"null.handling.mode,default=keep,suggest=keep|drop|evaluate" doc:"What happens to tombstones."`
+	smt.Charged
 }
 
 type filterConfig struct {
@@ -49,7 +50,7 @@ func newContentRouter(cfg contentRouterConfig) (smt.Transform, error) {
 
 // restrict returns a transform that evaluates only the records which the configuration selects.
 func (c scriptConfig) restrict(evaluate smt.Func) (smt.Transform, error) {
-	matches, err := smt.NewMatcher(smt.Setting{Key: "topic.regex", Value: cmp.Or(c.Topics, "(?s).*")})
+	matches, err := smt.NewMatcher(c.Account, smt.Setting{Key: "topic.regex", Value: cmp.Or(c.Topics, "(?s).*")})
 	if err != nil {
 		return nil, err
 	}

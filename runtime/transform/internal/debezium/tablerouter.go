@@ -17,6 +17,7 @@ type tableRouterConfig struct {
 	KeyRegex       string `connect:"key.field.regex,format=regex" doc:"Regular expression for the old topic. Unless it matches, the field holds the old topic."`
 	KeyReplacement string `connect:"key.field.replacement" doc:"The value of the field if key.field.regex matches."`
 	SchemaNames    string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low" doc:"What becomes of characters that Avro forbids in the new names of schemas."`
+	smt.Charged
 }
 
 // tableRouter is the transform ByLogicalTableRouter.
@@ -45,17 +46,17 @@ func newTableRouter(cfg tableRouterConfig) (smt.Transform, error) {
 		return nil, smt.Invalid("key.field.replacement", "", "key.field.regex needs a replacement")
 	}
 
-	topics, topicsErr := smt.NewRenamer(
+	topics, topicsErr := smt.NewRenamer(cfg.Account,
 		smt.Setting{Key: "topic.regex", Value: cfg.Regex},
 		smt.Setting{Key: "topic.replacement", Value: cfg.Replacement},
 	)
-	tables, tablesErr := smt.NewRenamer(
+	tables, tablesErr := smt.NewRenamer(cfg.Account,
 		smt.Setting{Key: "key.field.regex", Value: cfg.KeyRegex}, // if it is empty, it matches no topic
 		smt.Setting{Key: "key.field.replacement", Value: cfg.KeyReplacement},
 	)
 
 	t := &tableRouter{cfg: cfg, topics: topics, tables: tables, table: []byte{}}
-	t.keys, t.events = smt.NewCache(t.planKey), smt.NewCache(t.eventSchema)
+	t.keys, t.events = smt.NewCache(cfg.Account, t.planKey), smt.NewCache(cfg.Account, t.eventSchema)
 	return t, errors.Join(topicsErr, tablesErr)
 }
 

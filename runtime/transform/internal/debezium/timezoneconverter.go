@@ -13,6 +13,7 @@ type timezoneConfig struct {
 	Zone    string   `connect:"converted.timezone,required" doc:"A name such as Europe/Berlin, or an offset such as +02:00."`
 	Include []string `connect:"include.list" doc:"The only times to convert: source:TABLE or topic:TOPIC, each perhaps followed by :FIELD."`
 	Exclude []string `connect:"exclude.list" doc:"Times not to convert, in the same form."`
+	smt.Charged
 }
 
 type timezoneConverter struct {
@@ -47,7 +48,7 @@ func newTimezoneConverter(cfg timezoneConfig) (smt.Transform, error) {
 	}
 
 	t := &timezoneConverter{zone: z, isInclusive: len(cfg.Include) > 0, rules: map[ruleKey]*timezoneRule{}}
-	t.plans = smt.NewCache(t.planEvent)
+	t.plans = smt.NewCache(cfg.Account, t.planEvent)
 	if !t.isInclusive {
 		return t, t.addRules("exclude.list", cfg.Exclude)
 	}

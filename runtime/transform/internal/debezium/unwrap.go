@@ -103,7 +103,7 @@ func newOldUnwrap(cfg unwrapConfig) (smt.Transform, error) {
 func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
 	t := &unwrap{cfg: cfg, dropper: newFieldDropper(cfg.dropFieldsConfig)}
 	t.onDelete, t.keepsTombstones = cfg.deletes()
-	t.layouts = smt.NewCache(t.newLayout)
+	t.layouts = smt.NewCache(cfg.Account, t.newLayout)
 
 	if t.fields, err = parseReferences("add.fields", cfg.Fields, cfg.FieldsPrefix); err != nil {
 		return nil, err

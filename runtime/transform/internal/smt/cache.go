@@ -3,11 +3,16 @@ package smt
 import (
 	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // maxCached limits the entries of a cache. There is mostly one for each table or topic of a task.
 const maxCached = 4096
+
+// Charged is embedded in the configuration of a class that has caches. [Define] fills it in.
+type Charged struct{ Account *budget.Account }
+
+func (c *Charged) setAccount(account *budget.Account) { c.Account = account }
 
 // Cache remembers the results of a function. It answers fastest for the key that was used last. When it has too many
 // entries, or they take too much memory, it is emptied. Keys and values that hold schemas or texts must implement [Sized].
@@ -15,7 +20,7 @@ type Cache[K comparable, V any] struct {
 	compute func(K) (V, error)
 	entries map[K]*entry[K, V]
 	last    *entry[K, V]
-	size    int // of the entries
+	memory  *budget.Cache
 }
 
 type entry[K comparable, V any] struct {
@@ -26,8 +31,10 @@ type entry[K comparable, V any] struct {
 
 // NewCache returns a cache for a function. Errors are remembered too, so that a match that runs into its time limit is
 // not tried again for each record.
-func NewCache[K comparable, V any](compute func(K) (V, error)) *Cache[K, V] {
-	return &Cache[K, V]{compute: compute, entries: map[K]*entry[K, V]{}}
+func NewCache[K comparable, V any](account *budget.Account, compute func(K) (V, error)) *Cache[K, V] {
+	c := &Cache[K, V]{compute: compute, entries: map[K]*entry[K, V]{}}
+	c.memory = account.NewCache(func() { c.entries, c.last = map[K]*entry[K, V]{}, nil })
+	return c
 }
 
 // Get returns the result of the function for a key.
@@ -49,12 +56,11 @@ func (c *Cache[K, V]) find(key K) *entry[K, V] {
 	}
 	e.value, e.err = c.compute(e.key)
 
-	if len(c.entries) >= maxCached || c.size > connectapi.MaxCacheMemory {
-		clear(c.entries)
-		c.size = 0
+	if len(c.entries) >= maxCached {
+		c.memory.Empty()
 	}
+	c.memory.Grow(memorySize(e.key) + memorySize(e.value) + memorySize(e.err))
 	c.entries[e.key] = e
-	c.size += memorySize(e.key) + memorySize(e.value) + memorySize(e.err)
 	return e
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // Class is a kind of [Transform] or [Predicate].
@@ -15,7 +16,7 @@ type Class[T any] struct {
 	Name       string // in Java, with the package
 	Doc        string
 	Definition *connectapi.ConfigDef
-	New        func(cfg map[string]string) (T, error)
+	New        func(cfg map[string]string, account *budget.Account) (T, error)
 }
 
 // Define returns a class whose keys are the fields of Config, see [connectapi.ConfigOf]. It panics if their tags are wrong.
@@ -32,11 +33,14 @@ func Define[Config, T any](name string, create func(Config) (T, error), doc stri
 		Name:       name,
 		Doc:        doc,
 		Definition: definition,
-		New: func(values map[string]string) (instance T, err error) {
+		New: func(values map[string]string, account *budget.Account) (instance T, err error) {
 			values, valuesErr := normalize(definition, values)
 			cfg, err := connectapi.DecodeConfig[Config](definition, values)
 			if err := errors.Join(valuesErr, err); err != nil {
 				return instance, err
+			}
+			if charged, ok := any(&cfg).(interface{ setAccount(*budget.Account) }); ok {
+				charged.setAccount(account)
 			}
 			return create(cfg)
 		},

@@ -1,6 +1,9 @@
 package smt
 
-import connectapi "github.com/penstockio/penstock/connect-api"
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
+)
 
 // Edit is a change to the fields of values.
 type Edit interface {
@@ -13,16 +16,17 @@ type Edit interface {
 
 // Editor is the transform that applies an [Edit] to a part of records. It leaves null as it is.
 type Editor struct {
-	part  Part
-	edit  Edit
-	plans *Cache[*connectapi.Schema, *Plan]
-	watch *fieldWatch // may be nil
+	part    Part
+	edit    Edit
+	plans   *Cache[*connectapi.Schema, *Plan]
+	watch   *fieldWatch // may be nil
+	account *budget.Account
 }
 
 // NewEditor returns the editor for an edit.
-func NewEditor(part Part, nulls NullConfig, edit Edit) *Editor {
-	e := &Editor{part: part, edit: edit}
-	e.plans = NewCache(func(s *connectapi.Schema) (*Plan, error) {
+func NewEditor(account *budget.Account, part Part, nulls NullConfig, edit Edit) *Editor {
+	e := &Editor{part: part, edit: edit, account: account}
+	e.plans = NewCache(account, func(s *connectapi.Schema) (*Plan, error) {
 		e.watch.seeStruct(s)
 		p := NewPlanner(s, nulls)
 		if err := edit.PlanStruct(p); err != nil {

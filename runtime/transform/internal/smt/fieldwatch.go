@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // fieldWatch notices that the fields which a transform names are not there. Kafka's transforms accept that in silence, so a
@@ -17,8 +18,9 @@ import (
 // One transform often gets the records of many tables. So a field counts as missing only if no record has had it, or if
 // the records of a schema's name had it and no longer do.
 type fieldWatch struct {
-	key   string // that lists the fields
-	names []string
+	key     string // that lists the fields
+	names   []string
+	account *budget.Account
 
 	hasSeenAll atomic.Bool
 
@@ -30,12 +32,15 @@ type fieldWatch struct {
 
 type fieldOfSchema struct{ schema, field string }
 
-const maxWatchedFields = 10_000
+const (
+	maxWatchedFields = 10_000
+	watchedFieldSize = 64 // bytes, without the name of the schema
+)
 
 // Watch makes the editor warn if some of the fields that a key lists are missing.
 func (e *Editor) Watch(key string, names []string) *Editor {
 	if len(names) > 0 {
-		e.watch = &fieldWatch{key: key, names: names, seen: map[string]bool{}, had: map[fieldOfSchema]bool{}}
+		e.watch = &fieldWatch{key: key, names: names, account: e.account, seen: map[string]bool{}, had: map[fieldOfSchema]bool{}}
 	}
 	return e
 }
@@ -54,6 +59,9 @@ func (w *fieldWatch) seeStruct(s *connectapi.Schema) {
 
 		key := fieldOfSchema{s.Name(), name}
 		if _, isKnown := w.had[key]; isKnown || isThere && s.Name() != "" && len(w.had) < maxWatchedFields {
+			if !isKnown {
+				w.account.Add(budget.Tasks, watchedFieldSize+len(key.schema))
+			}
 			w.had[key] = isThere
 		}
 	}

@@ -4,18 +4,19 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/runtime/budget"
 )
 
 // Setting is a key of a configuration with its value.
 type Setting struct{ Key, Value string }
 
 // NewMatcher returns a cache that reports whether a regular expression matches a whole name.
-func NewMatcher(regex Setting) (*Cache[string, bool], error) {
+func NewMatcher(account *budget.Account, regex Setting) (*Cache[string, bool], error) {
 	pattern, err := compile(regex)
 	if err != nil {
 		return nil, err
 	}
-	return NewCache(pattern.Matches), nil
+	return NewCache(account, pattern.Matches), nil
 }
 
 // Renamed is the result of renaming.
@@ -28,7 +29,7 @@ type Renamed struct {
 func (r Renamed) MemorySize() int { return len(r.Name) }
 
 // NewRenamer returns a cache that replaces the names which a regular expression matches as a whole.
-func NewRenamer(regex, replacement Setting) (*Cache[string, Renamed], error) {
+func NewRenamer(account *budget.Account, regex, replacement Setting) (*Cache[string, Renamed], error) {
 	pattern, err := compile(regex)
 	if err != nil {
 		return nil, err
@@ -38,7 +39,7 @@ func NewRenamer(regex, replacement Setting) (*Cache[string, Renamed], error) {
 		return nil, Invalid(replacement.Key, replacement.Value, err.Error())
 	}
 
-	return NewCache(func(name string) (Renamed, error) {
+	return NewCache(account, func(name string) (Renamed, error) {
 		isMatch, err := pattern.Matches(name)
 		if isMatch {
 			name, err = replacer.ReplaceFirst(name)

@@ -123,7 +123,7 @@ func (p *Plan) MemorySize() int {
 	if p == nil {
 		return 0
 	}
-	return p.to.MemorySize()
+	return p.to.MemorySize() + 2*maxKeptBuffer
 }
 
 // Apply returns the new struct, which is valid until the next call. added has the values of the added fields, each

@@ -1,0 +1,68 @@
+package runtime
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/runtime/budget"
+	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/transform"
+)
+
+const (
+	// taskSize is about how many bytes any task takes, with its Kafka clients, its goroutines and its small buffers.
+	taskSize = 512 << 10
+
+	// configFactor is how often a task holds its configuration: as it is stored, resolved, parsed, and in the filter of its log.
+	configFactor = 4
+)
+
+// openAccount charges a task to the owner of its connector, before anything is made from its configuration. If the task
+// takes too much later, its context ends.
+func (r *Runtime) openAccount(t *task, connectorConfig, taskConfig map[string]string) (*budget.Account, error) {
+	owner := OwnerOf(t.spec.Connector).User
+	if owner == "" {
+		return nil, nil
+	}
+
+	bytes := taskSize + transform.MemorySize(connectorConfig)
+	bytes += javaregexp.BytesPerPatternByte * len(connectorConfig["topics.regex"])
+	for _, cfg := range []map[string]string{connectorConfig, taskConfig} {
+		for key, value := range cfg {
+			bytes += configFactor * (len(key) + len(value))
+		}
+	}
+	return r.budgets.OpenTask(owner, bytes, t.cancel)
+}
+
+// checkTransformMemory returns an error if the transforms of one task would take more than a quarter of their owner's budget.
+// Validation must not make those.
+func (r *Runtime) checkTransformMemory(cfg map[string]string) error {
+	bytes, limit := int64(transform.MemorySize(cfg)), r.cfg.UserMemory.Bytes/4
+	if cfg[OwnerKey] == "" || limit == 0 || bytes <= limit {
+		return nil
+	}
+	return fmt.Errorf("the transforms and predicates could take %d MiB of memory in each task, and the limit is %d MiB, "+
+		"a quarter of %s: use fewer, or shorten their regular expressions", bytes>>20, limit>>20, budget.Key)
+}
+
+// startPlugin starts a plugin process, which is charged to an owner until it ends. The caller stops it.
+func (r *Runtime) startPlugin(
+	ctx context.Context, class *plugins.ConnectorClass, owner string, log *slog.Logger,
+) (*host.Process, error) {
+	process, err := r.plugins.Start(ctx, class, log)
+	if err != nil {
+		return nil, err
+	}
+
+	if account := r.budgets.OpenPlugin(owner, process.ResidentBytes, process.KillFor); account != nil {
+		go func() {
+			<-process.Done()
+			account.Close()
+		}()
+	}
+	return process, nil
+}
