@@ -33,6 +33,9 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 		if strings.HasPrefix(name, "penstock_tls_") || name == "penstock_broker_refusals_total" {
 			continue // they need TLS, or a client that is refused; see security_test.go
 		}
+		if name == "penstock_user_memory_bytes" || name == "penstock_user_memory_refusals_total" {
+			continue // they need an owner; see usermemory_test.go
+		}
 		testenv.Eventually(t, 30*time.Second, "the documented metric "+name+" exists", func() bool {
 			if strings.Contains(metrics, "# TYPE "+name+" ") {
 				return true
