@@ -31,32 +31,33 @@ const (
 
 // tuneMemory sets the parameters of the garbage collector, unless the user has set them.
 func tuneMemory(p parts) {
+	hasOwnLimit := os.Getenv("GOMEMLIMIT") != ""
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(minGCPercent)
 		if p.worker {
-			adjustAfterEachCollection()
+			adjustAfterEachCollection(&collectionSentinel{isLimitFixed: hasOwnLimit})
 		}
 	}
-	if os.Getenv("GOMEMLIMIT") == "" {
+	if !hasOwnLimit {
 		debug.SetMemoryLimit(memoryLimit)
 	}
 }
 
-// adjustAfterEachCollection makes the process set its GC percentage anew after each garbage collection. The percentage
-// depends on how much of the heap is in use then.
-func adjustAfterEachCollection() {
-	s := &collectionSentinel{
-		percent: minGCPercent,
-		heap:    []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}},
-	}
+// adjustAfterEachCollection makes the process set its GC percentage and its limit anew after each garbage collection.
+// They depend on how much of the heap is in use then.
+func adjustAfterEachCollection(s *collectionSentinel) {
+	s.percent, s.limit = minGCPercent, memoryLimit
+	s.heap = []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	runtime.SetFinalizer(s, (*collectionSentinel).collected)
 }
 
 // collectionSentinel is an object that nothing refers to. So the next garbage collection calls its finalizer, which is the
 // method collected. That sets the finalizer again, for the collection after that.
 type collectionSentinel struct {
-	percent int
-	heap    []metrics.Sample
+	percent      int
+	limit        int64
+	isLimitFixed bool
+	heap         []metrics.Sample
 }
 
 func (s *collectionSentinel) collected() {
@@ -65,7 +66,18 @@ func (s *collectionSentinel) collected() {
 		s.percent = percent
 		debug.SetGCPercent(percent)
 	}
+	if limit := limitFor(s.heap[0].Value.Uint64()); limit != s.limit && !s.isLimitFixed {
+		s.limit = limit
+		debug.SetMemoryLimit(limit)
+	}
 	runtime.SetFinalizer(s, (*collectionSentinel).collected)
+}
+
+// limitFor returns the memory limit for a heap. It stays well above what is in use. Otherwise one user's large connectors
+// would keep the collector running all the time, and slow everybody down.
+func limitFor(liveBytes uint64) int64 {
+	const step = 128 << 20
+	return max(memoryLimit, int64(liveBytes*3/2/step+1)*step)
 }
 
 // gcPercent returns the percentage by which a heap may grow: the most that one of the constants above allows. It

@@ -81,3 +81,9 @@ func currentGCPercent() int {
 	metrics.Read(sample)
 	return int(sample[0].Value.Uint64())
 }
+
+func TestTheLimitFollowsOnlyALargeHeap(t *testing.T) {
+	if small, large := limitFor(300<<20), limitFor(2<<30); small != memoryLimit || large < 3<<30 {
+		t.Errorf("the limits are %d and %d bytes", small, large)
+	}
+}
