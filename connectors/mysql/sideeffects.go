@@ -52,8 +52,8 @@ func (t *tables) checkColumnNames(statement *schema.Statement, origin schema.Tab
 		}
 
 		if t.settings.Hides(toCDC(origin), old) && !t.settings.Hides(toCDC(table.ID), column.Name) {
-			t.status.host.Log().Warn("a column that was hidden or truncated has another name now, and is sent in clear",
-				"before", before, "now", now)
+			t.status.warnOfData("a column that was hidden or truncated has another name now, and is sent in clear: %s is now %s",
+				before, now)
 		}
 	}
 	return nil

@@ -159,7 +159,8 @@ func (t *task) sortJobs(jobs cdc.Jobs) error {
 // continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
 func (t *task) continueSnapshot(ctx context.Context) error {
 	if t.offset.isInFirstSnapshot() && !t.settings.ReadsRows && !t.settings.RecoversHistory {
-		t.log.Warn("the snapshot is not finished, because snapshot.mode was changed", "tables", t.offset.snapshotJobs.Names())
+		t.status.warnOfData("the snapshot is not finished, because snapshot.mode was changed. To send the missing rows, run "+
+			"penstock connector snapshot %s with these tables: %.500s", t.settings.name(), fmt.Sprint(t.offset.snapshotJobs.Names()))
 		t.offset.snapshotJobs = nil
 		return nil
 	}

@@ -35,7 +35,7 @@ type status struct {
 	mu              sync.Mutex
 	counters        map[string]float64
 	warnedAt        map[warning]time.Time
-	shownWarnings   []warning         // the last few of those that the task's status shows
+	shownWarnings   []string          // the last few of those that the task's status shows
 	hints           map[hint]string   // warnings that stay in the status until their cause is gone
 	dueSnapshots    map[string]string // by table: the line that asks for its snapshot, or that withdraws the request
 	acceptedSignals []string          // the last few, as parts of the activity
@@ -136,15 +136,20 @@ func (s *status) warn(w warning, details ...any) {
 // show puts a warning into the task's status, until a user acknowledges it. It is for problems that leave
 // consumers with wrong rows.
 func (s *status) show(w warning) {
+	s.showText(w.subject + ": " + w.message + ". " + fmt.Sprintf(staleRowsAdvice, s.connector, w.subject))
+}
+
+// showText is like show, for a warning that has its own advice.
+func (s *status) showText(text string) {
 	const maxShown = 8
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slices.Contains(s.shownWarnings, w) {
+	if slices.Contains(s.shownWarnings, text) {
 		return
 	}
 
-	s.shownWarnings = append(s.shownWarnings, w)
+	s.shownWarnings = append(s.shownWarnings, text)
 	s.shownWarnings = s.shownWarnings[max(len(s.shownWarnings)-maxShown, 0):]
 	s.reportActivity()
 }
@@ -153,6 +158,13 @@ func (s *status) show(w warning) {
 func (s *status) warnAndShow(w warning) {
 	s.warn(w)
 	s.show(w)
+}
+
+// warnOfData logs that data is missing, wrong or exposed, and shows that in the task's status.
+func (s *status) warnOfData(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.host.Log().Warn(text)
+	s.showText(text)
 }
 
 // warningText returns what goes before an activity to show the warnings, or "" if there are none. The caller holds mu.
@@ -164,9 +176,8 @@ func (s *status) warningText() string {
 	for _, table := range slices.Sorted(maps.Keys(s.dueSnapshots)) {
 		lines = append(lines, s.dueSnapshots[table])
 	}
-	for _, w := range s.shownWarnings {
-		advice := fmt.Sprintf(staleRowsAdvice, s.connector, w.subject)
-		lines = append(lines, connectapi.LastingPrefix+w.subject+": "+w.message+". "+advice)
+	for _, text := range s.shownWarnings {
+		lines = append(lines, connectapi.LastingPrefix+text)
 	}
 
 	if len(lines) == 0 {

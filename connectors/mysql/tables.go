@@ -43,6 +43,8 @@ func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status
 		}
 
 		status.count(replacedValues, warning{"a value is sent as null or as the default (" + key + ")", column}, "error", err)
+		status.showText(column + ": values that do not fit the mode of their type are sent as null or as the default. The log " +
+			"has an example. Choose another mode for the type, and load the table again")
 		return nil
 	}
 
@@ -70,8 +72,8 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 		t.status.host.Log().Warn(text)
 	}
 	if t.settings.LacksKeyColumn(c.events) {
-		t.status.host.Log().Warn("a table lacks a column of message.key.columns, so different rows may get the same key",
-			"table", definition.ID.String(), "key", c.events.KeyNames)
+		t.status.warnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
+			"which has the columns %q", definition.ID, c.events.KeyNames)
 	}
 	t.noteTopicOf(definition.ID)
 
@@ -83,9 +85,8 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 func (t *tables) noteTopicOf(id schema.TableID) {
 	topic := t.settings.TopicOf(toCDC(id))
 	if other, isTaken := t.topics[topic]; isTaken && other != id {
-		t.status.host.Log().Warn("two tables have the same topic, where rows with equal keys replace each other. "+
-			"Exclude one, or set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy",
-			"topic", topic, "table", id.String(), "other", other.String())
+		t.status.warnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
+			"Exclude one, or set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
 	}
 	t.topics[topic] = id
 }

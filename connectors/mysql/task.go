@@ -120,7 +120,7 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
 	case t.offset.hasUnfinishedIncremental:
-		t.log.Warn("a snapshot that a signal has started in Debezium is not continued; send the signal again")
+		t.status.warnOfData("a snapshot that a signal has started in Debezium is not continued; send the signal again")
 	}
 
 	return t.noteTableLists(conn)

@@ -128,6 +128,8 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 			at, problem, key, s.settings.newSnapshotAdvice())
 	}
 	s.status.count(skippedEvents, warning{"changes are left out (" + key + ")", problem.Error()}, "position", at.String())
+	s.status.showText("changes were left out, as " + key + " asks, so consumers may have wrong rows. " +
+		"To see which: penstock connector logs " + s.settings.name())
 	return nil
 }
 

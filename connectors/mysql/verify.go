@@ -89,6 +89,7 @@ func (s *sender) verify(ctx context.Context, known *schema.Table, fits func(*sch
 		"If the table was altered without the log after this position, the events up to then are wrong: "+
 		"take a new snapshot of it", "table", known.ID.String(), "position", s.origin.position.String(),
 		"history", known.String(), "server", present.Table.String())
+	s.status.show(warning{"it was altered without the log, so some events may have values under wrong names", known.ID.String()})
 	s.replaceDefinition(present.Table)
 	return present.Table, nil
 }
