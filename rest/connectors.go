@@ -172,11 +172,11 @@ func (s *Server) sendSignal(c *gin.Context) (response, error) {
 // restartConnector restarts a connector without its tasks. If the query parameter includeTasks or onlyFailed is set, it
 // instead asks all workers to restart their parts of the connector, as far as the parameters say.
 func (s *Server) restartConnector(c *gin.Context) (response, error) {
-	includeTasks, err := boolQuery(c, "includeTasks")
+	includeTasks, err := optionQuery(c, "includeTasks")
 	if err != nil {
 		return response{}, err
 	}
-	onlyFailed, err := boolQuery(c, "onlyFailed")
+	onlyFailed, err := optionQuery(c, "onlyFailed")
 	if err != nil {
 		return response{}, err
 	}

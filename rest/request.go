@@ -42,6 +42,14 @@ func boolQuery(c *gin.Context, name string) (bool, error) {
 	return text == "true", nil
 }
 
+// optionQuery is like boolQuery, but a parameter without a value is false, as in the Java servers.
+func optionQuery(c *gin.Context, name string) (bool, error) {
+	if c.Query(name) == "" {
+		return false, nil
+	}
+	return boolQuery(c, name)
+}
+
 // checkQuery refuses unknown, empty and repeated parameters. A call with a misspelled dry_run must not change anything.
 func checkQuery(c *gin.Context, known ...string) error {
 	query, err := url.ParseQuery(c.Request.URL.RawQuery)

@@ -728,11 +728,3 @@ func (h schemaServer) deleteMode(ctx context.Context, c *gin.Context) (any, erro
 	mode, err := h.registry.DeleteMode(ctx, subjectParam(c))
 	return modeAnswer{string(mode)}, err
 }
-
-// optionQuery is boolQuery for the schema registry, where a parameter without a value is false.
-func optionQuery(c *gin.Context, name string) (bool, error) {
-	if c.Query(name) == "" {
-		return false, nil
-	}
-	return boolQuery(c, name)
-}

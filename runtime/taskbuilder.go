@@ -362,7 +362,7 @@ func converterConfig(connector, worker map[string]string, key string) (class str
 	if connector[key] != "" {
 		from = connector
 	}
-	return from[key], keysUnder(from, key+".")
+	return strings.TrimSpace(from[key]), keysUnder(from, key+".")
 }
 
 // CheckConverters returns an error if the converters in a worker's configuration can't be used. Otherwise only the

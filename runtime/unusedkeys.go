@@ -232,8 +232,12 @@ func newConfigSections(cfg map[string]string, class *plugins.ConnectorClass) con
 
 // check reports whether a key is unused, and why.
 func (s configSections) check(name string, class *plugins.ConnectorClass) (key UnusedKey, isUnused bool) {
-	index := slices.IndexFunc(s, func(section configSection) bool { return strings.HasPrefix(name, section.prefix) })
-	section := s[index]
+	section := s[len(s)-1]
+	for _, other := range s { // aliases may have dots, so the longest prefix counts
+		if strings.HasPrefix(name, other.prefix) && len(other.prefix) > len(section.prefix) {
+			section = other
+		}
+	}
 	nameInSection := strings.TrimPrefix(name, section.prefix)
 	if section.takesOther || section.find(nameInSection) >= 0 {
 		return UnusedKey{}, false
@@ -292,6 +296,10 @@ var fixedSettings = map[string]string{
 	"partition.assignment.strategy": "the worker chooses how a sink's tasks share partitions",
 	"interceptor.classes":           "Java classes can't be loaded",
 	"client.id":                     "clients are named after their connector and task",
+	"group.protocol":                "sinks use the classic protocol",
+	"retries":                       "records are sent again until delivery.timeout.ms has passed",
+	"key.serializer":                "the converters make the bytes",
+	"value.serializer":              "the converters make the bytes",
 	"group.instance.id":             "each task has its own",
 }
 

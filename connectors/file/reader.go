@@ -28,6 +28,7 @@ type lineReader struct {
 	maxLine    int
 	rotateWait time.Duration
 	log        *slog.Logger
+	warn       func(text string) // tells users that lines may be lost or doubled
 
 	// The open file, which may have another name by now:
 	file    *os.File  // nil: none
@@ -58,13 +59,17 @@ type lineReader struct {
 	isBeingRotated bool // files were being renamed when they were last looked at
 }
 
-func newLineReader(cfg SourceConfig, resumeAt *filePosition, log *slog.Logger) *lineReader {
+func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.TaskContext) *lineReader {
 	return &lineReader{
 		path:       cfg.File,
 		maxLine:    int(cfg.MaxLine),
 		rotateWait: cfg.RotateWait,
-		log:        log,
-		resumeAt:   resumeAt,
+		log:        task.Log(),
+		warn: func(text string) {
+			task.Log().Warn(text)
+			task.ReportActivity(connectapi.WarningPrefix + connectapi.LastingPrefix + text)
+		},
+		resumeAt: resumeAt,
 	}
 }
 

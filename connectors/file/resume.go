@@ -50,8 +50,8 @@ func (r *lineReader) startPosition(f *os.File) (filePosition, error) {
 	case r.resumeAt.offset <= info.Size():
 		start.offset = r.resumeAt.offset
 	default:
-		r.log.Warn("the file is shorter than what was read of it: it was truncated or replaced, and is read from its start",
-			"file", r.path, "size", info.Size(), "position", r.resumeAt.offset)
+		r.warn(fmt.Sprintf("file %s is shorter than the %d bytes that were read of it: it was truncated or replaced, "+
+			"and is read from its start", r.path, r.resumeAt.offset))
 	}
 	return start, nil
 }
@@ -211,8 +211,8 @@ func (r *lineReader) findNext(p filePosition, files logFiles) (*os.File, filePos
 
 func (r *lineReader) warnOfLostFile(p filePosition, next *os.File) {
 	if p.offset > 0 {
-		r.log.Warn("the file that was read last is gone, or has other content: if it held more lines, they are lost",
-			"file", r.path, "position", p.offset, "next", next.Name())
+		r.warn(fmt.Sprintf("the file that was read last is gone, or has other content: if it held more than %d bytes, "+
+			"those lines are lost. Reading goes on with %s", p.offset, next.Name()))
 	}
 }
 

@@ -3,7 +3,6 @@ package file
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -41,7 +40,7 @@ func (f *follower) start() {
 		}
 		resumeAt = &position
 	}
-	f.reader = newLineReader(f.cfg, resumeAt, slog.New(slog.DiscardHandler))
+	f.reader = newLineReader(f.cfg, resumeAt, &statusContext{})
 }
 
 func (f *follower) restart() {

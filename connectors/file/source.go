@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -57,7 +58,7 @@ func checkNotEmpty(key, value string) error {
 
 // checkOffsets checks source offsets that a user wants to set. It returns true because the connector stores no offsets
 // outside Kafka, which would have to be changed, too.
-func checkOffsets(_ context.Context, _ SourceConfig, offsets []connectapi.Position, _ bool) (bool, error) {
+func checkOffsets(_ context.Context, cfg SourceConfig, offsets []connectapi.Position, _ bool) (bool, error) {
 	for _, o := range offsets {
 		fields, err := o.Partition.Fields()
 		if err != nil {
@@ -71,8 +72,16 @@ func checkOffsets(_ context.Context, _ SourceConfig, offsets []connectapi.Positi
 		if isReset {
 			continue
 		}
-		if _, err := parseSourceOffset(o.Offset); err != nil {
+		position, err := parseSourceOffset(o.Offset)
+		if err != nil {
 			return false, err
+		}
+
+		// Only the connector's own file is looked at. If that is on another worker's machine, the task warns instead.
+		info, err := os.Stat(cfg.File)
+		if err == nil && fields[filenameField] == cfg.File && position.isOffsetOnly && position.offset > info.Size() {
+			return false, fmt.Errorf("position %d is beyond the end of file %s, which has %d bytes, so all of it would be "+
+				"read again: use the end, or latest", position.offset, cfg.File, info.Size())
 		}
 	}
 	return true, nil
@@ -120,7 +129,7 @@ func openSource(cfg SourceConfig, ctx connectapi.SourceContext) (*sourceTask, er
 		route:     connectapi.NewRoute(cfg.Topic, nil, connectapi.StringSchema),
 		partition: partition,
 		maxLines:  int(cfg.Batch),
-		reader:    newLineReader(cfg, resumeAt, ctx.Log()),
+		reader:    newLineReader(cfg, resumeAt, ctx),
 		watcher:   newWatcher(cfg.File),
 	}, nil
 }

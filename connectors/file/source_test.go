@@ -120,7 +120,11 @@ func TestOffsetsThatAUserSetsAreChecked(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	process := plugintest.Start(t, host.Options{Path: plugintest.Build(t, "connectors/file/plugin")})
-	config := map[string]string{"file": "/f", "topic": "t"}
+	path := filepath.Join(t.TempDir(), "log")
+	if err := os.WriteFile(path, []byte("line\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := map[string]string{"file": path, "topic": "t"}
 
 	for _, c := range []struct {
 		name      string
@@ -128,7 +132,9 @@ func TestOffsetsThatAUserSetsAreChecked(t *testing.T) {
 		offset    connectapi.Offset
 		isValid   bool
 	}{
-		{"a position", connectapi.NewPartition("filename", "/f"), connectapi.NewOffset("position", 5), true},
+		{"the end", connectapi.NewPartition("filename", path), connectapi.NewOffset("position", 5), true},
+		{"beyond the end", connectapi.NewPartition("filename", path), connectapi.NewOffset("position", 6), false},
+		{"another file", connectapi.NewPartition("filename", "/f"), connectapi.NewOffset("position", 6), true},
 		{"a reset", connectapi.NewPartition("filename", "/f"), "", true},
 		{"a negative position", connectapi.NewPartition("filename", "/f"), connectapi.NewOffset("position", -1), false},
 		{"another partition", connectapi.NewPartition("file", "/f"), "", false},

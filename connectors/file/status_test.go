@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api"
@@ -13,12 +14,12 @@ import (
 // statusContext keeps what a task has last reported that it waits for.
 type statusContext struct {
 	connectapi.SourceContext
-	waitingFor string
+	waitingFor, activity string
 }
 
 func (*statusContext) Log() *slog.Logger                                     { return slog.New(slog.DiscardHandler) }
 func (*statusContext) Committed() map[connectapi.Partition]connectapi.Offset { return nil }
-func (c *statusContext) ReportActivity(string)                               {}
+func (c *statusContext) ReportActivity(text string)                          { c.activity = text }
 func (c *statusContext) Report(waitingFor string, _ map[string]float64)      { c.waitingFor = waitingFor }
 
 func TestSourceReportsANewReasonForWaiting(t *testing.T) {
@@ -43,4 +44,19 @@ func TestSourceReportsANewReasonForWaiting(t *testing.T) {
 	}
 
 	checkWaitsFor("the end of the last line")
+}
+
+func TestSourceWarnsOfAFileThatIsShorterThanItsOffset(t *testing.T) {
+	path, status := filepath.Join(t.TempDir(), "log"), &statusContext{}
+	if err := os.WriteFile(path, []byte("line\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	reader := newLineReader(SourceConfig{File: path}, &filePosition{offset: 9, isOffsetOnly: true}, status)
+	defer reader.close()
+
+	_, err := reader.open()
+
+	if err != nil || !strings.HasPrefix(status.activity, connectapi.WarningPrefix+connectapi.LastingPrefix) {
+		t.Errorf("the activity is %q (%v)", status.activity, err)
+	}
 }

@@ -6,9 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
-// ParseProperties reads a file in Java's properties format, in UTF-8:
+// ParseProperties reads a file in Java's properties format. It is in UTF-8 or, if that is not valid, in ISO-8859-1, as
+// Java writes it:
 //
 //   - Lines that begin with # or ! are comments.
 //   - Key and value are separated by =, by a colon or by blanks.
@@ -17,6 +19,10 @@ import (
 //
 // If a key comes twice, the later line wins.
 func ParseProperties(text string) (map[string]string, error) {
+	if !utf8.ValidString(text) {
+		text = decodeLatin1(text)
+	}
+
 	properties := map[string]string{}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	lines := strings.Split(text, "\n")
@@ -44,6 +50,14 @@ func ParseProperties(text string) (map[string]string, error) {
 		properties[key] = value
 	}
 	return properties, nil
+}
+
+func decodeLatin1(text string) string {
+	runes := make([]rune, len(text))
+	for i := range len(text) {
+		runes[i] = rune(text[i])
+	}
+	return string(runes)
 }
 
 // trimBlanks removes the blanks at the beginning.

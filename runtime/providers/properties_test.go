@@ -90,3 +90,11 @@ func escapeAll(s string) string {
 	}
 	return b.String()
 }
+
+func TestPropertiesAreReadInUTF8AndInLatin1(t *testing.T) {
+	for _, text := range []string{"city=Köln", "city=K\xf6ln"} {
+		if got, err := ParseProperties(text); err != nil || got["city"] != "Köln" {
+			t.Errorf("%q was read as %q (%v)", text, got, err)
+		}
+	}
+}

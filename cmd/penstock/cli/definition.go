@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
 
@@ -40,6 +41,8 @@ func parseDefinitions(path string, content []byte) (definitions []definition, er
 	case extension == ".properties":
 		definitions = make([]definition, 1)
 		definitions[0].Config, err = providers.ParseProperties(string(content))
+	case !utf8.Valid(content): // the JSON decoder would replace characters in silence
+		err = errors.New("it is not in UTF-8: convert it, as with iconv")
 	case extension == ".json" || json.Valid(content):
 		definitions, err = parseJSON(content)
 	default:

@@ -158,5 +158,9 @@ func (p *program) evaluate(r *smt.Record) (ref.Val, error) {
 		return nil, fmt.Errorf("evaluating the expression: %w; what should have it may be null, "+
 			"so test that first, as in value.after != null && value.after.id > 0", err)
 	}
+	if strings.HasPrefix(err.Error(), "no such overload") {
+		return nil, fmt.Errorf("evaluating the expression: %w: an operator or a function has met null, or a value of the "+
+			"wrong type. With language=cel, convert it, as in topic + string(value.id)", err)
+	}
 	return nil, fmt.Errorf("evaluating the expression: %w", err)
 }
