@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
-	"github.com/penstockio/penstock/runtime/sink"
 )
 
 // Some things can only be said of a configuration by comparing it with the one that it replaces. A connector never sends its
@@ -25,6 +24,7 @@ const ChangeWarningPrefix = "the change of "
 // Change is the replacement of a connector's configuration. References in it are not resolved.
 type Change struct {
 	Before, After map[string]string
+	Owner         string                       // of the connector; see OwnerOf
 	Topics        []string                     // that the connector has used
 	Others        map[string]map[string]string // the configurations of the other connectors, by name
 }
@@ -176,8 +176,9 @@ func (c Change) describeSinks() string {
 	const maxNames = 5
 
 	var names []string
-	for _, name := range slices.Sorted(maps.Keys(c.Others)) {
-		if slices.ContainsFunc(c.Topics, func(topic string) bool { return sink.Reads(c.Others[name], topic) }) {
+	readers := trustedReaders(c.Owner, c.Others)
+	for _, name := range slices.Sorted(maps.Keys(readers)) {
+		if slices.ContainsFunc(c.Topics, readers[name]) {
 			names = append(names, name)
 		}
 	}

@@ -43,10 +43,11 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 		return
 	}
 
+	reads := sink.Guess(cfg)
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		prefix := strings.TrimSpace(others[name][topicPrefixKey])
 		history := cmp.Or(strings.TrimSpace(others[name][historyTopicKey]), prefix+".schema-history")
-		if prefix != "" && sink.Reads(cfg, history) {
+		if prefix != "" && reads(history) {
 			item := v.item("topics.regex")
 			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("topics.regex also matches %s, the schema history "+
 				"of connector %s, whose records are no rows. Match only the topics of tables, as with %s\\.[^.]+\\..+",
@@ -82,9 +83,26 @@ func (v *Validation) warnIfShared(cfg map[string]string, others map[string]map[s
 	}
 }
 
+// trustedReaders returns, by name, functions that tell which topics other connectors read. It leaves out those of other
+// owners: what they have configured may be beyond their rights, and must neither refuse nor delay this connector.
+func trustedReaders(owner string, others map[string]map[string]string) map[string]func(topic string) bool {
+	readers := map[string]func(string) bool{}
+	for name, other := range others {
+		if user := OwnerOf(other).User; user == "" || user == owner {
+			readers[name] = sink.Guess(other)
+		}
+	}
+	return readers
+}
+
 // deadLetterLoop returns the names of the sinks through which the dead letters of a sink come back to it, or nil.
 func deadLetterLoop(cfg map[string]string, others map[string]map[string]string) []string {
-	names := slices.Sorted(maps.Keys(others))
+	if strings.TrimSpace(cfg[policy.DeadLetterTopicKey]) == "" {
+		return nil
+	}
+
+	readsItself, readers := sink.Guess(cfg), trustedReaders(OwnerOf(cfg).User, others)
+	names := slices.Sorted(maps.Keys(readers))
 	visited := map[string]bool{}
 
 	var follow func(from map[string]string, path []string) []string
@@ -93,12 +111,12 @@ func deadLetterLoop(cfg map[string]string, others map[string]map[string]string) 
 		if queue == "" || !policy.Is(from["errors.tolerance"], "all") {
 			return nil
 		}
-		if sink.Reads(cfg, queue) {
+		if readsItself(queue) {
 			return path
 		}
 
 		for _, name := range names {
-			if visited[name] || !sink.Reads(others[name], queue) {
+			if visited[name] || !readers[name](queue) {
 				continue
 			}
 			visited[name] = true

@@ -53,3 +53,19 @@ func TestASinkIsWarnedOfASchemaHistoryAmongItsTopics(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTrustedSinksMakeALoopOfDeadLetters(t *testing.T) {
+	const tolerant = " errors.tolerance=all errors.deadletterqueue.topic.name="
+
+	for owner, isRefused := range map[string]bool{"": true, "penstock.owner=user=ann": true, "penstock.owner=user=eve": false} {
+		v := &Validation{Class: &plugins.ConnectorClass{}}
+		v.Class.Sink = true
+		others := map[string]map[string]string{"other": configOf(owner + " topics.regex=.*-dlq" + tolerant + "orders")}
+
+		v.AddConflicts(configOf("penstock.owner=user=ann topics=orders"+tolerant+"orders-dlq"), others)
+
+		if got := v.Errors(); len(got) > 0 != isRefused {
+			t.Errorf("%s: the errors are %q", owner, got)
+		}
+	}
+}

@@ -35,6 +35,11 @@ func (r *Runtime) openAccount(t *task, connectorConfig, taskConfig map[string]st
 			bytes += configFactor * (len(key) + len(value))
 		}
 	}
+	for key, value := range connectorConfig {
+		if isTopicCreationPattern(key) {
+			bytes += javaregexp.BytesPerPatternByte * len(value)
+		}
+	}
 	return r.budgets.OpenTask(owner, bytes, t.cancel)
 }
 

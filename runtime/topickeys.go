@@ -30,6 +30,10 @@ var topicGroupKeys = slices.Concat([]string{"partitions", "replication.factor", 
 // splitTopicKey returns the topic creation group of a key, and the rest of its name. It returns false if the key is not
 // one of a group in use. Names of groups may have dots, so the longest that fits is taken.
 func splitTopicKey(name string, cfg map[string]string) (group, setting string, isInGroup bool) {
+	if !strings.HasPrefix(name, topicCreationPrefix) {
+		return "", "", false
+	}
+
 	for _, candidate := range append(kafka.SplitList(cfg[topicCreationPrefix+"groups"]), "default") {
 		if rest, ok := strings.CutPrefix(name, topicCreationPrefix+candidate+"."); ok && len(candidate) > len(group) {
 			group, setting, isInGroup = candidate, rest, true

@@ -20,17 +20,6 @@ import (
 // ErrNoClass is returned for a configuration without connector.class.
 var ErrNoClass = errors.New("connector.class: the configuration does not say which connector it is for")
 
-// maxKeys is how many keys a connector's configuration may have. Real ones have some hundred at most, and for each
-// unknown key validation looks for the one that was probably meant.
-const maxKeys = 3000
-
-// TooManyKeysError is returned for a configuration that has more than maxKeys keys.
-type TooManyKeysError struct{ Keys int }
-
-func (e *TooManyKeysError) Error() string {
-	return fmt.Sprintf("the configuration has %d keys, and at most %d are allowed", e.Keys, maxKeys)
-}
-
 // Validation is the result of validating a configuration.
 type Validation struct {
 	Class  *plugins.ConnectorClass
@@ -135,8 +124,8 @@ func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.
 	if cfg[connectorClassKey] == "" {
 		return nil, ErrNoClass
 	}
-	if len(cfg) > maxKeys {
-		return nil, &TooManyKeysError{len(cfg)}
+	if err := checkSize(cfg, r.KeysOf(cfg)); err != nil {
+		return nil, err
 	}
 
 	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
@@ -492,7 +481,7 @@ func (v *Validation) item(key string) *Item {
 // become parts of other keys, so the result would show them.
 func removeSecretLists(resolved *providers.Resolved) []string {
 	var removed []string
-	for _, key := range []string{"transforms", "predicates", "topic.creation.groups"} {
+	for _, key := range nameLists {
 		if _, hasReference := resolved.Raw(key); hasReference {
 			delete(resolved.Values, key)
 			removed = append(removed, key)

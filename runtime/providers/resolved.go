@@ -65,6 +65,9 @@ func LiteralSecrets(cfg map[string]string, keys *connectapi.ConfigDef) *Resolved
 	return r
 }
 
+// Count returns how many texts are hidden.
+func (r *Resolved) Count() int { return len(r.resolvedTexts) + len(r.literalTexts) }
+
 // HasReferences reports whether a value has come from a provider. Sealed secrets do not count, since they never change.
 func (r *Resolved) HasReferences() bool { return r.isFromProvider }
 
@@ -74,24 +77,29 @@ func (r *Resolved) Raw(key string) (value string, hasReference bool) {
 }
 
 // Hide replaces values in a text that people see by their references, and other secrets by [hidden].
-func (r *Resolved) Hide(text string) string {
-	all := slices.Concat(r.resolvedTexts, r.literalTexts)
-	for _, t := range all {
-		quoted := strconv.Quote(t.text)
-		all = append(all, resolvedText{quoted[1 : len(quoted)-1], t.reference})
-	}
-	return replaceTexts(text, all, minHiddenLength)
-}
+func (r *Resolved) Hide(text string) string { return r.HideBeside("", text) }
 
 // HideBeside is Hide for a text about a value that is shown anyway. It leaves what is part of that value, or else a user could
 // write guesses into it and see which one is hidden.
 func (r *Resolved) HideBeside(shown, text string) string {
-	isShown := func(t resolvedText) bool { return strings.Contains(shown, t.text) }
-	others := Resolved{
-		resolvedTexts: slices.DeleteFunc(slices.Clone(r.resolvedTexts), isShown),
-		literalTexts:  slices.DeleteFunc(slices.Clone(r.literalTexts), isShown),
+	hasEscapes := strings.Contains(text, `\`)
+
+	var found []resolvedText
+	for _, secrets := range [][]resolvedText{r.resolvedTexts, r.literalTexts} {
+		for _, t := range secrets {
+			quoted := t.text
+			if hasEscapes {
+				quoted = strconv.Quote(t.text)
+				quoted = quoted[1 : len(quoted)-1]
+			}
+
+			isInText := strings.Contains(text, t.text) || hasEscapes && strings.Contains(text, quoted)
+			if isInText && !strings.Contains(shown, t.text) {
+				found = append(found, t, resolvedText{quoted, t.reference})
+			}
+		}
 	}
-	return others.Hide(text)
+	return replaceTexts(text, found, minHiddenLength)
 }
 
 // replaceTexts replaces in one pass, the longest first. A reference may contain another secret, so several passes could

@@ -29,6 +29,31 @@ func Reads(cfg map[string]string, topic string) bool {
 	return isMatch || slices.Contains(kafka.SplitList(cfg["topics"]), topic)
 }
 
+// Guess is like Reads for many topics, and for advice only. It spends little time on a pattern, which may be another user's:
+// after that, the pattern matches no topic.
+func Guess(cfg map[string]string) (reads func(topic string) bool) {
+	const timeLimit = 200 * time.Millisecond
+
+	topics := kafka.SplitList(cfg["topics"])
+	slices.Sort(topics)
+	pattern, err := javaregexp.Compile(patternOf(cfg))
+	if err == nil {
+		pattern.SetTimeout(timeLimit)
+	}
+
+	var spent time.Duration
+	return func(topic string) bool {
+		if _, isListed := slices.BinarySearch(topics, topic); isListed || err != nil || topic == "" || spent >= timeLimit {
+			return isListed
+		}
+
+		start := time.Now()
+		isMatch, _ := pattern.Matches(topic)
+		spent += time.Since(start)
+		return isMatch
+	}
+}
+
 // ListTopics returns the existing topics that a sink with this configuration reads. mayRead is as in [Config].
 func ListTopics(ctx context.Context, admin *kadm.Client, cfg map[string]string, mayRead func(string) bool) ([]string, error) {
 	existing, err := admin.ListTopics(ctx)

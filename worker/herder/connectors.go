@@ -239,6 +239,7 @@ func (h *Herder) examine(ctx context.Context, config, stored map[string]string) 
 		h.cfg.Runtime.AddChange(validation, runtime.Change{
 			Before: h.plainConfig(name, stored),
 			After:  h.plainConfig(name, config),
+			Owner:  runtime.OwnerOf(config).User,
 			Topics: h.ActiveTopics(name),
 			Others: others,
 		})
@@ -278,8 +279,7 @@ func (h *Herder) configsExcept(ctx context.Context, name string) map[string]map[
 // validationError returns the error for a configuration that could not be validated.
 func validationError(err error) error {
 	var unknownClass *plugins.UnknownClassError
-	var tooManyKeys *runtime.TooManyKeysError
-	if errors.Is(err, runtime.ErrNoClass) || errors.As(err, &tooManyKeys) || errors.As(err, &unknownClass) {
+	if errors.Is(err, runtime.ErrNoClass) || errors.Is(err, runtime.ErrTooLarge) || errors.As(err, &unknownClass) {
 		return errs.Errorf(errs.Invalid, "%v", err)
 	}
 	return err

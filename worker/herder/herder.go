@@ -71,6 +71,7 @@ type Herder struct {
 	reloads      *reloadTracker
 
 	unsealedWarning sync.Once
+	keyWarningCache keyWarningCache
 
 	// The fields below belong to the goroutine of loop.
 	units      unitSet // the connectors and tasks that are assigned to this worker

@@ -12,7 +12,6 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
-	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -81,7 +80,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	if status.RestartAttempts > 0 {
 		info.Connector.RestartAttempts = strconv.Itoa(status.RestartAttempts)
 	}
-	info.Warnings = unusedKeyWarnings(h.cfg.Runtime.UnusedKeys(connector.Config))
+	info.Warnings = h.keyWarnings(name, connector.Config)
 	if status.Warning != "" {
 		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
 	}
@@ -115,23 +114,6 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	explainSharedFailures(info.Tasks)
 	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
 	return info, nil
-}
-
-// unusedKeyWarnings returns a warning for each key, except that the harmless ones share the last.
-func unusedKeyWarnings(keys []runtime.UnusedKey) (warnings []string) {
-	var harmless []string
-	for _, key := range keys {
-		if key.IsHarmless {
-			harmless = append(harmless, providers.HideSalts(key.Name))
-		} else {
-			warnings = append(warnings, providers.HideSalts(key.Text))
-		}
-	}
-
-	if len(harmless) > 0 {
-		warnings = append(warnings, api.HarmlessKeysWarning(harmless))
-	}
-	return warnings
 }
 
 // explainSharedFailures adds a line to the traces of tasks that have failed at the same record.
