@@ -12,7 +12,7 @@ import (
 // Much of a validation takes time for each pair of a key and something else: a name in a list, or a line of a secret. These
 // limits keep all such products small. Real configurations stay far below them.
 const (
-	maxKeys  = 3000
+	maxKeys    = 3000
 	maxSecrets = 10_000 // each line of a secret counts, since it is hidden by itself
 
 	// Of a list whose names become parts of other keys.

@@ -329,6 +329,13 @@ func sinkProblems(cfg map[string]string, workerGroup string) map[string][]string
 		addForTopics("Must configure one of topics or topics.regex")
 	}
 
+	for _, topic := range topics {
+		if err := kafka.CheckTopicName(topic); err != nil && !strings.Contains(topic, "${") { // that has its own warning
+			problems["topics"] = append(problems["topics"], fmt.Sprintf("topics has %.300q: %v. For a pattern, use topics.regex", topic, err))
+			break
+		}
+	}
+
 	if queue := strings.TrimSpace(cfg[policy.DeadLetterTopicKey]); sink.Reads(cfg, queue) {
 		addForTopics(fmt.Sprintf("The DLQ topic '%s' may not be among the topics the sink reads: "+
 			"it would read its own failures.", queue))

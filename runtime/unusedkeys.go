@@ -125,6 +125,9 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 		return "no transform names one with its key predicate"
 	case strings.HasPrefix(name, "producer.override.") && class.Sink && policy.Is(cfg[policy.DeadLetterTopicKey], ""):
 		return "a sink has a producer only for a dead letter queue; it reads with the settings of consumer.override"
+	case name == "producer.override.enable.idempotence" && policy.Is(cfg[name], "true") &&
+		slices.Contains([]string{"0", "1"}, cfg["producer.override.acks"]):
+		return "it needs producer.override.acks=all"
 	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:
 		return "a source has no consumer, and reads its own topics with the settings of producer.override"
 	}
@@ -160,6 +163,19 @@ func idleConverterKey(name string, cfg map[string]string) (UnusedKey, bool) {
 		if key == "schemas.enable" && !strings.HasSuffix(strings.TrimSpace(cfg[converter]), "JsonConverter") {
 			return UnusedKey{Name: name, Text: name + " has no effect: only JsonConverter reads it", IsHarmless: true}, true
 		}
+		source := converter + ".basic.auth.credentials.source"
+		if strings.HasSuffix(key, "basic.auth.user.info") && strings.TrimSpace(cfg[source]) != "USER_INFO" {
+			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s=USER_INFO", name, source)}, true
+		}
+		url := converter + ".schema.registry.url"
+		isForLogin := strings.Contains(key, ".auth.") || strings.HasPrefix(key, "schema.registry.ssl.")
+		if isForLogin && strings.TrimSpace(cfg[url]) == "" {
+			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s", name, url)}, true
+		}
+		if strings.HasPrefix(key, "schema.registry.ssl.") && strings.HasPrefix(strings.TrimSpace(cfg[url]), "http://") {
+			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect unless %s begins with https://", name, url)}, true
+		}
+
 		registers := converter + ".auto.register.schemas"
 		if key == "use.latest.version" && strings.EqualFold(cfg[name], "true") && !strings.EqualFold(cfg[registers], "false") {
 			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s=false", name, registers)}, true

@@ -95,3 +95,19 @@ func TestOnlyABoundaryThatIsNotTheDefaultIsIdleWithoutTransactions(t *testing.T)
 		}
 	}
 }
+
+func TestLoginsOfARegistryThatAreNotUsedAreNamed(t *testing.T) {
+	const converter, url = "value.converter=AvroConverter", " value.converter.schema.registry.url=http://registry"
+	for _, c := range []struct{ key, others, want string }{
+		{"basic.auth.user.info", url, "credentials.source=USER_INFO"},
+		{"basic.auth.user.info", url + " value.converter.basic.auth.credentials.source=USER_INFO", ""},
+		{"bearer.auth.token", "", "without value.converter.schema.registry.url"},
+		{"schema.registry.ssl.truststore.location", url, "https://"},
+	} {
+		key, isIdle := idleConverterKey("value.converter."+c.key, configOf(converter+c.others))
+
+		if isIdle != (c.want != "") || !strings.Contains(key.Text, c.want) {
+			t.Errorf("%+v: the warning is %q", c, key.Text)
+		}
+	}
+}

@@ -28,6 +28,8 @@ var ignoredKeys = map[string]string{
 	"metrics.":                         "/metrics is always there",
 	"internal.key.converter":           "internal topics are always JSON without schemas, as since Kafka 3.0",
 	"internal.value.converter":         "internal topics are always JSON without schemas, as since Kafka 3.0",
+	"rest.port":                        "write it in listeners, as since Kafka 3.0",
+	"rest.host.name":                   "write it in listeners, as since Kafka 3.0",
 	"metric.reporters":                 "/metrics is always there",
 	"auto.include.jmx.reporter":        "there is no JMX",
 	"send.buffer.bytes":                "the system chooses its buffers",

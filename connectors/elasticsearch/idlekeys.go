@@ -29,6 +29,8 @@ func (s *settings) connectionConditions() []idlekeys.Condition {
 	}
 
 	return []idlekeys.Condition{
+		idlekeys.RetryTimeout(s.Raw, "while Elasticsearch is away: the task waits until it is back, and says so in its status"),
+
 		when(plainHost != "", "on http://"+plainHost+", where passwords and documents go in plain text: write https:// in connection.url",
 			trust+"location", trust+"password", trust+"certificates", trust+"type",
 			own+"location", own+"password", own+"key", own+"certificate.chain", own+"type",

@@ -19,6 +19,8 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 	mode, tls := "with snapshot.mode="+s.SnapshotMode, &s.connection
 
 	return []idlekeys.Condition{
+		idlekeys.RetryTimeout(s.Raw, "while the server is away: errors.max.retries limits how often the task connects again"),
+
 		when(s.HeartbeatInterval == 0, "without heartbeat.interval.ms",
 			"heartbeat.action.query", "topic.heartbeat.prefix", "topic.heartbeat.name"),
 		when(s.HeartbeatInterval > 0 && s.HeartbeatTopic != "", "beside topic.heartbeat.name", "topic.heartbeat.prefix"),

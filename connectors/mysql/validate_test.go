@@ -29,6 +29,7 @@ var findingCases = map[string]findingCase{
 	"foreign GTIDs": {settings: "gtid.source.includes=abc", want: "warning gtid.source.includes.*leaves out all changes"},
 	"no GTIDs":      {settings: "gtid.source.excludes=.*", want: "warning gtid.source.excludes.*leaves out all changes"},
 	"own GTIDs":     {settings: "gtid.source.includes=.*-.*"},
+	"retry timeout": {settings: "errors.retry.timeout=5000", want: "warning errors.retry.timeout.*errors.max.retries"},
 	"channel":       {settings: "signal.enabled.channels=jmx", want: "warning signal.enabled.channels"},
 	"idle query":    {settings: "heartbeat.action.query=DO(1)", want: "warning heartbeat.action.query.*heartbeat.interval.ms"},
 	"idle topic":    {settings: "notification.sink.topic.name=n", want: "warning notification.sink.topic.name.*channels"},

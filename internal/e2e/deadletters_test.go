@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // dlq runs `penstock dlq` and checks a part of what it prints.
@@ -170,4 +171,24 @@ func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
 	if !strings.Contains(answer.body, "through those of a, b") {
 		t.Errorf("the answer is %s", answer.body)
 	}
+}
+
+func TestADeadLetterThatIsTooLargeFailsAtItsRecord(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	s.Create(t, "out", config{
+		"connector.class":                    "FileStreamSink",
+		"file":                               filepath.Join(s.Dir, "out.txt"),
+		"topics":                             "in",
+		"value.converter":                    jsonConverter,
+		"errors.tolerance":                   "all",
+		"errors.deadletterqueue.topic.name":  "dlq",
+		"producer.override.max.request.size": "1000",
+	})
+
+	produce(t, s, value("in", strings.Repeat("no JSON ", 1000)))
+
+	awaitOnlyTask(t, s, "out", "the task names the record and the limits", func(_ api.StateInfo, task api.TaskState) bool {
+		return strings.HasPrefix(task.FailedRecord, "in:0:0@") && strings.Contains(task.Trace, "max.message.bytes of topic dlq")
+	})
 }

@@ -2,9 +2,11 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -19,13 +21,21 @@ func (t *Task) handleFailed(stage policy.Stage, r *kgo.Record, cause error) erro
 	if !policy.IsRecordAtFault(cause) {
 		return cause
 	}
-	if t.cfg.DeadLetterQueue != nil {
-		if err := t.cfg.DeadLetterQueue.Write(t.work, r, stage, t.cfg.ErrorPolicy.Describe(cause)); err != nil {
+
+	id := policy.IDOf(r)
+	if queue := t.cfg.DeadLetterQueue; queue != nil {
+		err := queue.Write(t.work, r, stage, t.cfg.ErrorPolicy.Describe(cause))
+		if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) { // trying again would not help
+			return &policy.RecordError{Record: id, Err: connectapi.DataError(fmt.Errorf(
+				"the record of %s has failed, and with %d bytes it is too large for the dead letter queue. Raise both "+
+					"max.message.bytes of topic %s and producer.override.max.request.size of this connector. It has failed with: %w",
+				policy.Location(id.Origin()), len(r.Key)+len(r.Value), queue.topic, cause))}
+		}
+		if err != nil {
 			return err
 		}
 	}
 
-	id := policy.IDOf(r)
 	if err := t.cfg.ErrorPolicy.Handle(stage, id.Origin(), cause, t.cfg.ErrorPolicy.Content(r)...); err != nil {
 		return &policy.RecordError{Record: id, Err: err}
 	}

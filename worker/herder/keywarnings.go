@@ -69,4 +69,3 @@ func unusedKeyWarnings(keys []runtime.UnusedKey) (warnings []string) {
 	}
 	return warnings
 }
-

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -55,6 +56,13 @@ func isChanged(definition *connectapi.ConfigDef, values map[string]string, name 
 
 	value = cmp.Or(value, strings.TrimSpace(values[key.OldName]))
 	return value != "" && !strings.EqualFold(value, *key.Default)
+}
+
+// RetryTimeout returns the condition for the worker's errors.retry.timeout, in a connector that waits for its server by itself.
+func RetryTimeout(values map[string]string, reason string) Condition {
+	const key = "errors.retry.timeout"
+	milliseconds, _ := strconv.ParseInt(strings.TrimSpace(values[key]), 10, 64) // the worker validates it
+	return When(milliseconds > 0, reason, key)
 }
 
 // WithoutSchemas is the reason that goes with [LacksSchemas].

@@ -253,7 +253,9 @@ func (c *Client) translateError(err error) error {
 	code := schemas.Code(answer.ErrorCode)
 	switch {
 	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
-		code = schemas.AccessDenied
+		return schemas.Errorf(schemas.AccessDenied, "the schema registry at %s answered %d: %.4000s (a login is only sent "+
+			"with basic.auth.credentials.source=USER_INFO and basic.auth.user.info, with bearer.auth.token, or in the URL)",
+			c.urls, answer.StatusCode, answer.Message)
 	case answer.StatusCode == http.StatusConflict: // newer registries have another error code for it
 		code = schemas.Incompatible
 	case slices.Contains(temporaryStatuses, answer.StatusCode) && code < schemas.StoreFailed:
