@@ -71,6 +71,12 @@ func (f Format) maxSize() int {
 	return f.state.maxSize
 }
 
+func (f Format) isTooLong(size int) bool { return size > minMaxSize && size > f.maxSize() }
+
+func (f Format) tooLongError() error {
+	return fmt.Errorf("the value is longer than %.3g MiB", float64(f.maxSize())/(1<<20))
+}
+
 func (f Format) isLikeJackson() bool { return f.state != nil && f.state.isLikeJackson }
 
 // UnionName is the name of structs that stand for a union: a value that has one of several types. The struct has a field
@@ -111,7 +117,7 @@ func (f Format) appendNull(dst []byte, s *connectapi.Schema) ([]byte, error) {
 
 // appendPart appends a value that is part of another one.
 func (f Format) appendPart(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {
-	if len(dst) > minMaxSize && len(dst) > f.maxSize() {
+	if f.isTooLong(len(dst)) {
 		return dst, connectapi.DataError(fmt.Errorf("its JSON is longer than %.3g MiB", float64(f.maxSize())/(1<<20)))
 	}
 	if s.Optional() && !r.Union() {

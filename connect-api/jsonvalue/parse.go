@@ -67,8 +67,8 @@ func unexpectedNull(s *connectapi.Schema) error {
 
 // part reads a value that is part of another one.
 func (p *Parser) part(dst []byte, s *connectapi.Schema) ([]byte, error) {
-	if len(dst) > maxSize {
-		return dst, fmt.Errorf("the value is longer than %d MiB", maxSize>>20)
+	if p.Format.isTooLong(len(dst)) {
+		return dst, p.Format.tooLongError()
 	}
 	if p.skipSpace(); p.literal("null") {
 		return p.null(dst, s)
@@ -83,6 +83,8 @@ func (p *Parser) part(dst []byte, s *connectapi.Schema) ([]byte, error) {
 func (p *Parser) null(dst []byte, s *connectapi.Schema) ([]byte, error) {
 	isDefault := s.HasDefault() && (p.Format.NullsToDefaults || !s.Optional())
 	switch {
+	case p.Format.isTooLong(len(dst)):
+		return dst, p.Format.tooLongError()
 	case isDefault:
 		return connectapi.AppendNested(dst, connectapi.NewValue(s, s.EncodedDefault()))
 	case s.Optional():
@@ -282,26 +284,38 @@ type Member struct {
 }
 
 // Members returns the members of a JSON object, in their order. It returns nil if the text is valid, but no object.
-func (p *Parser) Members(text []byte) ([]Member, error) {
+// More than [MaxValues] are an error.
+func (p *Parser) Members(text []byte) ([]Member, error) { return p.split(text, '{', '}') }
+
+// Elements is like [Parser.Members] for an array. Its members have no names.
+func (p *Parser) Elements(text []byte) ([]Member, error) { return p.split(text, '[', ']') }
+
+func (p *Parser) split(text []byte, open, end byte) ([]Member, error) {
 	p.src, p.pos, p.isKnownValid = text, 0, true
 	if !json.Valid(text) {
 		return nil, p.syntaxError()
 	}
-	if !p.symbol('{') {
+	if !p.symbol(open) {
 		return nil, nil
 	}
 
 	members := []Member{}
-	for ; !p.symbol('}'); p.symbol(',') {
-		p.skipSpace()
-		name, err := p.string()
-		if err != nil {
-			return nil, err
+	for ; !p.symbol(end); p.symbol(',') {
+		if len(members) == MaxValues {
+			return nil, ErrTooManyValues
 		}
-		member := Member{Name: string(name)}
 
-		p.symbol(':')
-		p.skipSpace()
+		var member Member
+		if open == '{' {
+			name, err := p.string()
+			if err != nil {
+				return nil, err
+			}
+			member.Name = string(name)
+			p.symbol(':')
+			p.skipSpace()
+		}
+
 		member.Start = p.pos
 		p.skipValue()
 		member.Value = bytes.TrimRight(text[member.Start:p.pos], " \t\r\n")

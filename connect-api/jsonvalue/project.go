@@ -46,6 +46,7 @@ type projection struct {
 	parser     *Parser
 	properties Properties // nil if the copy only serves to choose a field of a union for reading
 	text       []byte     // the copy
+	outerSize  int        // of the copies that wait for this one, which tries a field of a union
 	losses     int        // members that were left out, and values that a float would change
 }
 
@@ -208,6 +209,9 @@ func (c *projection) missing(field connectapi.Field) (err error) {
 	}
 
 	if c.properties[s].IsRequired {
+		if c.parser.Format.isTooLong(c.outerSize + len(c.text)) {
+			return c.parser.Format.tooLongError()
+		}
 		c.name(field.Name)
 		format := Format{IsJSONSchema: true, NumericDecimals: c.parser.Format.NumericDecimals}
 		c.text, err = format.Append(c.text, connectapi.NewValue(s, s.EncodedDefault()))

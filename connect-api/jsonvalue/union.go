@@ -71,7 +71,7 @@ func (c *projection) union(s *connectapi.Schema) (chosen int, err error) {
 	var best projection
 	for i, field := range s.Fields() {
 		p.pos = start
-		trial := projection{parser: p, properties: c.properties}
+		trial := projection{parser: p, properties: c.properties, outerSize: c.outerSize + len(c.text) + len(best.text)}
 		if err = trial.present(field.Schema); err != nil {
 			continue
 		}

@@ -69,6 +69,12 @@ func (simpleHeaderConverter) Decode(_ context.Context, _ *kgo.Record, data []byt
 	return connectapi.NewValue(connectapi.OptionalStringSchema, data)
 }
 
+// Defaults can make a decoded header much longer than its bytes, and a record may have any number of headers.
+const (
+	headerGrowthFactor = 16
+	freeHeaderSize     = 1 << 10
+)
+
 // otherHeaderConverter uses a converter for keys and values.
 type otherHeaderConverter struct{ converter Converter }
 
@@ -78,7 +84,7 @@ func (h otherHeaderConverter) Encode(ctx context.Context, record *kgo.Record, v 
 
 func (h otherHeaderConverter) Decode(ctx context.Context, record *kgo.Record, data []byte) connectapi.Value {
 	v, err := h.converter.Decode(ctx, record, data)
-	if err != nil {
+	if err != nil || len(v.Encoded()) > headerGrowthFactor*len(data)+freeHeaderSize {
 		return connectapi.NewValue(connectapi.OptionalBytesSchema, data)
 	}
 	return v.Clone() // a record has several headers, and each call changes the memory of the one before

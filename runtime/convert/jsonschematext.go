@@ -138,6 +138,10 @@ type schemaText struct {
 
 // parseSchema returns the schema that a JSON text describes.
 func parseSchema(text []byte) (*connectapi.Schema, error) {
+	if err := jsonvalue.CheckValues(text); err != nil {
+		return nil, err
+	}
+
 	var parsed schemaText
 	err := json.Unmarshal(text, &parsed)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
@@ -146,10 +150,28 @@ func parseSchema(text []byte) (*connectapi.Schema, error) {
 	if err != nil {
 		return nil, fmt.Errorf("a schema must be a JSON object: %w", err)
 	}
-	return parsed.build(0)
+	return parsed.build(&defaultsRoom{left: defaultsPerSchemaByte*len(text) + freeDefaultsSize}, 0)
 }
 
-func (t *schemaText) build(depth int) (*connectapi.Schema, error) {
+// A default gets the defaults of the fields that it leaves out, so it can be much longer than its text.
+const (
+	defaultsPerSchemaByte = 8
+	freeDefaultsSize      = 64 << 10
+)
+
+// defaultsRoom limits the bytes of all defaults in a schema.
+type defaultsRoom struct{ left int }
+
+func (r *defaultsRoom) parse(s *connectapi.Schema, text []byte) ([]byte, error) {
+	parser := jsonvalue.Parser{Format: jsonvalue.Format{}.Limited(r.left)}
+	encoded, err := parser.Parse([]byte{}, s, text)
+	if r.left -= len(encoded); r.left < 0 {
+		return nil, fmt.Errorf("the defaults are more than %d times as long as their schema", defaultsPerSchemaByte)
+	}
+	return encoded, err
+}
+
+func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, error) {
 	if t == nil {
 		return nil, errors.New("a part of the schema is missing (items, keys, values or a field)")
 	}
@@ -157,7 +179,7 @@ func (t *schemaText) build(depth int) (*connectapi.Schema, error) {
 		return nil, fmt.Errorf("a schema nested deeper than %d", connectapi.MaxSchemaDepth)
 	}
 
-	builder, err := t.newBuilder(depth)
+	builder, err := t.newBuilder(room, depth)
 	if err != nil {
 		return nil, err
 	}
@@ -173,8 +195,7 @@ func (t *schemaText) build(depth int) (*connectapi.Schema, error) {
 		return s, err
 	}
 
-	var parser jsonvalue.Parser
-	encoded, err := parser.Parse([]byte{}, s, t.Default)
+	encoded, err := room.parse(s, t.Default)
 	if err != nil {
 		return nil, fmt.Errorf("default of %s: %w", s, err)
 	}
@@ -182,7 +203,7 @@ func (t *schemaText) build(depth int) (*connectapi.Schema, error) {
 }
 
 // newBuilder returns a builder that has the type and its parts.
-func (t *schemaText) newBuilder(depth int) (*connectapi.Builder, error) {
+func (t *schemaText) newBuilder(room *defaultsRoom, depth int) (*connectapi.Builder, error) {
 	schemaType, ok := parseJSONTypeName(t.Type)
 	if !ok {
 		return nil, fmt.Errorf("unknown schema type %q", t.Type)
@@ -190,18 +211,18 @@ func (t *schemaText) newBuilder(depth int) (*connectapi.Builder, error) {
 
 	switch schemaType {
 	case connectapi.TypeArray:
-		items, err := t.Items.build(depth + 1)
+		items, err := t.Items.build(room, depth+1)
 		if err != nil {
 			return nil, err
 		}
 		return connectapi.NewArray(items), nil
 
 	case connectapi.TypeMap:
-		keys, err := t.Keys.build(depth + 1)
+		keys, err := t.Keys.build(room, depth+1)
 		if err != nil {
 			return nil, err
 		}
-		values, err := t.Values.build(depth + 1)
+		values, err := t.Values.build(room, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -210,7 +231,7 @@ func (t *schemaText) newBuilder(depth int) (*connectapi.Builder, error) {
 	case connectapi.TypeStruct:
 		builder := connectapi.NewStruct(t.Name)
 		for _, field := range t.Fields {
-			schema, err := field.build(depth + 1)
+			schema, err := field.build(room, depth+1)
 			if err != nil {
 				return nil, err
 			}

@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
+var errTooLong = fmt.Errorf("the value is longer than %d MiB", maxSize>>20)
+
 // translation reads a value of one Avro schema and appends it as a value of another.
 type translation func(dst []byte, r *connectapi.Reader) ([]byte, error)
 
@@ -167,7 +169,7 @@ func (t *translationBuilder) list(from, to *avro.Schema, path string) (translati
 					return dst, err
 				}
 				if len(dst) > maxSize {
-					return dst, fmt.Errorf("the value is longer than %d MiB", maxSize>>20)
+					return dst, errTooLong
 				}
 			}
 		}
@@ -200,6 +202,9 @@ func (t *translationBuilder) record(from, to *avro.Schema, path string) (transla
 
 		var source connectapi.Reader
 		for i, f := range fields {
+			if len(dst) > maxSize {
+				return dst, errTooLong
+			}
 			if f.source < 0 {
 				dst = append(dst, f.defaultValue...)
 				continue

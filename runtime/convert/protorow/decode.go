@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
@@ -30,7 +31,8 @@ type Decoder struct {
 	messages map[string]*rootMessage // by the encoded message indexes with which data begins
 	current  *rootMessage            // the message that was read last
 
-	found []occurrence // the fields of the messages that are being read at present
+	found  []occurrence // the fields of the messages that are being read at present
+	merged int          // the bytes that were copied to merge the parts of messages, which can happen on each level
 }
 
 // rootMessage is a message that is a whole value.
@@ -62,6 +64,9 @@ func (d *Decoder) Schema() *connectapi.Schema {
 
 // maxSize bounds a decoded value. Fields without a value can make it many times as long as the data.
 const maxSize = 64 << 20
+
+// maxKeptOccurrences bounds the memory that a decoder keeps for the next value.
+const maxKeptOccurrences = 4096
 
 // maxIndexes bounds how deep a message is nested in others.
 const maxIndexes = 100
@@ -99,9 +104,12 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 		}
 	}
 	d.current = root
-	d.found = d.found[:0]
+	d.found, d.merged = d.found[:0], 0
 
 	encoded, err := d.message((*buffer)[:0], root.message, data[end:], 0)
+	if cap(d.found) > maxKeptOccurrences {
+		d.found = nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +146,7 @@ func (d *Decoder) message(dst []byte, m *message, data []byte, depth int) ([]byt
 		return dst, errors.New("messages are nested too deep")
 	}
 	if len(dst) > d.MaxSize {
-		return dst, fmt.Errorf("the value is longer than %.3g MiB", float64(d.MaxSize)/(1<<20))
+		return dst, d.tooLongError()
 	}
 	first := len(d.found)
 	defer func() { d.found = d.found[:first] }()
@@ -163,6 +171,10 @@ func (d *Decoder) message(dst []byte, m *message, data []byte, depth int) ([]byt
 		}
 	}
 	return dst, nil
+}
+
+func (d *Decoder) tooLongError() error {
+	return fmt.Errorf("the value is longer than %.3g MiB", float64(d.MaxSize)/(1<<20))
 }
 
 // withoutReplacedMembers removes the members of a oneof that another one follows: only the last one is set.
@@ -212,6 +224,9 @@ func (d *Decoder) findFields(m *message, data []byte) error {
 		data = data[n:]
 
 		if position, ok := m.positions[number]; ok {
+			if len(d.found) == jsonvalue.MaxValues {
+				return jsonvalue.ErrTooManyValues
+			}
 			o.position = position
 			d.found = append(d.found, o)
 		}
@@ -237,8 +252,11 @@ func (d *Decoder) field(dst []byte, f *field, start, end, depth int) ([]byte, er
 
 	last := d.found[end-1]
 	if f.value.kind == protoreflect.MessageKind && end-start > 1 { // the parts of a message are merged
-		last.content = slices.Clone(d.found[start].content)
-		for _, o := range d.found[start+1 : end] {
+		last.content = nil
+		for _, o := range d.found[start:end] {
+			if d.merged += len(o.content); d.merged > d.MaxSize {
+				return dst, d.tooLongError()
+			}
 			last.content = append(last.content, o.content...)
 		}
 	}
@@ -341,6 +359,9 @@ var (
 
 // value appends a value. One that is missing is 0 or empty.
 func (d *Decoder) value(dst []byte, v *value, o occurrence, depth int) ([]byte, error) {
+	if len(dst) > d.MaxSize {
+		return dst, d.tooLongError()
+	}
 	if o.wireType != v.wireType() {
 		return dst, fmt.Errorf("a value of type %s is encoded in another way", v.kind)
 	}

@@ -23,7 +23,7 @@ var jsonSchema = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.d
 // appendJSON appends the text for an encoded message of one of the jsonTypes.
 func appendJSON(dst []byte, jsonType proto.Message, content []byte) ([]byte, error) {
 	message := jsonType.ProtoReflect().New().Interface()
-	if err := proto.Unmarshal(content, message); err != nil {
+	if err := unmarshal(content, message); err != nil {
 		return dst, err
 	}
 

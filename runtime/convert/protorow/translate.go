@@ -27,7 +27,7 @@ func NewTranslator(from, to protoreflect.MessageDescriptor) (func(dst, data []by
 
 	return func(dst, data []byte) ([]byte, error) {
 		message := dynamicpb.NewMessage(from)
-		if err := proto.Unmarshal(data, message); err != nil {
+		if err := unmarshal(data, message); err != nil {
 			return dst, err
 		}
 		result, err := translate(protoreflect.ValueOfMessage(message))

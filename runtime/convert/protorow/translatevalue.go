@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/convert/fit"
 )
 
@@ -210,8 +211,12 @@ func (t fieldType) fromString(text string) (protoreflect.Value, error) {
 		if jsonTypes[t.Message().FullName()] == nil {
 			text = strconv.Quote(text)
 		}
+		data := []byte(text)
+		if err := jsonvalue.CheckValues(data); err != nil {
+			return noValue, err
+		}
 		message := dynamicpb.NewMessage(t.Message())
-		return protoreflect.ValueOfMessage(message), protojson.Unmarshal([]byte(text), message)
+		return protoreflect.ValueOfMessage(message), protojson.Unmarshal(data, message)
 	}
 	return noValue, nil
 }
