@@ -97,6 +97,9 @@ type Pipeline struct {
 	HeaderConverter convert.HeaderConverter
 }
 
+// maxHeaderBytes limits all headers of a record. A converter only limits each, and transforms can add thousands.
+const maxHeaderBytes = 64 << 20
+
 // apply transforms a row and fills a record from it. Its errors are of the type *rowError.
 func (p *Pipeline) apply(
 	work context.Context, in *transform.Record, record *kgo.Record, memory *recordMemory,
@@ -127,8 +130,12 @@ func (p *Pipeline) apply(
 	}
 	record.Value = memory.keep(value)
 
+	headerBytes := 0
 	for _, h := range in.Headers {
 		encoded, err := p.HeaderConverter.Encode(work, record, h.Value)
+		if headerBytes += len(encoded); err == nil && headerBytes > maxHeaderBytes {
+			err = connectapi.DataError(fmt.Errorf("the headers are longer than %d MiB together", maxHeaderBytes>>20))
+		}
 		if err != nil {
 			err = fmt.Errorf("header %s: %w", h.Name, err)
 			return false, &rowError{policy.HeaderConverter, err}
