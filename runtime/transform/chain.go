@@ -13,18 +13,14 @@ import (
 // Record is a record on its way between a connector and a topic.
 type Record = smt.Record
 
-// Each router can multiply the length of a topic, by as much as its settings are long.
 const (
-	maxTopicBytes   = 1 << 10
 	maxPatternBytes = 1 << 10 // of a setting from which names are made
 	maxSettingBytes = 64 << 10
 )
 
-// Transforms that copy fields can multiply a record. It may grow by this factor, and by so many bytes more.
-const (
-	maxGrowthFactor = 8
-	maxGrowthBytes  = 1 << 20
-)
+// largeRecord is the size from which the headers that transforms add are copied. Each would otherwise keep the whole
+// value from which it was taken, and each transform makes a new one.
+const largeRecord = 64 << 10
 
 // Chain applies the transforms of a connector in their order. It is used by one goroutine.
 type Chain struct {
@@ -80,7 +76,7 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 		return true, nil
 	}
 
-	maxBytes := maxGrowthFactor*sizeOf(r) + maxGrowthBytes
+	firstSize := sizeOf(r)
 	for i := range c.steps {
 		s := &c.steps[i]
 		for _, w := range s.watches {
@@ -99,11 +95,10 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 			}
 		}
 
+		oldHeaders := len(r.Headers)
 		keep, err := s.transform.Apply(r)
-		if len(r.Topic) > maxTopicBytes {
-			err = fmt.Errorf("the new topic has %d bytes, and the limit is %d", len(r.Topic), maxTopicBytes)
-		} else if size := sizeOf(r); size > maxBytes {
-			err = fmt.Errorf("the record has grown to %d bytes, and its limit is %d", size, maxBytes)
+		if err == nil {
+			err = checkSize(r, firstSize)
 		}
 		if err != nil {
 			return false, connectapi.DataError(fmt.Errorf("transform %s: %w", s.alias, err))
@@ -111,8 +106,19 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 		if !keep {
 			return false, nil
 		}
+
+		for h := oldHeaders; firstSize > largeRecord && h < len(r.Headers); h++ {
+			r.Headers[h].Value = r.Headers[h].Value.Clone()
+		}
 	}
 	return true, nil
+}
+
+func checkSize(r *Record, firstSize int) error {
+	if len(r.Topic) > smt.MaxTopicBytes {
+		return fmt.Errorf("the new topic has %d bytes, and the limit is %d", len(r.Topic), smt.MaxTopicBytes)
+	}
+	return smt.CheckGrowth(firstSize, sizeOf(r))
 }
 
 func sizeOf(r *Record) int {

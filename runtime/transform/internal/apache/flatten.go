@@ -4,13 +4,15 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
-// maxFlatNames limits the bytes of all names in a flattened value. A long name is repeated for each field below it.
+// maxFlatNames limits the bytes of all names and defaults in a flattened value. A long name is repeated for each field
+// below it.
 const maxFlatNames = 16 << 20
 
-var errTooLargeToFlatten = fmt.Errorf("the value is nested deeper than %d, or its names would take more than %d MiB",
+var errTooLargeToFlatten = fmt.Errorf("the value is nested deeper than %d, or its names and defaults would take more than %d MiB",
 	connectapi.MaxSchemaDepth, maxFlatNames>>20)
 
 type flattenConfig struct {
@@ -39,7 +41,9 @@ func (t *flatten) Apply(r *smt.Record) (bool, error) {
 	if v.Schema() == nil {
 		f := flattener{delimiter: t.delimiter}
 		err := f.addMembers("", *v, 0)
-		*v = f.object.Unique().Value()
+		if err == nil {
+			*v, err = f.object.Unique().Value(*v)
+		}
 		return true, err
 	}
 
@@ -109,7 +113,8 @@ func appendFlatNulls(dst []byte, s *connectapi.Schema) []byte {
 // flattener collects the fields of a flat schema, or the members of a flat object.
 type flattener struct {
 	delimiter string
-	nameBytes int
+	nameBytes int // with the defaults
+	members   int // at all depths
 
 	schema *connectapi.Builder
 	object smt.Object
@@ -119,10 +124,14 @@ func (f *flattener) join(prefix, name string) (string, error) {
 	if prefix != "" {
 		name = prefix + f.delimiter + name
 	}
-	if f.nameBytes += len(name); f.nameBytes > maxFlatNames {
-		return "", errTooLargeToFlatten
+	return name, f.count(len(name))
+}
+
+func (f *flattener) count(bytes int) error {
+	if f.nameBytes += bytes; f.nameBytes > maxFlatNames {
+		return errTooLargeToFlatten
 	}
-	return name, nil
+	return nil
 }
 
 // addFields adds the fields of a struct. defaults has its schema and its default, which is inherited by the fields that
@@ -158,6 +167,9 @@ func (f *flattener) addField(name string, defaultValue connectapi.Value, isOptio
 		s = s.AsOptional()
 	}
 
+	if err := f.count(len(defaultValue.Encoded())); err != nil {
+		return err
+	}
 	s, err := s.Builder().BuildWithDefault(defaultValue.Encoded())
 	if err != nil {
 		return err
@@ -173,6 +185,9 @@ func (f *flattener) addMembers(prefix string, v connectapi.Value, depth int) err
 	object, err := smt.ParseObject(v)
 	if err != nil {
 		return err
+	}
+	if f.members += len(object); f.members > jsonvalue.MaxValues {
+		return jsonvalue.ErrTooManyValues
 	}
 
 	for _, member := range object {

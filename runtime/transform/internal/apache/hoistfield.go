@@ -32,7 +32,9 @@ func (t *hoistField) Apply(r *smt.Record) (bool, error) {
 	if v.Schema() == nil {
 		var object smt.Object
 		err := object.Set(t.name, *v)
-		*v = object.Value()
+		if err == nil {
+			*v, err = object.Value(*v)
+		}
 		return true, err
 	}
 

@@ -142,6 +142,6 @@ func (t *insertField) insertMembers(v *connectapi.Value) error {
 			return err
 		}
 	}
-	*v = object.Value()
-	return nil
+	*v, err = object.Value(*v)
+	return err
 }

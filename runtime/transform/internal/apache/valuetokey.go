@@ -57,7 +57,7 @@ func (t *valueToKey) Bypassed(r *smt.Record) {
 		return
 	}
 	isMissing := func(name string) bool {
-		field, err := r.Key.Field(name)
+		field, err := smt.NullConfig{}.Field(r.Key, name)
 		return err != nil || field.IsNull()
 	}
 	hasMore := s != nil && len(s.Fields()) > len(t.cfg.Fields)
@@ -99,7 +99,7 @@ func (t *valueToKey) keyOfStruct(v connectapi.Value) (connectapi.Value, error) {
 		if err != nil {
 			return v, err
 		}
-		if key, err = connectapi.AppendNested(key, field); err != nil {
+		if key, err = smt.AppendField(key, field, len(v.Encoded())); err != nil {
 			return v, err
 		}
 	}
@@ -118,5 +118,5 @@ func (t *valueToKey) keyOfObject(v connectapi.Value) (connectapi.Value, error) {
 			return v, err
 		}
 	}
-	return key.Value(), nil
+	return key.Value(v)
 }

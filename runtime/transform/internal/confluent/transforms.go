@@ -100,6 +100,9 @@ func (c extractTopicConfig) setTopic(r *smt.Record, v connectapi.Value) error {
 			cmp.Or(c.Field, "the new topic"))
 	}
 
+	if size := len(v.Encoded()); size > smt.MaxTopicBytes { // before it is decoded
+		return fmt.Errorf("the new topic has %d bytes, and the limit is %d", size, smt.MaxTopicBytes)
+	}
 	topic, err := v.AppendText(nil)
 	if err != nil {
 		return err

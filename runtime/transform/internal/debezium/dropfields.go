@@ -77,6 +77,9 @@ func namesIn(header connectapi.Value) (names []string, err error) {
 			return nil, err
 		}
 	}
+	if err := jsonvalue.CheckValues(text); err != nil {
+		return nil, err
+	}
 	err = json.Unmarshal(text, &names)
 	return names, err
 }

@@ -2,7 +2,6 @@ package debezium
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -58,6 +57,11 @@ func (e *expander) expand(text []byte) (connectapi.Value, error) {
 	if text[0] != '{' && text[0] != '[' {
 		return connectapi.Value{}, errors.New("it is no JSON object or array")
 	}
+	if err := jsonvalue.CheckValues(text); err != nil {
+		return connectapi.Value{}, err
+	}
+	defer func() { e.parser = jsonvalue.Parser{} }() // which refers to the text
+
 	root, err := e.parse(text, 0)
 	if err != nil {
 		return connectapi.Value{}, err
@@ -96,6 +100,7 @@ func (e *expander) parse(text []byte, depth int) (node, error) {
 	if err != nil {
 		return n, errors.New("it is not valid JSON") // the cause would bring the payload into the log
 	}
+	n.children = make([]node, 0, len(members))
 	for _, member := range members {
 		child, err := e.parse(member.Value, depth+1)
 		if err != nil {
@@ -108,17 +113,11 @@ func (e *expander) parse(text []byte, depth int) (node, error) {
 }
 
 // split returns the members of an object, or the elements of an array.
-func (e *expander) split(text []byte) (members []jsonvalue.Member, err error) {
+func (e *expander) split(text []byte) ([]jsonvalue.Member, error) {
 	if text[0] == '{' {
 		return e.parser.Members(text)
 	}
-
-	var elements []json.RawMessage
-	err = json.Unmarshal(text, &elements)
-	for _, element := range elements {
-		members = append(members, jsonvalue.Member{Value: element})
-	}
-	return members, err
+	return e.parser.Elements(text)
 }
 
 func typeOfJSON(text []byte) connectapi.Type {

@@ -40,8 +40,11 @@ func javaHash(v connectapi.Value) (hash int32, err error) {
 		}
 
 	case t == connectapi.TypeString:
-		for _, c := range utf16.Encode([]rune(string(v.Encoded()))) {
-			hash = 31*hash + int32(c)
+		var units [2]uint16
+		for _, char := range string(v.Encoded()) {
+			for _, unit := range utf16.AppendRune(units[:0], char) {
+				hash = 31*hash + int32(unit)
+			}
 		}
 	case t == connectapi.TypeBytes:
 		hash = 1

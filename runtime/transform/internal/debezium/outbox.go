@@ -141,6 +141,10 @@ func (t *outbox) makeMessage(r *smt.Record, row connectapi.Value) error {
 	if route == "" {
 		return fmt.Errorf("route.by.field: the column %s is null or empty", t.cfg.RouteBy)
 	}
+	if len(route) > smt.MaxTopicBytes { // the replacement may repeat it
+		return fmt.Errorf("route.by.field: the column %s has %d bytes, and the limit is %d",
+			t.cfg.RouteBy, len(route), smt.MaxTopicBytes)
+	}
 
 	id, err := smt.Field(row, t.cfg.ID)
 	if err != nil {
@@ -270,8 +274,8 @@ func (t *outbox) wrap(payload, row connectapi.Value, route string) (connectapi.V
 		if err != nil {
 			return payload, err
 		}
-		if data, err = connectapi.AppendNested(data, column); err != nil {
-			return payload, err
+		if data, err = smt.AppendField(data, column, len(row.Encoded())); err != nil {
+			return payload, fmt.Errorf("table.fields.additional.placement: %w", err)
 		}
 	}
 	return connectapi.NewValue(s, t.buffer.Keep(data)), nil

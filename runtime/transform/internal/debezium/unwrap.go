@@ -128,6 +128,7 @@ func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	if layout == nil {
 		return true, err
 	}
+	defer t.current.forget()
 	if err := layout.read(r.Value); err != nil {
 		return false, err
 	}

@@ -8,6 +8,7 @@ import (
 // jsonEvent is the [eventReader] for an event without a schema, as a sink reads it with schemas.enable=false.
 type jsonEvent struct {
 	transform *unwrap
+	value     connectapi.Value
 	members   smt.Object
 }
 
@@ -27,7 +28,7 @@ func (t *unwrap) applyToJSON(r *smt.Record) (bool, error) {
 	if !hasRows || members.Get("op").IsNull() || members.Get("source").IsNull() {
 		return true, nil
 	}
-	return t.applyToEvent(r, &jsonEvent{transform: t, members: members}, before, after)
+	return t.applyToEvent(r, &jsonEvent{transform: t, value: r.Value, members: members}, before, after)
 }
 
 func (e *jsonEvent) lookup(r reference) (connectapi.Value, bool) {
@@ -41,10 +42,8 @@ func (e *jsonEvent) find(r reference) (connectapi.Value, bool) {
 	if hasParent && parent.IsNull() {
 		return parent, true
 	}
-	if object, err := smt.ParseObject(parent); err == nil {
-		if v, ok := object.Lookup(r.field); ok {
-			return v, true
-		}
+	if v, ok := smt.LookupMember(parent, r.field); ok {
+		return v, true
 	}
 	return e.members.Lookup(r.field)
 }
@@ -80,5 +79,5 @@ func (e *jsonEvent) widen(row, deleted connectapi.Value) (connectapi.Value, erro
 			}
 		}
 	}
-	return object.Value(), nil
+	return object.Value(e.value)
 }

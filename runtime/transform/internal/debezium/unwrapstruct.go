@@ -26,6 +26,12 @@ type currentEvent struct {
 	added  [][]byte
 }
 
+// forget lets go of the event, which may be a large copy that an earlier transform has made.
+func (e *currentEvent) forget() {
+	clear(e.values)
+	clear(e.added)
+}
+
 // location is where a [reference] is in the events of one schema.
 type location struct {
 	name         string

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"unicode/utf16"
+	"unicode/utf8"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
@@ -77,13 +78,26 @@ func (l Language) order(a, b ref.Val) (result int, isCertain bool) {
 	}
 
 	if a.Type() == types.StringType && b.Type() == types.StringType {
-		return slices.Compare(utf16.Encode([]rune(a.(types.String))), utf16.Encode([]rune(b.(types.String)))), true
+		return compareUTF16(string(a.(types.String)), string(b.(types.String))), true
 	}
 
 	x, isXPlain := plainNumber(a)
 	y, isYPlain := plainNumber(b)
 	mayOnlyLookEqual := x == y && (isRounded(a) || isRounded(b)) // rounding never turns an order around
 	return cmp.Compare(x, y), isXPlain && isYPlain && !mayOnlyLookEqual
+}
+
+// compareUTF16 orders strings as Java does.
+func compareUTF16(a, b string) int {
+	for a != "" && b != "" {
+		x, xSize := utf8.DecodeRuneInString(a)
+		y, ySize := utf8.DecodeRuneInString(b)
+		if x != y {
+			return slices.Compare(utf16.AppendRune(nil, x), utf16.AppendRune(nil, y))
+		}
+		a, b = a[xSize:], b[ySize:]
+	}
+	return cmp.Compare(len(a), len(b))
 }
 
 // roundedDecimal is a decimal with more digits than its double has.

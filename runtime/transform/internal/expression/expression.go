@@ -30,7 +30,7 @@ const nullVariable = "null"
 
 var environment = sync.OnceValues(func() (*cel.Env, error) {
 	schemaType := cel.MapType(cel.StringType, cel.DynType)
-	return cel.NewEnv(
+	env, err := cel.NewEnv(
 		cel.Variable("key", cel.DynType),
 		cel.Variable("value", cel.DynType),
 		cel.Variable("keySchema", schemaType),
@@ -43,6 +43,10 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 		cel.ASTValidators(cel.ValidateRegexLiterals()),
 		ext.Strings(),
 	)
+	if err != nil {
+		return nil, err
+	}
+	return limitTextFunctions(env)
 })
 
 // Condition compiles an expression that is true or false.
@@ -148,8 +152,11 @@ func replaceNulls(parsed *cel.Ast) {
 }
 
 func (p *program) evaluate(r *smt.Record) (ref.Val, error) {
-	p.variables.record = r
+	p.variables = variables{language: p.variables.language, record: r}
 	result, _, err := p.compiled.Eval(&p.variables)
+	if p.variables.hasReadTooMuch() { // the error may be in an element that nothing has looked at
+		err = errReadsTooMuch
+	}
 	if err == nil {
 		return result, nil
 	}

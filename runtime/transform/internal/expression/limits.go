@@ -7,6 +7,7 @@ import (
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/functions"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
@@ -20,20 +21,25 @@ const (
 	maxCost        = 200_000 // of one evaluation: about one for each operation, or for ten characters that it handles
 	maxReplacement = 32      // bytes
 
+	maxReadBytes    = 64 << 20     // of the strings and JSON that one evaluation decodes
+	maxTextBytes    = 10 * maxCost // of an argument of textFunctions
+	valuesPerHeader = 4            // since each is a map
+
 	maxPatternInstructions = 2000 // of all regular expressions of an expression
 
 	maxLoops            = 3
 	maxComputedElements = 16 // of all lists and maps of an expression with loops
 )
 
-// costEstimator charges for + by the size of its result. CEL only does that if it knows the types beforehand, which it
-// does not for fields.
+// costEstimator charges for + and for conversions between strings and bytes by the size of their results. CEL only does
+// that if it knows the types beforehand, which it does not for fields.
 type costEstimator struct{}
 
 // CallCost returns nil for the calls that CEL estimates itself.
-func (costEstimator) CallCost(function, _ string, _ []ref.Val, result ref.Val) *uint64 {
+func (costEstimator) CallCost(function, _ string, args []ref.Val, result ref.Val) *uint64 {
 	sized, ok := result.(interface{ Size() ref.Val })
-	if !ok || function != operators.Add {
+	isConversion := (function == "bytes" || function == "string") && args[0].Type() != result.Type()
+	if !ok || function != operators.Add && !isConversion {
 		return nil
 	}
 	if _, isAccumulator := result.(traits.MutableLister); isAccumulator { // map and filter add one element at a time
@@ -42,6 +48,52 @@ func (costEstimator) CallCost(function, _ string, _ []ref.Val, result ref.Val) *
 
 	size, _ := sized.Size().(types.Int)
 	return new(1 + uint64(size)/10)
+}
+
+// textFunctions take 4 to 33 times the memory of their text, and their costs are only counted afterwards.
+var textFunctions = []string{
+	"charAt", "indexOf", "lastIndexOf", "lowerAscii", "replace", "reverse", "split", "strings.quote", "substring", "upperAscii",
+}
+
+// limitTextFunctions returns an environment whose textFunctions refuse long texts.
+func limitTextFunctions(env *cel.Env) (*cel.Env, error) {
+	var options []cel.EnvOption
+	for _, name := range textFunctions {
+		function := env.Functions()[name]
+		bindings, err := function.Bindings()
+		if err != nil {
+			return nil, err
+		}
+
+		for _, o := range function.OverloadDecls() {
+			declare := cel.Overload
+			if o.IsMemberFunction() {
+				declare = cel.MemberOverload
+			}
+			i := slices.IndexFunc(bindings, func(b *functions.Overload) bool { return b.Operator == o.ID() })
+			limited := cel.FunctionBinding(withTextLimit(name, bindings[i]))
+			options = append(options, cel.Function(name, declare(o.ID(), o.ArgTypes(), o.ResultType(), limited)))
+		}
+	}
+	return env.Extend(options...)
+}
+
+func withTextLimit(name string, original *functions.Overload) functions.FunctionOp {
+	return func(args ...ref.Val) ref.Val {
+		for _, arg := range args {
+			if text, _ := arg.(types.String); len(text) > maxTextBytes {
+				return types.NewErr("%s has met a text of %d bytes, and its limit is %d", name, len(text), maxTextBytes)
+			}
+		}
+
+		switch {
+		case original.Unary != nil:
+			return original.Unary(args[0])
+		case original.Binary != nil:
+			return original.Binary(args[0], args[1])
+		}
+		return original.Function(args...)
+	}
 }
 
 // checkCalls refuses the functions that could fill the memory in one call, since costs are only counted afterwards.

@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -19,6 +20,23 @@ import (
 type variables struct {
 	language Language
 	record   *smt.Record
+
+	// What the evaluation has taken from the record. Each use of a field decodes it again, and a list can keep them all.
+	values, bytes int
+}
+
+var errReadsTooMuch = fmt.Errorf("it reads more than its limit of %d elements or %d MiB; each use of a field counts again",
+	jsonvalue.MaxValues, maxReadBytes>>20)
+
+// take counts what is about to be decoded, and reports whether that is within the limits.
+func (v *variables) take(values, bytes int) bool {
+	v.values += values
+	v.bytes += bytes
+	return !v.hasReadTooMuch()
+}
+
+func (v *variables) hasReadTooMuch() bool {
+	return v.values > jsonvalue.MaxValues || v.bytes > maxReadBytes
 }
 
 // Parent implements [cel.Activation].
@@ -28,9 +46,9 @@ func (v *variables) Parent() cel.Activation { return nil }
 func (v *variables) ResolveName(name string) (any, bool) {
 	switch r := v.record; name {
 	case "key":
-		return v.language.valueOf(r.Key), true
+		return v.valueOf(r.Key), true
 	case "value":
-		return v.language.valueOf(r.Value), true
+		return v.valueOf(r.Value), true
 	case "keySchema":
 		return describeSchema(r.Key.Schema()), true
 	case "valueSchema":
@@ -38,9 +56,12 @@ func (v *variables) ResolveName(name string) (any, bool) {
 	case "topic":
 		return types.String(r.Topic), true
 	case "header":
+		if !v.take(valuesPerHeader*len(r.Headers), 0) {
+			return types.WrapErr(errReadsTooMuch), true
+		}
 		headers := make(map[string]any, len(r.Headers))
 		for _, h := range r.Headers {
-			headers[h.Name] = map[string]any{"value": v.language.valueOf(h.Value)}
+			headers[h.Name] = map[string]any{"value": v.valueOf(h.Value)}
 		}
 		return headers, true
 	}
@@ -58,23 +79,26 @@ func describeSchema(s *connectapi.Schema) any {
 }
 
 // valueOf returns a value as the expressions of a language see it.
-func (l Language) valueOf(v connectapi.Value) ref.Val {
-	switch s := v.Schema(); {
-	case v.IsNull():
+func (v *variables) valueOf(value connectapi.Value) ref.Val {
+	s, l, data := value.Schema(), v.language, value.Encoded()
+	switch {
+	case value.IsNull():
 		return types.NullValue
-	case smt.IsObject(v), s != nil && s.Type() == connectapi.TypeStruct:
-		return &structValue{language: l, value: v}
-	case s != nil && s.Type() == connectapi.TypeString:
-		return types.String(v.Encoded())
-	case s != nil && l != CEL && !l.canCompare(v):
-		return types.Bytes(v.Encoded()) // which a script can only compare with null
+	case smt.IsObject(value), s != nil && s.Type() == connectapi.TypeStruct:
+		return &structValue{variables: v, value: value}
+	case s != nil && l != CEL && !l.canCompare(value):
+		return types.Bytes(data) // which a script can only compare with null
 	case s != nil && !s.Type().Primitive():
-		return l.collectionOf(v)
+		return v.collectionOf(value)
+	case !v.take(0, len(data)), s == nil && !v.take(jsonvalue.CountValues(data), 0):
+		return types.WrapErr(errReadsTooMuch)
+	case s != nil && s.Type() == connectapi.TypeString:
+		return types.String(data)
 	}
 
-	decoded, err := v.Decode()
+	decoded, err := value.Decode()
 	if err == nil {
-		decoded, err = connectapi.Logical(v.Schema(), decoded)
+		decoded, err = connectapi.Logical(s, decoded)
 	}
 	if err != nil {
 		return types.WrapErr(err)
@@ -97,8 +121,8 @@ func (l Language) numberOf(d connectapi.Decimal) ref.Val {
 }
 
 // collectionOf returns an array or a map.
-func (l Language) collectionOf(v connectapi.Value) ref.Val {
-	s, r := v.Schema(), v.Reader()
+func (v *variables) collectionOf(value connectapi.Value) ref.Val {
+	s, r := value.Schema(), value.Reader()
 	isMap := s.Type() == connectapi.TypeMap
 	if isMap && s.Keys().Type() > connectapi.TypeString {
 		return types.NewErr("a map whose keys have the type %s can't be used", s.Keys().Type())
@@ -107,12 +131,15 @@ func (l Language) collectionOf(v connectapi.Value) ref.Val {
 	var elements []ref.Val
 	entries := map[ref.Val]ref.Val{}
 	for n := r.Block(s); n > 0; n = r.Block(s) {
+		if !v.take(n, 0) {
+			return types.WrapErr(errReadsTooMuch)
+		}
 		for range n {
 			if isMap {
-				key := l.valueOf(r.Value(s.Keys()))
-				entries[key] = l.valueOf(r.Value(s.Elem()))
+				key := v.valueOf(r.Value(s.Keys()))
+				entries[key] = v.valueOf(r.Value(s.Elem()))
 			} else {
-				elements = append(elements, l.valueOf(r.Value(s.Elem())))
+				elements = append(elements, v.valueOf(r.Value(s.Elem())))
 			}
 		}
 	}
@@ -130,16 +157,22 @@ var structType = types.NewObjectType("struct")
 
 // structValue is a struct or a JSON object for CEL.
 type structValue struct {
-	language Language
-	value    connectapi.Value
+	variables *variables
+	value     connectapi.Value
 }
 
-// Get returns a field. Debezium's scripts see defaults in place of nulls.
-func (s *structValue) Get(index ref.Val) ref.Val {
-	return s.field(index, smt.NullConfig{ReplacesNulls: s.language != CEL})
+// Get returns a field.
+func (s *structValue) Get(index ref.Val) ref.Val { return s.field(index, s.nulls()) }
+
+// nulls returns how nulls are read. Debezium's scripts see defaults in their place.
+func (s *structValue) nulls() smt.NullConfig {
+	return smt.NullConfig{ReplacesNulls: s.variables.language != CEL}
 }
 
 func (s *structValue) field(index ref.Val, nulls smt.NullConfig) ref.Val {
+	if s.variables.hasReadTooMuch() {
+		return types.WrapErr(errReadsTooMuch)
+	}
 	name, ok := index.(types.String)
 	if !ok {
 		return types.NewErr("the name of a field must be a string")
@@ -149,13 +182,14 @@ func (s *structValue) field(index ref.Val, nulls smt.NullConfig) ref.Val {
 	if err != nil {
 		return types.WrapErr(err)
 	}
-	return s.language.valueOf(field)
+	return s.variables.valueOf(field)
 }
 
 // IsSet answers has(): it reports whether there is a field, and it is not null.
 func (s *structValue) IsSet(index ref.Val) ref.Val {
-	field := s.Get(index)
-	return types.Bool(field != types.NullValue && !types.IsError(field))
+	name, isName := index.(types.String)
+	field, err := s.nulls().Field(s.value, string(name))
+	return types.Bool(isName && err == nil && !field.IsNull())
 }
 
 func (s *structValue) Equal(other ref.Val) ref.Val {

@@ -66,5 +66,5 @@ func (e *Editor) Change(v connectapi.Value) (connectapi.Value, error) {
 	if err := e.edit.EditObject(&object); err != nil {
 		return v, err
 	}
-	return object.Value(), nil
+	return object.Value(v)
 }

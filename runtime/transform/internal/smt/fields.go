@@ -71,8 +71,11 @@ func member(v connectapi.Value, name string) (connectapi.Value, error) {
 	if v.IsNull() {
 		return v, nil
 	}
-	object, err := ParseObject(v)
-	return object.Get(name), err
+	if !IsObject(v) {
+		return connectapi.Value{}, errNoObject
+	}
+	found, _ := LookupMember(v, name)
+	return found, nil
 }
 
 // OrDefault returns a value, or the default of its schema if it is null.

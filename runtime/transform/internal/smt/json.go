@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 
@@ -22,17 +23,43 @@ func IsObject(v connectapi.Value) bool {
 // usualMembers is the room that a parsed object has at first.
 const usualMembers = 16
 
-// ParseObject returns the members of a value without a schema. It leaves checking the syntax to the converters.
+var errNoObject = errors.New("the value has no fields, since it is no JSON object; HoistField puts it into one")
+
+// ParseObject returns the members of a value without a schema. It leaves checking the syntax to the converters. Their
+// names refer to the memory of the value too, so they must not be kept.
 func ParseObject(v connectapi.Value) (Object, error) {
 	if !IsObject(v) {
-		return nil, errors.New("the value has no fields, since it is no JSON object; HoistField puts it into one")
+		return nil, errNoObject
 	}
 
 	text, object := v.Encoded(), make(Object, 0, usualMembers)
-	for name, value := range gjson.ParseBytes(text).ForEach {
+	for name, value := range parseInPlace(text).ForEach {
+		if len(object) == jsonvalue.MaxValues {
+			return nil, jsonvalue.ErrTooManyValues
+		}
 		object = append(object, jsonvalue.Member{Name: name.Str, Value: text[value.Index:][:len(value.Raw)]})
 	}
 	return object, nil
+}
+
+// LookupMember is like [Object.Lookup] for a value that is not parsed. It finds nothing in what is no JSON object.
+func LookupMember(v connectapi.Value, name string) (member connectapi.Value, isFound bool) {
+	if !IsObject(v) {
+		return member, false
+	}
+
+	text := v.Encoded()
+	for key, value := range parseInPlace(text).ForEach {
+		if key.Str == name {
+			member, isFound = JSON(text[value.Index:][:len(value.Raw)]), true
+		}
+	}
+	return member, isFound
+}
+
+// parseInPlace is like gjson.ParseBytes, which would copy the text for each lookup and on each level of nested objects.
+func parseInPlace(text []byte) gjson.Result {
+	return gjson.Parse(unsafe.String(unsafe.SliceData(text), len(text)))
 }
 
 // JSON returns the value without a schema for a JSON text.
@@ -59,22 +86,25 @@ func (o Object) Get(name string) connectapi.Value {
 	return v
 }
 
-// Set replaces or adds a member. The value may have a schema.
-func (o *Object) Set(name string, v connectapi.Value) error {
-	text, err := jsonvalue.Format{}.Append(nil, v)
-	if err != nil {
-		return FieldError(name, err)
-	}
-
-	isFound := false
-	for i, member := range *o {
-		if member.Name == name {
-			(*o)[i].Value, isFound = text, true
+// Set replaces or adds a member, and removes others with its name. The value may have a schema. One without is not copied.
+func (o *Object) Set(name string, v connectapi.Value) (err error) {
+	text := v.Encoded()
+	if v.IsNull() || v.Schema() != nil {
+		if text, err = (jsonvalue.Format{}).Append(nil, v); err != nil {
+			return FieldError(name, err)
 		}
 	}
-	if !isFound {
+
+	hasName := func(member jsonvalue.Member) bool { return member.Name == name }
+	i := slices.IndexFunc(*o, hasName)
+	if i < 0 {
 		*o = append(*o, jsonvalue.Member{Name: name, Value: text})
+		return nil
 	}
+
+	(*o)[i].Value = text
+	rest := slices.DeleteFunc((*o)[i+1:], hasName)
+	*o = (*o)[:i+1+len(rest)]
 	return nil
 }
 
@@ -102,11 +132,14 @@ func (o Object) Unique() Object {
 	return unique
 }
 
-// Value returns the object as a value without a schema.
-func (o Object) Value() connectapi.Value {
+// Value returns the object as a value without a schema, unless that is too large for what it was made of.
+func (o Object) Value(from connectapi.Value) (connectapi.Value, error) {
 	size := len("{}")
 	for _, member := range o {
 		size += len(member.Name) + len(member.Value) + len(`"":,`)
+	}
+	if err := CheckGrowth(len(from.Encoded()), size); err != nil {
+		return from, err
 	}
 
 	text := append(make([]byte, 0, size), '{')
@@ -117,13 +150,18 @@ func (o Object) Value() connectapi.Value {
 		text = append(jsonvalue.AppendString(text, member.Name), ':')
 		text = append(text, member.Value...)
 	}
-	return connectapi.NewValue(nil, append(text, '}'))
+	return connectapi.NewValue(nil, append(text, '}')), nil
 }
+
+var errNotSimple = errors.New("it must be a string, a number or a boolean")
 
 // Typed returns a JSON string, number or boolean with the schema of its type. Numbers are int64 or float64.
 func Typed(v connectapi.Value) (connectapi.Value, error) {
-	if parsed := gjson.ParseBytes(v.Encoded()); parsed.Type == gjson.String {
+	switch parsed := parseInPlace(v.Encoded()); parsed.Type {
+	case gjson.String:
 		return connectapi.NewValue(connectapi.StringSchema, []byte(parsed.Str)), nil
+	case gjson.JSON:
+		return v, errNotSimple
 	}
 
 	decoded, err := v.Decode()
@@ -139,7 +177,7 @@ func Typed(v connectapi.Value) (connectapi.Value, error) {
 	case float64:
 		return connectapi.Encode(connectapi.Float64Schema, decoded)
 	}
-	return v, errors.New("it must be a string, a number or a boolean")
+	return v, errNotSimple
 }
 
 var largeIntegerSchema = connectapi.NewDecimal(0).MustBuild()

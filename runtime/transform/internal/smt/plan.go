@@ -149,6 +149,11 @@ func (p *Plan) copiesRest(s *step) bool {
 }
 
 func (p *Plan) append(dst []byte, v connectapi.Value, added [][]byte) (_ []byte, err error) {
+	from := len(v.Encoded())
+	for _, field := range added { // they may all be the same part of the record
+		from = max(from, len(field))
+	}
+
 	r := v.Reader()
 	for i := range p.steps {
 		switch s := &p.steps[i]; s.action {
@@ -164,10 +169,10 @@ func (p *Plan) append(dst []byte, v connectapi.Value, added [][]byte) (_ []byte,
 			r.SkipFields(p.from, s.first, s.end)
 
 		case convertField:
-			dst, err = p.appendConverted(dst, s, r.Value(p.from.Fields()[s.first].Schema))
+			dst, err = p.appendConverted(dst, s, r.Value(p.from.Fields()[s.first].Schema), from)
 
 		case addField:
-			dst, err = connectapi.AppendNested(dst, connectapi.NewValue(s.target.Schema, added[0]))
+			dst, err = AppendField(dst, connectapi.NewValue(s.target.Schema, added[0]), from)
 			added = added[1:]
 		}
 
@@ -178,7 +183,7 @@ func (p *Plan) append(dst []byte, v connectapi.Value, added [][]byte) (_ []byte,
 	return dst, r.Err()
 }
 
-func (p *Plan) appendConverted(dst []byte, s *step, v connectapi.Value) ([]byte, error) {
+func (p *Plan) appendConverted(dst []byte, s *step, v connectapi.Value, from int) ([]byte, error) {
 	if s.replacesNull {
 		v = OrDefault(v)
 	}
@@ -191,5 +196,5 @@ func (p *Plan) appendConverted(dst []byte, s *step, v connectapi.Value) ([]byte,
 		}
 		data = p.converted.Keep(converted)
 	}
-	return connectapi.AppendNested(dst, connectapi.NewValue(s.target.Schema, data))
+	return AppendField(dst, connectapi.NewValue(s.target.Schema, data), from)
 }
