@@ -25,6 +25,7 @@ const largeRecord = 64 << 10
 // Chain applies the transforms of a connector in their order. It is used by one goroutine.
 type Chain struct {
 	steps []step
+	keys  *keyWatch // may be nil
 }
 
 type step struct {
@@ -50,7 +51,7 @@ func (c *Chain) SetLogger(log *slog.Logger) {
 
 // Warning returns the warnings of all transforms, one a line, or "" if there are none. It is safe for concurrent use.
 func (c *Chain) Warning() string {
-	var warnings []string
+	warnings := c.keys.warnings()
 	for _, s := range c.steps {
 		for _, w := range s.watches {
 			if warning := w.warning(); warning != "" && !slices.Contains(warnings, warning) {
@@ -79,6 +80,7 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 	firstSize := sizeOf(r)
 	for i := range c.steps {
 		s := &c.steps[i]
+		c.keys.beforeStep(i, r)
 		for _, w := range s.watches {
 			w.see(r.Topic)
 		}
@@ -111,6 +113,7 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 			r.Headers[h].Value = r.Headers[h].Value.Clone()
 		}
 	}
+	c.keys.afterChain(r)
 	return true, nil
 }
 

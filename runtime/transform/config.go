@@ -55,6 +55,7 @@ func NewCharged(cfg map[string]string, account *budget.Account) (*Chain, error) 
 	if len(r.problems) > 0 {
 		return nil, errors.Join(r.problems...)
 	}
+	chain.keys = r.keyWatch(chain.steps)
 	return chain, nil
 }
 
