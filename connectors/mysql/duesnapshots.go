@@ -27,7 +27,8 @@ const (
 var tableListKeys = []string{"database.include.list", "database.exclude.list", "table.include.list", "table.exclude.list"}
 
 // askForSnapshot warns that consumers lack rows of a table, or have old ones, and that a snapshot is the whole remedy.
-func (t *task) askForSnapshot(id schema.TableID, reason string) {
+func (t *task) askForSnapshot(definition *schema.Table, reason string) {
+	id := definition.ID
 	table := id.String()
 	isListed := slices.Contains(t.offset.DueSnapshots, table)
 	isPartlySent := func(job cdc.Job) bool { return job.Table == toCDC(id) && job.After != nil } // its end mends nothing
@@ -37,9 +38,10 @@ func (t *task) askForSnapshot(id schema.TableID, reason string) {
 		return
 	}
 
-	// An incremental snapshot would send the rows that an override leaves out. That may still have an earlier name of the table.
+	// An incremental snapshot needs a key. And it would send the rows that an override leaves out, which may still have an
+	// earlier name of the table.
 	command := "penstock connector snapshot " + t.settings.name() + " " + table
-	if len(t.settings.SnapshotSelects) > 0 {
+	if len(definition.Key) == 0 || len(t.settings.SnapshotSelects) > 0 {
 		command += " --blocking"
 	}
 
@@ -88,7 +90,11 @@ func (t *task) noteTableLists(conn *server.Conn) error {
 	}
 
 	for _, id := range added {
-		t.askForSnapshot(id, "it was added to the captured tables, and only its new changes are sent")
+		table := &schema.Table{ID: id} // if its key is not known, the advice is a snapshot that needs none
+		if definition, err := conn.DefinitionUnlessLocked(id); err == nil {
+			table = definition.Table
+		}
+		t.askForSnapshot(table, "it was added to the captured tables, and only its new changes are sent")
 	}
 	return nil
 }
@@ -96,7 +102,7 @@ func (t *task) noteTableLists(conn *server.Conn) error {
 // warnOfNewTables is for tables that are too many to be named, or not known.
 func (t *task) warnOfNewTables(what string) {
 	text := what + ". Of a table that was added only new changes are sent; for the rows that it already has, " +
-		"run penstock connector snapshot " + t.settings.name() + " with its name"
+		"run penstock connector snapshot " + t.settings.name() + " with its name, and with --blocking if it has no key"
 	t.log.Warn(text)
 	t.status.showHint(tableListsChanged, connectapi.LastingPrefix+text)
 }

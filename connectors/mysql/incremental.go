@@ -180,7 +180,8 @@ func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan
 		return nil, err
 	}
 	if !scan.chunker.HasKey() {
-		return nil, errors.New("the table has no key to divide it by; name a surrogate-key, or use the type blocking")
+		return nil, errors.New("the table has no key to divide it by; name a surrogate-key, or use the type blocking " +
+			"(penstock connector snapshot with --blocking)")
 	}
 
 	if scan.highest, err = scan.chunker.HighestKey(n.conn); err != nil {

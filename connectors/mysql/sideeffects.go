@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -137,12 +138,12 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 
 	switch {
 	case hasOverride && job.SignalID == schemaChangeSignal:
-		s.askForSnapshot(change.ID, "it is not sent again after its schema change, since "+
+		s.askForSnapshot(after, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:
 		s.status.warnAndShow(warning{"a table is not sent again after its schema change, since it has no key", change.ID.String()})
 	case !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, cdc.Jobs{job}).FitIntoOffset():
-		s.askForSnapshot(change.ID, "it is not sent again after its schema change, since too many wait")
+		s.askForSnapshot(after, "it is not sent again after its schema change, since too many wait")
 	default:
 		s.log.Info("a table is sent again, since a schema change has altered its rows", "table", change.ID.String())
 		s.offset.incrementalJobs = s.offset.incrementalJobs.Add(job)
@@ -151,16 +152,34 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 
 // warnIfRewritten warns of the schema changes that a reload would make up for. warnOfUnloggedRows warns of the others.
 func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Table, change schema.Change) {
-	if change.IsForgotten || leavesStaleRows(statement, before, change) || keepsRows(statement, before, change.Table) {
+	if change.IsForgotten || leavesStaleRows(statement, before, change) {
 		return
 	}
 
-	const text = "ALTER TABLE may have changed its values, and the log has no events for that"
+	text := "ALTER TABLE may have changed its values, and the log has no events for that"
+	if keepsRows(statement, before, change.Table) {
+		dropped := s.droppedColumns(before, change.Table)
+		if len(dropped) == 0 {
+			return
+		}
+		text = fmt.Sprintf("ALTER TABLE has dropped %.200s, and consumers keep the old values", strings.Join(dropped, ", "))
+	}
+
 	if len(change.Table.Key) == 0 { // a snapshot would add its rows to the old ones
 		s.status.show(warning{text, change.ID.String()})
 	} else {
-		s.askForSnapshot(change.ID, text)
+		s.askForSnapshot(change.Table, text)
 	}
+}
+
+// droppedColumns returns the columns that a table has lost, and that consumers were sent.
+func (s *sender) droppedColumns(before, after *schema.Table) (names []string) {
+	for _, column := range before.Columns {
+		if after.Column(column.Name) < 0 && s.settings.Sends(toCDC(after.ID), column.Name) {
+			names = append(names, column.Name)
+		}
+	}
+	return names
 }
 
 // keepsColumns reports whether no column was dropped. Its values would stay in a copy, and come back with its name.

@@ -35,6 +35,7 @@ func (t *task) runSnapshot(ctx context.Context, snapshot func(context.Context) e
 
 // takeFirstSnapshot gives the task its first offset and the definitions of the tables, and reads their rows.
 func (t *task) takeFirstSnapshot(ctx context.Context) error {
+	t.warnOfEarlierRun(ctx)
 	t.pause(ctx, "snapshot.delay.ms", t.settings.SnapshotDelay)
 	v, err := t.openFirstView(ctx)
 	if err != nil {

@@ -21,6 +21,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 		"other key":                  {"ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (n)", "true", "$db.t: ALTER TABLE"},
 		"other type of the key":      {"ALTER TABLE t MODIFY id CHAR(9)", "true", "$db.t: ALTER TABLE"},
 		"values without reload":      {"ALTER TABLE t ADD m INT DEFAULT 5", "false", "$db.t needs a snapshot: ALTER TABLE"},
+		"column without reload":      {"ALTER TABLE t DROP n", "false", "$db.t needs a snapshot: ALTER TABLE has dropped n,"},
 		"values that a reload mends": {"ALTER TABLE t ADD m INT DEFAULT 5", "true", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +62,8 @@ func (f *fixture) awaitActivity(t *testing.T, text string, isShown bool) {
 func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
-	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE u (id INT PRIMARY KEY)", "INSERT INTO u VALUES (1)")
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE u (id INT PRIMARY KEY)", "INSERT INTO u VALUES (1)",
+		"CREATE TABLE keyless (n INT)")
 	f.run("table.include.list", "$db.t")
 	f.Restart()
 	f.MustCatchUp()
@@ -69,8 +71,9 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f.awaitActivity(t, "needs a snapshot", false)
 	f.Stop()
 
-	f.run("table.include.list", "$db.t,$db.u", "name", "shop")
-	f.awaitActivity(t, f.expand("Run penstock connector snapshot shop $db.u"), true)
+	f.run("table.include.list", "$db.t,$db.u,$db.keyless", "name", "shop")
+	f.awaitActivity(t, f.expand("Run penstock connector snapshot shop $db.u\n"), true)
+	f.awaitActivity(t, f.expand("Run penstock connector snapshot shop $db.keyless --blocking"), true)
 	f.awaitActivity(t, f.expand("$db.t needs"), false)
 
 	f.signal("execute-snapshot", `{"data-collections": ["$db.u"], "additional-condition": "id > 1"}`)
@@ -93,4 +96,27 @@ func TestStatusShowsAFailingHeartbeatQueryUntilItWorks(t *testing.T) {
 
 	f.session.Exec("CREATE TABLE beats (id INT PRIMARY KEY)")
 	f.awaitActivity(t, "heartbeat.action.query has failed", false)
+}
+
+func TestStatusWarnsIfAFirstSnapshotFindsAnEarlierHistory(t *testing.T) {
+	t.Parallel()
+	const warning = "shows an earlier run with topic.prefix=test. Rows that were deleted"
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	hasWarned := func() bool { return strings.Contains(strings.Join(f.LogLines(), "\n"), "shows an earlier run") }
+
+	f.run("schema.history.internal.kafka.topic", "history", "topic.prefix", "other")
+	f.Stop()
+	f.run("topic.prefix", "test")
+	f.Restart()
+	f.MustCatchUp()
+	f.Stop()
+	if hasWarned() {
+		t.Fatal("a new prefix or a restart has caused the warning")
+	}
+
+	f.Commit(`{"server":"test"}`, "")
+	f.run()
+
+	f.awaitActivity(t, warning, true)
 }

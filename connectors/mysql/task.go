@@ -39,6 +39,8 @@ type task struct {
 	tables  *tables
 	history *history
 
+	isNew bool // the task has begun without an offset, and has not looked for an earlier history yet
+
 	damagedAt binlog.Position // where the offset stood when the log last could not be read
 
 	// snapshotThreads is snapshot.max.threads, or less while the server has too few connections for a snapshot.
@@ -111,6 +113,7 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 func (t *task) loadOffset(conn *server.Conn) (err error) {
 	stored := t.host.Committed()[t.settings.Partition()]
 	t.offset, err = decodeOffset(stored, conn.ParseGTIDs)
+	t.isNew = stored == ""
 
 	switch {
 	case t.settings.SnapshotMode == "always" || t.offset.hasUnfinishedSnapshot:
