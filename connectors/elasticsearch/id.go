@@ -40,7 +40,8 @@ func (t *transcoder) idOf(r *connectapi.Record) (string, error) {
 
 func (t *transcoder) keyText(key connectapi.Value) (string, error) {
 	if key.IsNull() {
-		return "", errors.New("there is no key to make the document's id of; set key.ignore=true to use topic+partition+offset")
+		return "", errors.New("there is no key to make the document's id of; to use topic+partition+offset, " +
+			"name the topic in topic.key.ignore, or set key.ignore=true for all")
 	}
 
 	schema := key.Schema()

@@ -88,7 +88,10 @@ func TestOnlyKeyFieldsThatMakeTheIDCountAsAChange(t *testing.T) {
 	}
 
 	contains(t, all.warning(), "from (id) to (id, r)")
-	chosen.checkNoWarning(t)
+	contains(t, chosen.warning(), "lasting: key.fields leaves r out of the key of topic")
+	if shown := chosen.host.activity.String(); strings.Contains(shown, "from (id)") {
+		t.Errorf("the status shows a change of the key: %s", shown)
+	}
 }
 
 func TestWhichChangesOfAKeysTypeAreShown(t *testing.T) {

@@ -41,6 +41,7 @@ type task struct {
 	lines      []byte                             // of the last record
 
 	columns map[connectapi.TopicPartition]*seenColumns
+	rows    map[connectapi.TopicPartition]*rowWatch
 
 	lanes  []*lane
 	track  *tracker
@@ -134,6 +135,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	t.warnings = &warnings{host: host, bySubject: map[string]string{}}
 	t.unmatched = newUnmatchedEntries(t)
 	t.columns = map[connectapi.TopicPartition]*seenColumns{}
+	t.rows = map[connectapi.TopicPartition]*rowWatch{}
 	t.bulkBytes.Store(set.BulkBytes)
 
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
@@ -247,6 +249,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		t.unmatched.noteRecord(r)
 		t.checkStaleFields(ctx, r, a.index)
 	}
+	t.checkRows(r, &a)
 
 	history, err := t.historyOf(ctx, r, &a)
 	if err != nil {
@@ -436,6 +439,7 @@ func (t *task) Revoked(_ context.Context, gone []connectapi.TopicPartition, _ bo
 		delete(t.assigned, tp)
 		delete(t.resumed, tp)
 		delete(t.columns, tp)
+		delete(t.rows, tp)
 	}
 	return nil
 }

@@ -1,0 +1,31 @@
+package elasticsearch
+
+import "testing"
+
+func TestKeyFieldsThatAreTheWholeKeyGetNoWarning(t *testing.T) {
+	r := newRun(t, index(t), realServer(t).URL, map[string]string{"key.fields": "line,id"})
+
+	r.writeWithKey(t, "id", "line")
+
+	r.checkNoWarning(t)
+}
+
+func TestStatusWarnsOfMarkedRowsWithoutTombstones(t *testing.T) {
+	row := func(id, isDeleted string) rec {
+		return rec{key: text(id), value: jsonValue(`{"__deleted":%q}`, isDeleted)}
+	}
+	run := func(onNull string, records ...rec) *run {
+		r := newRun(t, index(t), realServer(t).URL, map[string]string{"behavior.on.null.values": onNull})
+		r.write(t, records...)
+		r.flush(t)
+		return r
+	}
+
+	kept := run("delete", row("a", "false"), row("a", "true"), row("b", "false"))
+	deleted := run("delete", row("a", "true"), row("a", "true"), rec{key: text("a")}, row("b", "false"))
+	keptOnPurpose := run("ignore", row("a", "true"), row("b", "false"))
+
+	contains(t, kept.warning(), "lasting: index", "keeps the deleted rows")
+	deleted.checkNoWarning(t)
+	keptOnPurpose.checkNoWarning(t)
+}
