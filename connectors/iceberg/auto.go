@@ -94,6 +94,12 @@ func (w *writer) guessesMode() bool {
 	return w.task.settings.Mode == autoMode && len(w.idColumns) == 0
 }
 
+// ignoresIDColumns reports whether the table has id columns, and records are only appended because Apache's class does that
+// unless it is told otherwise.
+func (w *writer) ignoresIDColumns() bool {
+	return w.task.settings.appendsByDefault && len(w.idColumns) > 0
+}
+
 // withIDColumns returns an event as it applies to this table: id columns in the configuration ask for upserts.
 func (w *writer) withIDColumns(e *event) *event {
 	if e.operation != appendRow || w.task.settings.Mode != autoMode || len(w.idColumns) == 0 {
@@ -156,6 +162,10 @@ func (w *writer) noteAppend(e *event) {
 	const text = "the records of topic %s are appended to table %s, but %s. An update adds a second row, and a deleted row stays. %s"
 
 	s := w.task.status
+	if e.signOfChange != "" && w.ignoresIDColumns() && !s.hasWarned(w.name, wrongMode) {
+		s.warnOnce(w.name, wrongMode, text, e.origin.Topic, w.name, e.signOfChange, "Under Apache Iceberg's class name, id columns "+
+			"don't ask for upserts. "+chooseMode)
+	}
 	if !w.guessesMode() || s.hasWarned(w.name, wrongMode) {
 		return
 	}

@@ -109,6 +109,7 @@ type settings struct {
 
 	createsTables, evolves bool
 	skipsFailures          bool // the worker goes on after a record that has failed
+	appendsByDefault       bool // only because of Apache's class name
 	hasIDColumns           bool // for at least one table
 }
 
@@ -132,10 +133,12 @@ func (s *settings) applyDefaults() {
 
 	s.skipsFailures = strings.EqualFold(strings.TrimSpace(s.Raw["errors.tolerance"]), "all")
 
+	isModeChosen := s.Mode != "" || s.Raw["iceberg.tables.upsert-mode-enabled"] != ""
 	s.Mode = cmp.Or(s.Mode, mode)
 	if s.IsUpsert || s.CDCField != "" {
 		s.Mode = upsertMode
 	}
+	s.appendsByDefault = s.Mode == appendMode && !isModeChosen
 
 	for key, value := range withPrefix(s.Raw, "iceberg.table") {
 		s.hasIDColumns = s.hasIDColumns || strings.HasSuffix(key, "id-columns") && value != ""

@@ -118,7 +118,7 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	var err error
 	switch {
 	case r.mode == appendMode:
-		e.operation, e.isWholeSchema = appendRow, false
+		e.operation, e.isWholeSchema, e.signOfChange = appendRow, false, r.last.sign
 	case r.mode == autoMode && r.last.envelope == nil && !r.last.isFlattened:
 		e.operation, e.signOfChange = appendRow, r.signOfChange(record)
 		e.keyedOperation, err = r.operationOfRow(value)

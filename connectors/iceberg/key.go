@@ -23,6 +23,25 @@ func (w *writer) keyNames(e *event) []string {
 	return namesOf(key.Fields())
 }
 
+// notePartialKey warns if the id columns are only a part of a record's key. Other columns may be another unique key.
+func (w *writer) notePartialKey(e *event) {
+	key := e.key.Schema()
+	if len(w.idColumns) == 0 || key == nil || key.Type() != connectapi.TypeStruct {
+		return
+	}
+
+	names := namesOf(key.Fields())
+	leftOut := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.ContainsFunc(w.idColumns, func(column string) bool { return w.isSameName(column, name) })
+	})
+	if len(leftOut) > 0 && len(names)-len(leftOut) == len(w.idColumns) {
+		w.task.status.warnOnce(w.name, partialKey, "the id columns of table %s leave %.200s out of the key of topic %s, so rows that "+
+			"differ only in that replace and delete each other. That is harmless if the rest is unique. Otherwise set "+
+			"iceberg.table.%[1]s.id-columns=%.200[4]s, and rebuild the table (penstock lake drop --help)",
+			w.name, strings.Join(leftOut, ", "), e.origin.Topic, strings.Join(names, ","))
+	}
+}
+
 // keyIDs returns the sorted ids of the columns that identify a record's row. fields are those of the row with the names of
 // their columns, or nil if these are the same.
 func (w *writer) keyIDs(schema *iceberg.Schema, e *event, fields []connectapi.Field) (ids []int, err error) {

@@ -151,6 +151,7 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	}
 
 	if s.key != nil { // also for an upsert: a row without its key would replace all others that have none
+		w.notePartialKey(e)
 		if s.converter, err = w.keyConverter(s.key, e.row.Schema(), fields...); err != nil {
 			return nil, blame(err)
 		}

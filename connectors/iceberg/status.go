@@ -75,6 +75,7 @@ const (
 	emptyValue
 	keylessChanges
 	recreatedTopic
+	partialKey
 )
 
 type tableWarning struct {
