@@ -136,7 +136,7 @@ func TestLargeConfigurationsAreRefused(t *testing.T) {
 	t.Parallel()
 	s := server(t, "file")
 	cfg := config{"connector.class": "file-source", "topic": "x", "file": "f", "transforms": strings.Repeat("a,", 100_000)}
-	if a := post(t, s, "transforms", cfg); a.code != 400 || !strings.Contains(a.body, "at most 100 are allowed") || len(a.body) > 10_000 {
+	if a := post(t, s, "transforms", cfg); a.code != 400 || !strings.Contains(a.body, "transforms has more than 200 names") || len(a.body) > 10_000 {
 		t.Errorf("100,000 transforms: %d %.1000s", a.code, a.body)
 	}
 

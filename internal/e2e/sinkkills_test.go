@@ -78,7 +78,7 @@ func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
 	sink["errors.deadletterqueue.context.headers.enable"] = "true"
 	sink["iceberg.control.commit.interval-ms"] = "1" // the first flush commits
 	s.Create(t, "out", sink)
-	awaitAnswer(t, s, "/connectors/out/status", "MESSAGE_TOO_LARGE")
+	awaitAnswer(t, s, "/connectors/out/status", "too large for the dead letter queue")
 
 	expect(t, s, `PATCH /connectors/out/config {"errors.deadletterqueue.topic.name":"larger"}`, 200)
 
