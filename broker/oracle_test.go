@@ -35,7 +35,9 @@ func TestAgainstKfake(t *testing.T) {
 
 // TestAgainstKafka compares with Apache Kafka.
 func TestAgainstKafka(t *testing.T) {
-	addr := testenv.StartKafka(t, "auto.create.topics.enable=false", "offsets.topic.num.partitions=1")
+	// The records have timestamps of 1970. By default, Kafka's retention would delete them 30 seconds after its start.
+	addr := testenv.StartKafka(t,
+		"auto.create.topics.enable=false", "offsets.topic.num.partitions=1", "log.initial.task.delay.ms=3600000")
 	awaitGroupCoordinator(t, addr)
 	compareWithOracle(t, addr, &requestGenerator{oracle: kafkaOracle}, 500)
 
