@@ -170,6 +170,12 @@ func ParseConfig(properties map[string]string) (Config, error) {
 	c.Properties["value.converter"] = values.ValueConverter
 	c.Properties["header.converter"] = values.HeaderConverter
 
+	// With Kafka's default, sinks would write what a source has aborted, and again when the source repeats it.
+	const isolationKey = "consumer.isolation.level"
+	if c.ExactlyOnce == Enabled && c.Properties[isolationKey] == "" {
+		c.Properties[isolationKey] = "read_committed"
+	}
+
 	// Connectors that name no converter get those of the worker. Without this check the first task that needs
 	// one would fail.
 	if err := runtime.CheckConverters(c.Properties); err != nil {

@@ -188,3 +188,17 @@ func TestSettingsOfClientsWithoutEffectAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestSinksSkipAbortedRecordsWithExactlyOnce(t *testing.T) {
+	for _, c := range []struct{ support, given, want string }{
+		{"enabled", "", "read_committed"},
+		{"enabled", "read_uncommitted", "read_uncommitted"},
+		{"disabled", "", ""},
+	} {
+		cfg, err := ParseConfig(map[string]string{"exactly.once.source.support": c.support, "consumer.isolation.level": c.given})
+
+		if got := cfg.Properties["consumer.isolation.level"]; err != nil || got != c.want {
+			t.Errorf("%+v: the level is %q (%v)", c, got, err)
+		}
+	}
+}

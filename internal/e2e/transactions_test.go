@@ -199,3 +199,30 @@ func readLevels(ctx context.Context, t *testing.T, s *testenv.Penstock, topic st
 	}
 	return out.String()
 }
+
+func TestSinksLeaveOutAbortedRecordsWithExactlyOnce(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "file")
+	write(t, filepath.Join(s.Dir, "penstock.properties"), "exactly.once.source.support=enabled\n")
+	s.Start(t)
+	produce(t, s, value("in", "first"))
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Broker), kgo.TransactionalID("writer"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	err = errors.Join(client.BeginTransaction(), client.ProduceSync(t.Context(), value("in", "aborted")).FirstErr(),
+		client.EndTransaction(t.Context(), kgo.TryAbort))
+	if err != nil {
+		t.Fatal(err)
+	}
+	produce(t, s, value("in", "last"))
+
+	out := filepath.Join(s.Dir, "out.txt")
+	s.Create(t, "out", config{"connector.class": "FileStreamSink", "file": out, "topics": "in", "value.converter": stringConverter})
+
+	testenv.Eventually(t, time.Minute, "the sink has the last line", func() bool { return strings.Contains(readFile(t, out), "last") })
+	if got := readFile(t, out); got != "first\nlast\n" {
+		t.Errorf("the sink has written %q", got)
+	}
+}
