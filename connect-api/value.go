@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 )
@@ -165,6 +166,9 @@ func (v Value) wrongType(wanted string) error {
 		return &ValueError{Problem: "null where " + wanted + " is wanted"}
 	}
 	if v.schema == nil {
+		if bytes.ContainsAny(v.data, "{[") { // it may be a whole record, which errors must not show
+			return &ValueError{Problem: fmt.Sprintf("a JSON value of %d bytes where %s is wanted", len(v.data), wanted)}
+		}
 		return &ValueError{Problem: fmt.Sprintf("the JSON value %.40s where %s is wanted", v.data, wanted)}
 	}
 	return &ValueError{Problem: fmt.Sprintf("%s where %s is wanted", v.schema, wanted)}

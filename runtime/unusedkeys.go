@@ -310,6 +310,7 @@ var javaOnlySettings = map[string][]string{"consumer": {"max.poll.records"}, "pr
 var fixedSettings = map[string]string{
 	"partitioner.class":             "records are partitioned by the hash of their key, as by Kafka's default; see the transform PartitionRouting",
 	"partition.assignment.strategy": "the worker chooses how a sink's tasks share partitions",
+	"partitioner.ignore.keys":       "records with a key are always partitioned by it",
 	"interceptor.classes":           "Java classes can't be loaded",
 	"client.id":                     "clients are named after their connector and task",
 	"group.protocol":                "sinks use the classic protocol",

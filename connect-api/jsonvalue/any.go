@@ -36,7 +36,7 @@ func (f Format) appendText(dst []byte, s *connectapi.Schema, text []byte) ([]byt
 		return appendString(dst, text, f.escapes()), nil
 	}
 	if !json.Valid(text) {
-		return dst, fmt.Errorf("%.60q is not JSON, which a value of %s must be", text, anyName)
+		return dst, fmt.Errorf("a text of %d bytes is not JSON, which a value of %s must be", len(text), anyName)
 	}
 	return append(dst, text...), nil
 }

@@ -106,9 +106,9 @@ func TestMismatchesNameTheFieldAndTheValue(t *testing.T) {
 		`{"id":"one"}`:               `field id: "one" is no value of Schema{int32}`,
 		`{"id":3000000000}`:          `field id: 3000000000 is no value of Schema{int32}`,
 		`{"id":1.5}`:                 `field id: 1.5 is no value of Schema{int32}`,
-		`{"id":1,"name":["a"]}`:      `field name: ["a"] is no value of Schema{string}`,
+		`{"id":1,"name":["a"]}`:      `field name: an array is no value of Schema{string}`,
 		`{"id":1,"tags":["a",true]}`: `field tags: element 1: true is no value of Schema{string}`,
-		`[1]`:                        `[1] is no value of Schema{person:struct}`,
+		`[1]`:                        `an array is no value of Schema{person:struct}`,
 	} {
 		if _, err := parse(t, person, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s gives the error %v, want %s", text, err, want)

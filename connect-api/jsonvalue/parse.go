@@ -416,7 +416,18 @@ func (p *Parser) syntaxError() error {
 	if err := json.Unmarshal(p.src, &text); errors.As(err, &syntax) {
 		return fmt.Errorf("it is not JSON: %w at byte %d", syntax, syntax.Offset)
 	}
-	return fmt.Errorf("it is not JSON at byte %d: %.60q", p.pos, p.src[min(p.pos, len(p.src)):])
+	return fmt.Errorf("it is not JSON at byte %d", p.pos)
+}
+
+// describe returns a JSON value for an error. An object or an array may be a whole record, which errors must not show.
+func describe(value []byte) string {
+	switch value = bytes.TrimSpace(value); {
+	case bytes.HasPrefix(value, []byte("{")):
+		return "an object"
+	case bytes.HasPrefix(value, []byte("[")):
+		return "an array"
+	}
+	return fmt.Sprintf("%.60s", value)
 }
 
 // mismatch returns the error for a value that does not fit a schema.
@@ -430,5 +441,5 @@ func (p *Parser) mismatch(s *connectapi.Schema) error {
 	p.skipValue()
 	value := bytes.TrimSpace(p.src[start:p.pos])
 	p.pos = start
-	return fmt.Errorf("%.60s is no value of %s", value, s)
+	return fmt.Errorf("%s is no value of %s", describe(value), s)
 }

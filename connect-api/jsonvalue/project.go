@@ -96,7 +96,7 @@ func (c *projection) scalar(s *connectapi.Schema) error {
 
 	text := p.src[start:p.pos]
 	if !isAllowed(s, text) {
-		return fmt.Errorf("%.60s is not among the values that its schema allows", text)
+		return fmt.Errorf("%s is not among the values that its schema allows", describe(text))
 	}
 
 	if s.Type() == connectapi.TypeFloat32 || s.Type() == connectapi.TypeFloat64 {

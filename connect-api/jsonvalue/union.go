@@ -85,7 +85,7 @@ func (c *projection) union(s *connectapi.Schema) (chosen int, err error) {
 
 	p.pos = end
 	if chosen < 0 {
-		return 0, fmt.Errorf("%.60s fits none of the alternatives in its schema", p.rawValue())
+		return 0, fmt.Errorf("%s fits none of the alternatives in its schema", describe(p.rawValue()))
 	}
 	c.text = append(c.text, best.text...)
 	c.losses += best.losses

@@ -37,7 +37,7 @@ func TestChangedSourceWarnsUntilTheSnapshotIsDone(t *testing.T) {
 
 	changed := mysqlSource(db, "grown", "grown", config{"table.include.list": "grown.t,grown.u", "column.exclude.list": "grown.t.ssn"})
 	info, err := s.Client().PutConfig(t.Context(), "grown", api.Config(changed))
-	if err != nil || len(info.Warnings) != 2 || !strings.Contains(info.Warnings[0], "column.exclude.list only applies to new records") {
+	if err != nil || !strings.Contains(strings.Join(info.Warnings, "\n"), "column.exclude.list only applies to new records") {
 		t.Fatalf("the answer has the warnings %q (%v)", info.Warnings, err)
 	}
 

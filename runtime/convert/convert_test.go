@@ -271,3 +271,20 @@ func BenchmarkJSONEncodeRow(b *testing.B) {
 		}
 	}
 }
+
+func TestErrorsDoNotQuoteTheRecord(t *testing.T) {
+	for _, c := range []struct{ hasSchemas, text string }{
+		{"false", `{"card":"4111",}`},
+		{"false", "{\"card\":\"4111\xff\"}"},
+		{"true", `{"card":"4111",}`},
+		{"true", `{"schema":{"type":"int32"},"payload":{"card":"4111"}}`},
+	} {
+		json := converter(t, jsonClass, map[string]string{"schemas.enable": c.hasSchemas})
+
+		_, err := json.Decode(t.Context(), testRecord, []byte(c.text))
+
+		if err == nil || strings.Contains(err.Error(), "4111") {
+			t.Errorf("%q: the error is %v", c.text, err)
+		}
+	}
+}

@@ -252,7 +252,7 @@ func (c *jsonConverter) decodePlain(topic string, data []byte) (connectapi.Value
 		return connectapi.Value{}, nil // as in Kafka Connect; some producers write no key as an empty one
 	}
 	if !json.Valid(data) || !utf8.Valid(data) {
-		err := fmt.Errorf("a %s of topic %s is not JSON (JsonConverter): %.60q", cmp.Or(c.kind, Value), topic, data)
+		err := fmt.Errorf("a %s of topic %s is not JSON (JsonConverter): %s", cmp.Or(c.kind, Value), topic, whyNotJSON(data))
 		return connectapi.Value{}, connectapi.DataError(err)
 	}
 	if !c.passesEnvelopes && c.isEnvelope(data) {
@@ -261,6 +261,19 @@ func (c *jsonConverter) decodePlain(topic string, data []byte) (connectapi.Value
 			"or its envelopes.pass=true to take schema and payload as plain JSON", topic))
 	}
 	return valueWithoutSchema(data), nil
+}
+
+// whyNotJSON returns what is wrong with a text. It does not quote the text: errors are shown to people who may not read the topic.
+func whyNotJSON(data []byte) string {
+	if len(data) > 5 && data[0] == 0 {
+		return "it begins with a zero byte, as what AvroConverter, ProtobufConverter and JsonSchemaConverter write"
+	}
+
+	var text json.RawMessage
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, &text)); ok {
+		return fmt.Sprintf("%v, at byte %d of %d", syntax, syntax.Offset, len(data))
+	}
+	return "it is not in UTF-8"
 }
 
 func valueWithoutSchema(data []byte) connectapi.Value {
