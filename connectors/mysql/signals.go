@@ -209,7 +209,7 @@ func (s *stream) addJobs(signal *cdc.Signal) error {
 	if !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, jobs).FitIntoOffset() {
 		return errors.New("too many tables would wait, or their conditions are too long; send it later, or in parts")
 	}
-	s.status.forgetFailedSignal()
+	s.status.forgetFailedSignals()
 
 	queue := &s.offset.snapshotJobs
 	if !signal.IsBlocking() {

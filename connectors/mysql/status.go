@@ -40,7 +40,7 @@ type status struct {
 	dueSnapshots    map[string]string // by table: the line that asks for its snapshot, or that withdraws the request
 	acceptedSignals []string          // the last few, as parts of the activity
 	activity        string            // the last one that was reported, without the warnings
-	failedSignal    string            // the last one, as a part of the activity
+	failedSignals   []string          // likewise
 	capturedUntil   time.Time         // at first, the start of the task
 }
 
@@ -105,7 +105,7 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 	maps.Copy(metrics, s.counters)
 	s.host.Report("", metrics)
 
-	s.activity = activity + strings.Join(s.acceptedSignals, "") + s.failedSignal + fmt.Sprintf("; at %s", o.position)
+	s.activity = activity + strings.Join(s.acceptedSignals, "") + strings.Join(s.failedSignals, "") + fmt.Sprintf("; at %s", o.position)
 	if gtids := o.gtidText(); gtids != "" {
 		s.activity += ", GTIDs " + gtids
 	}
@@ -261,17 +261,22 @@ func (s *status) signalAccepted(id string) {
 	s.acceptedSignals = s.acceptedSignals[max(len(s.acceptedSignals)-maxShown, 0):]
 }
 
-// signalFailed logs why a signal had no effect, and shows that until forgetFailedSignal is called.
+// signalFailed logs why a signal had no effect, and shows that until forgetFailedSignals is called.
 func (s *status) signalFailed(id string, err error) {
+	const maxShown = 5
 	s.host.Log().Warn("a signal has failed", "id", id, "error", err)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedSignal = fmt.Sprintf("; signal %.50s has failed: %.300s", cmp.Or(id, "without an id"), err)
+	s.failedSignals = append(s.failedSignals, fmt.Sprintf("; signal %.50s has failed: %.300s", cmp.Or(id, "without an id"), err))
+	s.failedSignals = s.failedSignals[max(len(s.failedSignals)-maxShown, 0):]
 }
 
-func (s *status) forgetFailedSignal() {
+// forgetFailedSignals keeps only the failures of reloads. The worker may not have seen those yet, and would wait for ever.
+func (s *status) forgetFailedSignals() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedSignal = ""
+	s.failedSignals = slices.DeleteFunc(s.failedSignals, func(text string) bool {
+		return !strings.HasPrefix(text, "; signal "+reloadSignalPrefix)
+	})
 }

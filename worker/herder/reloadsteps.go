@@ -78,7 +78,8 @@ type reloadProgress struct {
 
 // lapState is what a step of a reload remembers for the next one.
 type lapState struct {
-	isSnapshotDone bool
+	isSnapshotDone  bool
+	snapshotProblem string // the last one; a source forgets a failed signal when it is restarted
 
 	lapEnd      connectapi.Offsets // nil before the first lap
 	lapStart    time.Time
@@ -197,7 +198,8 @@ func (h *Herder) measureReload(ctx context.Context, r reload, p *reloadProgress)
 			return r.firstInfo(), false, err
 		}
 		if !p.isSnapshotDone {
-			info.State = api.ReloadSnapshotting
+			p.snapshotProblem = cmp.Or(info.Problem, p.snapshotProblem)
+			info.State, info.Problem = api.ReloadSnapshotting, p.snapshotProblem
 		}
 	}
 
@@ -305,14 +307,15 @@ func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, prob
 		if sent == wanted {
 			return true, "", nil
 		}
-		problem = fmt.Sprintf("connector %s has sent only %d of %d tables, see its log", r.source(), sent, wanted)
+		problem = fmt.Sprintf("connector %s has sent only %d of %d tables: its log says why, unless another snapshot "+
+			"of the same table has taken the place of this one. Cancel the reload, and start it again", r.source(), sent, wanted)
 	}
 
 	status, _ := h.Status(r.source()) // a new connector has none
 	for _, task := range status.Tasks {
-		if _, rest, hasFailed := strings.Cut(task.Activity, "signal "+r.signalID()+" has failed: "); hasFailed {
-			reason, _, _ := strings.Cut(rest, "; at ") // the position follows
-			problem = fmt.Sprintf("the snapshot of connector %s has failed: %s", r.source(), reason)
+		if reason, hasFailed := task.SignalFailure(r.signalID()); hasFailed {
+			problem = fmt.Sprintf("the snapshot of connector %s has failed: %s. Cancel the reload. To do without a table that "+
+				"is gone or has no key, name the topics of the others", r.source(), reason)
 		}
 	}
 	return false, problem, nil

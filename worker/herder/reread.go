@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/runtime/policy"
 )
 
 // Users have a sink read its topics again to get a target that equals the source. But a topic may have lost rows, and it
@@ -62,19 +63,25 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 }
 
 // reloadWarnings returns the warnings for the start of a reload.
-func (h *Herder) reloadWarnings(ctx context.Context, r reload) []string {
+func (h *Herder) reloadWarnings(ctx context.Context, r reload) (warnings []string) {
+	hasNoSchemas := policy.Is(r.config["value.converter.schemas.enable"], "false")
+	if policy.Is(r.config["schema.ignore"], "true") || r.config["topic.schema.ignore"] != "" || hasNoSchemas {
+		warnings = append(warnings, "without schemas, fields keep the types that they have in the old index. If the type of "+
+			"a column has changed, cancel the reload, name the new type in field.types, and reload again.")
+	}
+
 	if r.source() == "" {
 		if source := h.changeSourceOf(ctx, r.topics()); source != "" {
-			return []string{outdatedRecordsWarning(source) + snapshotReloadAdvice(r.sink, source)}
+			warnings = append(warnings, outdatedRecordsWarning(source)+snapshotReloadAdvice(r.sink, source))
 		}
-		return nil
+		return warnings
 	}
 
 	source, _ := h.cfg.Configs.Get(r.source())
 	if _, areNamed := tablesOfTopics(source.Config, r.topics()); !areNamed {
-		return []string{fmt.Sprintf("%s sends all of its tables again, because its topics are not named after them.", r.source())}
+		warnings = append(warnings, fmt.Sprintf("%s sends all of its tables again, because its topics are not named after them.", r.source()))
 	}
-	return nil
+	return warnings
 }
 
 func outdatedRecordsWarning(source string) string {

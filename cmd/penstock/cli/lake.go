@@ -107,8 +107,9 @@ func (s *session) dropLakeTableCommand() *cobra.Command {
 		Long:  short + ".\n\n" + lakeNeeds + " The offsets of the connector stay as they are.\n\n" + fillAgain,
 		Example: "  penstock connector stop lake --wait 1m\n" +
 			"  penstock lake drop lake shop_inventory.customers\n" +
-			"  penstock connector offsets reset lake\n" +
-			"  penstock connector resume lake",
+			"  penstock connector offsets set lake --to latest\n" +
+			"  penstock connector resume lake\n" +
+			"  penstock connector snapshot shop inventory.customers",
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: s.completeConnectors(),
 	}

@@ -35,8 +35,7 @@ func (s *session) awaitSignal(ctx context.Context, connector, id string, limit t
 
 func answerToSignal(status api.StateInfo, id string) (isAnswered bool, err error) {
 	for _, task := range status.Tasks {
-		if _, rest, ok := strings.Cut(task.Activity, "signal "+id+" has failed: "); ok {
-			reason, _, _ := strings.Cut(rest, "; at ") // the position follows
+		if reason, hasFailed := task.SignalFailure(id); hasFailed {
 			return true, exitErrorf(exitRefused, "signal %s has failed: %s", id, reason)
 		}
 		if strings.Contains(task.Activity, "signal "+id+" was accepted") {

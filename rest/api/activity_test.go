@@ -1,0 +1,13 @@
+package api
+
+import "testing"
+
+func TestEachFailedSignalHasItsOwnReason(t *testing.T) {
+	task := TaskState{Activity: "streaming; signal a has failed: no table; signal b has failed: no key; at log.1:4"}
+
+	for id, want := range map[string]string{"a": "no table", "b": "no key", "c": ""} {
+		if reason, hasFailed := task.SignalFailure(id); reason != want || hasFailed != (want != "") {
+			t.Errorf("signal %s: %q, %v", id, reason, hasFailed)
+		}
+	}
+}
