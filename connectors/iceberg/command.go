@@ -124,15 +124,22 @@ func writtenTables(ctx context.Context, catalog *tables.Catalog, s *settings) (w
 		}
 	}
 
+	var misplaced error
 	for _, name := range names {
 		t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
 		switch {
+		case errors.Is(err, tables.ErrMisplaced):
+			misplaced = err
 		case tables.IsRefusal(err) || errors.Is(err, tables.ErrNoSuchTable): // the catalog may have tables of others
 		case err != nil:
 			return nil, err
 		case t.Properties()[propertyName("offsets", s.connector, t.Branch)] != "":
 			written = append(written, name)
 		}
+	}
+
+	if len(written) == 0 {
+		return nil, misplaced // which explains why there are none
 	}
 	return written, nil
 }

@@ -169,6 +169,8 @@ func (s *settings) checkTables(ctx context.Context, catalog *tables.Catalog) err
 		switch {
 		case errors.Is(err, tables.ErrNoSuchTable) && !s.createsTables:
 			errs = append(errs, missingTableError(name))
+		case errors.Is(err, tables.ErrMisplaced):
+			errs = append(errs, configError("iceberg.catalog.warehouse", "%w", err))
 		case err != nil && !errors.Is(err, tables.ErrNoSuchTable):
 			errs = append(errs, configError("iceberg.tables", "%w", err))
 		}

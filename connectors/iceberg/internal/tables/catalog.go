@@ -50,6 +50,7 @@ type Options struct {
 type Catalog struct {
 	catalog catalog.Catalog
 	db      *sql.DB // of a SQL catalog
+	home    string  // the local warehouse, if the catalog is a part of it
 
 	writeProperties map[string]string
 }
@@ -64,6 +65,7 @@ func Open(ctx context.Context, o Options) (_ *Catalog, err error) {
 		properties["type"] = REST
 		c.catalog, err = catalog.Load(ctx, o.Name, properties)
 	case Folder:
+		c.home = LocalFolder(properties["warehouse"])
 		if err = makeWarehouse(properties["warehouse"]); err == nil {
 			c.catalog, err = hadoop.NewCatalog(o.Name, properties["warehouse"], properties)
 		}
@@ -88,7 +90,11 @@ func (c *Catalog) openSQL(ctx context.Context, name string, properties iceberg.P
 		dialect = sqlcatalog.Postgres
 		c.db, err = openPostgres(uri, properties["jdbc.user"], properties["jdbc.password"])
 	} else {
-		c.db, err = openSQLite(strings.TrimPrefix(uri, "sqlite:"), properties["warehouse"])
+		path, warehouse := strings.TrimPrefix(uri, "sqlite:"), LocalFolder(properties["warehouse"])
+		if path == "" || isBelow(path, warehouse) {
+			c.home = warehouse
+		}
+		c.db, err = openSQLite(path, warehouse)
 	}
 	if err != nil {
 		return err
@@ -171,6 +177,9 @@ func (c *Catalog) Load(ctx context.Context, name, branch string) (*Table, error)
 	defer cancel()
 
 	loaded, err := c.catalog.LoadTable(loadCtx, catalog.ToIdentifier(name))
+	if err := c.checkLocation(name, loaded, err); err != nil {
+		return nil, err
+	}
 	if errors.Is(err, catalog.ErrNoSuchNamespace) {
 		err = ErrNoSuchTable
 	}
@@ -251,6 +260,6 @@ func IsRefusal(err error) bool {
 		return strings.HasPrefix(pgErr.Code, invalidLogin) || pgErr.Code == missingPrivilege
 	}
 
-	refusals := []error{rest.ErrBadRequest, rest.ErrForbidden, rest.ErrUnauthorized, os.ErrPermission, ErrUnsupported}
+	refusals := []error{rest.ErrBadRequest, rest.ErrForbidden, rest.ErrUnauthorized, os.ErrPermission, ErrUnsupported, ErrMisplaced}
 	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }
