@@ -334,7 +334,7 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 		l.t.noteConflict(it)
 		if it.versioned && l.t.set.versionsByOffset() {
 			l.t.conflicts.noteConflict(it, r)
-			l.t.checkEdited(it, r)
+			l.t.explainConflict(it, r)
 		}
 	case refused:
 		l.t.malformed(it, fmt.Errorf("Elasticsearch refuses document %.100q of index %s: %s", it.id, it.index, itemText(r))) //nolint:staticcheck // a name

@@ -99,6 +99,7 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 		}
 		meta, notes := historiesIn(current)
 		t.checkNameClash(key, notes)
+		t.rememberTopics(key, notes)
 
 		noted, known := notes[key.topic][key.history]
 		if known && noted >= least {

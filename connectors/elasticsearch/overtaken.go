@@ -3,8 +3,11 @@ package elasticsearch
 import (
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,7 +16,7 @@ import (
 )
 
 // Offsets tell the order of a document's records only while these are in one partition. When a topic gets more partitions,
-// or a second topic goes to the index, an older record can win. This file has two ways to notice that. Each looks only at some
+// or a second topic goes to the index, an older record can win. This file has three ways to notice that. Two look only at some
 // documents, which is enough, since it never happens to just one.
 
 // warnOfOvertaking shows that an index has documents from older records than it should.
@@ -127,6 +130,33 @@ func versionInConflict(r *itemReply) (version int64) {
 		}
 	}
 	return version
+}
+
+// rememberTopics keeps the topics of an index, if it notes others than that of the key.
+func (t *task) rememberTopics(key historyKey, notes notedHistories) {
+	topics := append(slices.Collect(maps.Keys(notes)), key.topic)
+	slices.Sort(topics)
+
+	if topics = slices.Compact(topics); len(topics) > 1 {
+		t.shared.Store(key.index, strings.Join(topics, ", "))
+	} else {
+		t.shared.Delete(key.index)
+	}
+}
+
+// explainConflict gives the warnings about a version conflict that need no later record. A version does not tell its
+// topic, so in an index that has had several, a record that is sent again looks like one that has lost to another topic.
+func (t *task) explainConflict(it *item, r *itemReply) {
+	topics, isShared := t.shared.Load(it.index)
+	if !isShared {
+		t.checkEdited(it, r)
+		return
+	}
+
+	t.warnings.set("topics of "+it.index, fmt.Sprintf("%s%s if its topics (%.500s) have keys in common, as after a switch to "+
+		"another topic: records were left out for their offsets. That is harmless if they were only sent again, as after a crash. "+
+		"After a switch, rebuild it from this sink's topics alone: %s --force", connectapi.LastingPrefix,
+		overtakingWarning(servedNameOf(it.index)), topics, t.set.snapshotReloadCommand()), "topic", it.origin.Topic, "id", it.id)
 }
 
 func editedWarning(served string) string { return "index " + served + " has missed a change" }

@@ -79,6 +79,38 @@ func TestTheStatusWarnsIfAnOlderRecordWins(t *testing.T) {
 	}
 }
 
+func TestTheStatusWarnsAtOnceIfARecordLosesToAnotherTopic(t *testing.T) {
+	es := testenv.SharedElasticsearch(t)
+	for name, c := range map[string]struct {
+		topic  string
+		offset int64
+		warns  bool
+	}{
+		"same offset":          {"new", 5, true},
+		"lower offset":         {"new", 0, true},
+		"higher offset":        {"new", 6, false},
+		"record is sent again": {"old", 5, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ix := index(t)
+			write := func(topic string, offset int64) *run {
+				r := newRun(t, topic, es.URL, map[string]string{"index.name.format": ix})
+				r.history, r.offset = "id-of-"+topic, offset
+				r.write(t, rec{key: text("k"), value: jsonValue(`{}`)})
+				r.flush(t)
+				return r
+			}
+
+			write("old", 5)
+			r := write(c.topic, c.offset)
+
+			if warning := r.warning(); strings.Contains(warning, "its topics (new, old)") != c.warns {
+				t.Errorf("the task reports %q", warning)
+			}
+		})
+	}
+}
+
 func TestAChangeThatIsLostToAnEditIsReported(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	r := resume(t, ix, 0, nil)

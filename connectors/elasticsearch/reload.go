@@ -115,6 +115,12 @@ func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinitio
 	delete(ownMeta(meta), columnsNote)
 	delete(ownMeta(meta), lossNote)
 
+	// Nor has it any of the topics that a forced reload leaves out.
+	histories, _ := ownMeta(meta)["histories"].(map[string]any)
+	maps.DeleteFunc(histories, func(topic string, _ any) bool {
+		return topic != key.topic && !slices.Contains(a.set.topics(), topic)
+	})
+
 	if old.Mappings, err = a.set.noteSnapshot(served, old.Mappings); err != nil {
 		return indexDefinition{}, err
 	}

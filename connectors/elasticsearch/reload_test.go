@@ -2,6 +2,7 @@ package elasticsearch
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -75,6 +76,22 @@ func TestReloadRefusesToLoseTheDocumentsOfAnotherTopic(t *testing.T) {
 	err := r.Write(t.Context(), r.records(t, rec{key: text("a"), value: jsonValue(`{}`)}))
 
 	contains(t, fmt.Sprint(err), "also has documents of topic other")
+}
+
+func TestForcedReloadForgetsTheTopicsThatItLeavesOut(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	other := newRun(t, "other", es.URL, map[string]string{"index.name.format": ix})
+	other.history = "first"
+	other.writeRow(t, 1)
+	forced := reloadConfig(es.URL, ix, "forced")
+	forced["reload.force"] = "true"
+
+	newRun(t, ix, es.URL, forced).writeRow(t, 1)
+	mustFinishReload(t, forced)
+
+	if mapping := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200)); strings.Contains(mapping, "other:") {
+		t.Errorf("the new index still notes the topic: %s", mapping)
+	}
 }
 
 func TestReloadFromTheTopicDoesNotUndoOneFromASnapshot(t *testing.T) {

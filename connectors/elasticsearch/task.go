@@ -48,6 +48,7 @@ type task struct {
 	budget *budget
 	limit  *limiter
 	latest sync.Map // the highest number of a history that an index notes for a topic; by historyKey without history
+	shared sync.Map // the names of the topics of an index that has had several, as a string; by index
 
 	longPause  time.Duration // the first pause if the server needs an operator
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
