@@ -65,7 +65,7 @@ func compile(s *connectapi.Schema, set *settings) (*node, error) {
 	case kindArray:
 		n.elem, err = compile(s.Elem(), set)
 	case kindObject:
-		if !set.CompactMaps || s.Keys().Type() != connectapi.TypeString || s.Keys().Optional() {
+		if !set.writesAsObject(s) {
 			n.kind = kindEntries
 		}
 		if n.key, err = compile(s.Keys(), set); err == nil {
@@ -85,6 +85,11 @@ func compile(s *connectapi.Schema, set *settings) (*node, error) {
 	}
 	n.idForm = idFormOf(n)
 	return n, err
+}
+
+// writesAsObject reports whether a map becomes an object, and not an array of entries.
+func (s *settings) writesAsObject(m *connectapi.Schema) bool {
+	return s.CompactMaps && m.Keys().Type() == connectapi.TypeString && !m.Keys().Optional()
 }
 
 func kindOf(s *connectapi.Schema) kind {

@@ -35,6 +35,8 @@ type seenColumns struct {
 	names     map[string]bool    // of the last record; nil before the first
 	lost      []string
 	isPartial bool
+
+	checkedForMaps *connectapi.Schema
 }
 
 // isAsBefore reports whether a record needs no closer look.
@@ -69,7 +71,8 @@ func columnsOf(schema *connectapi.Schema, document []byte) map[string]bool {
 	return names
 }
 
-// checkStaleFields warns if the rows of a table have lost a column, and are written as upserts. The caller holds writeMu.
+// checkStaleFields warns if the rows of a table have lost a column or have a map, and are written as upserts. The caller
+// holds writeMu.
 func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index string) {
 	if t.set.writeOp != opUpdate || t.set.ignoresKey(r) { // without keys, each record has a document of its own
 		return
@@ -80,6 +83,10 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 	if seen == nil {
 		seen = &seenColumns{}
 		t.columns[tp] = seen
+	}
+	if schema != nil && schema != seen.checkedForMaps {
+		seen.checkedForMaps = schema
+		t.checkMergedMaps(schema, indexTopic{index, tp.Topic})
 	}
 	if seen.isAsBefore(schema, t.trans.document) {
 		return
@@ -110,6 +117,34 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 		seen.lost = append(seen.lost[max(0, len(seen.lost)-maxLostColumns):], lost...)
 		t.warnOfStaleFields(ctx, r, index, lost)
 	}
+}
+
+// checkMergedMaps warns if upserts have maps as objects, which Elasticsearch merges with those of the document.
+func (t *task) checkMergedMaps(schema *connectapi.Schema, key indexTopic) {
+	fields := t.set.mergedMaps(schema, "")
+	if len(fields) == 0 {
+		return
+	}
+
+	t.warnings.set("maps of "+key.topic, fmt.Sprintf("%sindex %s keeps entries that are removed from the map %.500s of topic %s, "+
+		"because write.method=UPSERT merges objects. Unless you want that, set write.method=INSERT or compact.map.entries=false, "+
+		"and run %s", connectapi.LastingPrefix, servedNameOf(key.index), strings.Join(fields, ", "), key.topic, t.set.reloadCommand()))
+}
+
+// mergedMaps returns the paths of the fields that are maps and become objects. It leaves out those in arrays, since an upsert
+// replaces an array as a whole.
+func (s *settings) mergedMaps(schema *connectapi.Schema, prefix string) (paths []string) {
+	if kindOf(schema) != kindStruct {
+		return nil
+	}
+
+	for _, field := range schema.Fields() {
+		if kindOf(field.Schema) == kindObject && s.writesAsObject(field.Schema) {
+			paths = append(paths, prefix+field.Name)
+		}
+		paths = append(paths, s.mergedMaps(field.Schema, prefix+field.Name+".")...)
+	}
+	return paths
 }
 
 // maxLostColumns is about how many lost columns of a partition a task remembers.

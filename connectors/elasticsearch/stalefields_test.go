@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -105,6 +106,37 @@ func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
 
 			if first, second := isWithdrawnAtStart(), isWithdrawnAtStart(); first != c.isMended || second {
 				t.Errorf("the warning is withdrawn at the first start: %t, at the second: %t", first, second)
+			}
+		})
+	}
+}
+
+func TestTheStatusWarnsIfUpsertsMergeAMap(t *testing.T) {
+	es := testenv.SharedElasticsearch(t)
+	counts := connectapi.NewMap(connectapi.StringSchema, connectapi.Int32Schema).MustBuild()
+	schema := connectapi.NewStruct("stock").Field("counts", counts).MustBuild()
+	for name, c := range map[string]struct {
+		method, compact string
+		keeps           bool
+	}{
+		"upserted object":  {"UPSERT", "true", true},
+		"upserted entries": {"UPSERT", "false", false},
+		"replaced object":  {"INSERT", "true", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ix := index(t)
+			r := newRun(t, ix, es.URL, map[string]string{"write.method": c.method, "compact.map.entries": c.compact})
+
+			for _, entry := range []string{"apples", "pears"} {
+				r.write(t, rec{key: text("k"), value: structOf(t, schema, map[string]any{"counts": map[string]any{entry: int32(1)}})})
+			}
+			r.flush(t)
+
+			if doc := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_source/k", "", 200)); strings.Contains(doc, "apples") != c.keeps {
+				t.Errorf("the document is %s", doc)
+			}
+			if warning := r.warning(); strings.Contains(warning, "removed from the map counts") != c.keeps {
+				t.Errorf("the task reports %q", warning)
 			}
 		})
 	}
