@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 // FencedError is returned when another instance of the task was started, here or on another worker, or when the leader
@@ -35,7 +37,9 @@ func explainFencing(err error) error {
 // then on, and aborts what it had not committed.
 func (t *Task) fenceEarlierInstances(ctx context.Context) error {
 	if _, _, err := t.cfg.TransactionalProducer.ProducerID(ctx); err != nil {
-		return fmt.Errorf("fencing earlier instances of the task (InitProducerId): %w", explainFencing(err))
+		id := t.cfg.TransactionalProducer.OptValue(kgo.TransactionalID)
+		return fmt.Errorf("fencing earlier instances of the task, by taking the transactional id %v: %w",
+			id, kafka.ExplainTransactionalID(explainFencing(err)))
 	}
 	return nil
 }

@@ -55,7 +55,8 @@ func (t *Table) AcquireWriter(
 	// This request fences the previous holder.
 	if _, _, err := client.ProducerID(ctx); err != nil {
 		client.Close()
-		return nil, fmt.Errorf("taking the transactional id %s, to write topic %s: %w", transactionalID, t.topic, err)
+		return nil, fmt.Errorf("taking the transactional id %s, to write topic %s: %w",
+			transactionalID, t.topic, kafka.ExplainTransactionalID(err))
 	}
 
 	return &ExclusiveWriter{

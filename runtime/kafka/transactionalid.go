@@ -1,0 +1,23 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ExplainTransactionalID adds what to do to an error of taking a transactional id. Kafka Connect needs none without
+// exactly once, so a cluster that has served it may never have been set up for them.
+func ExplainTransactionalID(err error) error {
+	switch {
+	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+		return fmt.Errorf("%w (the client's user needs the operations Write and Describe on that transactional id)", err)
+
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.CoordinatorNotAvailable):
+		return fmt.Errorf("%w (a Kafka cluster with fewer than three brokers has no transactions unless "+
+			"transaction.state.log.replication.factor and transaction.state.log.min.isr are lowered)", err)
+	}
+	return err
+}
