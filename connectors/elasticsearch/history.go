@@ -125,11 +125,22 @@ func recreatedWarning(topic string) string {
 }
 
 // checkRecreated warns if an index has documents from a topic that was deleted, and none yet from the one in its place.
+// If the topic was only restored, it warns where ids don't come from keys.
 func (t *task) checkRecreated(key historyKey, known map[string]int64) {
 	isSameTopic := func(history string) bool { return connectapi.IsSameTopic(history, key.history) }
-	if len(known) == 0 || t.set.ReloadID != "" || slices.ContainsFunc(slices.Collect(maps.Keys(known)), isSameTopic) {
+	if len(known) == 0 || t.set.ReloadID != "" {
 		return
 	}
+
+	if slices.ContainsFunc(slices.Collect(maps.Keys(known)), isSameTopic) {
+		if t.set.KeyIgnore || t.set.topicsWithoutKey[key.topic] || t.set.generatesIDs {
+			t.warnings.set("restored topic "+key.topic, fmt.Sprintf("%stopic %s was restored from a backup. What its source has "+
+				"sent again since is twice in index %s, because ids do not come from keys. To have it once, run "+
+				"penstock connector reload %s", connectapi.LastingPrefix, key.topic, servedNameOf(key.index), t.set.sinkName()))
+		}
+		return
+	}
+
 	t.warnings.set("new topic "+key.topic, fmt.Sprintf("%s%s. If the sink had not read all "+
 		"of it, index %s lacks those changes: for the table of a database, run %s",
 		connectapi.LastingPrefix, recreatedWarning(key.topic), servedNameOf(key.index), t.set.snapshotReloadCommand()))

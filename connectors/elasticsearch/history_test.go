@@ -95,3 +95,16 @@ func TestIDsOfARecreatedTopic(t *testing.T) {
 		t.Errorf("ids %v, want %v", ids, want)
 	}
 }
+
+func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	var r *run
+	for _, history := range []string{"id", "id/restored"} {
+		r = newRun(t, ix, es.URL, map[string]string{"key.ignore": "true"})
+		r.history = history
+		r.write(t, rec{value: jsonValue(`{"n":1}`)})
+		r.flush(t)
+	}
+
+	r.awaitWarning(t, "was restored from a backup")
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 func TestFileInAGapEndsWhereAPublishedFileBegins(t *testing.T) {
@@ -111,5 +113,17 @@ func TestRemovedFolderGivesAWarning(t *testing.T) {
 
 	if !strings.Contains(h.host.activity, dir+" was removed") {
 		t.Errorf("the status says %q", h.host.activity)
+	}
+}
+
+func TestMissingFolderGivesAWarningIfOffsetsWereCommitted(t *testing.T) {
+	for committed, isMissed := range map[int64]bool{-1: false, 5: true} {
+		h := newHarness(t, "location", filepath.Join(t.TempDir(), "lake"))
+
+		_, err := h.task.Assigned(t.Context(), connectapi.Offsets{{Topic: "t"}: committed})
+
+		if err != nil || strings.Contains(h.host.activity, "did not exist") != isMissed {
+			t.Errorf("offset %d: the status says %q (%v)", committed, h.host.activity, err)
+		}
 	}
 }

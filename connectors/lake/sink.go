@@ -87,8 +87,27 @@ func (t *task) watchFolder() {
 	}
 }
 
+// warnOfMissingFolder warns if the lake is a local folder that does not exist, although records were committed.
+func (t *task) warnOfMissingFolder(committed connectapi.Offsets) {
+	local, isLocal := t.store.(*localStore)
+	if t.watchFolder(); !isLocal || local.hasRoot {
+		return
+	}
+
+	for _, offset := range committed {
+		if offset > 0 {
+			t.host.ReportActivity(fmt.Sprintf("%s%sfolder %s did not exist, although the connector has committed offsets, so the "+
+				"lake lacks the earlier records. See whether a disk is not mounted. To write them again, reset the offsets",
+				connectapi.WarningPrefix, connectapi.LastingPrefix, local.root))
+			return
+		}
+	}
+}
+
 // Assigned adds partitions, and removes the unfinished files that an earlier run has left of them.
 func (t *task) Assigned(_ context.Context, offsets connectapi.Offsets) (connectapi.Offsets, error) {
+	t.warnOfMissingFolder(offsets)
+
 	tempPrefixes := map[string]bool{}
 	for tp, offset := range offsets {
 		t.removePartition(tp)
