@@ -434,3 +434,19 @@ func TestUnwrapWarnsOfAddedFieldsThatNoEventHas(t *testing.T) {
 		}
 	}
 }
+
+func TestUnwrapWarnsIfItDropsTheTombstonesOfFlatRows(t *testing.T) {
+	for input, isFlat := range map[string]bool{"order": true, "order-json": true, "delete": false, "update-json": false} {
+		chain := newChain(t, "ExtractNewRecordState")
+
+		for _, r := range []*Record{inputRecord(input), {Topic: "orders"}} {
+			if _, err := chain.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		if got := chain.Warning(); strings.Contains(got, "no record was a change event") != isFlat {
+			t.Errorf("%s: the warning is %q", input, got)
+		}
+	}
+}

@@ -76,7 +76,8 @@ type unwrap struct {
 	layouts *smt.Cache[*connectapi.Schema, *eventLayout]
 	current currentEvent
 
-	hasDroppedDelete, hasPassedTombstone atomic.Bool
+	hasDroppedDelete, hasPassedTombstone         atomic.Bool
+	hasSeenValue, hasSeenEvent, hasSeenTombstone atomic.Bool
 }
 
 // eventReader reads the current change event, with or without a schema.
@@ -118,8 +119,11 @@ func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	if r.Value.IsNull() {
 		t.addTombstoneHeaders(r)
 		t.hasPassedTombstone.Store(t.keepsTombstones)
+		setOnce(&t.hasSeenTombstone)
 		return t.keepsTombstones, nil
 	}
+
+	defer setOnce(&t.hasSeenValue) // only afterwards, so that Warning never sees an event as another value
 	if r.Value.Schema() == nil {
 		return t.applyToJSON(r)
 	}
@@ -135,6 +139,13 @@ func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	return t.applyToEvent(r, layout, layout.values[layout.before], layout.values[layout.after])
 }
 
+// setOnce sets a flag. Loading costs less than storing, and this is called for each record.
+func setOnce(flag *atomic.Bool) {
+	if !flag.Load() {
+		flag.Store(true)
+	}
+}
+
 func (t *unwrap) addTombstoneHeaders(r *smt.Record) {
 	for _, header := range t.headers {
 		if header.field == "op" {
@@ -144,6 +155,8 @@ func (t *unwrap) addTombstoneHeaders(r *smt.Record) {
 }
 
 func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after connectapi.Value) (keep bool, err error) {
+	setOnce(&t.hasSeenEvent)
+
 	row := before
 	switch {
 	case !after.IsNull():
@@ -197,7 +210,18 @@ type reference struct {
 // Warning returns a warning if deletes are lost, or if no event has had a name in add.fields or add.headers, and otherwise "".
 // It is safe for concurrent use.
 func (t *unwrap) Warning() string {
-	return cmp.Or(t.warnOfLostDeletes(), warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+	return cmp.Or(t.warnOfFlatRows(), t.warnOfLostDeletes(), warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+}
+
+// warnOfFlatRows warns if the records are no change events, as when the source has this transform too. The tombstones that
+// it drops are then all that is left of deletes.
+func (t *unwrap) warnOfFlatRows() string {
+	if !t.hasSeenValue.Load() || !t.hasSeenTombstone.Load() || t.hasSeenEvent.Load() || t.keepsTombstones {
+		return ""
+	}
+	return connectapi.LastingPrefix + "delete.tombstone.handling.mode has dropped tombstones, but no record was a change event, so " +
+		"targets keep deleted rows, and add.fields adds nothing. If the source unwraps its events, remove this transform, and " +
+		"rebuild the target"
 }
 
 // warnOfLostDeletes warns if nothing is left of deletes, unless the user has asked for just that. With one of the old keys, that
