@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
-// withBudget gives each owner so many bytes, and returns the registry with the metrics of that.
+// withBudget sets the memory budget of each owner, and returns the registry that has the budgets' metrics.
 func (r *testRuntime) withBudget(bytes int64) *prometheus.Registry {
 	registry := prometheus.NewRegistry()
 	r.cfg.UserMemory = budget.Config{Bytes: bytes, Tasks: 200}

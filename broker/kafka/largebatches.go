@@ -19,7 +19,7 @@ func (f *fetchRequest) limitFirstBatch(reserved int) {
 	}
 }
 
-// waitForTurn takes one of the user's turns, unless none is free before ctx ends.
+// waitForTurn waits until one of the user's turns is free, and takes it. It returns without one if ctx ends first.
 func (f *fetchRequest) waitForTurn(ctx context.Context) {
 	turns := f.server.largeBatchTurns.of(f.request.session.User)
 	select {

@@ -197,7 +197,8 @@ func (x *indices) create(ctx context.Context, need indexNeed, chosen chosenTypes
 	return err
 }
 
-// followSnapshot gives the mapping of a new index the types of the snapshot that fills it. A topic would have the old ones too.
+// followSnapshot changes the mapping of a new index to the types of the snapshot that fills it. It does nothing in a reload
+// from a topic, which still has records with the old types.
 func (x *indices) followSnapshot(need indexNeed, chosen chosenTypes, m mapping) {
 	if need.schema == nil || x.t.set.Raw[snapshotSourceKey] == "" {
 		return

@@ -37,7 +37,8 @@ func (s *settings) mendedIn(m mapping) []string {
 	meta, _ := m["_meta"].(map[string]any)
 
 	var note mended
-	if json.NewDecoder(jsonBody(ownMeta(meta)[mendedNote])).Decode(&note) != nil || note.Connector == "" || note.Connector != s.sinkName() {
+	err := json.NewDecoder(jsonBody(ownMeta(meta)[mendedNote])).Decode(&note)
+	if isOwn := note.Connector != "" && note.Connector == s.sinkName(); err != nil || !isOwn {
 		return nil
 	}
 	return note.Warnings
@@ -72,7 +73,7 @@ func (s *settings) noteMended(key indexTopic, m mapping) mapping {
 	return noted
 }
 
-// reportMended tells the worker which warnings are over, given their beginnings by index.
+// reportMended asks the worker to delete lasting warnings. byIndex has the beginnings of their texts for each index.
 func (t *task) reportMended(byIndex map[string][]string) {
 	for some := range slices.Chunk(slices.Concat(slices.Collect(maps.Values(byIndex))...), maxMended) {
 		var lines []string

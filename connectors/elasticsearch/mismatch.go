@@ -117,7 +117,7 @@ func canHold(mapped string, n *node) bool {
 	return true
 }
 
-// retype gives new types to the fields that were mapped by an earlier schema and don't fit this one.
+// retype changes the types of the fields that an earlier schema has mapped, if they don't fit the document's schema.
 func retype(properties map[string]any, document *node) {
 	for _, m := range findMismatches(document, "", properties, nil) {
 		if isFromSchema(m.field) {

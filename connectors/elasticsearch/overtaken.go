@@ -144,7 +144,7 @@ func (t *task) rememberTopics(key historyKey, notes notedHistories) {
 	}
 }
 
-// explainConflict gives the warnings about a version conflict that need no later record. A version does not tell its
+// explainConflict warns of a version conflict at once, if no later record is needed to judge it. A version does not tell its
 // topic, so in an index that has had several, a record that is sent again looks like one that has lost to another topic.
 func (t *task) explainConflict(it *item, r *itemReply) {
 	topics, isShared := t.shared.Load(it.index)

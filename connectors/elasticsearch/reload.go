@@ -41,7 +41,7 @@ func (s *settings) reloadCommand() string { return "penstock connector reload " 
 
 func (s *settings) snapshotReloadCommand() string { return s.reloadCommand() + " --from-snapshot auto" }
 
-// rebuildAdvice tells users how to get a complete index again.
+// rebuildAdvice returns the sentences that tell users how to rebuild an index.
 func (s *settings) rebuildAdvice() string {
 	return "To rebuild it, run `" + s.reloadCommand() + "`. For the table of a database, add `--from-snapshot auto`: " +
 		"the topic may have lost records to retention, or still have truncated rows and dropped columns"

@@ -58,7 +58,7 @@ const (
 	measureInterval = 200 * time.Millisecond
 )
 
-// Config says what each owner may have.
+// Config holds the limits that apply to each owner.
 type Config struct {
 	Bytes int64 // 0: there are no budgets
 	Tasks int   // the most that an owner can have

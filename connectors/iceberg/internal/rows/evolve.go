@@ -29,7 +29,7 @@ type Rules struct {
 	// With AreTypesInferred, that holds for all columns.
 	ReplacesColumns bool
 
-	// AreTypesInferred says that the fields have the types of JSON values, and not those of the source's columns.
+	// AreTypesInferred is set if the types of the fields were inferred from JSON values, instead of taken from a schema.
 	AreTypesInferred bool
 
 	// Kept has the ids of columns that can't be dropped or replaced, such as the sources of partitions.
