@@ -110,8 +110,8 @@ func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpe
 		value, isSet := keys[key]
 		fullKey := topicCreationPrefix + name + "." + key
 		if !isSet && defaults == nil {
-			return group, fmt.Errorf(`Missing required configuration "%s" which has no default value: `+
-				`it is needed as soon as any %s key is set`, fullKey, topicCreationPrefix)
+			return group, &topicKeyError{fullKey, fmt.Errorf(`Missing required configuration "%s" which has no default `+
+				`value: it is needed as soon as any %s key is set`, fullKey, topicCreationPrefix)}
 		}
 		if !isSet {
 			continue
@@ -123,8 +123,8 @@ func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpe
 		}
 		n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 		if err != nil || n == 0 || n < -1 || n > highest {
-			return group, fmt.Errorf("Invalid value %s for configuration %s: must be a positive number up to %d, "+
-				"or -1 for the broker's default", value, fullKey, highest)
+			return group, &topicKeyError{fullKey, fmt.Errorf("Invalid value %s for configuration %s: must be a positive "+
+				"number up to %d, or -1 for the broker's default", value, fullKey, highest)}
 		}
 
 		if key == "partitions" {
@@ -143,14 +143,22 @@ func newTopicGroup(name string, keys map[string]string, defaults *kafka.TopicSpe
 	}
 
 	var err error
-	if group.include, err = compilePatterns(keys["include"]); err == nil {
-		group.exclude, err = compilePatterns(keys["exclude"])
+	if group.include, err = compilePatterns(keys["include"]); err != nil {
+		return group, &topicKeyError{topicCreationPrefix + name + ".include", err}
 	}
-	if err != nil {
-		return group, fmt.Errorf("%s%s: %w", topicCreationPrefix, name, err)
+	if group.exclude, err = compilePatterns(keys["exclude"]); err != nil {
+		return group, &topicKeyError{topicCreationPrefix + name + ".exclude", err}
 	}
 	return group, nil
 }
+
+// topicKeyError is what is wrong with one key of a topic creation group.
+type topicKeyError struct {
+	key string
+	err error
+}
+
+func (e *topicKeyError) Error() string { return withKey(e.key, e.err.Error()) }
 
 func compilePatterns(list string) ([]*javaregexp.Regexp, error) {
 	var patterns []*javaregexp.Regexp

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -32,7 +33,7 @@ func TestTopicCreationNeedsDefaults(t *testing.T) {
 	cfg := map[string]string{"topic.creation.default.replication.factor": "1"}
 
 	_, err := parseTopicGroups(cfg)
-	if err == nil || !strings.Contains(err.Error(), "topic.creation.default.partitions") {
+	if wrong, _ := errors.AsType[*topicKeyError](err); wrong == nil || wrong.key != "topic.creation.default.partitions" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -282,7 +282,10 @@ func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]stri
 	}
 
 	if !v.Class.Sink {
-		if _, err := r.topicGroups(cfg); err != nil {
+		_, err := r.topicGroups(cfg)
+		if wrong, isOfOneKey := errors.AsType[*topicKeyError](err); isOfOneKey {
+			v.addError(wrong.key, err.Error())
+		} else if err != nil {
 			v.addError("topic.creation.groups", err.Error())
 		}
 		v.addErrors(r.invalidTopicSettings(cfg))

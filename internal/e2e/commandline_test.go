@@ -124,6 +124,17 @@ func TestCommandLineOnKafkaConnect(t *testing.T) {
 	useTopicsAndGroups(sh)
 }
 
+func TestDoctorFindsThatKafkaHasNoTransactions(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") == "" {
+		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
+	}
+	t.Parallel()
+	kafka := testenv.StartKafka(t, "transaction.state.log.replication.factor=3")
+	sh := newShell(t, "127.0.0.1:1", kafka)
+
+	sh.expect(1, "doctor", "transactions fail transaction.state.log.replication.factor is 3", "connect-status ok is not used")
+}
+
 // applyFilePipeline creates the connectors in and out, which copy two lines from one file to another.
 func applyFilePipeline(sh shell) {
 	t := sh.t

@@ -10,12 +10,12 @@ import (
 	"github.com/penstockio/penstock/worker/errs"
 )
 
-// TestAnUnchangedConfigurationIsNotWritten: its record would come after that of the connector's tasks, and a worker that
-// reads the compacted topic later would not have these tasks.
 func (h *Herder) writeIfChanged(ctx context.Context, name string, config map[string]string) (created bool, err error) {
 	return h.replaceConfig(ctx, name, func(map[string]string) (map[string]string, error) { return config, nil })
 }
 
+// Its record would come after that of the connector's tasks, and a worker that reads the compacted topic later would not
+// have these tasks.
 func TestAnUnchangedConfigurationIsNotWritten(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

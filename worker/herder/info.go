@@ -80,7 +80,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	if status.RestartAttempts > 0 {
 		info.Connector.RestartAttempts = strconv.Itoa(status.RestartAttempts)
 	}
-	info.Warnings = h.keyWarnings(name, connector.Config)
+	info.Warnings = append(h.keyWarnings(name, connector.Config), h.pipelineWarnings(name, connector.Config)...)
 	if status.Warning != "" {
 		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
 	}

@@ -30,6 +30,7 @@ const (
 type doctor struct {
 	*session
 	configTopic, offsetTopic, statusTopic string
+	hasTopicNames                         bool // the user has given one of them
 
 	server     api.ServerInfo
 	connectors map[string]api.Expanded
@@ -50,6 +51,7 @@ func (s *session) doctorCommand() *cobra.Command {
 	s.addBrokerFlags(command)
 
 	s.remote(command, func(ctx context.Context, _ []string) error {
+		d.hasTopicNames = slices.ContainsFunc([]string{"config-topic", "offset-topic", "status-topic"}, flags.Changed)
 		if *dataDir != "" {
 			d.checkDisk(ctx, *dataDir)
 		} else {

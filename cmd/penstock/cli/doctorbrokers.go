@@ -40,6 +40,7 @@ func (d *doctor) checkBrokers(ctx context.Context) {
 		return // further requests would wait for the timeout
 	}
 
+	d.checkTransactions(ctx, cluster)
 	for _, topic := range []string{d.configTopic, d.offsetTopic, d.statusTopic} {
 		d.checkInternalTopic(ctx, topic, len(cluster.Brokers))
 	}
@@ -65,6 +66,30 @@ func (d *doctor) checkBrokerAddresses(ctx context.Context, brokers kadm.BrokerDe
 	return reachesAll
 }
 
+// checkTransactions checks that a small Kafka cluster can have transactions. Penstock's workers need them, while Kafka
+// Connect does without. Trying one would create a topic, so the settings of a broker are read instead.
+func (d *doctor) checkTransactions(ctx context.Context, cluster kadm.Metadata) {
+	if len(cluster.Brokers) == 0 {
+		return
+	}
+	if _, err := d.brokers.topic(ctx, "__transaction_state"); err == nil {
+		return
+	}
+
+	resources, _ := d.brokers.DescribeBrokerConfigs(ctx, cluster.Brokers[0].NodeID) // the user may lack the right
+	for _, resource := range resources {
+		for _, setting := range resource.Configs {
+			needed, _ := strconv.Atoi(setting.MaybeValue())
+			isForTransactions := setting.Key == "transaction.state.log.replication.factor" ||
+				setting.Key == "transaction.state.log.min.isr"
+			if isForTransactions && needed > len(cluster.Brokers) {
+				d.report("transactions", severityFail, "%s is %d, which is more than the number of brokers, so Penstock's "+
+					"workers can't use this cluster: set it to %d", setting.Key, needed, len(cluster.Brokers))
+			}
+		}
+	}
+}
+
 func (d *doctor) checkInternalTopic(ctx context.Context, name string, brokerCount int) {
 	subject := "topic " + name
 	topic, err := d.brokers.topic(ctx, name)
@@ -74,9 +99,11 @@ func (d *doctor) checkInternalTopic(ctx context.Context, name string, brokerCoun
 	}
 
 	switch policy := config["cleanup.policy"]; {
+	case exitCodeOf(err) == exitNotFound && !d.hasTopicNames:
+		d.report(subject, severityOK, "is not used: to check the workers' own topics, give --config-topic, --offset-topic "+
+			"and --status-topic")
 	case exitCodeOf(err) == exitNotFound:
-		d.report(subject, severityWarn,
-			"does not exist: if the workers use other names, give --config-topic, --offset-topic and --status-topic")
+		d.report(subject, severityWarn, "does not exist: give the names in the workers' configuration")
 	case err != nil:
 		d.report(subject, severityFail, "%v", err)
 	case policy != "compact":

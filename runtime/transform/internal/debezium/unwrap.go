@@ -55,6 +55,31 @@ func (c unwrapConfig) deletes() (handling deleteHandling, keepsTombstones bool) 
 	return deleteHandlings[c.Mode], c.Mode == "rewrite-with-tombstone"
 }
 
+// IsUnwrap reports whether a class, without its package, is ExtractNewRecordState under one of its names.
+func IsUnwrap(class string) bool { return class == "ExtractNewRecordState" || class == "UnwrapFromEnvelope" }
+
+// UnwrapTombstones reports whether such a transform makes a tombstone of a delete, and whether it keeps those that it gets.
+func UnwrapTombstones(class string, setting func(key string) string) (makes, keeps bool) {
+	cfg := unwrapConfig{
+		Mode:            cmp.Or(strings.ToLower(setting("delete.tombstone.handling.mode")), "tombstone"),
+		OldMode:         strings.ToLower(setting("delete.handling.mode")),
+		DropsTombstones: strings.EqualFold(setting("drop.tombstones"), "true"),
+	}
+	if class == "UnwrapFromEnvelope" {
+		cfg.OldMode = cmp.Or(cfg.OldMode, "drop")
+	}
+
+	cfg.Raw = map[string]string{}
+	for _, key := range []string{"delete.tombstone.handling.mode", "drop.tombstones"} {
+		if value := setting(key); value != "" {
+			cfg.Raw[key] = value
+		}
+	}
+
+	handling, keeps := cfg.deletes()
+	return handling == deleteToNullRow || handling == deleteToTombstone, keeps
+}
+
 // deletedField marks rows in the rewrite modes.
 const deletedField = "__deleted"
 
