@@ -13,7 +13,7 @@ import (
 // returned by Build.
 type Builder struct {
 	schema       Schema
-	params       map[string]string
+	paramIndex   map[string]int // by key
 	defaultValue any
 	err          error // the first mistake
 }
@@ -115,12 +115,26 @@ func (b *Builder) Doc(doc string) *Builder {
 	return b
 }
 
-// Parameter sets a parameter of the schema.
+// Parameter sets a parameter of the schema. Parameters keep the order in which they were first set.
 func (b *Builder) Parameter(key, value string) *Builder {
-	if b.params == nil {
-		b.params = map[string]string{}
+	if i, isSet := b.paramIndex[key]; isSet {
+		b.schema.params[i].Value = value
+		return b
 	}
-	b.params[key] = value
+
+	if b.paramIndex == nil {
+		b.paramIndex = map[string]int{}
+	}
+	b.paramIndex[key] = len(b.schema.params)
+	b.schema.params = append(b.schema.params, Parameter{key, value})
+	return b
+}
+
+// Parameters sets several parameters, in the order of their keys.
+func (b *Builder) Parameters(values map[string]string) *Builder {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		b.Parameter(key, values[key])
+	}
 	return b
 }
 
@@ -148,9 +162,7 @@ func (b *Builder) Field(name string, s *Schema) *Builder {
 func (b *Builder) Build() (*Schema, error) {
 	s := b.schema // a copy, since the builder can be used again
 	s.fields = slices.Clone(s.fields)
-	for _, key := range slices.Sorted(maps.Keys(b.params)) {
-		s.params = append(s.params, Parameter{key, b.params[key]})
-	}
+	s.params = slices.Clone(s.params)
 
 	b.checkElements(&s)
 	b.indexFields(&s)
@@ -279,7 +291,7 @@ func (s *Schema) hash() uint64 {
 	addText(s.name)
 	addNumber(uint64(uint32(s.version)))
 	addText(s.doc)
-	for _, p := range s.params {
+	for _, p := range sortedByKey(s.params) {
 		addText(p.Key)
 		addText(p.Value)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Type is the type of a schema. The types are those of Kafka Connect.
@@ -62,7 +63,7 @@ type Schema struct {
 	name         string
 	version      int32
 	doc          string
-	params       []Parameter // sorted by key
+	params       []Parameter
 	defaultValue []byte      // encoded; nil: none
 
 	fields []Field
@@ -114,7 +115,10 @@ func (s *Schema) Doc() string {
 	return s.doc
 }
 
-// Parameters returns the parameters, sorted by key. Callers must not change them.
+// Parameters returns the parameters in the order in which they were set. Callers must not change them.
+//
+// The order makes no schema different, but converters keep it, as Java's do. It is thus part of the bytes of a key, and
+// decides the key's partition.
 func (s *Schema) Parameters() []Parameter {
 	return s.params
 }
@@ -127,6 +131,15 @@ func (s *Schema) Parameter(key string) (value string, ok bool) {
 		}
 	}
 	return "", false
+}
+
+// HasSameParameters reports whether two schemas have the same parameters, in any order.
+func (s *Schema) HasSameParameters(o *Schema) bool {
+	return slices.Equal(s.params, o.params) || slices.Equal(sortedByKey(s.params), sortedByKey(o.params))
+}
+
+func sortedByKey(params []Parameter) []Parameter {
+	return slices.SortedFunc(slices.Values(params), func(a, b Parameter) int { return strings.Compare(a.Key, b.Key) })
 }
 
 // HasDefault reports whether the schema has a default value other than null.
@@ -258,7 +271,7 @@ func (s *Schema) Equal(o *Schema) bool {
 	}
 
 	isSameType := s.typ == o.typ && s.optional == o.optional && s.keys.Equal(o.keys) && s.elem.Equal(o.elem)
-	isSameText := s.name == o.name && s.version == o.version && s.doc == o.doc && slices.Equal(s.params, o.params)
+	isSameText := s.name == o.name && s.version == o.version && s.doc == o.doc && s.HasSameParameters(o)
 	isSameDefault := s.HasDefault() == o.HasDefault() && bytes.Equal(s.defaultValue, o.defaultValue)
 	return isSameType && isSameText && isSameDefault && slices.EqualFunc(s.fields, o.fields, func(f, g Field) bool {
 		return f.Name == g.Name && f.Schema.Equal(g.Schema)

@@ -49,3 +49,12 @@ func TestBuildRefusesMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOrderOfParametersMakesNoSchemaDifferent(t *testing.T) {
+	first := NewSchema(TypeString).Parameter("b", "1").Parameter("a", "2").MustBuild()
+	second := NewSchema(TypeString).Parameter("a", "0").Parameter("b", "1").Parameter("a", "2").MustBuild()
+
+	if !first.Equal(second) || first.Parameters()[0].Key != "b" || second.Parameters()[0] != (Parameter{"a", "2"}) {
+		t.Errorf("the parameters are %v and %v, and Equal returns %v", first.Parameters(), second.Parameters(), first.Equal(second))
+	}
+}

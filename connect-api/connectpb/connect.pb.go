@@ -359,7 +359,7 @@ func (x Position_Mark) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Position_Mark.Descriptor instead.
 func (Position_Mark) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20, 0}
+	return file_connect_proto_rawDescGZIP(), []int{21, 0}
 }
 
 type Failure_Kind int32
@@ -417,7 +417,7 @@ func (x Failure_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure_Kind.Descriptor instead.
 func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24, 0}
+	return file_connect_proto_rawDescGZIP(), []int{25, 0}
 }
 
 type DescribeRequest struct {
@@ -1500,7 +1500,7 @@ type Schema struct {
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Version       int32                  `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"` // 0: none
 	Doc           string                 `protobuf:"bytes,6,opt,name=doc,proto3" json:"doc,omitempty"`
-	Parameters    map[string]string      `protobuf:"bytes,7,rep,name=parameters,proto3" json:"parameters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Parameters    []*Parameter           `protobuf:"bytes,7,rep,name=parameters,proto3" json:"parameters,omitempty"` // converters keep their order
 	Default       []byte                 `protobuf:"bytes,8,opt,name=default,proto3,oneof" json:"default,omitempty"` // encoded as a whole value of this schema
 	Fields        []*Field               `protobuf:"bytes,9,rep,name=fields,proto3" json:"fields,omitempty"`         // of a STRUCT
 	Keys          *Schema                `protobuf:"bytes,10,opt,name=keys,proto3" json:"keys,omitempty"`            // of a MAP
@@ -1581,7 +1581,7 @@ func (x *Schema) GetDoc() string {
 	return ""
 }
 
-func (x *Schema) GetParameters() map[string]string {
+func (x *Schema) GetParameters() []*Parameter {
 	if x != nil {
 		return x.Parameters
 	}
@@ -1616,6 +1616,58 @@ func (x *Schema) GetValues() *Schema {
 	return nil
 }
 
+type Parameter struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Parameter) Reset() {
+	*x = Parameter{}
+	mi := &file_connect_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Parameter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Parameter) ProtoMessage() {}
+
+func (x *Parameter) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Parameter.ProtoReflect.Descriptor instead.
+func (*Parameter) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Parameter) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Parameter) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
 type Field struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1626,7 +1678,7 @@ type Field struct {
 
 func (x *Field) Reset() {
 	*x = Field{}
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1690,7 @@ func (x *Field) String() string {
 func (*Field) ProtoMessage() {}
 
 func (x *Field) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1703,7 @@ func (x *Field) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Field.ProtoReflect.Descriptor instead.
 func (*Field) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{17}
+	return file_connect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Field) GetName() string {
@@ -1686,7 +1738,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1698,7 +1750,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1711,7 +1763,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18}
+	return file_connect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Route) GetId() uint32 {
@@ -1793,7 +1845,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +1857,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +1870,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19}
+	return file_connect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Batch) GetId() uint64 {
@@ -1892,7 +1944,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1956,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1969,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20}
+	return file_connect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Position) GetRows() uint32 {
@@ -1967,7 +2019,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2031,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2044,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21}
+	return file_connect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -2027,7 +2079,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2091,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2104,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22}
+	return file_connect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -2081,7 +2133,7 @@ type Shared struct {
 
 func (x *Shared) Reset() {
 	*x = Shared{}
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2145,7 @@ func (x *Shared) String() string {
 func (*Shared) ProtoMessage() {}
 
 func (x *Shared) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2158,7 @@ func (x *Shared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shared.ProtoReflect.Descriptor instead.
 func (*Shared) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23}
+	return file_connect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Shared) GetPath() string {
@@ -2143,7 +2195,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2207,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2220,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24}
+	return file_connect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Failure) GetKind() Failure_Kind {
@@ -2218,7 +2270,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2230,7 +2282,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2243,7 +2295,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25}
+	return file_connect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Report) GetWaitingFor() string {
@@ -2285,7 +2337,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2297,7 +2349,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2310,7 +2362,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{26}
+	return file_connect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Open) GetConnector() string {
@@ -2396,7 +2448,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2408,7 +2460,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2473,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27}
+	return file_connect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -2464,7 +2516,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2476,7 +2528,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2489,7 +2541,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28}
+	return file_connect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -2528,7 +2580,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2592,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2605,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{29}
+	return file_connect_proto_rawDescGZIP(), []int{30}
 }
 
 type Flush struct {
@@ -2565,7 +2617,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2629,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2642,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Flush) GetAll() bool {
@@ -2609,7 +2661,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2621,7 +2673,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2634,7 +2686,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -2662,7 +2714,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2726,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2739,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -2826,7 +2878,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2838,7 +2890,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2851,7 +2903,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -3021,7 +3073,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3085,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3098,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3234,7 +3286,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3298,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3311,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3477,7 +3529,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3541,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3554,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -3522,7 +3574,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3534,7 +3586,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3599,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -3692,25 +3744,22 @@ const file_connect_proto_rawDesc = "" +
 	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\"J\n" +
 	"\vLocateReply\x12;\n" +
-	"\tpositions\x18\x01 \x03(\v2\x1d.penstock.connect.v1.PositionR\tpositions\"\x8d\x05\n" +
+	"\tpositions\x18\x01 \x03(\v2\x1d.penstock.connect.v1.PositionR\tpositions\"\xc1\x04\n" +
 	"\x06Schema\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x124\n" +
 	"\x04type\x18\x02 \x01(\x0e2 .penstock.connect.v1.Schema.TypeR\x04type\x12\x1a\n" +
 	"\boptional\x18\x03 \x01(\bR\boptional\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\x05R\aversion\x12\x10\n" +
-	"\x03doc\x18\x06 \x01(\tR\x03doc\x12K\n" +
+	"\x03doc\x18\x06 \x01(\tR\x03doc\x12>\n" +
 	"\n" +
-	"parameters\x18\a \x03(\v2+.penstock.connect.v1.Schema.ParametersEntryR\n" +
+	"parameters\x18\a \x03(\v2\x1e.penstock.connect.v1.ParameterR\n" +
 	"parameters\x12\x1d\n" +
 	"\adefault\x18\b \x01(\fH\x00R\adefault\x88\x01\x01\x122\n" +
 	"\x06fields\x18\t \x03(\v2\x1a.penstock.connect.v1.FieldR\x06fields\x12/\n" +
 	"\x04keys\x18\n" +
 	" \x01(\v2\x1b.penstock.connect.v1.SchemaR\x04keys\x123\n" +
-	"\x06values\x18\v \x01(\v2\x1b.penstock.connect.v1.SchemaR\x06values\x1a=\n" +
-	"\x0fParametersEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x06values\x18\v \x01(\v2\x1b.penstock.connect.v1.SchemaR\x06values\"\x8f\x01\n" +
 	"\x04Type\x12\b\n" +
 	"\x04INT8\x10\x00\x12\t\n" +
 	"\x05INT16\x10\x01\x12\t\n" +
@@ -3728,7 +3777,10 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"\x06STRUCT\x10\vB\n" +
 	"\n" +
-	"\b_default\"P\n" +
+	"\b_default\"3\n" +
+	"\tParameter\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"P\n" +
 	"\x05Field\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\x06schema\x18\x02 \x01(\v2\x1b.penstock.connect.v1.SchemaR\x06schema\"\xf9\x02\n" +
@@ -3940,29 +3992,29 @@ var file_connect_proto_goTypes = []any{
 	(*LocateRequest)(nil),   // 21: penstock.connect.v1.LocateRequest
 	(*LocateReply)(nil),     // 22: penstock.connect.v1.LocateReply
 	(*Schema)(nil),          // 23: penstock.connect.v1.Schema
-	(*Field)(nil),           // 24: penstock.connect.v1.Field
-	(*Route)(nil),           // 25: penstock.connect.v1.Route
-	(*Batch)(nil),           // 26: penstock.connect.v1.Batch
-	(*Position)(nil),        // 27: penstock.connect.v1.Position
-	(*PartitionOffset)(nil), // 28: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),          // 29: penstock.connect.v1.Credit
-	(*Shared)(nil),          // 30: penstock.connect.v1.Shared
-	(*Failure)(nil),         // 31: penstock.connect.v1.Failure
-	(*Report)(nil),          // 32: penstock.connect.v1.Report
-	(*Open)(nil),            // 33: penstock.connect.v1.Open
-	(*ReadTopic)(nil),       // 34: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),    // 35: penstock.connect.v1.TopicRecords
-	(*Done)(nil),            // 36: penstock.connect.v1.Done
-	(*Flush)(nil),           // 37: penstock.connect.v1.Flush
-	(*Ack)(nil),             // 38: penstock.connect.v1.Ack
-	(*ToSource)(nil),        // 39: penstock.connect.v1.ToSource
-	(*FromSource)(nil),      // 40: penstock.connect.v1.FromSource
-	(*ToSink)(nil),          // 41: penstock.connect.v1.ToSink
-	(*FromSink)(nil),        // 42: penstock.connect.v1.FromSink
-	(*Offsets)(nil),         // 43: penstock.connect.v1.Offsets
-	(*Failed)(nil),          // 44: penstock.connect.v1.Failed
-	nil,                     // 45: penstock.connect.v1.Config.ValuesEntry
-	nil,                     // 46: penstock.connect.v1.Schema.ParametersEntry
+	(*Parameter)(nil),       // 24: penstock.connect.v1.Parameter
+	(*Field)(nil),           // 25: penstock.connect.v1.Field
+	(*Route)(nil),           // 26: penstock.connect.v1.Route
+	(*Batch)(nil),           // 27: penstock.connect.v1.Batch
+	(*Position)(nil),        // 28: penstock.connect.v1.Position
+	(*PartitionOffset)(nil), // 29: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),          // 30: penstock.connect.v1.Credit
+	(*Shared)(nil),          // 31: penstock.connect.v1.Shared
+	(*Failure)(nil),         // 32: penstock.connect.v1.Failure
+	(*Report)(nil),          // 33: penstock.connect.v1.Report
+	(*Open)(nil),            // 34: penstock.connect.v1.Open
+	(*ReadTopic)(nil),       // 35: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),    // 36: penstock.connect.v1.TopicRecords
+	(*Done)(nil),            // 37: penstock.connect.v1.Done
+	(*Flush)(nil),           // 38: penstock.connect.v1.Flush
+	(*Ack)(nil),             // 39: penstock.connect.v1.Ack
+	(*ToSource)(nil),        // 40: penstock.connect.v1.ToSource
+	(*FromSource)(nil),      // 41: penstock.connect.v1.FromSource
+	(*ToSink)(nil),          // 42: penstock.connect.v1.ToSink
+	(*FromSink)(nil),        // 43: penstock.connect.v1.FromSink
+	(*Offsets)(nil),         // 44: penstock.connect.v1.Offsets
+	(*Failed)(nil),          // 45: penstock.connect.v1.Failed
+	nil,                     // 46: penstock.connect.v1.Config.ValuesEntry
 	nil,                     // 47: penstock.connect.v1.Route.TopicConfigEntry
 	nil,                     // 48: penstock.connect.v1.Report.MetricsEntry
 }
@@ -3975,89 +4027,89 @@ var file_connect_proto_depIdxs = []int32{
 	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	45, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	46, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
 	15, // 9: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
 	13, // 10: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
 	13, // 11: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
 	13, // 12: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	27, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	28, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
 	13, // 14: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
-	27, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	28, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
 	4,  // 16: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	46, // 17: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Schema.ParametersEntry
-	24, // 18: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	24, // 17: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
+	25, // 18: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
 	23, // 19: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
 	23, // 20: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
 	23, // 21: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
 	47, // 22: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	27, // 23: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	28, // 24: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	28, // 23: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	29, // 24: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
 	5,  // 25: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
 	6,  // 26: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
 	48, // 27: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
 	13, // 28: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	27, // 29: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	30, // 30: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	26, // 31: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	31, // 32: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	33, // 33: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	29, // 34: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	38, // 35: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	36, // 36: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	35, // 37: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	28, // 29: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	31, // 30: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	27, // 31: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	32, // 32: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	34, // 33: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	30, // 34: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	39, // 35: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	37, // 36: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	36, // 37: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
 	23, // 38: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	25, // 39: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	36, // 40: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	26, // 39: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	37, // 40: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
 	23, // 41: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	25, // 42: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	26, // 43: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	31, // 44: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	32, // 45: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	36, // 46: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	34, // 47: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	29, // 48: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	33, // 49: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	43, // 50: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	43, // 51: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	43, // 52: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	26, // 42: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	27, // 43: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	32, // 44: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	33, // 45: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	37, // 46: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	35, // 47: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	30, // 48: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	34, // 49: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	44, // 50: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	44, // 51: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	44, // 52: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
 	23, // 53: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	25, // 54: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	26, // 55: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	37, // 56: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	36, // 57: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	36, // 58: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	36, // 59: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	29, // 60: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	43, // 61: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	44, // 62: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	43, // 63: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	36, // 64: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	31, // 65: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	32, // 66: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	36, // 67: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	43, // 68: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	43, // 69: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	36, // 70: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	36, // 71: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	28, // 72: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	28, // 73: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	31, // 74: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	26, // 54: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	27, // 55: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	38, // 56: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	37, // 57: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	37, // 58: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	37, // 59: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	30, // 60: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	44, // 61: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	45, // 62: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	44, // 63: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	37, // 64: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	32, // 65: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	33, // 66: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	37, // 67: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	44, // 68: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	44, // 69: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	37, // 70: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	37, // 71: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	29, // 72: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	29, // 73: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	32, // 74: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
 	7,  // 75: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
 	13, // 76: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
 	16, // 77: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
 	13, // 78: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
 	19, // 79: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
 	21, // 80: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	39, // 81: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	41, // 82: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	40, // 81: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	42, // 82: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
 	8,  // 83: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
 	14, // 84: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
 	17, // 85: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
 	18, // 86: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
 	20, // 87: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
 	22, // 88: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	40, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	42, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	41, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	43, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
 	83, // [83:91] is the sub-list for method output_type
 	75, // [75:83] is the sub-list for method input_type
 	75, // [75:75] is the sub-list for extension type_name
@@ -4072,9 +4124,9 @@ func file_connect_proto_init() {
 	}
 	file_connect_proto_msgTypes[5].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[16].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[18].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[20].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[32].OneofWrappers = []any{
+	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[21].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[33].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -4083,7 +4135,7 @@ func file_connect_proto_init() {
 		(*ToSource_Schema)(nil),
 		(*ToSource_Route)(nil),
 	}
-	file_connect_proto_msgTypes[33].OneofWrappers = []any{
+	file_connect_proto_msgTypes[34].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -4094,7 +4146,7 @@ func file_connect_proto_init() {
 		(*FromSource_ReadTopic)(nil),
 		(*FromSource_Credit)(nil),
 	}
-	file_connect_proto_msgTypes[34].OneofWrappers = []any{
+	file_connect_proto_msgTypes[35].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -4106,7 +4158,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[35].OneofWrappers = []any{
+	file_connect_proto_msgTypes[36].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),

@@ -49,7 +49,7 @@ func (p projector) nested(from, to *connectapi.Schema) projection {
 
 // present returns the projection for a value that is not null.
 func (p projector) present(from, to *connectapi.Schema) projection {
-	isOtherDecimal := from.Name() == connectapi.DecimalName && !slices.Equal(from.Parameters(), to.Parameters())
+	isOtherDecimal := from.Name() == connectapi.DecimalName && !from.HasSameParameters(to)
 	if from.Name() != to.Name() || isOtherDecimal {
 		return nil
 	}

@@ -102,3 +102,12 @@ func TestJSONSchemaConverterWritesAsJackson(t *testing.T) {
 		t.Errorf("got %q (%v), want %s", got, err, want)
 	}
 }
+
+func TestParametersKeepTheirOrderAsInJava(t *testing.T) {
+	schema := connectapi.NewDecimal(0).Parameter("connect.decimal.precision", "10").MustBuild()
+	key := value(t, schema, connectapi.Decimal{Unscaled: big.NewInt(1)})
+
+	wantEncoded(t, converter(t, jsonClass, nil), key, `{"schema":{"type":"bytes","optional":false,`+
+		`"name":"org.apache.kafka.connect.data.Decimal","version":1,`+
+		`"parameters":{"scale":"0","connect.decimal.precision":"10"}},"payload":"AQ=="}`)
+}

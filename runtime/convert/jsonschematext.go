@@ -186,10 +186,7 @@ func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, e
 	if t.Optional {
 		builder.Optional()
 	}
-	builder.Name(t.Name).Version(t.Version).Doc(t.Doc)
-	for key, value := range t.Parameters {
-		builder.Parameter(key, value)
-	}
+	builder.Name(t.Name).Version(t.Version).Doc(t.Doc).Parameters(t.Parameters)
 	s, err := builder.Build()
 	if err != nil || t.Default == nil || isNull(t.Default) {
 		return s, err

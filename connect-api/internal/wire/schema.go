@@ -25,10 +25,7 @@ func EncodeSchema(id uint32, s *connectapi.Schema) *connectpb.Schema {
 		Values:   EncodeSchema(0, s.Elem()),
 	}
 	for _, p := range s.Parameters() {
-		if m.Parameters == nil {
-			m.Parameters = map[string]string{}
-		}
-		m.Parameters[p.Key] = p.Value
+		m.Parameters = append(m.Parameters, &connectpb.Parameter{Key: p.Key, Value: p.Value})
 	}
 	for _, f := range s.Fields() {
 		m.Fields = append(m.Fields, &connectpb.Field{Name: f.Name, Schema: EncodeSchema(0, f.Schema)})
@@ -66,8 +63,8 @@ func (d *schemaDecoder) decode(m *connectpb.Schema, depth int) (*connectapi.Sche
 	if m.Optional {
 		builder.Optional()
 	}
-	for key, value := range m.Parameters {
-		builder.Parameter(key, value)
+	for _, p := range m.Parameters {
+		builder.Parameter(p.Key, p.Value)
 	}
 
 	s, err := builder.BuildWithDefault(m.Default)

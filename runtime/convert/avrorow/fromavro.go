@@ -303,9 +303,7 @@ func (r *schemaReader) describe(builder *connectapi.Builder, a *avro.Schema) (*c
 		if err := json.Unmarshal(value, &parameters); err != nil {
 			return nil, fmt.Errorf("%s must be an object of strings: %w", parametersProperty, err)
 		}
-		for key, parameter := range parameters {
-			builder.Parameter(key, parameter)
-		}
+		builder.Parameters(parameters)
 	}
 	if name := schemaName(a); name != "" {
 		builder.Name(name)

@@ -153,10 +153,7 @@ func (r *schemaReader) build(builder *connectapi.Builder, s *compiler.Schema) (*
 	}
 
 	known := r.known[s]
-	builder.Version(known.Version).Doc(s.Description)
-	for key, value := range known.Parameters {
-		builder.Parameter(key, value)
-	}
+	builder.Version(known.Version).Doc(s.Description).Parameters(known.Parameters)
 
 	built, err := builder.Build()
 	if err != nil || known.Default == nil || string(known.Default) == "null" {

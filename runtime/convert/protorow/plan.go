@@ -3,6 +3,7 @@ package protorow
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -146,9 +147,9 @@ func describe(builder *connectapi.Builder, params map[string]string) {
 	if version, err := strconv.Atoi(params[versionParameter]); err == nil {
 		builder.Version(int32(version))
 	}
-	for key, value := range params {
+	for _, key := range slices.Sorted(maps.Keys(params)) {
 		if own, ok := strings.CutPrefix(key, otherParameters); ok {
-			builder.Parameter(own, value)
+			builder.Parameter(own, params[key])
 		}
 	}
 }

@@ -71,6 +71,8 @@ func (c *comparison) compareParts(path string, theirs, ours any) {
 	ourList, _ := ours.([]any)
 
 	switch {
+	case strings.HasSuffix(path, "/parameterOrder"):
+		c.compareOrders(path, strings.Split(fmt.Sprint(theirs), ","), strings.Split(fmt.Sprint(ours), ","))
 	case theirObject != nil && ourObject != nil:
 		c.compareObjects(path, theirObject, ourObject)
 	case len(ourList) > 0 && len(theirList) == len(ourList):
@@ -78,6 +80,15 @@ func (c *comparison) compareParts(path string, theirs, ours any) {
 			c.compareParts(path+"/"+itemName(ourList, i), theirList[i], ourList[i])
 		}
 	case !reflect.DeepEqual(theirs, ours):
+		c.report(path, theirs, ours)
+	}
+}
+
+// compareOrders compares the order of the names that both lists have. With schemas, it is part of the bytes of a key.
+func (c *comparison) compareOrders(path string, theirs, ours []string) {
+	theirs = slices.DeleteFunc(theirs, func(name string) bool { return !slices.Contains(ours, name) })
+	ours = slices.DeleteFunc(ours, func(name string) bool { return !slices.Contains(theirs, name) })
+	if !slices.Equal(theirs, ours) {
 		c.report(path, theirs, ours)
 	}
 }

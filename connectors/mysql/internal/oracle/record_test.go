@@ -86,9 +86,10 @@ func describeRecords(t *testing.T, records []mysqltest.Record) (described []reco
 }
 
 func describeSchema(schema *connectapi.Schema) object {
-	parameters := object{}
+	parameters, keys := object{}, []string{}
 	for _, parameter := range schema.Parameters() {
 		parameters[parameter.Key] = parameter.Value
+		keys = append(keys, parameter.Key)
 	}
 
 	described := object{
@@ -99,6 +100,8 @@ func describeSchema(schema *connectapi.Schema) object {
 		"doc":        schema.Doc(),
 		"default":    describeValue(schema.Default()),
 		"parameters": parameters,
+
+		"parameterOrder": strings.Join(keys, ","),
 	}
 
 	if schema.Type() == connectapi.TypeArray {

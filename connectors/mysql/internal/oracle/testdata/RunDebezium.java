@@ -106,7 +106,9 @@ public class RunDebezium {
         described.put("version", Objects.toString(schema.version(), "0"));
         described.put("doc", Objects.toString(schema.doc(), ""));
         described.put("default", describeValue(schema, schema.defaultValue()));
-        described.put("parameters", Objects.requireNonNullElse(schema.parameters(), Map.of()));
+        Map<String, String> parameters = Objects.requireNonNullElse(schema.parameters(), Map.of());
+        described.put("parameters", parameters);
+        described.put("parameterOrder", String.join(",", parameters.keySet()));
 
         if (schema.type() == Schema.Type.ARRAY) {
             described.put("items", describeSchema(schema.valueSchema()));
