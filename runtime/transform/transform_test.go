@@ -183,7 +183,7 @@ func TestResultsDoNotDependOnEarlierRecords(t *testing.T) {
 		if want == refused {
 			continue
 		}
-		if chains[c.setup] == nil {
+		if chains[c.setup] == nil || c.input == "tombstone" { // which may get the headers of a delete
 			chains[c.setup] = newChain(t, c.setup)
 		}
 		r := inputRecord(c.input)
@@ -205,6 +205,24 @@ func TestEqualPayloadsShareTheirSchema(t *testing.T) {
 
 	if first.Value.Schema() != second.Value.Schema() {
 		t.Error("the schemas are not the same pointer")
+	}
+}
+
+func TestAPayloadStaysAStringRatherThanLoseDigits(t *testing.T) {
+	for payload, isExpanded := range map[string]bool{
+		`{"a":[9007199254740992,1.5]}`: true,
+		`{"a":9223372036854775807}`:    true,
+		`{"a":[9007199254740993,1.5]}`: false,
+		`{"a":18446744073709551615}`:   false,
+		`{"a":[-1.5,-0]}`:              true,
+	} {
+		chain, r := newChain(t, "EventRouter; table.expand.json.payload=true"), inputRecord("outbox="+payload)
+
+		_, err := chain.Apply(r)
+
+		if err != nil || isExpanded == (string(r.Value.Encoded()) == payload) || isExpanded != (chain.Warning() == "") {
+			t.Errorf("%s: the value is %q, the warning %q, and the error %v", payload, r.Value.Encoded(), chain.Warning(), err)
+		}
 	}
 }
 
@@ -447,6 +465,35 @@ func TestUnwrapWarnsIfItDropsTheTombstonesOfFlatRows(t *testing.T) {
 
 		if got := chain.Warning(); strings.Contains(got, "no record was a change event") != isFlat {
 			t.Errorf("%s: the warning is %q", input, got)
+		}
+	}
+}
+
+// Debezium's sources give a delete and its tombstone one list of headers.
+func TestATombstoneInASourceGetsTheHeadersOfItsDelete(t *testing.T) {
+	const unwrap = "ExtractNewRecordState; delete.tombstone.handling.mode=rewrite-with-tombstone; add.headers=op,table"
+
+	for _, c := range []struct{ setup, before, want string }{
+		{unwrap, "delete", "__op __table __op"},
+		{unwrap, "sink:delete", "__op"},
+		{unwrap, "update", "__op"},
+		{"ExtractChangedRecordState; header.changed.name=changed", "delete", "changed"},
+	} {
+		chain, event := newChain(t, c.setup), inputRecord(c.before)
+		tombstone := &Record{Topic: event.Topic, Key: event.Key, Origin: event.Origin}
+
+		for _, r := range []*Record{event, tombstone} {
+			if _, err := chain.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		var names []string
+		for _, header := range tombstone.Headers {
+			names = append(names, header.Name)
+		}
+		if got := strings.Join(names, " "); got != c.want {
+			t.Errorf("%s after %s: the headers are %q, want %q", c.setup, c.before, got, c.want)
 		}
 	}
 }

@@ -16,6 +16,7 @@ type changedFieldsConfig struct {
 // changedFields is the transform ExtractChangedRecordState.
 type changedFields struct {
 	changed, unchanged *connectapi.Schema // named as their headers
+	shared             sharedHeaders
 }
 
 func newChangedFields(cfg changedFieldsConfig) (smt.Transform, error) {
@@ -24,6 +25,7 @@ func newChangedFields(cfg changedFieldsConfig) (smt.Transform, error) {
 }
 
 func (t *changedFields) Apply(r *smt.Record) (bool, error) {
+	t.shared.addTo(r)
 	if !isEvent(r.Value) {
 		return true, nil
 	}
@@ -37,8 +39,13 @@ func (t *changedFields) Apply(r *smt.Record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
+	oldHeaders := len(r.Headers)
 	addNames(r, t.changed, changed)
 	addNames(r, t.unchanged, unchanged)
+	if after.IsNull() {
+		t.shared.keep(r, oldHeaders)
+	}
 	return true, nil
 }
 

@@ -1,6 +1,7 @@
 package debezium
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -258,9 +259,23 @@ func (e *expander) appendNested(dst []byte, s *connectapi.Schema, n *node) ([]by
 		return e.appendContent(connectapi.AppendNotNull(dst), s, *n)
 	}
 
+	if s.Type() == connectapi.TypeFloat64 && !isExactAsFloat(n.text) {
+		return nil, errors.New("it has an integer that would lose digits as a float64")
+	}
+
 	data, err := e.parser.Parse([]byte{}, s, n.text)
 	if err != nil {
 		return nil, err
 	}
 	return connectapi.AppendNested(dst, connectapi.NewValue(s, data))
+}
+
+// isExactAsFloat reports whether a JSON number has a fraction or an exponent, or is an integer that a float64 holds.
+// Fractions are rounded as in Debezium.
+func isExactAsFloat(number []byte) bool {
+	if bytes.ContainsAny(number, ".eE") {
+		return true
+	}
+	value, err := strconv.ParseFloat(string(number), 64)
+	return err == nil && strconv.FormatFloat(value, 'f', 0, 64) == string(number)
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -44,6 +45,8 @@ type outbox struct {
 	cfg      outboxConfig
 	topics   *smt.Cache[string, smt.Renamed]
 	expander *expander
+
+	hasKeptString atomic.Bool // a payload could not be expanded
 
 	headers, envelope, partition []placement
 	envelopes                    *smt.Cache[envelopeKey, *connectapi.Schema]
@@ -239,6 +242,7 @@ func (t *outbox) value(row connectapi.Value, route string) (connectapi.Value, er
 	if t.cfg.ExpandsJSON && isText && !isEmpty {
 		if expanded, err := t.expander.expand(payload.Encoded()); err != nil {
 			t.Log(slog.LevelWarn, "a payload can't be expanded, and stays a string", "error", err)
+			t.hasKeptString.Store(true)
 		} else {
 			payload = expanded
 		}
@@ -248,6 +252,14 @@ func (t *outbox) value(row connectapi.Value, route string) (connectapi.Value, er
 		return payload, nil
 	}
 	return t.wrap(payload, row, route)
+}
+
+// Warning returns a warning if a payload was not expanded, and otherwise "". It is safe for concurrent use.
+func (t *outbox) Warning() string {
+	if !t.hasKeptString.Load() {
+		return ""
+	}
+	return "table.expand.json.payload could not expand a payload, which was sent as a string. The connector's log says why"
 }
 
 // wrap returns the envelope: the payload together with other columns.

@@ -56,7 +56,9 @@ func (c unwrapConfig) deletes() (handling deleteHandling, keepsTombstones bool) 
 }
 
 // IsUnwrap reports whether a class, without its package, is ExtractNewRecordState under one of its names.
-func IsUnwrap(class string) bool { return class == "ExtractNewRecordState" || class == "UnwrapFromEnvelope" }
+func IsUnwrap(class string) bool {
+	return class == "ExtractNewRecordState" || class == "UnwrapFromEnvelope"
+}
 
 // UnwrapTombstones reports whether such a transform makes a tombstone of a delete, and whether it keeps those that it gets.
 func UnwrapTombstones(class string, setting func(key string) string) (makes, keeps bool) {
@@ -100,6 +102,7 @@ type unwrap struct {
 
 	layouts *smt.Cache[*connectapi.Schema, *eventLayout]
 	current currentEvent
+	shared  sharedHeaders
 
 	hasDroppedDelete, hasPassedTombstone         atomic.Bool
 	hasSeenValue, hasSeenEvent, hasSeenTombstone atomic.Bool
@@ -141,6 +144,7 @@ func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
 }
 
 func (t *unwrap) Apply(r *smt.Record) (bool, error) {
+	t.shared.addTo(r)
 	if r.Value.IsNull() {
 		t.addTombstoneHeaders(r)
 		t.hasPassedTombstone.Store(t.keepsTombstones)
@@ -205,8 +209,12 @@ func (t *unwrap) applyToEvent(r *smt.Record, event eventReader, before, after co
 		return false, err
 	}
 
+	oldHeaders := len(r.Headers)
 	if err := event.addHeaders(r); err != nil {
 		return false, err
+	}
+	if after.IsNull() && t.keepsTombstones {
+		t.shared.keep(r, oldHeaders)
 	}
 	if t.cfg.RouteBy != "" {
 		topic, err := textField(row, t.cfg.RouteBy)
