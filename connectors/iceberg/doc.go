@@ -5,7 +5,7 @@
 // A record goes this way:
 //
 //  1. The task (task.go) finds its tables (route.go), and what it asks for: a new row, a changed one, a delete (event.go,
-//     auto.go).
+//     auto.go, deletemark.go).
 //  2. The writer of each table (writer.go) makes it a row with a key (shape.go, key.go). For a schema that it has not
 //     seen, it first creates or alters the table (schema.go).
 //  3. The row waits in the table's buffer (buffer.go), where it replaces an earlier one with the same key.

@@ -68,11 +68,7 @@ func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 
 	form.sign = r.signOfFlattening(key, value)
 	form.isFlattened = form.sign != "" && identifiesRow(key, value)
-	for _, name := range []string{operationField, deletedField} {
-		if field, ok := value.Field(name); ok && field.Schema.Type().Primitive() {
-			form.deleteMark = name
-		}
-	}
+	form.deleteMark = r.deleteMarkOf(value)
 	return form
 }
 
@@ -87,7 +83,8 @@ type eventReader struct {
 	cdcField []string
 	last     recordForm
 
-	unwraps, unwrapsAll bool // see findUnwrap
+	unwraps, unwrapsAll bool     // see findUnwrap
+	possibleMarks       []string // see deletemark.go
 }
 
 // read returns the event of a record with this key and value, which have schemas.

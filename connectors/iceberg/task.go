@@ -108,7 +108,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		placeholder: []byte(s.Placeholder),
 		partitions:  map[connectapi.TopicPartition]*partition{},
 		writers:     map[string]*writer{},
-		events:      eventReader{mode: s.Mode},
+		events:      eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
 		rowInferer:  infer.Converter{KeepsEmpty: true},
 		timer:       time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}

@@ -497,3 +497,26 @@ func TestATombstoneInASourceGetsTheHeadersOfItsDelete(t *testing.T) {
 		}
 	}
 }
+
+func TestUnwrapWarnsOfRowsThatAreRewrittenAlready(t *testing.T) {
+	const row = `{"id":1,"__deleted":"false"}`
+	for _, c := range []struct {
+		mode, value string
+		warns       bool
+	}{
+		{"tombstone", row, true},
+		{"rewrite", row, false},
+		{"tombstone", `{"id":1}`, false},
+		{"tombstone", `{"op":"c","source":{},"before":null,"after":` + row + `}`, false},
+	} {
+		chain := newChain(t, "ExtractNewRecordState; delete.tombstone.handling.mode="+c.mode)
+
+		if _, err := chain.Apply(&Record{Topic: "orders", Value: valueOf(nil, c.value)}); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := chain.Warning(); strings.Contains(got, "unwrapped already") != c.warns {
+			t.Errorf("%s, %s: the warning is %q", c.mode, c.value, got)
+		}
+	}
+}

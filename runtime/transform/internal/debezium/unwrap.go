@@ -106,6 +106,7 @@ type unwrap struct {
 
 	hasDroppedDelete, hasPassedTombstone         atomic.Bool
 	hasSeenValue, hasSeenEvent, hasSeenTombstone atomic.Bool
+	isFirstValueMarked                           atomic.Bool // it has come with deletedField
 }
 
 // eventReader reads the current change event, with or without a schema.
@@ -150,6 +151,11 @@ func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 		t.hasPassedTombstone.Store(t.keepsTombstones)
 		setOnce(&t.hasSeenTombstone)
 		return t.keepsTombstones, nil
+	}
+
+	if !t.hasSeenValue.Load() {
+		mark, err := smt.Field(r.Value, deletedField)
+		t.isFirstValueMarked.Store(err == nil && !mark.IsNull())
 	}
 
 	defer setOnce(&t.hasSeenValue) // only afterwards, so that Warning never sees an event as another value
@@ -243,7 +249,18 @@ type reference struct {
 // Warning returns a warning if deletes are lost, or if no event has had a name in add.fields or add.headers, and otherwise "".
 // It is safe for concurrent use.
 func (t *unwrap) Warning() string {
-	return cmp.Or(t.warnOfFlatRows(), t.warnOfLostDeletes(), warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+	return cmp.Or(t.warnOfFlatRows(), t.warnOfMarkedRows(), t.warnOfLostDeletes(),
+		warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
+}
+
+// warnOfMarkedRows warns if the source has rewritten its deletes, and this transform says that they are not rewritten.
+// The Iceberg sink goes by that to tell the mark from a column.
+func (t *unwrap) warnOfMarkedRows() string {
+	if !t.isFirstValueMarked.Load() || t.hasSeenEvent.Load() || t.onDelete == rewriteDelete {
+		return ""
+	}
+	return "delete.tombstone.handling.mode is not rewrite, but the rows are unwrapped already and have " + deletedField +
+		". Remove this transform. With it, an Iceberg sink takes that field for a column, and keeps deleted rows"
 }
 
 // warnOfFlatRows warns if the records are no change events, as when the source has this transform too. The tombstones that

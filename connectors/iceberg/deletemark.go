@@ -1,0 +1,68 @@
+package iceberg
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// ExtractNewRecordState can add a field to a row that tells whether the row was deleted. A table can also have a column with
+// such a name, and must not lose rows for that. So a field is no mark if the configuration or the schema shows that it was
+// not added. Where neither tells, as for JSON without a schema that the source has unwrapped, it counts as one.
+
+// markFields are the fields that can tell a delete. The first one that a row has counts.
+var markFields = []string{deletedField, operationField}
+
+// possibleMarks returns those of markFields that can have been added to the rows of a connector.
+func possibleMarks(values map[string]string) []string {
+	for _, own := range transformsOf(values) {
+		takesRow := strings.HasSuffix(own["type"], "ExtractField$Value") && strings.TrimSpace(own["field"]) == "after"
+		switch {
+		case own["predicate"] != "": // the source may have unwrapped the other records
+		case isUnwrap(own):
+			return marksAddedBy(own)
+		case takesRow:
+			return nil
+		}
+	}
+	return markFields
+}
+
+// marksAddedBy returns those of markFields that ExtractNewRecordState adds with these settings.
+func marksAddedBy(unwrap map[string]string) (marks []string) {
+	mode := cmp.Or(unwrap["delete.tombstone.handling.mode"], unwrap["delete.handling.mode"])
+	if strings.HasPrefix(strings.ToLower(strings.TrimSpace(mode)), "rewrite") {
+		marks = append(marks, deletedField)
+	}
+
+	prefix, hasPrefix := unwrap["add.fields.prefix"]
+	if !hasPrefix {
+		prefix = "__"
+	}
+	for item := range strings.SplitSeq(unwrap["add.fields"], ",") {
+		field, name, _ := strings.Cut(strings.TrimSpace(item), ":")
+		if field == "op" && strings.TrimSpace(prefix)+cmp.Or(name, field) == operationField {
+			marks = append(marks, operationField)
+		}
+	}
+	return marks
+}
+
+// deleteMarkOf returns the field of a row that tells a delete, or "".
+func (r *eventReader) deleteMarkOf(row *connectapi.Schema) string {
+	// The rows within Debezium's envelope are optional. One to which fields were added is not.
+	if row.Optional() && strings.HasSuffix(row.Name(), ".Value") {
+		return ""
+	}
+
+	i := slices.IndexFunc(r.possibleMarks, func(name string) bool {
+		field, ok := row.Field(name)
+		return ok && field.Schema.Type().Primitive()
+	})
+	if i < 0 {
+		return ""
+	}
+	return r.possibleMarks[i]
+}

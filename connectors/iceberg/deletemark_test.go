@@ -1,0 +1,64 @@
+package iceberg
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// withTransform returns a configuration with one transform. keys are pairs such as add.fields=op.
+func withTransform(class string, keys ...string) config {
+	c := config{"transforms": "t", "transforms.t.type": class}
+	for _, pair := range keys {
+		key, value, _ := strings.Cut(pair, "=")
+		c["transforms.t."+key] = value
+	}
+	return c
+}
+
+func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
+	const class, rewrite = "ExtractNewRecordState", "delete.tombstone.handling.mode=rewrite"
+	asJSON := func(members string) record {
+		r := jsonRecord(fmt.Sprintf(`{"id":1,%s}`, members))
+		r.key = jsonRecord(`{"id":1}`).value
+		return r
+	}
+	deleted, op := asJSON(`"__deleted":"true"`), asJSON(`"__op":"d"`)
+	table := newSource(1, "id", integer, deletedField, text)
+	after := record{key: valueOf(table.key, 1), value: valueOf(table.row, 1, "true")}
+	widened := record{key: after.key, value: valueOf(structOf("fruit.Value", "id", integer, deletedField, text), 1, "true")}
+
+	for name, c := range map[string]struct {
+		config config
+		record record
+		want   operation
+	}{
+		"envelope":                  {nil, table.insert(1, "true"), upsertRow},
+		"source only unwraps":       {nil, after, upsertRow},
+		"source rewrites":           {nil, widened, deleteRow},
+		"source rewrites JSON":      {nil, deleted, deleteRow},
+		"sink only unwraps":         {withTransform(class), deleted, upsertRow},
+		"sink adds another field":   {withTransform(class, "add.fields=table"), widened, upsertRow},
+		"sink takes the field":      {withTransform("ExtractField$Value", "field=after"), deleted, upsertRow},
+		"sink rewrites":             {withTransform(class, rewrite+"-with-tombstone"), deleted, deleteRow},
+		"sink rewrites, old key":    {withTransform(class, "delete.handling.mode=rewrite"), widened, deleteRow},
+		"sink unwraps some":         {withTransform(class, "predicate=p"), deleted, deleteRow},
+		"column __op":               {withTransform(class), op, upsertRow},
+		"column __op, other prefix": {withTransform(class, "add.fields=op", "add.fields.prefix="), op, upsertRow},
+		"added __op":                {withTransform(class, "add.fields=table, op"), op, deleteRow},
+		"column beside added __op": {
+			withTransform(class, "add.fields=op"), asJSON(`"__deleted":"true","__op":"c"`), upsertRow,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			task := newLake(t, c.config).start(config{"iceberg.tables.write-mode": "upsert"})
+
+			task.write(c.record)
+
+			b := task.writers[tableName].buffer
+			if isKept := b != nil && b.entries[0].row != nil; isKept != (c.want == upsertRow) {
+				t.Errorf("the row is kept: %t", isKept)
+			}
+		})
+	}
+}
