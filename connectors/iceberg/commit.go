@@ -117,7 +117,7 @@ func (c *commit) nextProgress(t *tables.Table) (*progress, error) {
 	}
 
 	for tp, span := range c.buffer.spans {
-		c.task.status.resumed(c.name, tp, next.of(tp), span)
+		c.checkGap(tp, next.of(tp), span)
 		if c.buffer.key == nil {
 			c.task.status.checkRepeated(c.name, tp, next.of(tp), span)
 		} else {

@@ -168,7 +168,7 @@ func TestTableThatWasRestoredFromABackupIsNoticed(t *testing.T) {
 	task.commit()
 	task.wantWarning("has lost records, up to offset 3")
 
-	task = l.resumeAt(4, config{"iceberg.index.dir": t.TempDir()}) // on another machine
+	task = l.resumeAt(4, config{"iceberg.index.dir": t.TempDir(), "errors.tolerance": "none"}) // on another machine
 	task.commit(numbers(4, 5)...)
 	task.wantWarning("nothing from the offsets 2 to 3")
 }

@@ -292,23 +292,6 @@ func (s *status) lostRecords(table string, tp connectapi.TopicPartition, offset 
 		"%s", table, offset, tp.Topic, tp.Partition, s.task.settings.howToFillAgain(table))
 }
 
-// resumed warns if the connector has gone on at a later offset than the one at which a table ends.
-func (s *status) resumed(table string, tp connectapi.TopicPartition, stored position, span *span) {
-	if s.task.receipts.hasLost[table] {
-		return // lostRecords has warned of the same gap
-	}
-
-	p, settings := s.task.partitions[tp], s.task.settings
-	mayLeaveOut := settings.RouteField != "" || settings.Raw["predicates"] != ""
-
-	// A single offset may be a tombstone, or the end of a transaction.
-	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History && !mayLeaveOut {
-		s.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, or the topic's "+
-			"retention removed them before they were read, or the table was restored from a backup. %s",
-			table, stored.Next, p.start-1, tp.Topic, tp.Partition, settings.howToFillAgain(table))
-	}
-}
-
 // checkRepeated warns if rows are appended from offsets that the table already has from another history of the topic.
 func (s *status) checkRepeated(table string, tp connectapi.TopicPartition, stored position, span *span) {
 	if stored.History != span.History && span.first < stored.Next {

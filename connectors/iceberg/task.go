@@ -58,6 +58,7 @@ type task struct {
 	receipts    *receipts
 	named       namedTables
 	placeholder []byte
+	watchesGaps bool // see gaps.go
 
 	partitions    map[connectapi.TopicPartition]*partition
 	writers       map[string]*writer
@@ -106,6 +107,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		catalog:     catalog,
 		named:       newNamedTables(s),
 		placeholder: []byte(s.Placeholder),
+		watchesGaps: !s.mayLeaveOut(),
 		partitions:  map[connectapi.TopicPartition]*partition{},
 		writers:     map[string]*writer{},
 		events:      eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
@@ -187,8 +189,11 @@ func (t *task) write(ctx context.Context, record *connectapi.Record, now time.Ti
 	}
 
 	e, err := t.events.read(record, key, value)
-	if err != nil || e.operation == nothing {
+	if err != nil {
 		return blame(err)
+	}
+	if e.operation == nothing {
+		return t.leaveOut(ctx, record.Topic, &e)
 	}
 	if t.settings.RouteField != "" {
 		return t.writeByField(ctx, &e, value, now)

@@ -25,6 +25,7 @@ type writer struct {
 	layout   *rows.Layout
 	spec     int
 	source   sourceSchema
+	hasGaps  bool // see gaps.go
 
 	keys   map[string]*rows.Projection // of the layout, by the ids of their columns
 	shapes map[shapeID]*shape
@@ -64,7 +65,7 @@ func (w *writer) write(ctx context.Context, e *event) error {
 		w.keepEarlyDelete(e)
 		return nil
 	case s.isIgnored:
-		return nil
+		return w.noteGap(ctx, e)
 	case s.err != nil:
 		return w.refuse(ctx, s.err)
 	}
@@ -208,6 +209,7 @@ func (w *writer) follow(t *tables.Table) error {
 		return err
 	}
 	w.uuid, w.progress = t.Metadata().TableUUID(), stored
+	w.hasGaps = t.Properties()[w.gapsProperty()] != ""
 
 	source, spec := readSourceSchema(t, w.task.settings), t.Metadata().DefaultPartitionSpec()
 	if w.layout == nil || w.layout.Schema.ID != t.Schema().ID || w.spec != spec {

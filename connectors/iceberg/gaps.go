@@ -1,0 +1,82 @@
+package iceberg
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// A table's offsets end after the last record that has changed it. If the connector resumes at a later offset, the table
+// has lost records, or those between were left out on purpose. A task only warns if it can rule out the second. The worker
+// leaves records out as the configuration allows. If the sink itself leaves one out, it notes that in the table.
+
+// mayLeaveOut reports whether the configuration can keep records of a topic from a table that gets others of it.
+func (s *settings) mayLeaveOut() bool {
+	mayDropOrSplit := func(transform map[string]string) bool {
+		class := strings.TrimSpace(transform["type"])
+		changesFields := strings.HasSuffix(class, "Key") || strings.HasSuffix(class, "$Value")
+		return strings.Contains(class, "ExtractTopic") || !changesFields && !strings.HasSuffix(class, "RegexRouter")
+	}
+	return s.RouteField != "" || s.skipsFailures || s.Raw["predicates"] != "" ||
+		slices.ContainsFunc(transformsOf(s.Raw), mayDropOrSplit)
+}
+
+// gapsProperty returns the name of the property that says that the sink has left out records for the table.
+func (w *writer) gapsProperty() string {
+	return propertyName("gaps", w.task.settings.connector, w.branch)
+}
+
+// leaveOut is called for a record that asks nothing of any table, such as a tombstone where rows are appended.
+func (t *task) leaveOut(ctx context.Context, topic string, e *event) error {
+	if !t.watchesGaps {
+		return nil
+	}
+
+	names, _ := t.settings.router.tablesOf(topic) // a topic without tables leaves no gap
+	for _, name := range names {
+		if err := t.writerOf(name).noteGap(ctx, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteGap notes in the table that a record is left out. It does so once, and before the record's offset is reported.
+func (w *writer) noteGap(ctx context.Context, e *event) error {
+	isMissing := w.progress != nil && w.uuid == uuid.Nil
+	if !w.task.watchesGaps || w.hasGaps || isMissing {
+		return nil
+	}
+	if w.progress != nil && w.progress.covers(e.partition(), e.origin.Offset, e.origin.History) {
+		return nil
+	}
+
+	t, err := w.load(ctx)
+	if err != nil || t == nil || w.hasGaps {
+		return err
+	}
+
+	err = t.Alter(ctx, nil, map[string]string{w.gapsProperty(): "true"})
+	w.hasGaps = err == nil
+	return err
+}
+
+// checkGap warns if the connector has gone on at a later offset than the one at which the table ends.
+func (w *writer) checkGap(tp connectapi.TopicPartition, stored position, span *span) {
+	t := w.task
+	if !t.watchesGaps || w.hasGaps || t.receipts.hasLost[w.name] { // lostRecords has warned of the same gap
+		return
+	}
+
+	// A single offset may be a tombstone that an earlier version has left out without a note.
+	p := t.partitions[tp]
+	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History {
+		t.status.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, or the "+
+			"topic's retention removed them before they were read, or the table was restored from a backup. %s",
+			w.name, stored.Next, p.start-1, tp.Topic, tp.Partition, t.settings.howToFillAgain(w.name))
+	}
+}

@@ -1,0 +1,39 @@
+package iceberg
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
+	row := jsonRecord(`{"id":1}`)
+	message := jsonRecord(`{"op":"m","source":{"file":"log"},"ts_ms":1}`)
+
+	for name, c := range map[string]struct {
+		config  config
+		leftOut []record // by the sink; the worker may have left out others
+		warns   bool
+	}{
+		"offsets were set forward":   {nil, nil, true},
+		"transform changes fields":   {withTransform("InsertField$Value"), nil, true},
+		"transform drops records":    {withTransform("TombstoneHandler"), nil, false},
+		"transform splits the topic": {withTransform("ExtractTopic$Value"), nil, false},
+		"dead letters":               {config{"errors.tolerance": "all"}, nil, false},
+		"tombstones in append mode":  {config{"iceberg.tables.write-mode": "append"}, numbered(1, record{}, record{}), false},
+		"tombstones without keys":    {nil, numbered(1, record{}, record{}), false},
+		"message after a marker":     {nil, numbered(2, message), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLake(t, config{"errors.tolerance": "none"})
+			l.start(c.config).commit(row)
+			l.resumeAt(1, c.config).commit(c.leftOut...)
+
+			task := l.resumeAt(3, c.config)
+			task.commit(numbered(3, row)...)
+
+			if got := task.worker.activity; strings.Contains(got, "nothing from the offsets 1 to 2") != c.warns {
+				t.Errorf("the activity is %q", got)
+			}
+		})
+	}
+}
