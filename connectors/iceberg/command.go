@@ -21,8 +21,9 @@ type TableInfo struct {
 	DeleteFiles int    `json:"delete_files"`
 	Bytes       int64  `json:"bytes"`
 	Snapshots   int    `json:"snapshots"`
-	Metadata    string `json:"metadata"`         // the file from which a reader without the catalog can begin
-	Upkeep      string `json:"upkeep,omitempty"` // what was done
+	Metadata    string `json:"metadata"`          // the file from which a reader without the catalog can begin
+	Upkeep      string `json:"upkeep,omitempty"`  // what was done
+	Refusal     string `json:"refusal,omitempty"` // why the table was left out; then only Name is set
 }
 
 // RunCommand does the work of penstock lake. args are "tables", "upkeep" or "drop", and perhaps the names of tables. It reads a
@@ -52,8 +53,9 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 		return json.NewEncoder(out).Encode([]TableInfo{})
 	}
 
+	var refused []TableInfo
 	if len(names) == 0 {
-		if names, err = writtenTables(ctx, catalog, s); err != nil {
+		if names, refused, err = writtenTables(ctx, catalog, s); err != nil {
 			return err
 		}
 	}
@@ -75,7 +77,7 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 			return err
 		}
 	}
-	return json.NewEncoder(out).Encode(infos)
+	return json.NewEncoder(out).Encode(append(infos, refused...))
 }
 
 // dropTable drops a table that the connector has written, or that is still empty.
@@ -115,33 +117,40 @@ func readSettings(in io.Reader) (*settings, error) {
 	return newSettings(cfg)
 }
 
-// writtenTables returns the names of the tables that have offsets of the connector.
-func writtenTables(ctx context.Context, catalog *tables.Catalog, s *settings) (written []string, err error) {
+// writtenTables returns the names of the tables that have offsets of the connector. It also returns the tables that
+// can't be opened. These are no error, since the catalog may have tables of others.
+func writtenTables(
+	ctx context.Context, catalog *tables.Catalog, s *settings,
+) (written []string, refused []TableInfo, err error) {
 	names := s.Tables
 	if len(names) == 0 {
 		if names, err = catalog.Names(ctx); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 
 	var misplaced error
 	for _, name := range names {
 		t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
-		switch {
-		case errors.Is(err, tables.ErrMisplaced):
+		if errors.Is(err, tables.ErrMisplaced) {
 			misplaced = err
-		case tables.IsRefusal(err) || errors.Is(err, tables.ErrNoSuchTable): // the catalog may have tables of others
+		}
+
+		switch {
+		case tables.IsRefusal(err):
+			refused = append(refused, TableInfo{Name: name, Refusal: err.Error()})
+		case errors.Is(err, tables.ErrNoSuchTable):
 		case err != nil:
-			return nil, err
+			return nil, nil, err
 		case t.Properties()[propertyName("offsets", s.connector, t.Branch)] != "":
 			written = append(written, name)
 		}
 	}
 
-	if len(written) == 0 {
-		return nil, misplaced // which explains why there are none
+	if len(written) == 0 && misplaced != nil {
+		return nil, nil, misplaced // which explains why there are none
 	}
-	return written, nil
+	return written, refused, nil
 }
 
 func (info *TableInfo) describe(ctx context.Context, t *tables.Table) error {

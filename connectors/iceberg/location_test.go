@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -106,5 +107,23 @@ func TestCatalogOutsideTheWarehouseHasTablesAnywhere(t *testing.T) {
 
 	if rows := l.contents().Rows(); rows != 2 {
 		t.Fatalf("the table has %d rows, want 2", rows)
+	}
+}
+
+func TestCommandsNameTheTablesThatTheyLeaveOut(t *testing.T) {
+	l := newLake(t, nil)
+	l.start().commit(fruit.insert(1, "kiwi"))
+	namespace := filepath.Join(l.config[warehouseKey], "shop")
+	must(t, os.CopyFS(namespace+"/backup", os.DirFS(namespace+"/fruit")))
+
+	for _, command := range []string{"tables", "upkeep"} {
+		var out bytes.Buffer
+		must(t, RunCommand(t.Context(), []string{command}, bytes.NewReader(must1(json.Marshal(l.config))), &out))
+
+		var infos []TableInfo
+		must(t, json.Unmarshal(out.Bytes(), &infos))
+		if len(infos) != 2 || infos[0].Rows != 1 || !strings.Contains(infos[1].Refusal, "was copied or moved") {
+			t.Errorf("%s has printed %s", command, &out)
+		}
 	}
 }

@@ -29,6 +29,7 @@ type lakeTable struct {
 	Snapshots   int    `json:"snapshots"`
 	Metadata    string `json:"metadata"`
 	Upkeep      string `json:"upkeep,omitempty"`
+	Refusal     string `json:"refusal,omitempty"` // why the table was left out; then only Name is set
 }
 
 func (s *session) lakeCommand() *cobra.Command {
@@ -87,6 +88,7 @@ func (s *session) onLake(name, short string) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		tables = s.noteRefusedTables(tables)
 
 		t := newTable("TABLE", "ROWS", "DATA FILES", "DELETE FILES", "BYTES", "SNAPSHOTS", "METADATA")
 		for _, table := range tables {
@@ -97,6 +99,25 @@ func (s *session) onLake(name, short string) *cobra.Command {
 		}
 		return s.print(tables, t)
 	})
+}
+
+// noteRefusedTables tells the user which tables the plugin has left out, and returns the others.
+func (s *session) noteRefusedTables(tables []lakeTable) []lakeTable {
+	const maxNamed = 20
+
+	others, refused := []lakeTable{}, 0
+	for _, table := range tables {
+		if table.Refusal == "" {
+			others = append(others, table)
+		} else if refused++; refused <= maxNamed {
+			s.notef("Table %s was left out: %s", table.Name, table.Refusal)
+		}
+	}
+
+	if refused > maxNamed {
+		s.notef("%d more tables were left out. Name a table after the connector to see why.", refused-maxNamed)
+	}
+	return others
 }
 
 func (s *session) dropLakeTableCommand() *cobra.Command {
