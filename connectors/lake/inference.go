@@ -2,6 +2,7 @@ package lake
 
 import (
 	"fmt"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/infer"
@@ -84,15 +85,19 @@ func (m *rowMaker) widen(p *partition, r *connectapi.Record, known infer.Shape) 
 	return v, nil
 }
 
+// warnOfChangedType warns of the first record of each topic that does not fit the columns of the earlier ones.
 func (m *rowMaker) warnOfChangedType(r *connectapi.Record) {
-	if m.hasWarnedOfType {
+	origin := r.Original
+	if !m.changedTypes.add(origin.Topic, fmt.Sprintf("offset %d of %s-%d", origin.Offset, origin.Topic, origin.Partition)) {
 		return
 	}
-	m.hasWarnedOfType = true
 
-	m.host.ReportActivity(fmt.Sprintf("%sthe JSON at offset %d of %s-%d does not fit the columns of other records, "+
-		"so the files have different columns. If that happens often, give the records a schema or set infer.columns=false",
-		connectapi.WarningPrefix, r.Original.Offset, r.Original.Topic, r.Original.Partition))
+	places := strings.Join(m.changedTypes.texts, " and at ")
+	if m.changedTypes.hasMore {
+		places += " and in further topics"
+	}
+	m.status.warn(changedType, fmt.Sprintf("the JSON at %s does not fit the columns of other records, so the files have "+
+		"different columns. If that happens often, give the records a schema or set infer.columns=false", places))
 }
 
 // keyWithSchema returns the key of a record for a format with columns. The schema of a key that has none is inferred from

@@ -40,7 +40,7 @@ func (t *task) publish(ctx context.Context, f *file) error {
 		return err
 	}
 	if warning := f.duplicatesWarning(); warning != "" {
-		t.host.ReportActivity(connectapi.WarningPrefix + connectapi.LastingPrefix + warning)
+		t.status.warn(duplicateRecords, connectapi.LastingPrefix+warning)
 	}
 	t.metrics.add(topic, counts{files: int64(len(f.parts)), rows: int64(f.rows), bytes: f.size()})
 	return nil

@@ -41,7 +41,7 @@ type row struct {
 // rowMaker turns records into rows. It applies the partitioner, finds columns, and projects values.
 type rowMaker struct {
 	cfg         *Config
-	host        connectapi.TaskContext
+	status      *status
 	formats     []*format
 	partitioner *partitioner
 
@@ -52,20 +52,20 @@ type rowMaker struct {
 	lastSchema         *connectapi.Schema // of the last value that was not null
 	hasWarnedOfDeletes bool
 
-	converter       infer.Converter
-	hasWarnedOfType bool
-	projections     map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
-	reader          connectapi.Reader                    // of the value that is projected
-	isAltered       bool                                 // by its projection; see projector
+	converter    infer.Converter
+	changedTypes topicNotes                           // where a value has first not fitted the columns
+	projections  map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
+	reader       connectapi.Reader                    // of the value that is projected
+	isAltered    bool                                 // by its projection; see projector
 
 	row   row
 	arena []byte // the values that were made for this batch. Staged rows refer to them.
 }
 
-func newRowMaker(c *Config, s settings, host connectapi.TaskContext) *rowMaker {
+func newRowMaker(c *Config, s settings, status *status) *rowMaker {
 	m := &rowMaker{
 		cfg:         c,
-		host:        host,
+		status:      status,
 		formats:     s.formats,
 		partitioner: s.partitioner,
 		nullValues:  c.NullValues,
@@ -129,9 +129,9 @@ func (m *rowMaker) warnOfDelete(r *connectapi.Record) {
 	}
 
 	m.hasWarnedOfDeletes = true
-	m.host.ReportActivity(fmt.Sprintf("%s%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
+	m.status.warn(lostDeletes, fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
 		"ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore",
-		connectapi.WarningPrefix, connectapi.LastingPrefix, r.Original.Topic))
+		connectapi.LastingPrefix, r.Original.Topic))
 }
 
 // nextFormat returns the format of the next value that is added to the row.

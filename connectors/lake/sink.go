@@ -28,10 +28,11 @@ var Sink = connectapi.Sink[Config]{
 // task writes the files of its topic partitions.
 type task struct {
 	settings
-	cfg  *Config
-	host connectapi.SinkContext
-	now  func() time.Time
-	rows *rowMaker
+	cfg    *Config
+	host   connectapi.SinkContext
+	now    func() time.Time
+	rows   *rowMaker
+	status *status
 
 	partitions    map[connectapi.TopicPartition]*partition
 	lastPartition *partition // saves a lookup, since most records follow one of the same partition
@@ -62,12 +63,14 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 		return nil, err
 	}
 
+	status := newStatus(host)
 	t := &task{
 		settings:   s,
 		cfg:        &cfg,
 		host:       host,
 		now:        now,
-		rows:       newRowMaker(&cfg, s, host),
+		rows:       newRowMaker(&cfg, s, status),
+		status:     status,
 		partitions: map[connectapi.TopicPartition]*partition{},
 		active:     map[*partition]bool{},
 		timer:      time.AfterFunc(time.Hour, host.RequestCommit),
@@ -81,9 +84,9 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 // watchFolder warns if the lake is a local folder that was removed. The next file makes it again, which would hide that.
 func (t *task) watchFolder() {
 	if local, ok := t.store.(*localStore); ok && local.wasRemoved() {
-		t.host.ReportActivity(fmt.Sprintf("%s%sfolder %s was removed while the connector ran, so the lake lacks the earlier "+
+		t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s was removed while the connector ran, so the lake lacks the earlier "+
 			"records. To write them again, reset the offsets of the connector",
-			connectapi.WarningPrefix, connectapi.LastingPrefix, local.root))
+			connectapi.LastingPrefix, local.root))
 	}
 }
 
@@ -96,9 +99,9 @@ func (t *task) warnOfMissingFolder(committed connectapi.Offsets) {
 
 	for _, offset := range committed {
 		if offset > 0 {
-			t.host.ReportActivity(fmt.Sprintf("%s%sfolder %s did not exist, although the connector has committed offsets, so the "+
+			t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s did not exist, although the connector has committed offsets, so the "+
 				"lake lacks the earlier records. See whether a disk is not mounted. To write them again, reset the offsets",
-				connectapi.WarningPrefix, connectapi.LastingPrefix, local.root))
+				connectapi.LastingPrefix, local.root))
 			return
 		}
 	}
