@@ -3,11 +3,13 @@ package lake
 import (
 	"cmp"
 	"context"
+	"fmt"
 )
 
 // addFile opens a file for a row in a slot that has none.
 func (t *task) addFile(s *slot, r *row) {
 	s.file = newFile(s, t.formats, r.layouts, t.store)
+	s.file.connector = fmt.Sprintf("%.100s", t.cfg.Raw["name"]) // a label has little room
 
 	t.openFiles++
 	s.partition.openFiles++

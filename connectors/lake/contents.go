@@ -22,6 +22,7 @@ const (
 	metaLast      = "penstock.last.offset"
 	metaRows      = "penstock.rows"
 	metaHistory   = "penstock.history"
+	metaConnector = "penstock.connector"
 )
 
 // contents says which records a file holds.
@@ -30,6 +31,13 @@ type contents struct {
 	history     string
 	first, last int64 // offsets
 	rows        int
+	connector   string // that has written it; files of earlier versions have none
+}
+
+// hasRecordsOf reports whether both files hold the same records, whichever connectors have written them.
+func (c contents) hasRecordsOf(other contents) bool {
+	other.connector = c.connector
+	return c == other
 }
 
 // hasOriginOf reports whether the offsets of both files are those of the same records.
@@ -47,6 +55,7 @@ func (c contents) metadata() []metadataEntry {
 		{metaLast, strconv.FormatInt(c.last, 10)},
 		{metaRows, strconv.Itoa(c.rows)},
 		{metaHistory, c.history},
+		{metaConnector, c.connector},
 	}
 }
 
@@ -67,11 +76,12 @@ func parseContents(get func(key string) string) (contents, bool) {
 	rows, rowsErr := strconv.Atoi(get(metaRows))
 
 	c := contents{
-		origin:  connectapi.TopicPartition{Topic: get(metaTopic), Partition: int32(partition)},
-		history: get(metaHistory), // files of earlier versions have none
-		first:   first,
-		last:    last,
-		rows:    rows,
+		origin:    connectapi.TopicPartition{Topic: get(metaTopic), Partition: int32(partition)},
+		history:   get(metaHistory), // files of earlier versions have none
+		first:     first,
+		last:      last,
+		rows:      rows,
+		connector: get(metaConnector),
 	}
 	return c, errors.Join(partitionErr, firstErr, lastErr, rowsErr) == nil
 }

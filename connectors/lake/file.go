@@ -12,6 +12,8 @@ import (
 // differ in their names only by the extension.
 type file struct {
 	contents
+	found contents // of the file with the same records that was there when this one was published; mostly zero
+
 	name  fileName // it is set with the first row
 	parts []*part  // one for each format of the task; the first has the values
 

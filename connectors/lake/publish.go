@@ -94,7 +94,10 @@ func (f *file) checkIsSame(ctx context.Context, s store, p *part) error {
 		return err
 	}
 
-	isSame := other != nil && other.contents == f.contents
+	isSame := other != nil && other.hasRecordsOf(f.contents)
+	if isSame {
+		f.found = other.contents
+	}
 	if other == nil && p.out.hash != nil {
 		if isSame, err = hasBytesOf(ctx, s, path, &p.out); err != nil {
 			return fmt.Errorf("reading file %s: %w", path, err)

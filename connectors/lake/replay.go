@@ -71,6 +71,7 @@ func (t *task) isPublished(ctx context.Context, s *slot, offset int64) (bool, er
 
 	t.host.Log().Info("records come again that a published file holds; they are left out",
 		"file", earlier.path, "first", earlier.first, "last", earlier.last)
+	t.status.warnOfOtherConnector(f.contents, earlier.contents)
 	s.replays = append(s.replays, &replay{publishedFile: earlier})
 	return s.replays.skip(offset)
 }

@@ -39,6 +39,7 @@ func (t *task) publish(ctx context.Context, f *file) error {
 		t.metrics.add(topic, counts{publishErrors: 1})
 		return err
 	}
+	t.status.warnOfOtherConnector(f.contents, f.found)
 	if warning := f.duplicatesWarning(); warning != "" {
 		t.status.warn(duplicateRecords, connectapi.LastingPrefix+warning)
 	}

@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ type warningKind int
 const (
 	lostFolder warningKind = iota
 	duplicateRecords
+	otherConnector
 	lostDeletes
 	changedType
 )
@@ -25,6 +27,8 @@ const (
 type status struct {
 	host     connectapi.TaskContext
 	warnings map[warningKind]string
+
+	sharedTopics topicNotes // see warnOfOtherConnector
 }
 
 func newStatus(host connectapi.TaskContext) *status {
@@ -40,6 +44,20 @@ func (s *status) warn(kind warningKind, text string) {
 		lines = append(lines, s.warnings[kind])
 	}
 	s.host.ReportActivity(connectapi.WarningPrefix + strings.Join(lines, "\n"))
+}
+
+// warnOfOtherConnector warns if a file that stands for records of this connector was written by another one.
+func (s *status) warnOfOtherConnector(own, other contents) {
+	if other.connector == "" || other.connector == own.connector {
+		return
+	}
+
+	text := fmt.Sprintf("%sconnector %s has written records of topic %s to the same location, so this connector leaves them "+
+		"out, even if it has other transforms. That is harmless if it replaces that connector. Otherwise give each its own "+
+		"location, and reset the offsets", connectapi.LastingPrefix, other.connector, own.origin.Topic)
+	if s.sharedTopics.add(own.origin.Topic, text) {
+		s.warn(otherConnector, strings.Join(s.sharedTopics.texts, "\n"))
+	}
 }
 
 // topicNotes are texts about the first few topics that have something in common.

@@ -26,3 +26,38 @@ func TestTheWarningOfAChangedTypeNamesEachTopic(t *testing.T) {
 
 	h.wantInStatus("offset 1 of t0-0 and at offset 1 of t1-0", "t9-0 and in further topics does not fit")
 }
+
+func TestTheStatusWarnsIfAnotherConnectorHasWrittenTheRecords(t *testing.T) {
+	for _, format := range []string{"parquet", "json"} {
+		for name, c := range map[string]struct {
+			second          string
+			isAtOnce, warns bool
+		}{
+			"later":             {"b", false, true},
+			"at once":           {"b", true, true},
+			"itself":            {"a", false, false},
+			"itself, two tasks": {"a", true, false},
+		} {
+			t.Run(format+", "+name, func(t *testing.T) {
+				dir := t.TempDir()
+				first := newHarness(t, "name", "a", "location", dir, "format.class", format)
+				second := newHarness(t, "name", c.second, "location", dir, "format.class", format)
+
+				first.write(strs(0, 3)...)
+				if !c.isAtOnce {
+					first.commit(true)
+				}
+				second.write(strs(0, 3)...)
+				first.commit(true)
+				second.commit(true)
+
+				wantNames(t, dir, "t/partition=0/t+0+0000000000."+format)
+				if c.warns {
+					second.wantInStatus("warning: lasting: connector a has written records of topic t")
+				} else if second.host.activity != "" {
+					t.Errorf("the status says %q", second.host.activity)
+				}
+			})
+		}
+	}
+}
