@@ -100,7 +100,7 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 		}
 
 		for _, i := range pending {
-			c.items[i].isNew = false
+			c.items[i].isNew, c.items[i].isRetried = false, true
 		}
 		l.t.counters.retries.Add(1)
 		l.t.waits(l.number, out.reason)

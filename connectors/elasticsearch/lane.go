@@ -16,6 +16,7 @@ type item struct {
 	op        op
 	versioned bool
 	isNew     bool  // no task can have sent it before
+	isRetried bool  // this task has sent it before
 	history   int64 // number of the record's history
 	tries     int32
 	origin    connectapi.Origin

@@ -132,7 +132,8 @@ func versionInConflict(r *itemReply) (version int64) {
 	return version
 }
 
-// rememberTopics keeps the topics of an index, if it notes others than that of the key.
+// rememberTopics keeps the topics of an index, if it notes others than that of the key. It also keeps
+// whether that topic is new there.
 func (t *task) rememberTopics(key historyKey, notes notedHistories) {
 	topics := append(slices.Collect(maps.Keys(notes)), key.topic)
 	slices.Sort(topics)
@@ -142,10 +143,15 @@ func (t *task) rememberTopics(key historyKey, notes notedHistories) {
 	} else {
 		t.shared.Delete(key.index)
 	}
+
+	if len(topics) > 1 && notes[key.topic] == nil {
+		t.newcomers.Store(indexTopic{key.index, key.topic}, true)
+	}
 }
 
 // explainConflict warns of a version conflict at once, if no later record is needed to judge it. A version does not tell its
 // topic, so in an index that has had several, a record that is sent again looks like one that has lost to another topic.
+// Therefore it only warns of a record that can't have been sent before.
 func (t *task) explainConflict(it *item, r *itemReply) {
 	topics, isShared := t.shared.Load(it.index)
 	if !isShared {
@@ -153,8 +159,13 @@ func (t *task) explainConflict(it *item, r *itemReply) {
 		return
 	}
 
+	_, isNewcomer := t.newcomers.Load(indexTopic{it.index, it.origin.Topic})
+	if isSentFirst := it.isNew || isNewcomer && !it.isRetried; !isSentFirst {
+		return
+	}
+
 	t.warnings.set("topics of "+it.index, fmt.Sprintf("%s%s if its topics (%.500s) have keys in common, as after a switch to "+
-		"another topic: records were left out for their offsets. That is harmless if they were only sent again, as after a crash. "+
+		"another topic: records were left out for their offsets. "+
 		"After a switch, rebuild it from this sink's topics alone: %s --force", connectapi.LastingPrefix,
 		overtakingWarning(servedNameOf(it.index)), topics, t.set.snapshotReloadCommand()), "topic", it.origin.Topic, "id", it.id)
 }

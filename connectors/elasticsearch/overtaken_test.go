@@ -111,6 +111,26 @@ func TestTheStatusWarnsAtOnceIfARecordLosesToAnotherTopic(t *testing.T) {
 	}
 }
 
+func TestAReplayIntoAnIndexOfSeveralTopicsGetsNoWarning(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	send := func(r *run, topic string) {
+		r.history, r.offset, r.quietTime = "id-of-"+topic, 0, 0
+		if _, err := r.Assigned(t.Context(), connectapi.Offsets{r.tp(): -1}); err != nil {
+			t.Fatal(err)
+		}
+		r.write(t, rec{key: text(topic), value: jsonValue(`{}`)}, rec{key: text(topic), value: jsonValue(`{}`)})
+		r.flush(t)
+		r.checkConflicts()
+		r.checkNoWarning(t)
+	}
+
+	for _, topic := range []string{"a", "b", "a", "b"} { // the offsets are reset once
+		r := newRun(t, topic, es.URL, map[string]string{"index.name.format": ix})
+		send(r, topic)
+		send(r, topic) // after a rebalance
+	}
+}
+
 func TestAChangeThatIsLostToAnEditIsReported(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	r := resume(t, ix, 0, nil)

@@ -50,6 +50,10 @@ type task struct {
 	latest sync.Map // the highest number of a history that an index notes for a topic; by historyKey without history
 	shared sync.Map // the names of the topics of an index that has had several, as a string; by index
 
+	// newcomers has an indexTopic for each topic that the task has brought into an index of other topics since it last got
+	// partitions. No record of these was sent before.
+	newcomers sync.Map
+
 	longPause  time.Duration // the first pause if the server needs an operator
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
 	slowAfter  time.Duration // how long a request may take before the status shows it
@@ -415,6 +419,7 @@ func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connec
 	defer t.writeMu.Unlock()
 
 	t.assignedAt = time.Now()
+	t.newcomers.Clear()
 	for tp, offset := range committed {
 		t.assigned[tp] = true
 		if offset > 0 {
