@@ -16,7 +16,10 @@ import (
 // An upsert changes only the fields that a record has. So documents keep the value of a column that was dropped, renamed or
 // excluded, whatever is sent later. The column may go while no task runs, so the mapping notes the last ones of each topic:
 //
-//	{"penstock": {"columns": {"orders": {"names": ["id", "total"]}}}}
+//	{"penstock": {"columns": {"orders": {"names": ["id", "total"], "partition": 0, "offset": 7, "time": 1700000000000}}}}
+//
+// The note also says which record has had these columns first. An older record, from a partition that is behind or from
+// a replay, lacks the columns that were added since. So it is not compared with the note, and does not replace it.
 //
 // The name of a schema tells whether records are the rows of a table. Records without one count as rows until a member that
 // a partition has lost comes back.
@@ -27,6 +30,15 @@ const columnsNote = "columns"
 type notedColumns struct {
 	Names     []string `json:"names"`
 	IsPartial bool     `json:"partial,omitempty"` // records without a schema leave out members on purpose
+
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	Millis    int64 `json:"time"`
+}
+
+// isAfter reports whether the columns are those of a later record than the noted ones.
+func (c notedColumns) isAfter(noted notedColumns) bool {
+	return noted.Names == nil || c.Millis > noted.Millis || c.Partition == noted.Partition && c.Offset > noted.Offset
 }
 
 // seenColumns is what a task knows of the records of a partition.
@@ -100,7 +112,14 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 	isPresent := func(name string) bool { return names[name] }
 	hasReturned := schema == nil && slices.ContainsFunc(seen.lost, isPresent)
 
-	noted, err := t.noteColumns(ctx, indexTopic{index, tp.Topic}, notedColumns{slices.Sorted(maps.Keys(names)), hasReturned})
+	columns := notedColumns{
+		Names:     slices.Sorted(maps.Keys(names)),
+		IsPartial: hasReturned,
+		Partition: tp.Partition,
+		Offset:    r.Original.Offset,
+		Millis:    r.Time.UnixMilli(),
+	}
+	noted, err := t.noteColumns(ctx, indexTopic{index, tp.Topic}, columns)
 	if err != nil {
 		t.log.Warn("the columns can't be noted in the index, so one that goes while the task is stopped is not noticed",
 			"topic", tp.Topic, "index", index, "error", err.Error())
@@ -109,9 +128,9 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 		return
 	}
 
-	earlier := noted.Names
-	if before != nil { // the note may be from another partition, which is further on
-		earlier = slices.Sorted(maps.Keys(before))
+	earlier := slices.Sorted(maps.Keys(before))
+	if before == nil && columns.isAfter(noted) {
+		earlier = noted.Names
 	}
 	if lost := slices.DeleteFunc(earlier, isPresent); len(lost) > 0 {
 		seen.lost = append(seen.lost[max(0, len(seen.lost)-maxLostColumns):], lost...)
@@ -182,7 +201,11 @@ func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notedCol
 		notes = map[string]notedColumns{} // notes that somebody has spoiled are written anew
 	}
 	earlier = notes[key.topic]
-	columns.IsPartial = columns.IsPartial || earlier.IsPartial
+	isPartial := columns.IsPartial || earlier.IsPartial
+	if !columns.isAfter(earlier) {
+		columns = earlier
+	}
+	columns.IsPartial = isPartial
 	if slices.Equal(earlier.Names, columns.Names) && earlier.IsPartial == columns.IsPartial {
 		return earlier, nil
 	}

@@ -25,10 +25,11 @@ func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
 			ix := index(t)
 			var r *run
 
-			for _, column := range []string{"email", "mail"} {
+			for i, column := range []string{"email", "mail"} {
 				if r == nil || c.restarts {
 					r = newRun(t, ix, es.URL, map[string]string{"write.method": c.method})
 				}
+				r.offset = int64(i)
 				schema := connectapi.NewStruct(c.schemaName).Field(column, connectapi.StringSchema).MustBuild()
 				r.write(t, rec{key: text("k"), value: structOf(t, schema, map[string]any{column: "a@x"})})
 				r.flush(t)
@@ -41,10 +42,39 @@ func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
 	}
 }
 
+func TestOlderRecordsThatLackAnAddedColumnGetNoWarning(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	warningAfter := func(at delivery, columns ...string) string {
+		r := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
+		r.partition, r.offset, r.millis = at.partition, at.offset, at.millis
+		builder, values := connectapi.NewStruct("shop.users.Value"), map[string]any{}
+		for _, column := range columns {
+			builder, values[column] = builder.Field(column, connectapi.StringSchema), "x"
+		}
+		r.write(t, rec{key: text(fmt.Sprint(at.partition)), value: structOf(t, builder.MustBuild(), values)})
+		r.flush(t)
+		return r.warning()
+	}
+	warningAfter(delivery{partition: 0, offset: 5, millis: 20}, "name", "added")
+
+	for name, at := range map[string]delivery{
+		"a partition that is behind": {partition: 1, offset: 9, millis: 10},
+		"the same millisecond":       {partition: 2, offset: 9, millis: 20},
+		"a replay":                   {partition: 0, offset: 4, millis: 10},
+	} {
+		if warning := warningAfter(at, "name"); warning != "" {
+			t.Errorf("%s gets the warning %q", name, warning)
+		}
+	}
+	contains(t, warningAfter(delivery{partition: 1, offset: 10, millis: 30}, "name"), "keeps the old values of added")
+}
+
 func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
 	es, ix := realServer(t), index(t)
+	var offset int64
 	warningAfter := func(documents ...string) string {
 		r := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
+		r.offset, offset = offset, offset+int64(len(documents))
 		for _, document := range documents {
 			r.write(t, rec{key: text("k"), value: jsonValue("%s", document)})
 			r.flush(t) // when Elasticsearch maps a new field, it can put back the notes from a moment before
