@@ -40,6 +40,10 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		item.Value.Warnings = append(item.Value.Warnings, text)
 	}
 	changed := change.keysByEffect(v.Class)
+	if onlyAppends(v.Class, change.Before) && onlyAppends(v.Class, change.After) { // keys are only data there
+		changed[connectapi.AffectsValues] = append(changed[connectapi.AffectsValues], changed[connectapi.AffectsKeys]...)
+		delete(changed, connectapi.AffectsKeys)
+	}
 
 	for _, key := range slices.Sorted(maps.Keys(v.outages)) {
 		item := v.item(key)

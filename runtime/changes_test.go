@@ -71,7 +71,7 @@ func TestAChangeOfASinkWarnsOfWhatStaysInItsTarget(t *testing.T) {
 
 	for added, want := range map[string]string{
 		"transforms=m transforms.m.type=MaskField$Value transforms.m.fields=ssn": "still readable in the target",
-		"transforms=k transforms.k.type=ValueToKey transforms.k.fields=id":       "under their old keys",
+		"transforms=k transforms.k.type=ValueToKey transforms.k.fields=id":       "keep their form", // it only appends
 		"value.converter=StringConverter tasks.max=2":                            "",
 	} {
 		v, err := r.Validate(t.Context(), configOf(sink+added))
@@ -111,5 +111,26 @@ func TestAWarningAboutAChangeNamesTheSinksThatHaveTheOldRecords(t *testing.T) {
 	}
 	if diff := cmp.Diff(warnings, v.Lasting); diff != "" {
 		t.Errorf("other warnings last: %s", diff)
+	}
+}
+
+func TestAChangeOfKeysOnlyLastsInASinkThatMayGoByThem(t *testing.T) {
+	r := newTestRuntime(t)
+	const sink = "name=out connector.class=file-sink topics=t file=/dev/null "
+	after := configOf(sink + "transforms=k transforms.k.type=ValueToKey transforms.k.fields=id")
+
+	for name, lasts := range map[string]bool{"lake": false, "other": true} {
+		v, err := r.Validate(t.Context(), after)
+		if err != nil {
+			t.Fatal(err)
+		}
+		v.Class = new(*v.Class)
+		v.Class.Name = name
+
+		r.AddChange(v, Change{Before: configOf(sink), After: after, Topics: []string{"t"}})
+
+		if strings.Contains(strings.Join(v.Lasting, "\n"), "under their old keys") != lasts {
+			t.Errorf("%s: the lasting warnings are %q", name, v.Lasting)
+		}
 	}
 }

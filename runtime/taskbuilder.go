@@ -101,6 +101,7 @@ func (b *taskBuilder) readConfig() (err error) {
 	b.transforms.SetLogger(b.log)
 	if b.task.class.Sink {
 		b.transforms.ExpectTopics(b.knownTopics(), nil)
+		b.transforms.IgnoreKeysOf(appendedTopics(b.task.class, b.connectorConfig))
 	} else {
 		b.transforms.ExpectTopics(nil, b.knownTopics())
 	}

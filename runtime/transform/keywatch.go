@@ -29,7 +29,8 @@ const tableField = "__dbz__physicalTableIdentifier"
 type keyWatch struct {
 	account       *budget.Account
 	steps         []keyStep
-	allowsMerging bool // key.enforce.uniqueness=false says that keys are unique across tables
+	allowsMerging bool                    // key.enforce.uniqueness=false says that keys are unique across tables
+	isIgnored     func(topic string) bool // may be nil; see [Chain.IgnoreKeysOf]
 
 	topics  *smt.Cache[string, *watchedTopic]
 	sources map[target]string // the first topic that was sent there
@@ -84,6 +85,14 @@ func (r *configReader) keyWatch(steps []step) *keyWatch {
 	return w
 }
 
+// IgnoreKeysOf ends the warnings about equal keys for topics whose records are only appended to their target. isIgnored
+// is called with the names before and after the transforms. IgnoreKeysOf must be called before the first record.
+func (c *Chain) IgnoreKeysOf(isIgnored func(topic string) bool) {
+	if c.keys != nil {
+		c.keys.isIgnored = isIgnored
+	}
+}
+
 // beforeStep is called with a record before each transform.
 func (w *keyWatch) beforeStep(i int, r *Record) {
 	if w == nil {
@@ -123,7 +132,8 @@ func (w *keyWatch) checkIfFirst(r *Record) {
 	}
 	seen.schemas = append(seen.schemas, schema)
 
-	if isChangeRecord(w.key, w.value) {
+	isIgnored := w.isIgnored != nil && (w.isIgnored(w.topic) || w.isIgnored(r.Topic))
+	if !isIgnored && isChangeRecord(w.key, w.value) {
 		w.checkNarrowing(r.Key)
 		w.checkMerging(r)
 	}

@@ -22,12 +22,16 @@ var keyedForms = map[string]func(key string) (k, v connectapi.Value){
 // warningAfter returns the warning of a chain that has had rows of two tables.
 func warningAfter(t *testing.T, setup string, form func(key string) (k, v connectapi.Value)) string {
 	t.Helper()
-	chain := newChain(t, setup)
+	return warningOfChain(t, newChain(t, setup), form)
+}
+
+func warningOfChain(t *testing.T, chain *Chain, form func(key string) (k, v connectapi.Value)) string {
+	t.Helper()
 	for _, row := range [][2]string{{"db.eu.users", `{"id":1,"line":1}`}, {"db.us.users", `{"id":2,"line":3}`}} {
 		r := &Record{Topic: row[0], Partition: connectapi.NoPartition}
 		r.Key, r.Value = form(row[1])
 		if _, err := chain.Apply(r); err != nil {
-			t.Fatalf("%s: %v", setup, err)
+			t.Fatal(err)
 		}
 	}
 	return chain.Warning()
@@ -93,4 +97,15 @@ func TestOtherRecordsMayShareKeys(t *testing.T) {
 	setup := mergeUsers + " >> ExtractField$Key; field=id"
 
 	checkKeyWarning(t, setup, warningAfter(t, setup, click), "")
+}
+
+func TestChainDoesNotWarnOfKeysThatTheSinkIgnores(t *testing.T) {
+	for ignored, warns := range map[string]bool{"users": false, "db.": false, "orders": true} {
+		chain := newChain(t, mergeUsers+" >> ExtractField$Key; field=id")
+		chain.IgnoreKeysOf(func(topic string) bool { return strings.HasPrefix(topic, ignored) })
+
+		if got := warningOfChain(t, chain, keyedForms["event"]); (got != "") != warns {
+			t.Errorf("without the keys of %s, the warning is %q", ignored, got)
+		}
+	}
 }
