@@ -9,8 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
-// In a sink that only appends, no record replaces or deletes another one. Warnings about keys would be false alarms there.
-// That is only known of the bundled sinks. Any other one may go by keys.
+// In a sink that only appends, no record replaces or deletes another one. Warnings about keys would be false alarms
+// there. That is only known of the bundled sinks. Any other one may go by keys.
 
 // onlyAppends reports whether a connector is a sink that appends all records, whatever their keys are.
 func onlyAppends(class *plugins.ConnectorClass, cfg map[string]string) bool {

@@ -50,8 +50,8 @@ type task struct {
 	latest sync.Map // the highest number of a history that an index notes for a topic; by historyKey without history
 	shared sync.Map // the names of the topics of an index that has had several, as a string; by index
 
-	// newcomers has an indexTopic for each topic that the task has brought into an index of other topics since it last got
-	// partitions. No record of these was sent before.
+	// newcomers has an indexTopic for each topic that the task has brought into an index of other topics since it
+	// last got partitions. No record of these was sent before.
 	newcomers sync.Map
 
 	longPause  time.Duration // the first pause if the server needs an operator

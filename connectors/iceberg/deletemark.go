@@ -8,9 +8,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// ExtractNewRecordState can add a field to a row that tells whether the row was deleted. A table can also have a column with
-// such a name, and must not lose rows for that. So a field is no mark if the configuration or the schema shows that it was
-// not added. Where neither tells, as for JSON without a schema that the source has unwrapped, it counts as one.
+// ExtractNewRecordState can add a field to a row that tells whether the row was deleted. A table can also have a
+// column with such a name, and must not lose rows for that. So a field is no mark if the configuration or the schema
+// shows that it was not added. Where neither tells, as for JSON without a schema that the source has unwrapped, it
+// counts as one.
 
 // markFields are the fields that can tell a delete. The first one that a row has counts.
 var markFields = []string{deletedField, operationField}

@@ -26,7 +26,8 @@ func TestAFieldDeletesItsRowOnlyIfItWasAddedForThat(t *testing.T) {
 	deleted, op := asJSON(`"__deleted":"true"`), asJSON(`"__op":"d"`)
 	table := newSource(1, "id", integer, deletedField, text)
 	after := record{key: valueOf(table.key, 1), value: valueOf(table.row, 1, "true")}
-	widened := record{key: after.key, value: valueOf(structOf("fruit.Value", "id", integer, deletedField, text), 1, "true")}
+	required := structOf("fruit.Value", "id", integer, deletedField, text)
+	widened := record{key: after.key, value: valueOf(required, 1, "true")}
 
 	for name, c := range map[string]struct {
 		config config

@@ -10,9 +10,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// A table's offsets end after the last record that has changed it. If the connector resumes at a later offset, the table
-// has lost records, or those between were left out on purpose. A task only warns if it can rule out the second. The worker
-// leaves records out as the configuration allows. If the sink itself leaves one out, it notes that in the table.
+// A table's offsets end after the last record that has changed it. If the connector resumes at a later offset, the
+// table has lost records, or those between were left out on purpose. A task only warns if it can rule out the second.
+// The worker leaves records out as the configuration allows. If the sink itself leaves one out, it notes that in the
+// table.
 
 // mayLeaveOut reports whether the configuration can keep records of a topic from a table that gets others of it.
 func (s *settings) mayLeaveOut() bool {
@@ -75,8 +76,8 @@ func (w *writer) checkGap(tp connectapi.TopicPartition, stored position, span *s
 	// A single offset may be a tombstone that an earlier version has left out without a note.
 	p := t.partitions[tp]
 	if p != nil && p.start > stored.Next+1 && stored.Next > 0 && stored.History == span.History {
-		t.status.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, or the "+
-			"topic's retention removed them before they were read, or the table was restored from a backup. %s",
+		t.status.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, "+
+			"or the topic's retention removed them before they were read, or the table was restored from a backup. %s",
 			w.name, stored.Next, p.start-1, tp.Topic, tp.Partition, t.settings.howToFillAgain(w.name))
 	}
 }

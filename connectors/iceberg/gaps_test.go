@@ -7,6 +7,7 @@ import (
 
 func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
 	row := jsonRecord(`{"id":1}`)
+	tombstones := numbered(1, record{}, record{})
 	message := jsonRecord(`{"op":"m","source":{"file":"log"},"ts_ms":1}`)
 
 	for name, c := range map[string]struct {
@@ -19,8 +20,8 @@ func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
 		"transform drops records":    {withTransform("TombstoneHandler"), nil, false},
 		"transform splits the topic": {withTransform("ExtractTopic$Value"), nil, false},
 		"dead letters":               {config{"errors.tolerance": "all"}, nil, false},
-		"tombstones in append mode":  {config{"iceberg.tables.write-mode": "append"}, numbered(1, record{}, record{}), false},
-		"tombstones without keys":    {nil, numbered(1, record{}, record{}), false},
+		"tombstones in append mode":  {config{"iceberg.tables.write-mode": "append"}, tombstones, false},
+		"tombstones without keys":    {nil, tombstones, false},
 		"message after a marker":     {nil, numbered(2, message), false},
 	} {
 		t.Run(name, func(t *testing.T) {

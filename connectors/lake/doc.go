@@ -35,7 +35,8 @@
 //
 // Before a record becomes the first row of a file, the task looks up the file's name (replay.go). If a file is there,
 // the records of the slot that it holds are left out. The record after them begins the next file of the slot, as it did
-// before the crash, and so finds that file, too. If another connector has written the file, the status warns (status.go).
+// before the crash, and so finds that file, too. If another connector has written the file, the status warns
+// (status.go).
 //
 // If no file is there, the new one may lie in a gap between published files. So the task lists the later names, and ends
 // the file before a record with which a published file begins (gap.go).

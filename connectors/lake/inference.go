@@ -88,7 +88,8 @@ func (m *rowMaker) widen(p *partition, r *connectapi.Record, known infer.Shape) 
 // warnOfChangedType warns of the first record of each topic that does not fit the columns of the earlier ones.
 func (m *rowMaker) warnOfChangedType(r *connectapi.Record) {
 	origin := r.Original
-	if !m.changedTypes.add(origin.Topic, fmt.Sprintf("offset %d of %s-%d", origin.Offset, origin.Topic, origin.Partition)) {
+	place := fmt.Sprintf("offset %d of %s-%d", origin.Offset, origin.Topic, origin.Partition)
+	if !m.changedTypes.add(origin.Topic, place) {
 		return
 	}
 
@@ -96,8 +97,9 @@ func (m *rowMaker) warnOfChangedType(r *connectapi.Record) {
 	if m.changedTypes.hasMore {
 		places += " and in further topics"
 	}
-	m.status.warn(changedType, fmt.Sprintf("the JSON at %s does not fit the columns of other records, so the files have "+
-		"different columns. If that happens often, give the records a schema or set infer.columns=false", places))
+	m.status.warn(changedType, fmt.Sprintf("the JSON at %s does not fit the columns of other records, so the "+
+		"files have different columns. If that happens often, give the records a schema or set infer.columns=false",
+		places))
 }
 
 // keyWithSchema returns the key of a record for a format with columns. The schema of a key that has none is inferred from

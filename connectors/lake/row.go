@@ -129,8 +129,9 @@ func (m *rowMaker) warnOfDelete(r *connectapi.Record) {
 	}
 
 	m.hasWarnedOfDeletes = true
-	m.status.warn(lostDeletes, fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. To keep them, give "+
-		"ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set behavior.on.null.values=ignore",
+	m.status.warn(lostDeletes, fmt.Sprintf("%sthe deletes of topic %s are in no file, because they have no value. "+
+		"To keep them, give ExtractNewRecordState delete.tombstone.handling.mode=rewrite. If that is meant, set "+
+		"behavior.on.null.values=ignore",
 		connectapi.LastingPrefix, r.Original.Topic))
 }
 

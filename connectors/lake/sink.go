@@ -84,8 +84,8 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 // watchFolder warns if the lake is a local folder that was removed. The next file makes it again, which would hide that.
 func (t *task) watchFolder() {
 	if local, ok := t.store.(*localStore); ok && local.wasRemoved() {
-		t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s was removed while the connector ran, so the lake lacks the earlier "+
-			"records. To write them again, reset the offsets of the connector",
+		t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s was removed while the connector ran, so the lake lacks "+
+			"the earlier records. To write them again, reset the offsets of the connector",
 			connectapi.LastingPrefix, local.root))
 	}
 }
@@ -99,8 +99,9 @@ func (t *task) warnOfMissingFolder(committed connectapi.Offsets) {
 
 	for _, offset := range committed {
 		if offset > 0 {
-			t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s did not exist, although the connector has committed offsets, so the "+
-				"lake lacks the earlier records. See whether a disk is not mounted. To write them again, reset the offsets",
+			t.status.warn(lostFolder, fmt.Sprintf("%sfolder %s did not exist, although the connector has committed "+
+				"offsets, so the lake lacks the earlier records. See whether a disk is not mounted. To write them "+
+				"again, reset the offsets",
 				connectapi.LastingPrefix, local.root))
 			return
 		}

@@ -52,9 +52,10 @@ func (s *status) warnOfOtherConnector(own, other contents) {
 		return
 	}
 
-	text := fmt.Sprintf("%sconnector %s has written records of topic %s to the same location, so this connector leaves them "+
-		"out, even if it has other transforms. That is harmless if it replaces that connector. Otherwise give each its own "+
-		"location, and reset the offsets", connectapi.LastingPrefix, other.connector, own.origin.Topic)
+	text := fmt.Sprintf("%sconnector %s has written records of topic %s to the same location, so this connector "+
+		"leaves them out, even if it has other transforms. That is harmless if it replaces that connector. "+
+		"Otherwise give each its own location, and reset the offsets",
+		connectapi.LastingPrefix, other.connector, own.origin.Topic)
 	if s.sharedTopics.add(own.origin.Topic, text) {
 		s.warn(otherConnector, strings.Join(s.sharedTopics.texts, "\n"))
 	}
