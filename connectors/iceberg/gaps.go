@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -15,15 +16,24 @@ import (
 // The worker leaves records out as the configuration allows. If the sink itself leaves one out, it notes that in the
 // table.
 
-// mayLeaveOut reports whether the configuration can keep records of a topic from a table that gets others of it.
+// mayLeaveOut reports whether the configuration is meant to keep records of a topic from a table that gets others of it.
+// Records that errors.tolerance skips do not count, since the table does lack them.
 func (s *settings) mayLeaveOut() bool {
-	mayDropOrSplit := func(transform map[string]string) bool {
-		class := strings.TrimSpace(transform["type"])
-		changesFields := strings.HasSuffix(class, "Key") || strings.HasSuffix(class, "$Value")
-		return strings.Contains(class, "ExtractTopic") || !changesFields && !strings.HasSuffix(class, "RegexRouter")
+	return s.RouteField != "" || s.Raw["predicates"] != "" || slices.ContainsFunc(transformsOf(s.Raw), mayDropOrSplit)
+}
+
+// mayDropOrSplit reports whether a transform can drop several records in a row, or send them to other topics.
+func mayDropOrSplit(transform map[string]string) bool {
+	if isUnwrap(transform) { // by default it only drops the one tombstone after a delete
+		hasOldDefaults := transform["drop.tombstones"] != "" || strings.HasSuffix(transform["type"], "UnwrapFromEnvelope")
+		mode := cmp.Or(transform["delete.tombstone.handling.mode"], transform["delete.handling.mode"])
+		dropsDeletes := strings.EqualFold(strings.TrimSpace(mode), "drop") || mode == "" && hasOldDefaults
+		return dropsDeletes || transform["route.by.field"] != ""
 	}
-	return s.RouteField != "" || s.skipsFailures || s.Raw["predicates"] != "" ||
-		slices.ContainsFunc(transformsOf(s.Raw), mayDropOrSplit)
+
+	class := strings.TrimSpace(transform["type"])
+	changesFields := strings.HasSuffix(class, "Key") || strings.HasSuffix(class, "$Value")
+	return strings.Contains(class, "ExtractTopic") || !changesFields && !strings.HasSuffix(class, "RegexRouter")
 }
 
 // gapsProperty returns the name of the property that says that the sink has left out records for the table.
