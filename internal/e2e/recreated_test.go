@@ -210,6 +210,44 @@ func TestRecordsAfterARestoredBackupReachTheLake(t *testing.T) {
 	awaitRows(map[string]int{"kept": 10, "lost": 20, "new": 5})
 }
 
+// The client forgets a deleted topic that a pattern has matched, if it has known the topic for 15 seconds. It then reads the
+// new one without any error.
+func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") == "" {
+		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
+	}
+	t.Parallel()
+	s := server(t, "lake")
+	const topic = "matched"
+	lake := filepath.Join(s.Dir, "lake")
+	awaitRows := func(want int) {
+		t.Helper()
+		testenv.Eventually(t, time.Minute, fmt.Sprintf("the lake holds %d rows", want), func() bool {
+			rows, _ := testenv.ReadLake(lake) // the folder may not be there yet
+			return len(rows) == want
+		})
+	}
+	fill(t, s, topic, "old", 0, 5)
+	s.Create(t, topic, config{
+		"connector.class": "lake", "topics.regex": "match.*", "location": lake, "value.converter": stringConverter,
+		"rotate.idle.ms": "100",
+	})
+	awaitRows(5)
+	time.Sleep(16 * time.Second)
+
+	admin := kadm.NewClient(client(t, s))
+	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Eventually(t, time.Minute, "the sink has no partition", func() bool {
+		groups, err := admin.DescribeGroups(t.Context(), "connect-"+topic)
+		return err == nil && len(groups.AssignedPartitions()) == 0
+	})
+	fill(t, s, topic, "new", 0, 8)
+
+	awaitRows(5 + 8)
+}
+
 // TestRestartsInALaterEpochRepeatNothing restarts a sink after the topic's leader epoch has changed, here because the broker's data was copied.
 // The group's offsets belong to the new epoch then, and the sink goes on behind them.
 func TestRestartsInALaterEpochRepeatNothing(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -26,7 +27,7 @@ type recordConverter struct {
 	// not reused.
 	record transform.Record
 
-	topicIDs map[string]string // by topic; they never change, since a task fails if its topic is created again
+	topicIDs map[string][16]byte // by topic; they never change, since a task fails if its topic is created again
 
 	routes       map[routeKey]*connectapi.Route
 	schemas      map[*connectapi.Schema]bool // of the routes
@@ -47,7 +48,7 @@ type routeKey struct {
 
 func newRecordConverter(account *budget.Account) *recordConverter {
 	c := &recordConverter{
-		topicIDs: map[string]string{},
+		topicIDs: map[string][16]byte{},
 		routes:   map[routeKey]*connectapi.Route{},
 		schemas:  map[*connectapi.Schema]bool{},
 	}
@@ -152,7 +153,7 @@ func (c *recordConverter) route(restoreEpoch int32) *connectapi.Route {
 			Key:       key.key,
 			Value:     key.value,
 			ReadFrom:  key.readFrom,
-			History:   kafka.TopicHistory(c.topicIDs[r.Origin.Topic], restoreEpoch),
+			History:   kafka.TopicHistory(kafka.TopicID(c.topicIDs[r.Origin.Topic]), restoreEpoch),
 		}
 		c.remember(key, route)
 	}
@@ -177,14 +178,20 @@ func (c *recordConverter) remember(key routeKey, route *connectapi.Route) {
 	c.routes[key], c.schemas[key.key], c.schemas[key.value] = route, true, true
 }
 
-// noteTopicIDs keeps the ids of the topics that were fetched.
-func (c *recordConverter) noteTopicIDs(fetches kgo.Fetches) {
+// noteTopicIDs keeps the ids of the topics that were fetched. It returns an error if a topic has another id than before.
+// The client reports that for a topic that is listed by name. One that matches a pattern, it forgets and finds again.
+func (c *recordConverter) noteTopicIDs(fetches kgo.Fetches) error {
 	for i := range fetches {
 		for j := range fetches[i].Topics {
 			topic := &fetches[i].Topics[j]
-			if _, known := c.topicIDs[topic.Topic]; !known && topic.TopicID != [16]byte{} {
-				c.topicIDs[strings.Clone(topic.Topic)] = kafka.TopicID(topic.TopicID)
+			switch known, isKnown := c.topicIDs[topic.Topic]; {
+			case topic.TopicID == [16]byte{}:
+			case !isKnown:
+				c.topicIDs[strings.Clone(topic.Topic)] = topic.TopicID
+			case topic.TopicID != known:
+				return recreatedError(topic.Topic, kerr.UnknownTopicID)
 			}
 		}
 	}
+	return nil
 }

@@ -105,8 +105,7 @@ func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
 
 		case errors.Is(err, kerr.UnknownTopicID):
 			isTransient = false // the client never reads the new topic
-			err = fmt.Errorf("topic %s was deleted, and perhaps created again, while the task read it; "+
-				"the task has to start again: %w", topic, err)
+			err = recreatedError(topic, err)
 
 		case errors.Is(err, kerr.OffsetOutOfRange):
 			err = fmt.Errorf("reading topic %s, partition %d: its records were removed before they were read, or were replaced; "+
@@ -123,6 +122,11 @@ func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
 		}
 	})
 	return fatal
+}
+
+func recreatedError(topic string, cause error) error {
+	return fmt.Errorf("topic %s was deleted, and perhaps created again, while the task read it; "+
+		"the task has to start again: %w", topic, cause)
 }
 
 // noteFetchFailure shows in the log and in the task's status that it waits for fetches to work again.
@@ -162,9 +166,7 @@ func (t *Task) expireFetchFailure(ctx context.Context, now time.Time) {
 // sendRecords converts fetched records and sends them to the plugin.
 func (t *Task) sendRecords(ctx context.Context, batch *outgoingBatch, fetches kgo.Fetches) error {
 	defer t.endTurn()
-	t.converter.noteTopicIDs(fetches)
-
-	var err error
+	err := t.converter.noteTopicIDs(fetches)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if err == nil {
 			err = t.addRecords(ctx, batch, p)

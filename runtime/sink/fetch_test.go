@@ -102,3 +102,19 @@ func TestFetchFailureEndsWithoutRecordsIfTheBrokerAnswers(t *testing.T) {
 		t.Error("the failure is not reported although the broker is away")
 	}
 }
+
+func TestATopicWithAnotherIDEndsTheTask(t *testing.T) {
+	converter := recordConverter{topicIDs: map[string][16]byte{}}
+
+	for i, c := range []struct {
+		topic   string
+		id      byte
+		isError bool
+	}{{"a", 1, false}, {"b", 2, false}, {"a", 0, false}, {"a", 1, false}, {"a", 3, true}} {
+		err := converter.noteTopicIDs(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: c.topic, TopicID: [16]byte{c.id}}}}})
+
+		if (err != nil) != c.isError {
+			t.Errorf("fetch %d: got %v", i, err)
+		}
+	}
+}
