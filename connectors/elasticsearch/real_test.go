@@ -445,6 +445,7 @@ func TestValidation(t *testing.T) {
 		"method":                    {map[string]string{"connection.url": f.URL, "write.method": "MERGE"}, "write.method", []string{"INSERT, UPSERT"}},
 		"user without password":     {map[string]string{"connection.url": f.URL, "connection.username": "u"}, "connection.username", []string{"go together"}},
 		"buffer":                    {map[string]string{"connection.url": f.URL, "max.buffered.records": "10"}, "max.buffered.records", []string{"batch.size"}},
+		"unknown placeholder":       {map[string]string{"connection.url": f.URL, "index.name.format": "a-${timestamp}"}, "index.name.format", []string{"TimestampRouter"}},
 		"no dataset":                {map[string]string{"connection.url": f.URL, "data.stream.type": "LOGS"}, "data.stream.type", []string{"data.stream.dataset"}},
 		"update of a data stream":   {map[string]string{"connection.url": f.URL, "data.stream.type": "LOGS", "data.stream.dataset": "d", "write.method": "upsert"}, "write.method", []string{"only be added"}},
 		"no resources":              {map[string]string{"connection.url": f.URL, "external.resource.usage": "index"}, resourceMappingKey, []string{"topic:name"}},

@@ -177,6 +177,11 @@ func (s *settings) checkTargets(p *problems) {
 	if s.indexByTopic, err = parseTopicMap(s.IndexMap); err != nil {
 		p.add(indexMapKey, "%v", err)
 	}
+	for key, format := range map[string]string{"index.name.format": s.IndexName, "data.stream.namespace": s.StreamNamespace} {
+		if strings.Contains(strings.ReplaceAll(format, "${topic}", ""), "${") {
+			p.add(key, "only ${topic} is replaced. For a time in the name, use the transform TimestampRouter")
+		}
+	}
 
 	usage := p.choose("external.resource.usage", s.ResourceUsage,
 		"DISABLED", "INDEX", "DATASTREAM", "ALIAS_INDEX", "ALIAS_DATASTREAM")

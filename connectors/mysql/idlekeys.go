@@ -67,7 +67,8 @@ func (s *settings) warnOfIdleKeys() error {
 
 	for _, key := range slices.Sorted(maps.Keys(s.Raw)) {
 		name, _, _ := strings.Cut(key, ".")
-		if converterKey.MatchString(key) && !slices.Contains(s.Converters, name) {
+		isOfKafka := key == "compression.type" // the worker warns of it
+		if converterKey.MatchString(key) && !isOfKafka && !slices.Contains(s.Converters, name) {
 			warn(key, "%s has no effect: %s is not in the list converters", key, name)
 		}
 	}

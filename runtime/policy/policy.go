@@ -159,7 +159,8 @@ func (p *Policy) Skipped() string {
 	if reason == nil {
 		return ""
 	}
-	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s. %s", p.skippedCount.Load(), *reason, p.advice)
+	return fmt.Sprintf("skipped %d record(s) since its start, the last one in %s. %s",
+		p.skippedCount.Load(), strings.TrimSuffix(*reason, "."), p.advice)
 }
 
 // Lost returns a lasting warning if records were skipped that no dead letter queue has, and otherwise "".

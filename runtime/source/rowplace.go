@@ -1,7 +1,10 @@
 package source
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -36,5 +39,17 @@ func (p rowPlace) addTo(err error) error {
 		relation = fmt.Sprintf("is number %d after", -rowsAfter)
 	}
 	return fmt.Errorf("%w; the record %s offset %.500s of source partition %.500s",
-		err, relation, nearest.Offset, nearest.Partition)
+		err, relation, readableOffset(nearest.Offset), nearest.Partition)
+}
+
+// readableOffset returns an offset without the members in which the bundled connectors keep their own long notes.
+func readableOffset(offset connectapi.Offset) string {
+	var members map[string]json.RawMessage
+	if json.Unmarshal([]byte(offset), &members) != nil {
+		return string(offset)
+	}
+
+	maps.DeleteFunc(members, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, "penstock") })
+	text, _ := json.Marshal(members) // it was JSON before
+	return string(text)
 }

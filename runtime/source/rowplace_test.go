@@ -23,3 +23,11 @@ func TestErrorOfARowNamesTheNearestPosition(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOffsetIsShownWithoutTheConnectorsNotes(t *testing.T) {
+	offset := connectapi.NewOffset("file", "log.1", "pos", int64(1<<60+1), "penstock", `{"at":"log.1"}`)
+
+	if got, want := readableOffset(offset), `{"file":"log.1","pos":1152921504606846977}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
