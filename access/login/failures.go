@@ -15,7 +15,10 @@ const (
 	maxFailures        = 100
 )
 
-// failures counts the wrong passwords of the last minute. Each took a check, so there can't be many.
+// maxCounts is how many counts there can be before attempts that take no check are no longer allowed to add any.
+const maxCounts = 50_000
+
+// failures counts the wrong passwords of the last minute.
 type failures struct {
 	mu      sync.Mutex
 	counts  map[failureKey]failureCount
@@ -43,15 +46,7 @@ func (f *failures) add(address netip.Addr, user string) {
 	defer f.mu.Unlock()
 
 	now := time.Now()
-	if now.Sub(f.sweptAt) > time.Minute {
-		current := map[failureKey]failureCount{}
-		for key, count := range f.counts {
-			if now.Before(count.until) {
-				current[key] = count
-			}
-		}
-		f.counts, f.sweptAt = current, now
-	}
+	f.sweep(now)
 
 	forUser, forAll := keysOf(address, user)
 	for _, key := range []failureKey{forUser, forAll} {
@@ -62,6 +57,44 @@ func (f *failures) add(address netip.Addr, user string) {
 		count.n++
 		f.counts[key] = count
 	}
+}
+
+// sweep drops the counts that have ended, once a minute. The caller holds the lock.
+func (f *failures) sweep(now time.Time) {
+	if now.Sub(f.sweptAt) <= time.Minute {
+		return
+	}
+
+	current := map[failureKey]failureCount{}
+	for key, count := range f.counts {
+		if now.Before(count.until) {
+			current[key] = count
+		}
+	}
+	f.counts, f.sweptAt = current, now
+}
+
+// remove takes back one call of add.
+func (f *failures) remove(address netip.Addr, user string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	forUser, forAll := keysOf(address, user)
+	for _, key := range []failureKey{forUser, forAll} {
+		if count := f.counts[key]; count.n > 1 {
+			f.counts[key] = failureCount{count.n - 1, count.until}
+		} else {
+			delete(f.counts, key)
+		}
+	}
+}
+
+// isFull reports whether there are maxCounts counts.
+func (f *failures) isFull() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sweep(time.Now())
+	return len(f.counts) >= maxCounts
 }
 
 // areTooMany reports which of its two limits an address has reached.

@@ -39,13 +39,14 @@ type Config struct {
 // Authenticator checks logins. It is safe for concurrent use.
 type Authenticator struct {
 	cfg      Config
-	failures failures
+	failures failures // wrong passwords, if LimitsFailures is set
 
 	// A password takes milliseconds to check, so one that was right is remembered for a while. proofs has keyed hashes
 	// of them, which are of no use outside this process.
 	proofKey []byte
 	mu       sync.Mutex
 	proofs   map[string]proof // by user
+	misses   failures         // passwords that were not the remembered one, and have not turned out to be right
 }
 
 type proof struct {
@@ -84,33 +85,68 @@ func (a *Authenticator) Password(
 	}
 
 	hash := access.SCRAMSHA256.HMAC(a.proofKey, user.Epoch+"\x00"+password)
-	if a.hasProof(name, hash) {
+	recalled := a.recall(from, name, hash)
+	if recalled == recalledRight {
 		return a.begin(from, identity)
 	}
 
-	if err := hashing.Acquire(ctx, 1); err != nil {
-		return nil, fmt.Errorf("waiting to check the password: %w", err)
-	}
-	defer hashing.Release(1)
-	if a.isBlocked(from, name) { // by the attempts that it has waited for
-		return nil, ErrTooManyFailures
+	isRight, err := a.checkInTurn(ctx, from, user, attempt{name, password, hash})
+	switch {
+	case err != nil && recalled == recalledOther: // the client has learned that from having to wait
+		a.countFailure(from, name)
+		_ = a.failAs(from, identity, "the password is not remembered, and the login ended before it was checked")
+		return nil, err
+	case err != nil:
+		return nil, err
+	case !isRight:
+		return nil, a.failPassword(from, identity)
 	}
 
-	credential := a.cfg.Store.Decoy(name, access.SCRAMSHA256)
+	if recalled == recalledOther {
+		a.misses.remove(from.Address, name)
+	}
+	return a.begin(from, identity)
+}
+
+// attempt is a password that a client has sent for a name.
+type attempt struct {
+	name     string
+	password string
+	hash     []byte // as in a proof
+}
+
+// checkInTurn waits for a turn at hashing, and reports whether a password is right. It remembers a right one, and
+// counts a wrong one before the next turn begins. After an error, the password was not checked.
+func (a *Authenticator) checkInTurn(
+	ctx context.Context, from access.Origin, user access.User, try attempt,
+) (bool, error) {
+	if err := hashing.Acquire(ctx, 1); err != nil {
+		return false, fmt.Errorf("waiting to check the password: %w", err)
+	}
+	defer hashing.Release(1)
+	if a.isBlocked(from, try.name) { // by the attempts that it has waited for
+		return false, ErrTooManyFailures
+	}
+
+	credential := a.cfg.Store.Decoy(try.name, access.SCRAMSHA256)
 	if len(user.Credentials) > 0 {
 		credential = user.Credentials[0]
 	}
 	began := time.Now()
-	if len(password) > access.MaxPasswordBytes || !credential.Matches(password) {
+	if len(try.password) > access.MaxPasswordBytes || !credential.Matches(try.password) {
 		time.Sleep(min(9*time.Since(began), maxGuessPause)) // not ended by ctx, or a guesser would hang up to skip it
-		if a.cfg.LimitsFailures {
-			a.failures.add(from.Address, name)
-		}
-		return nil, a.failPassword(from, identity)
+		a.countFailure(from, try.name)
+		return false, nil
 	}
 
-	a.addProof(name, hash, from)
-	return a.begin(from, identity)
+	a.addProof(try.name, try.hash, from)
+	return true, nil
+}
+
+func (a *Authenticator) countFailure(from access.Origin, name string) {
+	if a.cfg.LimitsFailures {
+		a.failures.add(from.Address, name)
+	}
 }
 
 // isBlocked reports whether an address has sent too many wrong passwords. Guesses for other names don't lock out a user who
@@ -130,11 +166,34 @@ func (a *Authenticator) hasLoggedIn(from access.Origin, name string) bool {
 	return exists && p.from == admission.NetworkOf(from.Address)
 }
 
-func (a *Authenticator) hasProof(name string, hash []byte) bool {
+// recollection is the result of comparing a password with the remembered one.
+type recollection int
+
+const (
+	notRecalled   recollection = iota // they were not compared
+	recalledRight                     // they are the same
+	recalledOther                     // they differ, or none is remembered
+)
+
+// recall compares a password with the remembered one. A client sees at once whether it has to wait, so this answers a
+// guess without the cost of a check. Therefore a miss is counted in the same step, and nothing is compared for an
+// address that has had too many.
+func (a *Authenticator) recall(from access.Origin, name string, hash []byte) recollection {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	p := a.proofs[name]
-	return time.Now().Before(p.until) && hmac.Equal(p.hash, hash)
+
+	p, exists := a.proofs[name]
+	hasLoggedIn := exists && p.from == admission.NetworkOf(from.Address)
+	forUser, forAll := a.misses.areTooMany(from.Address, name)
+	if forUser || !hasLoggedIn && (forAll || a.misses.isFull()) {
+		return notRecalled
+	}
+
+	if time.Now().Before(p.until) && hmac.Equal(p.hash, hash) {
+		return recalledRight
+	}
+	a.misses.add(from.Address, name)
+	return recalledOther
 }
 
 func (a *Authenticator) addProof(name string, hash []byte, from access.Origin) {
@@ -191,13 +250,18 @@ func (a *Authenticator) begin(from access.Origin, identity access.Identity) (*ac
 	return session, nil
 }
 
-// failPassword is fail for a wrong password. The name of a user that does not exist is left out: it may be a password that
-// was typed into the wrong field.
+// failPassword is fail for a wrong password.
 func (a *Authenticator) failPassword(from access.Origin, identity access.Identity) error {
+	return a.failAs(from, identity, "the password is wrong, or the user has none for this mechanism")
+}
+
+// failAs is fail for a name that the client has only claimed. The name of a user that does not exist is left out: it
+// may be a password that was typed into the wrong field.
+func (a *Authenticator) failAs(from access.Origin, identity access.Identity, why string) error {
 	if _, exists := a.cfg.Store.User(identity.User); !exists {
 		return a.fail(from, access.Identity{Mechanism: identity.Mechanism}, "there is no such user")
 	}
-	return a.fail(from, identity, "the password is wrong, or the user has none for this mechanism")
+	return a.fail(from, identity, why)
 }
 
 func (a *Authenticator) fail(from access.Origin, identity access.Identity, why string) error {

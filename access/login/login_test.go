@@ -1,6 +1,7 @@
 package login
 
 import (
+	"context"
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -189,6 +191,72 @@ func TestAnAddressThatGuessesIsRefusedAlsoWithTheRightPassword(t *testing.T) {
 	}
 	if err := try(from, "bob", "bob-secret"); err != nil {
 		t.Errorf("as a user who has logged in from there before: %v", err)
+	}
+}
+
+// takeAllTurns makes passwords wait for their check, until release is called.
+func takeAllTurns() (release func()) {
+	var taken int64
+	for hashing.TryAcquire(1) {
+		taken++
+	}
+	return func() { hashing.Release(taken) }
+}
+
+// Only the remembered password is answered without a wait. So a client need not stay for the answer to a guess.
+func TestGuessesThatAreNeverCheckedAreLimitedAndAudited(t *testing.T) {
+	for _, cfg := range []Config{{LimitsFailures: true}, {}} {
+		dir := t.TempDir()
+		log := audit.New(audit.Config{Dir: dir}, slog.New(slog.DiscardHandler))
+		a := newAuthenticator(t, cfg, log)
+		gone, cancel := context.WithCancel(t.Context())
+		cancel()
+		isAnsweredAtOnce := func(origin access.Origin, password string) bool {
+			_, err := a.Password(gone, origin, Plain, "ann", password)
+			return err == nil
+		}
+		if _, err := a.Password(t.Context(), from, Plain, "ann", "ann-secret"); err != nil {
+			t.Fatal(err)
+		}
+
+		guesser := access.Origin{Address: netip.MustParseAddr("10.0.0.2")}
+		for range maxFailuresForUser {
+			isAnsweredAtOnce(guesser, "wrong")
+		}
+		log.Close()
+
+		if isAnsweredAtOnce(guesser, "ann-secret") || !isAnsweredAtOnce(from, "ann-secret") {
+			t.Errorf("%+v: the remembered password must serve the user, and no longer the guesser", cfg)
+		}
+		if a.isBlocked(guesser, "ann") != cfg.LimitsFailures {
+			t.Errorf("%+v: the guesses were not counted as configured", cfg)
+		}
+		lines, _ := os.ReadFile(filepath.Join(dir, "audit-0000000000000001.jsonl"))
+		if !strings.Contains(string(lines), "before it was checked") {
+			t.Errorf("the audit log is\n%s", lines)
+		}
+	}
+}
+
+func TestAttemptsCountWhileTheyWaitAndNotIfTheyAreRight(t *testing.T) {
+	a := newAuthenticator(t, Config{LimitsFailures: true}, nil)
+	hasTooManyMisses := func() bool { forUser, _ := a.misses.areTooMany(from.Address, "ann"); return forUser }
+
+	release := takeAllTurns()
+	var clients sync.WaitGroup
+	for range 2 * maxFailuresForUser {
+		clients.Go(func() {
+			if _, err := a.Password(t.Context(), from, Plain, "ann", "ann-secret"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	testenv.Eventually(t, time.Minute, "the waiting attempts are counted", hasTooManyMisses)
+	release()
+	clients.Wait()
+
+	if len(a.misses.counts) > 0 {
+		t.Errorf("right passwords have left the counts %v", a.misses.counts)
 	}
 }
 
