@@ -1,6 +1,10 @@
 package kafka
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // api is a kind of request that the server handles, with the versions that it advertises.
 type api struct {
@@ -13,8 +17,9 @@ type api struct {
 // servedAPI is an api with its row of rightsOfRequests.
 type servedAPI struct {
 	api
-	name   string
-	rights []right
+	name    string
+	rights  []right
+	layouts func() []layout // by version
 }
 
 // apis lists all kinds of requests that the server handles, sorted by key.
@@ -84,7 +89,7 @@ func init() {
 
 	for _, api := range apis {
 		if rights, hasRow := rightsOfRequests[api.key]; hasRow {
-			servedAPIs[api.key] = &servedAPI{api, api.key.Name(), rights}
+			servedAPIs[api.key] = &servedAPI{api, api.key.Name(), rights, sync.OnceValue(api.findLayouts)}
 		}
 	}
 }

@@ -181,17 +181,18 @@ func (c *conn) logReadError(ctx context.Context, err error) {
 func (c *conn) handle(ctx context.Context, data []byte) bool {
 	startedAt := time.Now()
 	key := kmsg.Key(binary.BigEndian.Uint16(data))
+	size := len(data) // data is not used below, so that it is freed if the handler releases it
 	memory := &reservation{
 		conn:         c,
 		ctx:          ctx,
 		data:         data,
-		requestBytes: estimateRequestMemory(key, len(data)),
+		requestBytes: estimateRequestMemory(key, size),
 	}
 
-	header, response, ok := c.respond(ctx, data, startedAt, memory)
+	header, response, ok := c.respond(ctx, startedAt, memory)
 	if !ok {
 		memory.release()
-		c.inFlightBytes.Release(c.inFlightWeight(len(data)))
+		c.inFlightBytes.Release(c.inFlightWeight(size))
 		return false
 	}
 
@@ -201,7 +202,7 @@ func (c *conn) handle(ctx context.Context, data []byte) bool {
 		key:           header.key,
 		correlationID: header.correlationID,
 		startedAt:     startedAt,
-		requestSize:   len(data),
+		requestSize:   size,
 		memory:        memory,
 	}
 	if response.endsConnection != nil {
@@ -211,10 +212,9 @@ func (c *conn) handle(ctx context.Context, data []byte) bool {
 }
 
 // respond decodes a request and calls its handler. If there can be no response, it logs why and returns false.
-func (c *conn) respond(
-	ctx context.Context, data []byte, startedAt time.Time, memory *reservation,
-) (requestHeader, response, bool) {
-	decoded, err := decodeRequest(data, memory.growRequest)
+func (c *conn) respond(ctx context.Context, startedAt time.Time, memory *reservation) (requestHeader, response, bool) {
+	size := len(memory.data)
+	decoded, err := decodeRequest(memory.data, memory.growRequest)
 	header := decoded.requestHeader
 	if err != nil {
 		if ctx.Err() == nil {
@@ -264,7 +264,7 @@ func (c *conn) respond(
 	}
 
 	if len(limits) > 0 {
-		c.chargeQuotas(limits, r, len(data), &resp)
+		c.chargeQuotas(limits, r, size, &resp)
 	}
 	return header, resp, true
 }

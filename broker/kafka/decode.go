@@ -30,8 +30,8 @@ type decodedRequest struct {
 	isTooNew bool
 }
 
-// decodeRequest decodes a request. It calls reserve for the memory that the topics and partitions of a
-// Produce take. After an error, the result has as much of the header as could be read.
+// decodeRequest decodes a request. Before that, it calls reserve if the request takes more memory than its size
+// suggests. After an error, the result has as much of the header as could be read.
 func decodeRequest(data []byte, reserve func(n int64) error) (decodedRequest, error) {
 	var r decodedRequest
 	b := kbin.Reader{Src: data}
@@ -66,17 +66,29 @@ func decodeRequest(data []byte, reserve func(n int64) error) (decodedRequest, er
 		}
 	}
 
-	if r.key == kmsg.Produce {
-		elements, err := countProduceElements(b.Src, r.version)
-		if err == nil {
-			err = reserve(int64(elements) * produceElementBytes)
-		}
-		if err != nil {
-			return r, err
-		}
+	if err := r.reserveForContents(b.Src, len(data), reserve); err != nil {
+		return r, err
 	}
 	if err := r.body.ReadFrom(b.Src); err != nil {
 		return r, fmt.Errorf("reading a request: %s version %d: %w", r.key.Name(), r.version, err)
 	}
 	return r, nil
+}
+
+// reserveForContents reserves the memory that the elements and tagged fields in the body of a request take. size is
+// that of the whole request.
+func (r *decodedRequest) reserveForContents(body []byte, size int, reserve func(n int64) error) error {
+	var further int64
+	contents, err := r.api.layouts()[r.version].scan(body)
+	if err == nil {
+		further, err = estimateFurtherMemory(r.key, size, contents)
+	}
+	if err != nil {
+		return fmt.Errorf("reading a request: %s version %d: %w", r.key.Name(), r.version, err)
+	}
+
+	if further == 0 {
+		return nil
+	}
+	return reserve(further)
 }

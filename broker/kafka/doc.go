@@ -39,7 +39,8 @@
 //
 // The first and the third budget follow the same rules, which are in budget.go. The most important one is that each
 // connection can always use 32 KiB. So heartbeats and other small requests never wait for large ones. estimates.go
-// says how much memory a request and its response need, and reservation.go reserves and releases it.
+// says how much memory a request and its response need, and reservation.go reserves and releases it. Before a request
+// is decoded, layout.go counts its elements and tagged fields, since these can take a hundred times their size.
 //
 // Quotas limit the bytes and the time of a user or a client (throttle.go). A connection ends with its session: when its user is
 // disabled, or its token or certificate is no longer valid (sessions.go).

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -26,6 +25,16 @@ const (
 	partitionListFactor = 16  // for each byte of the most frequent requests that list partitions or members
 	otherRequestFactor  = 32  // for each byte of any other request but Produce
 	produceElementBytes = 512 // for each topic and partition of a Produce, besides its records
+)
+
+// Memory that the contents of a request take, however few bytes they have in it: see estimateFurtherMemory.
+const (
+	answerBytes       = 200 // the answer to an element of an array
+	numberAnswerBytes = 120 // the answer to a number in an array, such as a partition
+	tagBytes          = 512 // a tagged field, for which the decoder makes a map
+
+	// maxDenseRequestMemory limits a request that takes more than its size suggests.
+	maxDenseRequestMemory = 64 << 20
 )
 
 // Memory that an item of a response takes, as a structure and encoded.
@@ -55,7 +64,7 @@ func maxRequestBytes(key kmsg.Key) int {
 }
 
 // estimateRequestMemory returns how much memory a request of a kind and size takes while it is decoded and answered,
-// including its encoded form. A Produce takes more, depending on its content: see countProduceElements.
+// including its encoded form. Some take more, depending on their content: see estimateFurtherMemory.
 func estimateRequestMemory(key kmsg.Key, size int) int64 {
 	switch key {
 	case kmsg.Produce:
@@ -66,91 +75,22 @@ func estimateRequestMemory(key kmsg.Key, size int) int64 {
 	return int64(size) * otherRequestFactor
 }
 
-// countProduceElements returns how many topics, partitions and tagged fields an encoded Produce has. It
-// refuses one that has far more than any producer sends at once: decoding it would take many times its size.
-// A body that is cut short is left to the decoder to refuse.
-func countProduceElements(body []byte, version int16) (int, error) {
-	s := produceScanner{Reader: kbin.Reader{Src: body}, version: version}
-	if version >= 3 {
-		s.skipString() // transactional id
-	}
-	s.Span(2 + 4) // acks and timeout
-
-	for range s.arrayLength() {
-		if version >= 13 {
-			s.Span(16) // topic id
-		} else {
-			s.skipString() // topic name
+// estimateFurtherMemory returns how much memory a request takes beyond estimateRequestMemory, because of what it
+// holds. It refuses one that has far more elements than any client sends at once.
+func estimateFurtherMemory(key kmsg.Key, size int, c contents) (int64, error) {
+	if key == kmsg.Produce {
+		elements := c.elements + c.tags
+		if elements > maxProduceElements {
+			return 0, fmt.Errorf("it names more than %d topics and partitions", maxProduceElements)
 		}
-		for range s.arrayLength() {
-			s.Span(4) // partition number
-			s.skipRecords()
-			s.skipTags()
-		}
-		s.skipTags()
-
-		if !s.Ok() || s.elements > maxProduceElements {
-			break
-		}
-	}
-	s.skipTags()
-
-	if s.elements > maxProduceElements {
-		return 0, fmt.Errorf("reading a request: a Produce names more than %d topics and partitions", maxProduceElements)
-	}
-	return s.elements, nil
-}
-
-// produceScanner reads through the body of a Produce without decoding it.
-type produceScanner struct {
-	kbin.Reader
-	version  int16
-	elements int // topics, partitions and tagged fields so far
-}
-
-func (s *produceScanner) isFlexible() bool { return s.version >= 9 }
-
-// arrayLength reads the length of an array and counts its elements. It returns 0 if they are too many.
-func (s *produceScanner) arrayLength() int {
-	var n int
-	if s.isFlexible() {
-		n = int(s.CompactArrayLen())
-	} else {
-		n = int(s.ArrayLen())
+		return elements * produceElementBytes, nil
 	}
 
-	s.elements += max(n, 0)
-	if s.elements > maxProduceElements {
-		return 0
+	memory := int64(size) + c.decodedBytes + c.elements*answerBytes + c.numbers*numberAnswerBytes + c.tags*tagBytes
+	further := max(memory-estimateRequestMemory(key, size), 0)
+	if further > 0 && memory > maxDenseRequestMemory {
+		return 0, fmt.Errorf("its %d elements and tagged fields would take more than %d MiB: ask for less at once",
+			c.elements+c.numbers+c.tags, maxDenseRequestMemory>>20)
 	}
-	return n
-}
-
-func (s *produceScanner) skipString() {
-	if s.isFlexible() {
-		s.CompactNullableBytes()
-	} else {
-		s.Span(max(int(s.Int16()), 0))
-	}
-}
-
-func (s *produceScanner) skipRecords() {
-	if s.isFlexible() {
-		s.CompactNullableBytes()
-	} else {
-		s.NullableBytes()
-	}
-}
-
-func (s *produceScanner) skipTags() {
-	if !s.isFlexible() {
-		return
-	}
-
-	tags := s.Uvarint()
-	s.elements += int(min(tags, maxProduceElements+1))
-	for ; tags > 0 && s.Ok() && s.elements <= maxProduceElements; tags-- {
-		s.Uvarint() // tag number
-		s.Span(int(s.Uvarint()))
-	}
+	return further, nil
 }

@@ -123,6 +123,14 @@ func (c *conn) readLoginRequest() ([]byte, error) {
 	return data, err
 }
 
+// reserveBeforeLogin allows a client that has not logged in only the memory that every connection can always use.
+func reserveBeforeLogin(n int64) error {
+	if n > connAllowance {
+		return errors.New("reading a request: it has too many tagged fields for a request before the login")
+	}
+	return nil
+}
+
 func (c *conn) answerLoginRequest(ctx context.Context, data []byte) error {
 	key := kmsg.Key(-1)
 	if len(data) >= minRequestBytes {
@@ -134,7 +142,7 @@ func (c *conn) answerLoginRequest(ctx context.Context, data []byte) error {
 		return fmt.Errorf("a %s came before the login: is the client's security.protocol that of the listener?", describeKey(key))
 	}
 
-	decoded, err := decodeRequest(data, nil)
+	decoded, err := decodeRequest(data, reserveBeforeLogin)
 	if err != nil {
 		return err
 	}

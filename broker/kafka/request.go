@@ -54,8 +54,11 @@ func (r *request) reserveResponse(bytes int64) bool {
 }
 
 // releaseMemory releases the memory of the request. Handlers call it when they have copied what they need,
-// and are going to wait for other clients.
-func (r *request) releaseMemory() { r.memory.releaseRequest() }
+// and are going to wait for other clients. They must keep no pointer into the body, which is nil afterwards.
+func (r *request) releaseMemory() {
+	r.body = nil
+	r.memory.releaseRequest()
+}
 
 // onMemoryShortage registers a function that is called when other connections wait for memory and this one holds some.
 // A Fetch uses it to stop waiting for records. end removes the function again.

@@ -1,0 +1,72 @@
+package broker
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // the second one empties pools
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// metricValue returns the value of a counter or a gauge without labels.
+func metricValue(t *testing.T, metrics *prometheus.Registry, name string) float64 {
+	families, err := metrics.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, family := range families {
+		if m := family.GetMetric()[0]; family.GetName() == name {
+			return m.GetCounter().GetValue() + m.GetGauge().GetValue()
+		}
+	}
+	t.Fatalf("there is no metric %s", name)
+	return 0
+}
+
+// A member can wait for half an hour, and meanwhile its request counts against no budget.
+func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
+	const members, padding = 16, 3 << 20
+	padded := map[string]func(*groupMember) kmsg.Request{
+		"Stable": func(m *groupMember) kmsg.Request {
+			req := m.joinRequest("changed") // so it waits for the leader
+			req.Version, req.Reason = 8, new(string(make([]byte, padding)))
+			return req
+		},
+		"CompletingRebalance": func(m *groupMember) kmsg.Request {
+			req := m.syncRequest(map[string]string{string(make([]byte, padding)): ""})
+			req.Version = 4 // it allows long strings
+			return req
+		},
+	}
+
+	for state, request := range padded {
+		metrics := prometheus.NewRegistry()
+		b := startBrokerWithMetrics(t, Config{DataDir: t.TempDir()}, metrics)
+		var followers []*groupMember
+		for i := range members {
+			_, follower := groupInState(t, b, string(rune('a'+i)), state)
+			followers = append(followers, follower)
+		}
+		before := liveHeap()
+
+		for _, follower := range followers {
+			follower.send(request(follower))
+		}
+
+		waitFor(t, "all requests have come and count no more", func() bool {
+			return metricValue(t, metrics, "penstock_broker_request_bytes_total") > members*padding &&
+				metricValue(t, metrics, "penstock_broker_request_memory_bytes") < padding
+		})
+
+		// The pool of buffers keeps 16 MiB.
+		waitFor(t, "the requests are freed in "+state, func() bool { return liveHeap()-before < members*padding/2 })
+	}
+}
