@@ -45,6 +45,20 @@ func TestWrongAnswersOfARegistryAreNotTheFaultOfARecord(t *testing.T) {
 	}
 }
 
+func TestALatestVersionWithoutANumberIsAWrongAnswer(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"id":1,"schemaType":"PROTOBUF","schema":"message M{}"}`)
+	}))
+	defer server.Close()
+	c := registeredConverterFor(t, nil, "ProtobufConverter", map[string]string{"schema.registry.url": server.URL})
+
+	_, err := c.Encode(t.Context(), &kgo.Record{Topic: "t"}, value(t, connectapi.Int32Schema, int32(1)))
+
+	if !IsRegistryUnavailable(err) {
+		t.Errorf("got %v, want an error after which a task waits", err)
+	}
+}
+
 func TestRegistryWithTLSAndAPasswordIsNeededOnlyForNewSchemas(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "shop" || password != "right" {

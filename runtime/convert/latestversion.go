@@ -8,22 +8,24 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// latestVersion returns the latest version of a subject, and how values of a schema are written with it. own is the schema with
-// which they would be written otherwise.
-func (c *registeredConverter) latestVersion(
-	ctx context.Context, subject string, s *connectapi.Schema, own schemas.Schema,
-) (latest schemas.Version, translate translator, err error) {
-	if latest, err = c.registry.ByVersion(ctx, subject, schemas.Latest); err != nil {
-		return latest, nil, err
+// useLatestVersion makes an encoder write values of a schema with the latest version of a subject. own is the schema
+// with which they would be written otherwise.
+func (c *registeredConverter) useLatestVersion(
+	ctx context.Context, e *registeredEncoder, subject string, s *connectapi.Schema, own schemas.Schema,
+) error {
+	latest, err := c.registry.ByVersion(ctx, subject, schemas.Latest)
+	if err != nil {
+		return err
 	}
 	if latest.Type != own.Type {
-		return latest, nil, schemas.Errorf(schemas.InvalidSchema, "the latest schema is of type %s, and not %s", latest.Type, own.Type)
+		return schemas.Errorf(schemas.InvalidSchema,
+			"the latest schema is of type %s, and not %s", latest.Type, own.Type)
 	}
 	dependencies, err := fetchDependencies(ctx, c.registry, latest.Schema)
 	if err != nil {
-		return latest, nil, err
+		return err
 	}
-	translate, err = c.format.newTranslator(own.Text, latest.Schema, dependencies)
+	translate, err := c.format.newTranslator(own.Text, latest.Schema, dependencies)
 	if err == nil && own.Type == schemas.JSON { // the translators of the other types check the meaning themselves
 		// A schema that Kafka Connect can't have says nothing about the meaning of numbers.
 		if reader, readerErr := c.format.newDecoder(latest.Text, dependencies); readerErr == nil {
@@ -31,9 +33,12 @@ func (c *registeredConverter) latestVersion(
 		}
 	}
 	if err != nil {
-		return latest, nil, schemas.Errorf(schemas.InvalidSchema, "writing with the latest schema: %v", err)
+		return schemas.Errorf(schemas.InvalidSchema, "writing with the latest schema: %v", err)
 	}
-	return latest, translate, nil
+
+	e.version, e.translate = latest, translate
+	e.translatorSize = textSize(latest.Schema, dependencies) * descriptorFactor
+	return nil
 }
 
 // checkMeaning returns an error if values of a schema would mean something else when they are read with another one: a decimal

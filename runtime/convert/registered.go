@@ -92,9 +92,11 @@ type encoderKey struct {
 // registeredEncoder is an encoder for a schema whose id is known.
 type registeredEncoder struct {
 	encoder
-	version   schemas.Version
-	header    kgo.RecordHeader // with the id of the schema
-	translate translator       // nil: the data has the registered schema
+	version schemas.Version
+	header  kgo.RecordHeader // with the id of the schema
+
+	translate      translator // nil: the data has the registered schema
+	translatorSize int        // about how many bytes of memory it keeps
 }
 
 func (e *registeredEncoder) Append(dst []byte, v connectapi.Value) ([]byte, error) {
@@ -157,7 +159,7 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 		if e, err = c.register(ctx, key); err != nil {
 			return nil, err
 		}
-		c.encoders.put(key, e, key.schema.MemorySize()+len(e.version.Text))
+		c.encoders.put(key, e, key.schema.MemorySize()+e.version.Size()+e.translatorSize)
 	}
 
 	encoded := c.encoded[:0]
@@ -200,7 +202,7 @@ func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*re
 	case c.registersSchemas:
 		e.version, err = c.registry.Register(ctx, subject, schema, c.options)
 	case c.usesLatestVersion:
-		e.version, e.translate, err = c.latestVersion(ctx, subject, key.schema, schema)
+		err = c.useLatestVersion(ctx, e, subject, key.schema, schema)
 	default:
 		e.version, err = c.registry.Lookup(ctx, subject, schema, c.options.Normalize)
 	}
@@ -238,6 +240,10 @@ func (c *registeredConverter) formatAfterLatest(ctx context.Context, subject str
 	}
 	if err != nil {
 		return nil, err
+	}
+	if latest.Version < 1 {
+		return nil, fmt.Errorf("the answer has the impossible version %d: "+
+			"is schema.registry.url that of a schema registry?", latest.Version)
 	}
 
 	var afterLatest schemaFormat
@@ -280,6 +286,15 @@ func fetchDependencies(ctx context.Context, registry schemas.Registry, s schemas
 		version, err := registry.ByVersion(ctx, r.Subject, r.Version)
 		return version.Schema, err
 	})
+}
+
+// textSize returns the size of the texts of a schema and of those that it uses.
+func textSize(s schemas.Schema, dependencies []schemas.Dependency) int {
+	size := len(s.Text)
+	for _, dependency := range dependencies {
+		size += len(dependency.Text)
+	}
+	return size
 }
 
 // recordFaults are the answers of a registry that are about the schema of a record. Only after these may
@@ -368,10 +383,7 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 		return nil, 0, connectapi.DataError(fmt.Errorf("schema %s of a %s of topic %s %w: %w", id, c.kind, topic, errUnusableSchema, err))
 	}
 
-	size := len(schema.Text)
-	for _, dependency := range dependencies {
-		size += len(dependency.Text)
-	}
+	size := textSize(schema, dependencies)
 	switch d := d.(type) {
 	case *avrorow.Decoder:
 		d.MaxSize = min(d.MaxSize, c.maxDecodedSize)

@@ -71,6 +71,8 @@ func New(cfg Config) (*Client, error) {
 				TLSHandshakeTimeout: 5 * time.Second,
 				MaxIdleConnsPerHost: 1,
 				IdleConnTimeout:     30 * time.Second,
+
+				MaxResponseHeaderBytes: maxHeaderSize,
 			}},
 		}),
 	}
@@ -90,20 +92,6 @@ func New(cfg Config) (*Client, error) {
 
 func isHTTP(u *url.URL) bool {
 	return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
-}
-
-// maxAnswerSize bounds an answer of the registry. It has room for the largest schema with all characters escaped.
-const maxAnswerSize = 8 * schemas.MaxTextSize
-
-// limitedTransport fails the reading of answers that are longer than maxAnswerSize.
-type limitedTransport struct{ http.RoundTripper }
-
-func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.RoundTripper.RoundTrip(request)
-	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, maxAnswerSize)
-	}
-	return response, err
 }
 
 // Register implements [schemas.Registry]. Registries before Confluent Platform 8 answer only the id, so the result has
@@ -165,6 +153,10 @@ func (c *Client) create(ctx context.Context, subject string, s schemas.Schema, n
 		return schemas.Version{}, c.translateError(err)
 	}
 
+	if err := c.checkSize(answer); err != nil {
+		return schemas.Version{}, err
+	}
+
 	s.RuleSet = ruleSet(answer.SchemaRuleSet)
 	return schemas.Version{
 		Schema:  s,
@@ -192,7 +184,7 @@ func withNormalize(ctx context.Context, normalize bool) context.Context {
 // Lookup implements [schemas.Registry].
 func (c *Client) Lookup(ctx context.Context, subject string, s schemas.Schema, normalize bool) (schemas.Version, error) {
 	found, err := c.registry.LookupSchema(withNormalize(ctx, normalize), subject, toWire(s))
-	return fromWire(found), c.translateError(err)
+	return fromWire(found), cmp.Or(c.translateError(err), c.checkSize(found))
 }
 
 // ByID implements [schemas.Registry].
@@ -201,27 +193,28 @@ func (c *Client) ByID(ctx context.Context, id int, subject string) (schemas.Sche
 		ctx = sr.WithParams(ctx, sr.Subject(subject))
 	}
 	found, err := c.registry.SchemaByID(ctx, id)
-	return fromWire(sr.SubjectSchema{Schema: found}).Schema, c.checkFound(found, err)
+	answer := sr.SubjectSchema{Schema: found}
+	return fromWire(answer).Schema, c.checkFound(answer, err)
 }
 
 // ByGUID implements [schemas.Registry].
 func (c *Client) ByGUID(ctx context.Context, guid string) (schemas.Schema, error) {
 	found, err := c.registry.SchemaByGUID(ctx, guid)
-	return fromWire(found).Schema, c.checkFound(found.Schema, err)
+	return fromWire(found).Schema, c.checkFound(found, err)
 }
 
 // ByVersion implements [schemas.Registry].
 func (c *Client) ByVersion(ctx context.Context, subject string, version int) (schemas.Version, error) {
 	found, err := c.registry.SchemaByVersion(ctx, subject, version)
-	return fromWire(found), c.checkFound(found.Schema, err)
+	return fromWire(found), c.checkFound(found, err)
 }
 
-// checkFound is like translateError, but also fails if the answer has no schema.
-func (c *Client) checkFound(found sr.Schema, err error) error {
-	if err == nil && found.Schema == "" {
+// checkFound is like translateError, but also fails if the answer has no schema, or is too large.
+func (c *Client) checkFound(found sr.SubjectSchema, err error) error {
+	if err == nil && found.Schema.Schema == "" {
 		return fmt.Errorf("the answer of %s has no schema: is it a schema registry?", c.urls)
 	}
-	return c.translateError(err)
+	return cmp.Or(c.translateError(err), c.checkSize(found))
 }
 
 // temporaryStatuses are the statuses of a registry that is busy or has a failure of its own.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -66,6 +67,39 @@ func TestBusyRegistriesHaveFailedThemselves(t *testing.T) {
 			_, err = client.Register(t.Context(), "a", schemas.Schema{Type: schemas.JSON, Text: `{}`}, schemas.RegisterOptions{})
 			if schemas.CodeOf(err) < schemas.StoreFailed {
 				t.Errorf("the answer %d %s has become %v with the code %d", status, body, err, schemas.CodeOf(err))
+			}
+		}
+	}
+}
+
+func TestAnswersAboveALimitAreRefusedInAllCalls(t *testing.T) {
+	long := strings.Repeat("x", schemas.MaxNameSize+1)
+	for members, want := range map[string]string{
+		`"schema":"` + strings.Repeat(" ", maxAnswerSize) + `"`:                        "is longer than",
+		`"schema":"` + strings.Repeat(`,`, schemas.MaxTextSize) + `\""`:                "a schema of more than",
+		`"references":[` + strings.Repeat("{},", maxAnswerValues) + `{}]`:              "values",
+		`"ruleSet":{"domainRules":[` + strings.Repeat("{},", maxAnswerValues) + `{}]}`: "values",
+		`"references":[{"subject":"` + long + `"}]`:                                    "a name of more than",
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, `{"id":1,"schema":"{}",`+members+"}")
+		}))
+		defer server.Close()
+		client, err := New(Config{URLs: []string{server.URL}})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		errs := make([]error, 5)
+		_, errs[0] = client.Register(t.Context(), "a", schemas.Schema{}, schemas.RegisterOptions{})
+		_, errs[1] = client.Lookup(t.Context(), "a", schemas.Schema{}, false)
+		_, errs[2] = client.ByID(t.Context(), 1, "")
+		_, errs[3] = client.ByGUID(t.Context(), "g")
+		_, errs[4] = client.ByVersion(t.Context(), "a", 1)
+
+		for call, err := range errs {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("call %d with %.30s: got %.200v, want an error with %q", call, members, err, want)
 			}
 		}
 	}
