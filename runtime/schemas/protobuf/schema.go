@@ -5,12 +5,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/parser"
-	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -33,7 +31,11 @@ type Schema struct {
 // Parse parses a schema. Dependencies are the files that it imports. Google's well-known types and Confluent's types need
 // none.
 func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
-	source, err := parseFile(fileName, text)
+	files := newFileSet(dependencies)
+	source, err := files.add(fileName, text)
+	if err == nil {
+		err = files.cost.check()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -42,27 +44,8 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 		s.text = sourceText(source.ParseResult) // before the compiler changes it
 	}
 
-	files := map[string]string{}
-	for _, d := range dependencies {
-		files[d.Name] = d.Text
-	}
-
-	find := func(path string) (protocompile.SearchResult, error) {
-		if path == fileName {
-			return source, nil
-		}
-		text, ok := files[path]
-		if !ok {
-			text, ok = knownFile(path)
-		}
-		if !ok {
-			return protocompile.SearchResult{}, fmt.Errorf("the schema must have a reference with the name %s", path)
-		}
-		return parseFile(path, text)
-	}
-
 	compiler := protocompile.Compiler{
-		Resolver:       protocompile.WithStandardImports(protocompile.ResolverFunc(find)),
+		Resolver:       protocompile.WithStandardImports(protocompile.ResolverFunc(files.find)),
 		MaxParallelism: 1,
 	}
 
@@ -75,52 +58,13 @@ func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 	if s.descriptor, err = descriptorOf(linked[0]); err != nil {
 		return nil, err
 	}
+	if err := checkOptionTexts(s.descriptor); err != nil {
+		return nil, err
+	}
 	if s.text == "" {
 		s.text = fileText(s.descriptor)
 	}
 	return s, nil
-}
-
-// parseFile parses the text of a file, or decodes its descriptor.
-func parseFile(name, text string) (protocompile.SearchResult, error) {
-	if encoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil && len(encoded) > 0 {
-		file := &descriptorpb.FileDescriptorProto{}
-		if err := proto.Unmarshal(encoded, file); err != nil {
-			return protocompile.SearchResult{}, fmt.Errorf("a schema in base64 must be a FileDescriptorProto: %w", err)
-		}
-		file.Name = proto.String(name)
-		setJSONNames(file.GetExtension(), file.GetMessageType())
-		return protocompile.SearchResult{Proto: file}, checkNames(file)
-	}
-
-	if err := checkText(text); err != nil {
-		return protocompile.SearchResult{}, err
-	}
-
-	handler := reporter.NewHandler(nil)
-	node, err := parser.Parse(name, strings.NewReader(text), handler)
-	if err != nil {
-		return protocompile.SearchResult{}, err
-	}
-	result, err := parser.ResultFromAST(node, true, handler)
-	if err != nil {
-		return protocompile.SearchResult{}, err
-	}
-	return protocompile.SearchResult{ParseResult: result}, checkNames(result.FileDescriptorProto())
-}
-
-// setJSONNames sets the default JSON name on all fields that have none. The compiler needs them, but the descriptors in
-// the code that protoc generates for Python lack them.
-func setJSONNames(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
-	for _, field := range fields {
-		if field.JsonName == nil {
-			field.JsonName = proto.String(DefaultJSONName(field.GetName()))
-		}
-	}
-	for _, message := range messages {
-		setJSONNames(message.GetField(), nil)
-		setJSONNames(message.GetExtension(), message.GetNestedType())
-	}
 }
 
 // sourceText returns the text of a file that was only parsed.

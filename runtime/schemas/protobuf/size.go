@@ -3,6 +3,7 @@ package protobuf
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -11,45 +12,99 @@ import (
 )
 
 const (
-	maxBraces   = 200    // that are open at once; far above the 32 levels to which messages can be nested
+	maxBraces   = 100    // that are open at once; far above the 32 levels to which messages can be nested
 	maxWordSize = 10_000 // outside of comments and strings
+	maxDots     = 300    // in the name of a type or an option; a package can have 100
 )
 
-// checkText refuses text for which the parser itself would take very much memory or time.
-func checkText(text string) error {
-	if err := checkExtensions(text); err != nil {
-		return err
-	}
-
-	braces, wordSize := 0, 0
-	for text != "" {
-		if rest, ok := skipCommentOrString(text); ok {
-			text, wordSize = rest, 0
-			continue
-		}
-
-		c := text[0]
-		text = text[1:]
-		wordSize++
-		switch c {
-		case '{', '[', '<', '(':
+// countTokens returns the number of words, strings and signs in a text. It refuses text for which the parser itself
+// would take very much memory or time.
+func countTokens(text string) (int, error) {
+	tokens, braces, dots := 0, 0, 0
+	for token := range tokensOf(text) {
+		tokens++
+		switch token {
+		case "{", "[", "<", "(":
 			braces++
-			wordSize = 0
-		case '}', ']', '>', ')':
+		case "}", "]", ">", ")":
 			braces = max(braces-1, 0)
-			wordSize = 0
-		case ' ', '\n', '\t', '\r', ';', '=', ',', '/':
-			wordSize = 0
+		case ".":
+			dots++
+		}
+		if strings.Contains(";=,:{}", token) { // no name goes on after these
+			dots = 0
 		}
 
-		if braces > maxBraces {
-			return fmt.Errorf("more than %d braces are open at once", maxBraces)
-		}
-		if wordSize > maxWordSize {
-			return fmt.Errorf("a word has more than %d letters", maxWordSize)
+		switch {
+		case braces > maxBraces:
+			return 0, fmt.Errorf("more than %d braces are open at once", maxBraces)
+		case dots > maxDots:
+			return 0, fmt.Errorf("a name has more than %d parts", maxDots)
+		case len(token) > maxWordSize && isLetter(token[0]):
+			return 0, fmt.Errorf("a word has more than %d letters", maxWordSize)
 		}
 	}
-	return nil
+	return tokens, nil
+}
+
+// tokensOf returns the words, strings and signs of a text, without its white space and comments.
+func tokensOf(text string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for text != "" {
+			size := 1
+			if rest, ok := skipCommentOrString(text); ok {
+				size = len(text) - len(rest)
+			}
+			for isLetter(text[0]) && size < len(text) && isLetter(text[size]) {
+				size++
+			}
+
+			token := text[:size]
+			text = text[size:]
+			isBlank := token[0] <= ' ' || token[0] == '/' && size > 1
+			if !isBlank && !yield(token) {
+				return
+			}
+		}
+	}
+}
+
+// isLetter reports whether a byte can be part of a word or a number.
+func isLetter(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_'
+}
+
+// breakLongLines returns a text with the same meaning and shorter lines. The parser counts the columns before each
+// comment, import and reserved name, which is slow in a long line. A short text stays as it is, with the positions of
+// its errors.
+func breakLongLines(text string) string {
+	const shortText, shortLine = 32 << 10, 1000
+	if len(text) <= shortText {
+		return text
+	}
+
+	var broken strings.Builder
+	column := 0
+	for text != "" {
+		rest, isSkipped := skipCommentOrString(text)
+		if !isSkipped {
+			rest = text[1:]
+		}
+		piece := text[:len(text)-len(rest)]
+		broken.WriteString(piece)
+		text = rest
+
+		column += len(piece)
+		canBreak := isSkipped || piece == ";" || piece == ","
+		switch {
+		case strings.HasSuffix(piece, "\n"):
+			column = 0
+		case column > shortLine && canBreak:
+			broken.WriteByte('\n')
+			column = 0
+		}
+	}
+	return broken.String()
 }
 
 // checkExtensions refuses statements "extensions" with many ranges and long options. The parser copies the options for each

@@ -151,8 +151,9 @@ func (w *writer) message(message *descriptorpb.DescriptorProto) {
 
 	const maxNumber = 536870911 // the largest field number
 	types := fieldTypes{
-		entries: map[string]*descriptorpb.DescriptorProto{},
-		groups:  map[string]*descriptorpb.DescriptorProto{},
+		entries:   map[string]*descriptorpb.DescriptorProto{},
+		groups:    map[string]*descriptorpb.DescriptorProto{},
+		isWritten: map[string]bool{},
 	}
 
 	types.find(message)
@@ -188,23 +189,31 @@ func (w *writer) message(message *descriptorpb.DescriptorProto) {
 type fieldTypes struct {
 	entries map[string]*descriptorpb.DescriptorProto // of maps
 	groups  map[string]*descriptorpb.DescriptorProto
+
+	// isWritten has the groups that were written. If two fields wrote one, each level of groups would double the text.
+	isWritten map[string]bool
 }
 
 func (t fieldTypes) find(message *descriptorpb.DescriptorProto) {
-	for _, nested := range message.GetNestedType() {
-		if nested.GetOptions().GetMapEntry() {
-			t.entries[nested.GetName()] = nested
-			continue
+	groupNames := map[string]bool{}
+	for _, field := range message.GetField() {
+		if isGroup(field) {
+			groupNames[simpleName(field.GetTypeName())] = true
 		}
+	}
 
-		isGroup := slices.ContainsFunc(message.GetField(), func(f *descriptorpb.FieldDescriptorProto) bool {
-			return f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP &&
-				simpleName(f.GetTypeName()) == nested.GetName()
-		})
-		if isGroup {
+	for _, nested := range message.GetNestedType() {
+		switch {
+		case nested.GetOptions().GetMapEntry():
+			t.entries[nested.GetName()] = nested
+		case groupNames[nested.GetName()]:
 			t.groups[nested.GetName()] = nested
 		}
 	}
+}
+
+func isGroup(field *descriptorpb.FieldDescriptorProto) bool {
+	return field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
 }
 
 func simpleName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
@@ -317,7 +326,8 @@ func (w *writer) field(field *descriptorpb.FieldDescriptorProto, types fieldType
 		label = "optional "
 	}
 
-	if group := types.groups[name]; group != nil && field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP {
+	if group := types.groups[name]; group != nil && isGroup(field) && !types.isWritten[name] {
+		types.isWritten[name] = true
 		w.block(fmt.Sprintf("%sgroup %s = %d", label, name, field.GetNumber()), func() { w.message(group) })
 		return
 	}

@@ -239,7 +239,7 @@ func TestBadSchemasAreRefusedWithTheirMistake(t *testing.T) {
 		base64.StdEncoding.EncodeToString([]byte("this is no descriptor of a file")): "FileDescriptorProto",
 
 		// Small texts that would take very much memory or time.
-		`syntax = "proto3"; option (x) = {` + strings.Repeat("a{", 100_000) + strings.Repeat("}", 100_000) + `};`: "200 braces",
+		`syntax = "proto3"; option (x) = {` + strings.Repeat("a{", 100_000) + strings.Repeat("}", 100_000) + `};`: "100 braces",
 		`syntax = "proto3"; message ` + strings.Repeat("A", 100_000) + `{}`:                                       "10000 letters",
 		`syntax = "proto3"; message ` + strings.Repeat("A", 5000) + `{}`:                                          "1000 letters",
 	} {
