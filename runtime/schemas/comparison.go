@@ -19,6 +19,7 @@ type Comparison[S comparable] struct {
 	failed map[schemaPair[S]]bool // pairs for which CanRead has returned false
 
 	steps int // at most maxComparisonSteps, since small schemas can contain each other in very many ways
+	work  int // at most maxComparisonWork, since a large schema can be in many pairs
 }
 
 type schemaPair[S comparable] struct{ reader, writer S }
@@ -34,15 +35,34 @@ func Compare[S comparable](reader, writer S, compare func(c *Comparison[S], read
 	return c.problems
 }
 
-// IsTooComplex reports whether the comparison has reached its step limit. Callers should then stop.
-func (c *Comparison[S]) IsTooComplex() bool { return c.steps >= maxComparisonSteps }
+// IsTooComplex reports whether the comparison has reached one of its limits. Callers should then stop.
+func (c *Comparison[S]) IsTooComplex() bool {
+	return c.steps >= maxComparisonSteps || c.work >= maxComparisonWork
+}
+
+// Spend counts the work of looking at some parts of a schema, and reports whether the comparison may go on. All work
+// that grows with the size of a schema must be counted.
+func (c *Comparison[S]) Spend(parts int) bool {
+	c.work += parts
+	return !c.IsTooComplex()
+}
+
+// SpendOn is like Spend for looking at texts, such as names.
+func (c *Comparison[S]) SpendOn(texts ...string) bool {
+	for _, text := range texts {
+		c.work += 1 + len(text)/bytesPerWork
+	}
+	return !c.IsTooComplex()
+}
 
 // Add adds a problem. In the text, {reader} and {writer} stand for what the schemas are called.
 func (c *Comparison[S]) Add(kind, path, format string, args ...any) {
 	c.problemCount++
 	if len(c.problems) < maxProblems {
-		text := shortened(fmt.Sprintf(format, args...), maxProblemSize)
-		c.problems = append(c.problems, Problem{Kind: kind, Path: path, Text: text})
+		text := fmt.Sprintf(format, args...)
+		c.SpendOn(text)
+		problem := Problem{Kind: kind, Path: shortened(path, maxPathSize), Text: shortened(text, maxProblemSize)}
+		c.problems = append(c.problems, problem)
 	}
 }
 
@@ -71,7 +91,7 @@ func (c *Comparison[S]) CompareField(name string, reader, writer S, path string)
 	first := len(c.problems)
 	c.Compare(reader, writer, path)
 
-	for i := first; i < len(c.problems); i++ {
+	for i := first; i < len(c.problems) && c.SpendOn(name, c.problems[i].Field); i++ {
 		p := &c.problems[i]
 		p.Field = shortened(strings.TrimSuffix(name+"."+p.Field, "."), maxPathSize)
 	}
@@ -99,4 +119,13 @@ func (c *Comparison[S]) CanRead(reader, writer S) bool {
 	}
 	c.order = c.order[:pairCount]
 	return false
+}
+
+// SetOf returns names as a set, so that looking for many of them takes linear time.
+func SetOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }

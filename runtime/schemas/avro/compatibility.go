@@ -22,6 +22,9 @@ func (c comparison) compare(reader, writer *Schema, path string) {
 	switch {
 	case writer.Kind == Union:
 		for i, branch := range writer.Branches {
+			if !c.SpendOn(path) {
+				return
+			}
 			c.Compare(reader, branch, fmt.Sprintf("%s/%d", path, i))
 		}
 	case reader.Kind == Union:
@@ -62,14 +65,14 @@ func isPromotable(writer, reader Kind) bool {
 
 func (c comparison) compareReaderUnion(reader, writer *Schema, path string) {
 	for _, branch := range reader.Branches {
-		if c.CanRead(branch, writer) {
+		if c.CanRead(branch, writer) || c.IsTooComplex() {
 			return
 		}
 	}
 
 	// The rows of change events are optional records. What has changed in them says more than that the union has.
 	for _, branch := range reader.Branches {
-		if branch.Kind == Record && writer.Kind == Record && hasSameName(branch, writer) {
+		if branch.Kind == Record && writer.Kind == Record && c.hasSameName(branch, writer) {
 			c.Compare(branch, writer, path)
 		}
 	}
@@ -80,7 +83,7 @@ func (c comparison) compareReaderUnion(reader, writer *Schema, path string) {
 }
 
 func (c comparison) compareSameKind(reader, writer *Schema, path string) {
-	if reader.Kind.isNamed() && !hasSameName(reader, writer) {
+	if reader.Kind.isNamed() && !c.hasSameName(reader, writer) {
 		c.Add("NAME_MISMATCH", path+"/name",
 			"The name of the schema has changed (path '%s/name'): the {reader} schema expects %s, the {writer} "+
 				"schema has %s",
@@ -107,20 +110,21 @@ func (c comparison) compareSameKind(reader, writer *Schema, path string) {
 	}
 }
 
-func hasSameName(reader, writer *Schema) bool {
+func (c comparison) hasSameName(reader, writer *Schema) bool {
 	_, readerName := splitName(reader.Name)
 	_, writerName := splitName(writer.Name)
-	return readerName == writerName || slices.Contains(reader.Aliases, writer.Name)
+	return readerName == writerName || c.SpendOn(reader.Aliases...) && slices.Contains(reader.Aliases, writer.Name)
 }
 
 func (c comparison) compareSymbols(reader, writer *Schema, path string) {
-	if reader.EnumDefault != "" {
+	if reader.EnumDefault != "" || !c.SpendOn(reader.Symbols...) || !c.SpendOn(writer.Symbols...) {
 		return
 	}
 
+	known := schemas.SetOf(reader.Symbols)
 	var missing []string
 	for _, symbol := range writer.Symbols {
-		if !slices.Contains(reader.Symbols, symbol) {
+		if !known[symbol] {
 			missing = append(missing, symbol)
 		}
 	}
@@ -133,9 +137,19 @@ func (c comparison) compareSymbols(reader, writer *Schema, path string) {
 }
 
 func (c comparison) compareFields(reader, writer *Schema, path string) {
+	byName := make(map[string]*Field, len(writer.Fields))
+	for _, field := range writer.Fields {
+		c.SpendOn(field.Name)
+		byName[field.Name] = field
+	}
+
 	for i, field := range reader.Fields {
+		if !c.SpendOn(path, field.Name) || !c.SpendOn(field.Aliases...) {
+			return
+		}
+
 		fieldPath := fmt.Sprintf("%s/fields/%d", path, i)
-		switch written := writer.fieldsFor(field); {
+		switch written := fieldsFor(field, byName); {
 		case len(written) == 1:
 			c.CompareField(field.Name, field.Type, written[0].Type, fieldPath+"/type")
 		case len(written) > 1:
@@ -152,15 +166,13 @@ func (c comparison) compareFields(reader, writer *Schema, path string) {
 	}
 }
 
-// fieldsFor returns the fields from which a reader's field could be read, by its name and its aliases. Avro's Java
-// library can read it only if there is exactly one.
-func (s *Schema) fieldsFor(reader *Field) []*Field {
+// fieldsFor returns the writer's fields from which a reader's field could be read, by its name and its aliases. Avro's
+// Java library can read it only if there is exactly one.
+func fieldsFor(reader *Field, written map[string]*Field) []*Field {
 	var found []*Field
 	for _, name := range append([]string{reader.Name}, reader.Aliases...) {
-		for _, field := range s.Fields {
-			if field.Name == name {
-				found = append(found, field)
-			}
+		if field := written[name]; field != nil {
+			found = append(found, field)
 		}
 	}
 	return found

@@ -23,11 +23,13 @@ func (s *Schema) CheckReads(writer schemas.Parsed) []schemas.Problem {
 }
 
 func (c comparison) compare(reader, writer part, path string) {
-	reader, writer = reader.simplified(), writer.simplified()
+	reader, writer = c.simplified(reader), c.simplified(writer)
 	readerCriterion, readerParts := reader.combination()
 	writerCriterion, writerParts := writer.combination()
 
 	switch {
+	case !c.Spend(len(readerParts) + len(writerParts)):
+		return
 	case len(readerParts) > 0 && len(writerParts) > 0:
 		c.compareCombinations(readerCriterion, writerCriterion, readerParts, writerParts, path)
 		return
@@ -119,7 +121,7 @@ func (c comparison) compareChangedParts(readers, writers []part, path string) {
 			continue
 		}
 		candidates := slices.DeleteFunc(slices.Clone(readers), func(reader part) bool {
-			return !sameKind(reader.simplified(), writer.simplified())
+			return !sameKind(c.simplified(reader), c.simplified(writer))
 		})
 		if len(candidates) == 1 {
 			c.Compare(candidates[0], writer, path)
@@ -210,12 +212,13 @@ func (c comparison) compareStrings(reader, writer *compiler.Schema, path string)
 	case reader.Pattern == nil:
 	case writer.Pattern == nil:
 		c.reportAdded("PATTERN", path+"/pattern")
-	case reader.Pattern.String() != writer.Pattern.String():
+	case c.SpendOn(reader.Pattern.String()) && reader.Pattern.String() != writer.Pattern.String():
 		c.reportChanged("PATTERN", path+"/pattern")
 	}
 }
 
 func (c comparison) compareNumbers(reader, writer *compiler.Schema, path string) {
+	c.Spend(numberWords(reader) + numberWords(writer))
 	c.compareMax("MAXIMUM", path+"/maximum", reader.Maximum, writer.Maximum)
 	c.compareMin("MINIMUM", path+"/minimum", reader.Minimum, writer.Minimum)
 	c.compareMax("EXCLUSIVE_MAXIMUM", path+"/exclusiveMaximum", reader.ExclusiveMaximum, writer.ExclusiveMaximum)
@@ -229,9 +232,19 @@ func (c comparison) compareNumbers(reader, writer *compiler.Schema, path string)
 	}
 }
 
+// numberWords returns how many machine words the limits of a number take.
+func numberWords(s *compiler.Schema) (words int) {
+	for _, n := range []*big.Rat{s.Maximum, s.Minimum, s.ExclusiveMaximum, s.ExclusiveMinimum, s.MultipleOf} {
+		if n != nil {
+			words += len(n.Num().Bits()) + len(n.Denom().Bits())
+		}
+	}
+	return words
+}
+
 func (c comparison) compareEnums(reader, writer *compiler.Schema, path string) {
-	allowed := enumValues(reader)
-	for value := range enumValues(writer) {
+	allowed := c.enumValues(reader)
+	for value := range c.enumValues(writer) {
 		if !allowed[value] {
 			c.Add("ENUM_ARRAY_NARROWED", path+"/enum",
 				"The {reader} schema does not allow %s at path '%s/enum', and the {writer} schema does",
@@ -241,8 +254,11 @@ func (c comparison) compareEnums(reader, writer *compiler.Schema, path string) {
 	}
 }
 
+// bytesPerValue is how many bytes of JSON take as long to write as one part takes to compare.
+const bytesPerValue = 4
+
 // enumValues returns the JSON of the values that an enum, or a constant, allows.
-func enumValues(s *compiler.Schema) map[string]bool {
+func (c comparison) enumValues(s *compiler.Schema) map[string]bool {
 	var values []any
 	if s.Const != nil {
 		values = []any{*s.Const} // "const" takes precedence over "enum"
@@ -255,6 +271,9 @@ func enumValues(s *compiler.Schema) map[string]bool {
 		text, err := json.Marshal(value)
 		if err != nil {
 			text = fmt.Append(nil, value) // impossible, since it came from JSON
+		}
+		if !c.Spend(1 + len(text)/bytesPerValue) {
+			break
 		}
 		texts[string(text)] = true
 	}

@@ -6,12 +6,17 @@ import (
 	"strconv"
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/penstockio/penstock/runtime/schemas"
 )
 
 // What objects and arrays may contain beyond the properties and items that a schema names is their content model: it is
 // open if everything is allowed, closed if nothing is, and partly open if it must fit a schema.
 
 func (c comparison) compareObjects(reader, writer *compiler.Schema, path string) {
+	if !c.SpendOn(reader.Required...) || !c.SpendOn(writer.Required...) {
+		return
+	}
 	c.compareRequired(reader, writer, path)
 
 	names := slices.Sorted(maps.Keys(reader.Properties))
@@ -21,14 +26,19 @@ func (c comparison) compareObjects(reader, writer *compiler.Schema, path string)
 		}
 	}
 
+	required := schemas.SetOf(reader.Required)
 	for _, name := range names {
+		if !c.SpendOn(path, name) {
+			return
+		}
+
 		propertyPath := path + "/properties/" + name
 		readerProperty, writerProperty := reader.Properties[name], writer.Properties[name]
 		switch {
 		case readerProperty == nil:
 			c.compareRemovedProperty(reader, writerProperty, name, propertyPath)
 		case writerProperty == nil:
-			c.compareAddedProperty(reader, writer, name, propertyPath)
+			c.compareAddedProperty(addedProperty{name, readerProperty, required[name]}, writer, propertyPath)
 		default:
 			c.Compare(whole(readerProperty), whole(writerProperty), propertyPath)
 		}
@@ -56,10 +66,11 @@ func restOf(s *compiler.Schema) any {
 }
 
 func (c comparison) compareRequired(reader, writer *compiler.Schema, path string) {
+	wasRequired := schemas.SetOf(writer.Required)
 	for _, name := range reader.Required {
 		property := reader.Properties[name]
-		isNewlyRequired := property != nil && writer.Properties[name] != nil && !slices.Contains(writer.Required, name)
-		if isNewlyRequired && !hasDefault(property) {
+		isNewlyRequired := property != nil && writer.Properties[name] != nil && !wasRequired[name]
+		if isNewlyRequired && !c.hasDefault(property) {
 			c.reportAdded("REQUIRED_ATTRIBUTE", path+"/required/"+name)
 		}
 	}
@@ -67,7 +78,7 @@ func (c comparison) compareRequired(reader, writer *compiler.Schema, path string
 
 // compareRemovedProperty compares a property that only the writer names.
 func (c comparison) compareRemovedProperty(reader, written *compiler.Schema, name, path string) {
-	rest, isOpen := restFor(reader, name)
+	rest, isOpen := c.restFor(reader, name)
 	switch {
 	case isOpen:
 	case rest != nil:
@@ -77,7 +88,7 @@ func (c comparison) compareRemovedProperty(reader, written *compiler.Schema, nam
 					"schema and is not covered by its partially open content model",
 				"#"+path)
 		}
-	case whole(written).simplified().condition != nothing:
+	case c.simplified(whole(written)).condition != nothing:
 		c.Add("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", path,
 			"The {reader} schema has a closed content model and is missing a property or item present at path '%s' "+
 				"in the {writer} schema",
@@ -85,19 +96,24 @@ func (c comparison) compareRemovedProperty(reader, written *compiler.Schema, nam
 	}
 }
 
+// addedProperty is a property that only the reader names.
+type addedProperty struct {
+	name       string
+	schema     *compiler.Schema
+	isRequired bool
+}
+
 // compareAddedProperty compares a property that only the reader names. If the writer allowed any property, old data may
 // have this one with another type.
-func (c comparison) compareAddedProperty(reader, writer *compiler.Schema, name, path string) {
-	added := reader.Properties[name]
-	isRequired := slices.Contains(reader.Required, name)
-	rest, isOpen := restFor(writer, name)
+func (c comparison) compareAddedProperty(added addedProperty, writer *compiler.Schema, path string) {
+	rest, isOpen := c.restFor(writer, added.name)
 	if isOpen {
-		if whole(added).simplified().condition == anything {
+		if c.simplified(whole(added.schema)).condition == anything {
 			return
 		}
 
 		kind := "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
-		if isRequired {
+		if added.isRequired {
 			kind = "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
 		}
 		c.Add(kind, path,
@@ -107,13 +123,13 @@ func (c comparison) compareAddedProperty(reader, writer *compiler.Schema, name, 
 		return
 	}
 
-	if rest != nil && !c.CanRead(whole(added), whole(rest)) {
+	if rest != nil && !c.CanRead(whole(added.schema), whole(rest)) {
 		c.Add("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path,
 			"The {reader} schema has a property or item at path '%s' which is missing in the {writer} schema and is "+
 				"not covered by its partially open content model",
 			"#"+path)
 	}
-	if isRequired && !hasDefault(added) {
+	if added.isRequired && !c.hasDefault(added.schema) {
 		c.Add("REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", path,
 			"The {reader} schema has an unopen content model and has a required property at path '%s' which is "+
 				"missing in the {writer} schema",
@@ -123,9 +139,12 @@ func (c comparison) compareAddedProperty(reader, writer *compiler.Schema, name, 
 
 // restFor returns the schema for a property that an object's schema does not name. It returns nil if every property is
 // allowed (isOpen), or none.
-func restFor(s *compiler.Schema, name string) (rest *compiler.Schema, isOpen bool) {
+func (c comparison) restFor(s *compiler.Schema, name string) (rest *compiler.Schema, isOpen bool) {
 	first := "" // of several patterns that match, the first by its text counts, so that the answer is always the same
 	for pattern, schema := range s.PatternProperties {
+		if !c.Spend(matchWork(pattern, name)) {
+			break
+		}
 		if pattern.MatchString(name) && (rest == nil || pattern.String() < first) {
 			first, rest = pattern.String(), schema
 		}
@@ -167,47 +186,55 @@ func (c comparison) compareRest(kind, path string, reader, writer any) {
 
 // compareDependencies compares what the presence of a property demands.
 func (c comparison) compareDependencies(reader, writer *compiler.Schema, path string) {
-	readerNames, readerSchemas := dependencies(reader)
-	writerNames, writerSchemas := dependencies(writer)
+	readerNames, readerSchemas := c.dependencies(reader)
+	writerNames, writerSchemas := c.dependencies(writer)
 	for _, name := range slices.Sorted(maps.Keys(readerNames)) {
 		wanted, ok := writerNames[name]
+		if !c.SpendOn(path, name) || !c.SpendOn(wanted...) || !c.SpendOn(readerNames[name]...) {
+			return
+		}
 		if !ok {
 			c.reportAdded("DEPENDENCY_ARRAY", path+"/"+name)
 			continue
 		}
 
-		for _, other := range readerNames[name] {
-			if !slices.Contains(wanted, other) {
-				c.reportChanged("DEPENDENCY_ARRAY", path+"/"+name)
-				break
-			}
+		isWanted := schemas.SetOf(wanted)
+		if slices.ContainsFunc(readerNames[name], func(other string) bool { return !isWanted[other] }) {
+			c.reportChanged("DEPENDENCY_ARRAY", path+"/"+name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(readerSchemas)) {
+		if !c.SpendOn(path, name) {
+			return
+		}
 		c.compareOptional("DEPENDENCY_SCHEMA", path+"/"+name, readerSchemas[name], writerSchemas[name])
 	}
 }
 
 // dependencies returns which properties, and which schemas, the presence of a property demands. Older drafts have one
 // keyword for both.
-func dependencies(s *compiler.Schema) (names map[string][]string, schemas map[string]*compiler.Schema) {
-	names, schemas = maps.Clone(s.DependentRequired), maps.Clone(s.DependentSchemas)
+func (c comparison) dependencies(
+	s *compiler.Schema,
+) (names map[string][]string, subschemas map[string]*compiler.Schema) {
+	names, subschemas = maps.Clone(s.DependentRequired), maps.Clone(s.DependentSchemas)
 	if names == nil {
 		names = map[string][]string{}
 	}
-	if schemas == nil {
-		schemas = map[string]*compiler.Schema{}
+	if subschemas == nil {
+		subschemas = map[string]*compiler.Schema{}
 	}
 
+	c.Spend(len(names) + len(subschemas))
 	for name, dependency := range s.Dependencies {
+		c.SpendOn(name)
 		switch d := dependency.(type) {
 		case []string:
 			names[name] = d
 		case *compiler.Schema:
-			schemas[name] = d
+			subschemas[name] = d
 		}
 	}
-	return names, schemas
+	return names, subschemas
 }
 
 func (c comparison) compareArrays(reader, writer *compiler.Schema, path string) {
@@ -253,6 +280,10 @@ func itemsOf(s *compiler.Schema) items {
 
 func (c comparison) compareTuples(reader, writer items, path string) {
 	for i := range max(len(reader.first), len(writer.first)) {
+		if !c.SpendOn(path) {
+			return
+		}
+
 		itemPath := path + "/" + strconv.Itoa(i)
 		switch {
 		case i < len(reader.first) && i < len(writer.first):
@@ -280,7 +311,7 @@ func (c comparison) canReadRest(rest any, written *compiler.Schema) bool {
 	if schema, ok := rest.(*compiler.Schema); ok {
 		return c.CanRead(whole(schema), whole(written))
 	}
-	return rest != false || whole(written).simplified().condition == nothing
+	return rest != false || c.simplified(whole(written)).condition == nothing
 }
 
 // canReadFromRest reports whether an item that the reader names accepts all additional items that the writer allows.
@@ -288,5 +319,5 @@ func (c comparison) canReadFromRest(reader *compiler.Schema, rest any) bool {
 	if schema, ok := rest.(*compiler.Schema); ok {
 		return c.CanRead(whole(reader), whole(schema))
 	}
-	return rest == false || whole(reader).simplified().condition == anything
+	return rest == false || c.simplified(whole(reader)).condition == anything
 }

@@ -49,14 +49,14 @@ const maxReferences = 100
 
 // simplified follows the references of a whole schema and classifies it: as anything, nothing, its only condition, or
 // hasAllConditions. It returns other parts unchanged.
-func (p part) simplified() part {
+func (c comparison) simplified(p part) part {
 	if p.condition != wholeSchema {
 		return p
 	}
 
 	s := p.schema
 	for range maxReferences {
-		if s.Ref == nil || len(conditionsOf(s)) > 0 {
+		if s.Ref == nil || !c.Spend(1) || len(conditionsOf(s)) > 0 {
 			break
 		}
 		s = s.Ref
@@ -202,9 +202,9 @@ func isConnectBytes(s *compiler.Schema) bool {
 }
 
 // hasDefault reports whether a schema, or one that it refers to, has a default.
-func hasDefault(s *compiler.Schema) bool {
+func (c comparison) hasDefault(s *compiler.Schema) bool {
 	for range maxReferences {
-		if s.Default != nil || s.Ref == nil {
+		if s.Default != nil || s.Ref == nil || !c.Spend(1) {
 			break
 		}
 		s = s.Ref

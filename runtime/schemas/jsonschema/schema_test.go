@@ -200,10 +200,19 @@ func TestAChangeInAnOptionalObjectNamesTheProperty(t *testing.T) {
 
 func TestOverlappingPatternsAlwaysGiveTheSameAnswer(t *testing.T) {
 	s := mustParse(t, `{"patternProperties":{"^a":{"title":"first"},"b$":{"title":"second"}}}`)
+	c := comparison{&schemas.Comparison[part]{}}
 
 	for range 100 {
-		if rest, _ := restFor(s.Root, "ab"); rest.Title != "first" {
+		if rest, _ := c.restFor(s.Root, "ab"); rest.Title != "first" {
 			t.Fatalf("got the %s schema", rest.Title)
 		}
+	}
+}
+
+func TestNumbersWithVeryManyDigitsAreRefused(t *testing.T) {
+	_, err := Parse(`{"multipleOf":0.`+strings.Repeat("7", maxDigits)+`}`, nil)
+
+	if err == nil || !strings.Contains(err.Error(), "digits") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -15,6 +15,7 @@ const (
 	maxDepth    = 200
 	maxObjects  = 20_000 // JSON objects, each of which may be a subschema
 	maxExponent = 400    // of a number; the largest float64 has 308
+	maxDigits   = 400    // of a number; the time to read and to divide numbers grows faster than they do
 
 	maxIDs         = 1000
 	maxUnusualRefs = 500 // the compiler searches the whole document again for each
@@ -52,6 +53,9 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 		isInRange := err == nil && -maxExponent <= n && n <= maxExponent
 		if exponent != "" && !isInRange {
 			return fmt.Errorf("the number %.60s is too large or too small", v)
+		}
+		if len(v) > maxDigits {
+			return fmt.Errorf("the number %.60s… has more than %d digits", v, maxDigits)
 		}
 	case []any:
 		for _, element := range v {

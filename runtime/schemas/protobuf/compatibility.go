@@ -9,78 +9,90 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// comparison compares messages.
+// comparison compares files, and then their messages. All messages of a file share the limits of one comparison.
 type comparison struct {
-	*schemas.Comparison[protoreflect.MessageDescriptor]
+	*schemas.Comparison[protoreflect.Descriptor]
 }
 
 // CheckReads implements [schemas.Parsed].
 func (s *Schema) CheckReads(writer schemas.Parsed) []schemas.Problem {
-	reader, written := s.File, writer.(*Schema).File
-	var problems []schemas.Problem
-	if reader.Package() != written.Package() {
-		problems = append(problems, schemas.Problem{
-			Kind: "PACKAGE_CHANGED",
-			Path: "#/",
-			Text: fmt.Sprintf("The package is %q in the {reader} schema and %q in the {writer} schema",
-				reader.Package(), written.Package()),
-		})
-	}
-
-	messages := written.Messages()
-	for i := range messages.Len() {
-		message := messages.Get(i)
-		problems = append(problems, compareMessage(reader.Messages().ByName(message.Name()), message)...)
-	}
-	return problems
-}
-
-// compareMessage returns the problems of a message that the writer's file has. The reader's is nil if it was removed.
-func compareMessage(reader, writer protoreflect.MessageDescriptor) []schemas.Problem {
-	path := "#/" + string(writer.Name())
-	if reader == nil {
-		return []schemas.Problem{removedMessage(path)}
-	}
-
 	compare := func(
-		c *schemas.Comparison[protoreflect.MessageDescriptor],
-		reader, writer protoreflect.MessageDescriptor,
-		path string,
+		c *schemas.Comparison[protoreflect.Descriptor], reader, writer protoreflect.Descriptor, path string,
 	) {
-		comparison{c}.compare(reader, writer, path)
+		switch reader := reader.(type) {
+		case protoreflect.FileDescriptor:
+			comparison{c}.compareFiles(reader, writer.(protoreflect.FileDescriptor))
+		case protoreflect.MessageDescriptor:
+			comparison{c}.compareMessages(indexed(reader), indexed(writer.(protoreflect.MessageDescriptor)), path)
+		}
 	}
-
-	problems := schemas.Compare(reader, writer, compare)
-	for i := range problems {
-		problems[i].Path = path + problems[i].Path
-		problems[i].Text = strings.ReplaceAll(problems[i].Text, rootPath, path)
-	}
-	return problems
+	return schemas.Compare[protoreflect.Descriptor](s.File, writer.(*Schema).File, compare)
 }
 
-// rootPath stands for the path of the message with which a comparison has begun.
-const rootPath = "{root}"
-
-func removedMessage(path string) schemas.Problem {
-	return schemas.Problem{
-		Kind: "MESSAGE_REMOVED",
-		Path: path,
-		Text: fmt.Sprintf("The {reader} schema is missing a message at path '%s' that is in the {writer} schema", path),
+func (c comparison) compareFiles(reader, writer protoreflect.FileDescriptor) {
+	if reader.Package() != writer.Package() {
+		c.Add("PACKAGE_CHANGED", "#/", "The package is %q in the {reader} schema and %q in the {writer} schema",
+			reader.Package(), writer.Package())
 	}
+
+	messages := byName(reader.Messages())
+	for i := range writer.Messages().Len() {
+		written := writer.Messages().Get(i)
+		path := "#/" + string(written.Name())
+		if remaining := messages[written.Name()]; remaining != nil {
+			c.Compare(remaining, written, path)
+		} else {
+			c.Add("MESSAGE_REMOVED", path,
+				"The {reader} schema is missing a message at path '%s' that is in the {writer} schema", path)
+		}
+	}
+}
+
+// indexedMessage is a message with maps of its parts. The compiler's descriptors search through all of them.
+type indexedMessage struct {
+	protoreflect.MessageDescriptor
+	byNumber map[protoreflect.FieldNumber]protoreflect.FieldDescriptor
+	oneofs   map[protoreflect.Name]protoreflect.OneofDescriptor
+	messages map[protoreflect.Name]protoreflect.MessageDescriptor
+}
+
+func indexed(m protoreflect.MessageDescriptor) indexedMessage {
+	byNumber := make(map[protoreflect.FieldNumber]protoreflect.FieldDescriptor, m.Fields().Len())
+	for i := range m.Fields().Len() {
+		byNumber[m.Fields().Get(i).Number()] = m.Fields().Get(i)
+	}
+	return indexedMessage{m, byNumber, byName(m.Oneofs()), byName(m.Messages())}
+}
+
+// descriptorList is a list such as [protoreflect.MessageDescriptors].
+type descriptorList[D protoreflect.Descriptor] interface {
+	Len() int
+	Get(i int) D
+}
+
+func byName[D protoreflect.Descriptor](list descriptorList[D]) map[protoreflect.Name]D {
+	descriptors := make(map[protoreflect.Name]D, list.Len())
+	for i := range list.Len() {
+		descriptors[list.Get(i).Name()] = list.Get(i)
+	}
+	return descriptors
 }
 
 func (c comparison) add(kind, path, format string, args ...any) {
-	c.Add(kind, path, "%s at path '%s'", fmt.Sprintf(format, args...), rootPath+path)
+	c.Add(kind, path, "%s at path '%s'", fmt.Sprintf(format, args...), path)
 }
 
-func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path string) {
+func (c comparison) compareMessages(reader, writer indexedMessage, path string) {
+	if !c.Spend(len(reader.byNumber) + len(reader.messages) + len(writer.byNumber) + len(writer.messages)) {
+		return
+	}
 	c.compareOneofs(reader, writer, path)
 
 	fields := writer.Fields()
 	for i := range fields.Len() {
 		written := fields.Get(i)
 		fieldPath := fmt.Sprintf("%s/%d", path, written.Number())
-		field := reader.Fields().ByNumber(written.Number())
+		field := reader.byNumber[written.Number()]
 		switch {
 		case field != nil:
 			c.compareField(field, written, fieldPath)
@@ -92,7 +104,7 @@ func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path 
 
 	for i := range reader.Fields().Len() {
 		field := reader.Fields().Get(i)
-		if field.Cardinality() == protoreflect.Required && fields.ByNumber(field.Number()) == nil {
+		if field.Cardinality() == protoreflect.Required && writer.byNumber[field.Number()] == nil {
 			c.add("REQUIRED_FIELD_ADDED", fmt.Sprintf("%s/%d", path, field.Number()),
 				"The {writer} schema is missing the required field %s", field.Name())
 		}
@@ -106,7 +118,7 @@ func (c comparison) compare(reader, writer protoreflect.MessageDescriptor, path 
 		}
 
 		messagePath := path + "/" + string(message.Name())
-		if remaining := reader.Messages().ByName(message.Name()); remaining != nil {
+		if remaining := reader.messages[message.Name()]; remaining != nil {
 			c.Compare(remaining, message, messagePath)
 		} else {
 			c.add("MESSAGE_REMOVED", messagePath, "The {reader} schema is missing a message of the {writer} schema")
@@ -124,7 +136,7 @@ func realOneof(field protoreflect.FieldDescriptor) protoreflect.OneofDescriptor 
 
 // compareOneofs finds oneofs that would lose data: only one field of a oneof can have a value, so fields that could have
 // values at the same time must not come into the same one.
-func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor, path string) {
+func (c comparison) compareOneofs(reader, writer indexedMessage, path string) {
 	for i := range reader.Oneofs().Len() {
 		oneof := reader.Oneofs().Get(i)
 		if oneof.IsSynthetic() {
@@ -134,7 +146,7 @@ func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor,
 		// A field's origin is its oneof in the writer, or else the field itself. Different origins can be set together.
 		origins := map[protoreflect.Descriptor]bool{}
 		for j := range oneof.Fields().Len() {
-			written := writer.Fields().ByNumber(oneof.Fields().Get(j).Number())
+			written := writer.byNumber[oneof.Fields().Get(j).Number()]
 			if written == nil {
 				continue
 			}
@@ -161,18 +173,16 @@ func (c comparison) compareOneofs(reader, writer protoreflect.MessageDescriptor,
 
 // compareMembers finds fields that were removed from a oneof. A reader can't tell a value that it does not know from no
 // value, so this is only possible for all fields at once, together with the oneof.
-func (c comparison) compareMembers(
-	reader protoreflect.MessageDescriptor, oneof protoreflect.OneofDescriptor, path string,
-) {
+func (c comparison) compareMembers(reader indexedMessage, oneof protoreflect.OneofDescriptor, path string) {
 	var removed []protoreflect.FieldDescriptor
 	for i := range oneof.Fields().Len() {
 		member := oneof.Fields().Get(i)
-		if reader.Fields().ByNumber(member.Number()) == nil {
+		if reader.byNumber[member.Number()] == nil {
 			removed = append(removed, member)
 		}
 	}
 
-	remaining := reader.Oneofs().ByName(oneof.Name())
+	remaining := reader.oneofs[oneof.Name()]
 	isRemoved := remaining == nil && len(removed) == oneof.Fields().Len()
 	if isRemoved {
 		return
