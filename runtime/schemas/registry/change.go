@@ -27,12 +27,13 @@ const (
 )
 
 // change writes the records that decide returns. decide returns no records if there is nothing to do, and an error if
-// the change is not allowed. It may be called several times, each time after the topic was read to its end.
+// the change is not allowed. It may be called several times, each time after the topic was read to its end. All other
+// changes wait for it, so it must neither parse nor compare schemas.
 func (r *Registry) change(ctx context.Context, decide func() ([]table.Record, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 
-	// Most calls register a schema that is known. They must not take the right to write from another worker.
+	// A call that changes nothing must not take the right to write from another worker.
 	if err := r.readToEnd(ctx); err != nil {
 		return err
 	}

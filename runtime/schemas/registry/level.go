@@ -37,28 +37,15 @@ func parseLevel(text string) (Level, error) {
 
 func (l Level) isTransitive() bool { return strings.HasSuffix(string(l), "_TRANSITIVE") }
 
-// check returns why a new schema is not compatible with earlier ones, which are sorted from the latest to the first. It
-// returns nil if it is.
-func (l Level) check(schema schemas.Parsed, earlier []schemas.Parsed) []string {
-	if !l.isTransitive() && len(earlier) > 1 {
-		earlier = earlier[:1]
+// check returns why a new schema is not compatible with an earlier one. It returns nil if it is.
+func (l Level) check(schema, earlier schemas.Parsed) (problems []string) {
+	if l == Backward || l == BackwardTransitive || l == Full || l == FullTransitive {
+		problems = appendDescriptions(problems, schema.CheckReads(earlier), "new", "old")
 	}
-
-	readsEarlier := l == Backward || l == BackwardTransitive || l == Full || l == FullTransitive
-	isReadByEarlier := l == Forward || l == ForwardTransitive || l == Full || l == FullTransitive
-	for _, other := range earlier {
-		var problems []string
-		if readsEarlier {
-			problems = appendDescriptions(problems, schema.CheckReads(other), "new", "old")
-		}
-		if isReadByEarlier {
-			problems = appendDescriptions(problems, other.CheckReads(schema), "old", "new")
-		}
-		if len(problems) > 0 {
-			return problems
-		}
+	if l == Forward || l == ForwardTransitive || l == Full || l == FullTransitive {
+		problems = appendDescriptions(problems, earlier.CheckReads(schema), "old", "new")
 	}
-	return nil
+	return problems
 }
 
 func appendDescriptions(dst []string, problems []schemas.Problem, reader, writer string) []string {

@@ -272,7 +272,10 @@ func (r *Registry) FindSchema(
 		if err != nil {
 			return err
 		}
-		v := r.find(c, versions)
+		v, err := r.find(ctx, c, versions)
+		if err != nil {
+			return err
+		}
 		if v == nil {
 			return schemas.Errorf(schemas.SchemaNotFound, "Schema not found")
 		}
@@ -312,7 +315,7 @@ func (r *Registry) CheckCompatibility(
 		}
 		versions = []*version{v}
 	}
-	return r.incompatibilities(c, r.view.levelOf(name), versions)
+	return r.incompatibilities(ctx, c, r.view.levelOf(name), versions)
 }
 
 // ReferencedBy returns the ids of the schemas that refer to a version of a subject.

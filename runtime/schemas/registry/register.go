@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -39,36 +40,97 @@ func (r *Registry) RegisterVersion(ctx context.Context, registration Registratio
 		return schemas.Version{}, schemas.Errorf(schemas.InvalidSchema, "Ids and versions are at most %d", math.MaxInt32)
 	}
 
-	var registered schemas.Version
-	err = r.change(ctx, func() ([]table.Record, error) {
-		c, err := r.newCandidate(name, registration.Schema, registration.Normalize)
-		if err != nil {
-			return nil, err
+	changeCtx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	for {
+		registered, err := r.tryRegister(changeCtx, name, registration)
+		switch {
+		case err == nil:
+			return registered, r.storeLastID(ctx, name, registered.ID)
+		case !errors.Is(err, errOutdated):
+			return schemas.Version{}, err
 		}
+	}
+}
 
-		versions := r.view.versionsOf(name)
-		if known := r.find(c, live(versions)); known != nil && registration.isFulfilledBy(known) {
-			registered = known.exported()
-			return nil, nil
-		}
+// errOutdated says that a schema must be examined again.
+var errOutdated = errors.New("the subject has changed since the schema was examined")
 
-		value, err := r.newVersion(c, registration, versions)
-		if err != nil {
-			return nil, err
-		}
-		registered = schemas.Version{
-			Schema:  c.schema,
-			Subject: value.Subject,
-			Version: value.Version,
-			ID:      value.ID,
-			GUID:    cmp.Or(value.GUID, hashOf(c.schema).guid()),
-		}
-		return []table.Record{newSchemaRecord(value)}, nil
-	})
+// tryRegister examines a schema, and writes its version unless it returns errOutdated. Parsing and comparing can take
+// long, so they are done before the right to write is taken, for which all other changes wait.
+func (r *Registry) tryRegister(
+	ctx context.Context, name subjectName, registration Registration,
+) (schemas.Version, error) {
+	if err := r.readToEnd(ctx); err != nil {
+		return schemas.Version{}, err
+	}
+	examined, err := r.view.basisOf(name, registration)
 	if err != nil {
 		return schemas.Version{}, err
 	}
-	return registered, r.storeLastID(ctx, name, registered.ID)
+
+	registration.Schema.References = examined.references
+	c, err := r.newCandidate(name, registration.Schema, registration.Normalize)
+	if err != nil {
+		return schemas.Version{}, err
+	}
+	known, err := r.find(ctx, c, live(examined.versions))
+	if err != nil {
+		return schemas.Version{}, err
+	}
+	if known != nil && registration.isFulfilledBy(known) {
+		return known.exported(), nil
+	}
+	if err := r.checkNewVersion(ctx, c, registration, examined); err != nil {
+		return schemas.Version{}, err
+	}
+
+	var value schemaValue
+	err = r.change(ctx, func() ([]table.Record, error) {
+		current, err := r.view.basisOf(name, registration)
+		if err != nil || !current.equals(examined) {
+			return nil, errOutdated
+		}
+		if value, err = r.newVersion(c, registration, current); err != nil {
+			return nil, err
+		}
+		return []table.Record{newSchemaRecord(value)}, nil
+	})
+	return schemas.Version{
+		Schema:  c.schema,
+		Subject: value.Subject,
+		Version: value.Version,
+		ID:      value.ID,
+		GUID:    cmp.Or(value.GUID, hashOf(c.schema).guid()),
+	}, err
+}
+
+// basis is everything in the registry that decides whether a schema can become a version of a subject.
+type basis struct {
+	versions     []*version
+	mode         Mode
+	level        Level
+	references   []schemas.Reference // of the schema, with numbers instead of "latest"
+	dependencies []schemas.Dependency
+}
+
+func (v *view) basisOf(name subjectName, registration Registration) (b basis, err error) {
+	b = basis{versions: v.versionsOf(name), mode: v.modeOf(name), level: v.levelOf(name)}
+	if _, hasOwnLevel := v.ownLevel(name); registration.AcceptIncompatible && !hasOwnLevel {
+		b.level = None
+	}
+
+	if b.references, err = v.resolveAllLatest(name.context, registration.Schema.References); err != nil {
+		return b, err
+	}
+	b.dependencies, err = v.dependencies(name.context, schemas.Schema{References: b.references})
+	return b, err
+}
+
+// equals compares versions by their addresses: the view replaces a version that changes.
+func (b basis) equals(other basis) bool {
+	return b.mode == other.mode && b.level == other.level && slices.Equal(b.versions, other.versions) &&
+		slices.Equal(b.dependencies, other.dependencies)
 }
 
 // isFulfilledBy reports whether an existing version with the same schema makes the registration unnecessary. An import
@@ -88,12 +150,11 @@ type candidate struct {
 }
 
 func (r *Registry) newCandidate(name subjectName, s schemas.Schema, normalize bool) (*candidate, error) {
-	s.References = slices.Clone(s.References)
-	for i := range s.References {
-		if err := r.view.resolveLatest(name.context, &s.References[i]); err != nil {
-			return nil, err
-		}
+	references, err := r.view.resolveAllLatest(name.context, s.References)
+	if err != nil {
+		return nil, err
 	}
+	s.References = references
 
 	parsed, err := r.parse(name.context, s)
 	if err != nil {
@@ -107,63 +168,69 @@ func (r *Registry) newCandidate(name subjectName, s schemas.Schema, normalize bo
 }
 
 // find returns the latest of some versions that has the candidate's schema, or nil.
-func (r *Registry) find(c *candidate, versions []*version) *version {
+func (r *Registry) find(ctx context.Context, c *candidate, versions []*version) (*version, error) {
 	hash := hashOf(c.schema)
 	for _, v := range slices.Backward(versions) {
 		if v.schema.hash == hash {
-			return v
+			return v, nil
 		}
 	}
 
 	// Another registry may have stored the same schema with other white space.
 	for _, v := range slices.Backward(versions) {
 		canMatch := v.schema.Type == c.schema.Type && slices.Equal(v.schema.References, c.schema.References)
-		if !canMatch {
+		if !canMatch || ctx.Err() != nil {
 			continue
 		}
 		stored, err := r.parse(c.subject.context, v.schema.Schema)
 		if err == nil && stored.Canonical() == c.parsed.Canonical() {
-			return v
+			return v, nil
 		}
+	}
+	return nil, checkTimeLeft(ctx)
+}
+
+// checkTimeLeft returns an error if ctx has ended. The work for one version is limited, but a subject can have many.
+func checkTimeLeft(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return schemas.Errorf(schemas.StoreTimedOut,
+			"Nothing was changed: comparing the schema with the versions of its subject has not ended: %v", err)
 	}
 	return nil
 }
 
-// newVersion checks the subject's mode, the schema and its compatibility, and returns the value of the new version's
-// record. It copies the metadata and rules of the latest version into the candidate.
-func (r *Registry) newVersion(c *candidate, registration Registration, versions []*version) (schemaValue, error) {
-	isImport, err := r.checkMode(c.subject, registration)
-	if err != nil {
-		return schemaValue{}, err
+// checkNewVersion checks the subject's mode, the schema and its compatibility.
+func (r *Registry) checkNewVersion(ctx context.Context, c *candidate, registration Registration, b basis) error {
+	if err := checkMode(c.subject, b.mode, registration); err != nil {
+		return err
 	}
-	if err := c.parsed.Validate(); err != nil && !isImport { // what another registry accepted can be imported
-		return schemaValue{}, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", c.schema.Type, err)
+	if b.mode == Import { // what another registry accepted can be imported
+		return nil
 	}
-
-	level := r.view.levelOf(c.subject)
-	if _, hasOwnLevel := r.view.ownLevel(c.subject); registration.AcceptIncompatible && !hasOwnLevel {
-		level = None
-	}
-	if !isImport {
-		problems, err := r.incompatibilities(c, level, live(versions))
-		if err != nil {
-			return schemaValue{}, err
-		}
-		if len(problems) > 0 {
-			return schemaValue{}, schemas.Errorf(schemas.Incompatible,
-				"Schema being registered is incompatible with an earlier schema for subject \"%s\", details: %s, "+
-					"compatibility: '%s'", c.subject, joinProblems(problems), level)
-		}
+	if err := c.parsed.Validate(); err != nil {
+		return schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %v", c.schema.Type, err)
 	}
 
-	if alive := live(versions); len(alive) > 0 { // a new version inherits rules, such as encryption
+	problems, err := r.incompatibilities(ctx, c, b.level, live(b.versions))
+	if len(problems) > 0 {
+		return schemas.Errorf(schemas.Incompatible,
+			"Schema being registered is incompatible with an earlier schema for subject \"%s\", details: %s, "+
+				"compatibility: '%s'", c.subject, joinProblems(problems), b.level)
+	}
+	return err
+}
+
+// newVersion returns the value of the new version's record. It copies the metadata and rules of the latest version
+// into the candidate.
+func (r *Registry) newVersion(c *candidate, registration Registration, b basis) (schemaValue, error) {
+	if alive := live(b.versions); len(alive) > 0 { // a new version inherits rules, such as encryption
 		latest := alive[len(alive)-1].schema
 		c.schema.Metadata, c.schema.RuleSet = latest.Metadata, latest.RuleSet
 	}
 
-	number := nextVersion(versions)
+	number := nextVersion(b.versions)
 	if registration.Version > 0 {
-		if registration.Version != number && !isImport {
+		if registration.Version != number && b.mode != Import {
 			return schemaValue{}, schemas.Errorf(schemas.InvalidSchema,
 				"Version %d of subject %s can't be registered: the next one is %d",
 				registration.Version, c.subject, number)
@@ -194,18 +261,17 @@ func (r *Registry) newVersion(c *candidate, registration Registration, versions 
 }
 
 // checkMode returns an error if the subject's mode forbids a registration.
-func (r *Registry) checkMode(name subjectName, registration Registration) (isImport bool, err error) {
-	mode := r.view.modeOf(name)
+func checkMode(name subjectName, mode Mode, registration Registration) error {
 	switch {
 	case mode == ReadOnly || mode == ReadOnlyOverride:
-		return false, schemas.Errorf(schemas.NotPermitted, "Subject %s is in read-only mode", name)
+		return schemas.Errorf(schemas.NotPermitted, "Subject %s is in read-only mode", name)
 	case registration.ID > 0 && mode != Import:
-		return false, schemas.Errorf(schemas.NotPermitted, "Subject %s is not in import mode", name)
+		return schemas.Errorf(schemas.NotPermitted, "Subject %s is not in import mode", name)
 	case registration.ID <= 0 && mode == Import:
-		return false, schemas.Errorf(schemas.NotPermitted,
+		return schemas.Errorf(schemas.NotPermitted,
 			"Subject %s is in import mode, in which every schema needs an id", name)
 	}
-	return mode == Import, nil
+	return nil
 }
 
 // nextVersion returns the number after the last one, which may belong to a deleted version.
@@ -218,7 +284,9 @@ func nextVersion(versions []*version) int {
 
 // incompatibilities returns why the candidate is not compatible with versions, which are sorted from the first to the
 // latest.
-func (r *Registry) incompatibilities(c *candidate, level Level, versions []*version) (problems []string, err error) {
+func (r *Registry) incompatibilities(
+	ctx context.Context, c *candidate, level Level, versions []*version,
+) ([]string, error) {
 	if level == None || len(versions) == 0 {
 		return nil, nil
 	}
@@ -226,8 +294,10 @@ func (r *Registry) incompatibilities(c *candidate, level Level, versions []*vers
 		versions = versions[len(versions)-1:]
 	}
 
-	var earlier []schemas.Parsed
 	for _, v := range slices.Backward(versions) {
+		if err := checkTimeLeft(ctx); err != nil {
+			return nil, err
+		}
 		if v.schema.Type != c.schema.Type {
 			return []string{fmt.Sprintf("version %d is a schema of type %s", v.number, v.schema.Type)}, nil
 		}
@@ -237,9 +307,22 @@ func (r *Registry) incompatibilities(c *candidate, level Level, versions []*vers
 			return nil, fmt.Errorf("version %d of subject %s, with which the schema must be compatible, can't be used: %w",
 				v.number, c.subject, err)
 		}
-		earlier = append(earlier, parsed)
+		if problems := level.check(c.parsed, parsed); len(problems) > 0 {
+			return problems, nil
+		}
 	}
-	return level.check(c.parsed, earlier), nil
+	return nil, nil
+}
+
+// resolveAllLatest returns a copy of references with numbers instead of the latest versions.
+func (v *view) resolveAllLatest(context string, references []schemas.Reference) ([]schemas.Reference, error) {
+	references = slices.Clone(references)
+	for i := range references {
+		if err := v.resolveLatest(context, &references[i]); err != nil {
+			return nil, err
+		}
+	}
+	return references, nil
 }
 
 // resolveLatest replaces the latest version in a reference by its number.
