@@ -3,6 +3,7 @@ package runtime
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -34,14 +35,14 @@ func RestartKeys() []connectapi.ConfigKey {
 			Default: new("1000"),
 			Min:     new(1.0),
 			Display: "First Delay of Automatic Restarts",
-			Doc:     "Time (ms) before the first automatic restart; it doubles with each.",
+			Doc:     "Time (ms) before the first automatic restart; it doubles with each. Less than 100 counts as 100.",
 		},
 		{
 			Name:    restartMaxDelayKey,
 			Default: new("60000"),
 			Min:     new(1.0),
 			Display: "Longest Delay of Automatic Restarts",
-			Doc:     "Longest time (ms) between two automatic restarts.",
+			Doc:     "Longest time (ms) between two automatic restarts. Less than 100 counts as 100.",
 		},
 	}
 
@@ -74,9 +75,16 @@ func newRestartPolicy(connector, worker map[string]string) restartPolicy {
 
 	return restartPolicy{
 		maxAttempts: int(values[restartAttemptsKey]),
-		firstDelay:  time.Duration(values[restartDelayKey]) * time.Millisecond,
-		maxDelay:    time.Duration(values[restartMaxDelayKey]) * time.Millisecond,
+		firstDelay:  restartDelay(values[restartDelayKey]),
+		maxDelay:    restartDelay(values[restartMaxDelayKey]),
 	}
+}
+
+// restartDelay returns a configured delay. It is never so short that failing tasks keep the CPUs busy, and never so
+// long that it overflows.
+func restartDelay(ms int64) time.Duration {
+	const shortest, longest = 100, math.MaxInt32
+	return time.Duration(min(max(ms, shortest), longest)) * time.Millisecond
 }
 
 // permanentError is an error that comes again until the configuration is changed.

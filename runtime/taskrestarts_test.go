@@ -110,3 +110,12 @@ func TestAnOutageDoesNotUseUpTheRestarts(t *testing.T) {
 		t.Error("no restart is planned")
 	}
 }
+
+func TestRestartsAlwaysPause(t *testing.T) {
+	for _, delay := range []string{"1", "99", "9223372036854775807"} {
+		p := newRestartPolicy(map[string]string{restartDelayKey: delay, restartMaxDelayKey: delay}, nil)
+		if min(p.firstDelay, p.maxDelay).Milliseconds() < 100 {
+			t.Errorf("with %s, the policy is %+v", delay, p)
+		}
+	}
+}

@@ -134,3 +134,11 @@ func TestFloodOfFailuresIsLoggedAsRanges(t *testing.T) {
 		}
 	})
 }
+
+func TestRetriesAlwaysPause(t *testing.T) {
+	for _, delay := range []string{"0", "1", "99", "-1", "9223372036854775807"} {
+		if retry := retryOf(map[string]string{retryMaxDelayKey: delay}); retry.MaxDelay < 100*time.Millisecond {
+			t.Errorf("with %s, pauses take %v at most", delay, retry.MaxDelay)
+		}
+	}
+}

@@ -13,7 +13,7 @@ const (
 
 	noRetryTimeout       = -time.Millisecond
 	defaultMaxRetryDelay = time.Minute
-	minRetryDelay        = 10 * time.Millisecond // without any pause, a task that fails would keep a core busy
+	minRetryDelay        = 100 * time.Millisecond // with shorter pauses, failing tasks keep the CPUs busy
 )
 
 // Retry configures how a task tries again after errors that may go away.
