@@ -166,6 +166,16 @@ func (c *connectorRights) requireOwnResources(cfg map[string]string) error {
 	return errors.Join(c.require(access.Read, access.Topic, topic), c.require(access.Write, access.Topic, topic))
 }
 
+// checkDeadLetterQueue returns an error if the connector may not write to its dead letter queue, without which no task
+// starts. An internal topic is left to checkOwnTopic.
+func (c *connectorRights) checkDeadLetterQueue(cfg map[string]string) error {
+	wanted := right{access.Write, access.Topic, deadletter.TopicOf(cfg)}
+	if wanted.name == "" || c.isReserved(wanted) {
+		return nil
+	}
+	return c.check(wanted)
+}
+
 // requireForTask checks all that is known before a task starts. The topics of a source are not.
 func (c *connectorRights) requireForTask(connector, task map[string]string, isSink bool) error {
 	problems := []error{c.requireOwnResources(connector)}

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/transform"
 )
@@ -96,6 +97,9 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, resolved.HideInError(err)
 	}
 	if resolveErr == nil { // the plugin needs every value
+		if err := r.rightsOf(cfg["name"], cfg).checkDeadLetterQueue(resolved.Values); err != nil {
+			v.addError(policy.DeadLetterTopicKey, err.Error())
+		}
 		if err := r.validateWithPlugin(ctx, v, resolved); err != nil {
 			return nil, resolved.HideInError(err)
 		}

@@ -311,6 +311,26 @@ func TestAConnectorHasTheRightsOfItsOwner(t *testing.T) {
 	w.awaitTask("ownerless", api.Failed, "an internal one")
 }
 
+func TestAConnectorIsRefusedWithoutTheRightToItsDeadLetterQueue(t *testing.T) {
+	const queueKey = "errors.deadletterqueue.topic.name"
+	w := startSecuredWorker(t)
+	w.check(w.put(w.shop, "existing", "file-sink", "topics", "shop.a"))
+
+	for _, err := range []error{
+		w.put(w.shop, "sink", "file-sink", "topics", "shop.a", queueKey, "bank"),
+		w.put(w.shop, "source", "file-source", "topic", "shop.a", "errors.tolerance", "all", queueKey, "bank"),
+		w.patch(w.admin, "existing", queueKey, "bank"), // the owner stays
+	} {
+		const mend = "penstock acl add --allow --user shop --topic bank --op write"
+		if errs.KindOf(err) != errs.Invalid || !strings.Contains(err.Error(), mend) {
+			t.Errorf("got %v, want a refusal with the rule that is missing", err)
+		}
+	}
+
+	accesstest.Allow(t, w.store, "Connector:existing", access.Topic, "bank", access.Write)
+	w.check(w.patch(w.shop, "existing", queueKey, "bank"))
+}
+
 func TestAPatternSkipsTheTopicsThatASinkMayNotRead(t *testing.T) {
 	w := startSecuredWorker(t)
 	w.produce("bank", access.DefaultTopic, "shop.a")
