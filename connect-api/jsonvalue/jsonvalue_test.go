@@ -116,6 +116,16 @@ func TestMismatchesNameTheFieldAndTheValue(t *testing.T) {
 	}
 }
 
+func TestAnEmptyStringIsNoDecimal(t *testing.T) {
+	decimal := connectapi.NewDecimal(2).MustBuild()
+
+	for text, isValid := range map[string]bool{`""`: false, `"\n"`: false, `"AA=="`: true} {
+		if _, err := parse(t, decimal, text); (err == nil) != isValid {
+			t.Errorf("%s gives the error %v", text, err)
+		}
+	}
+}
+
 // TestShuffledMembersChangeNothing compares how a value is read from JSON in the order of its fields and in others.
 func TestShuffledMembersChangeNothing(t *testing.T) {
 	inner := connectapi.NewStruct("inner").Field("a", connectapi.Int64Schema).Field("b", person).MustBuild()

@@ -2,6 +2,7 @@ package jsonvalue
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -158,6 +159,9 @@ func (p *Parser) stringOrBytes(s *connectapi.Schema) ([]byte, error) {
 	p.binary, err = base64.StdEncoding.AppendDecode(p.binary[:0], text)
 	if err != nil {
 		return nil, fmt.Errorf("bytes must be base64: %w", err)
+	}
+	if len(p.binary) == 0 && s.Name() == connectapi.DecimalName {
+		return nil, errors.New("an empty string is no decimal; write null for a missing one")
 	}
 	return p.binary, nil
 }

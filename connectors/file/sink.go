@@ -88,8 +88,7 @@ func endsWithoutNewline(f *os.File) (bool, error) {
 	return last[0] != '\n', nil
 }
 
-// Write appends the records' values to the buffer, and writes that to the file when it is large enough. The lines are
-// durable after Commit.
+// Write appends the records' values to the file, where readers see them at once. The lines are durable after Commit.
 func (s *sinkTask) Write(_ context.Context, records *connectapi.Records) error {
 	for r := range records.All() {
 		lineStart := len(s.buffer)
@@ -108,7 +107,7 @@ func (s *sinkTask) Write(_ context.Context, records *connectapi.Records) error {
 			}
 		}
 	}
-	return nil
+	return s.writeBuffer()
 }
 
 // writeBuffer writes all lines of the buffer in one call.

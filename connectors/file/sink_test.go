@@ -1,6 +1,7 @@
 package file_test
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // TestSinkEndsATornLine opens a file whose last line was cut off by a crash, and writes a struct, null and JSON.
@@ -43,6 +45,10 @@ func TestSinkEndsATornLine(t *testing.T) {
 	if err := stream.Send(ctx, batch, nil); err != nil {
 		t.Fatal(err)
 	}
+	testenv.Eventually(t, time.Minute, "the lines are in the file before any commit", func() bool {
+		text, _ := os.ReadFile(path)
+		return bytes.HasSuffix(text, []byte("}\n"))
+	})
 	flush(ctx, t, stream)
 
 	text, err := os.ReadFile(path)
