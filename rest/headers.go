@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -15,10 +14,17 @@ import (
 type Header struct {
 	Name, Value string
 	Add         bool // keep other headers of the same name, instead of replacing them
+
+	// If IsDate is set, the value is the time of the answer plus FromNow.
+	IsDate  bool
+	FromNow time.Duration
 }
 
 func setHeaders(w http.ResponseWriter, headers []Header) {
 	for _, h := range headers {
+		if h.IsDate {
+			h.Value = time.Now().Add(h.FromNow).UTC().Format(http.TimeFormat)
+		}
 		if h.Add {
 			w.Header().Add(h.Name, h.Value)
 		} else {
@@ -29,7 +35,7 @@ func setHeaders(w http.ResponseWriter, headers []Header) {
 
 // ParseHeaders parses the value of response.http.headers.config. It is a line of comma separated entries such
 // as "set X-Frame-Options: DENY". An entry that contains a comma has to be in quotes. An entry begins with set, add,
-// setDate or addDate; a date is given in Unix milliseconds.
+// setDate or addDate; a date is given in milliseconds from the time of the answer.
 func ParseHeaders(config string) ([]Header, error) {
 	if strings.TrimSpace(config) == "" {
 		return nil, nil
@@ -74,11 +80,11 @@ func parseHeader(entry string) (Header, error) {
 	case "set", "add":
 		return header, nil
 	case "setDate", "addDate":
-		ms, err := strconv.ParseInt(header.Value, 10, 64)
+		fromNow, err := time.ParseDuration(header.Value + "ms")
 		if err != nil {
-			return Header{}, fmt.Errorf("%q: a date is a number of milliseconds since 1970", entry)
+			return Header{}, fmt.Errorf("%q: a date is a number of milliseconds from now", entry)
 		}
-		header.Value = time.UnixMilli(ms).UTC().Format(http.TimeFormat)
+		header.Value, header.IsDate, header.FromNow = "", true, fromNow
 		return header, nil
 	}
 	return Header{}, fmt.Errorf("%q must begin with set, add, setDate or addDate", entry)

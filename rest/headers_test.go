@@ -2,7 +2,9 @@ package rest
 
 import (
 	"strings"
+	"net/http"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -15,7 +17,7 @@ func TestHeadersAreParsedAndSet(t *testing.T) {
 		{Name: "X-Frame-Options", Value: "DENY"},
 		{Name: "Cache-Control", Value: "no-cache, no-store", Add: true},
 		{Name: "Cache-Control", Value: "private", Add: true},
-		{Name: "Expires", Value: "Fri, 01 Jan 1971 01:06:40 GMT"},
+		{Name: "Expires", IsDate: true, FromNow: 31540000 * time.Second},
 	}
 	if d := cmp.Diff(want, headers); err != nil || d != "" {
 		t.Fatal(err, d)
@@ -27,6 +29,9 @@ func TestHeadersAreParsedAndSet(t *testing.T) {
 
 	if h := answer.Header(); h.Get("X-Frame-Options") != "DENY" || len(h["Cache-Control"]) != 2 || answer.Code != 200 {
 		t.Error(answer.Code, h)
+	}
+	if expires, err := http.ParseTime(answer.Header().Get("Expires")); err != nil || !expires.After(time.Now()) {
+		t.Errorf("the answer expires at %v (%v)", expires, err)
 	}
 }
 

@@ -212,7 +212,7 @@ func (r *lineReader) findNext(p filePosition, files logFiles) (*os.File, filePos
 func (r *lineReader) warnOfLostFile(p filePosition, next *os.File) {
 	if p.offset > 0 {
 		r.warn(fmt.Sprintf("the file that was read last is gone, or has other content: if it held more than %d bytes, "+
-			"those lines are lost. Reading goes on with %s", p.offset, next.Name()))
+			"those lines are lost. Reading goes on at the start of %s, also if that repeats lines", p.offset, next.Name()))
 	}
 }
 

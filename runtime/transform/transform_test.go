@@ -208,12 +208,15 @@ func TestEqualPayloadsShareTheirSchema(t *testing.T) {
 	}
 }
 
-func TestAPayloadStaysAStringRatherThanLoseDigits(t *testing.T) {
+func TestAPayloadStaysAStringRatherThanLoseValues(t *testing.T) {
 	for payload, isExpanded := range map[string]bool{
 		`{"a":[9007199254740992,1.5]}`: true,
 		`{"a":9223372036854775807}`:    true,
 		`{"a":[9007199254740993,1.5]}`: false,
 		`{"a":18446744073709551615}`:   false,
+		`{"a":[null,null]}`:            false,
+		`{"a":[[]]}`:                   false,
+		`{"a":[],"b":[null,1]}`:        true,
 		`{"a":[-1.5,-0]}`:              true,
 	} {
 		chain, r := newChain(t, "EventRouter; table.expand.json.payload=true"), inputRecord("outbox="+payload)
@@ -519,4 +522,13 @@ func TestUnwrapWarnsOfRowsThatAreRewrittenAlready(t *testing.T) {
 			t.Errorf("%s, %s: the warning is %q", c.mode, c.value, got)
 		}
 	}
+}
+
+func TestUnwrapNeedsTheOldRowOnlyForDeletes(t *testing.T) {
+	const setup = "ReplaceField$Value; exclude=before >> ExtractNewRecordState"
+
+	expect(t, setup, "update", `"name":"Bob"`)
+	expect(t, setup, "update-json", `"name":"Bob"`)
+	expect(t, setup, "delete", "has no field before")
+	expect(t, setup, "delete-json", "has no field before")
 }

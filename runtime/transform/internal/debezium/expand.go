@@ -173,6 +173,9 @@ func (e *expander) infer(path string, values []node) (*connectapi.Schema, error)
 	}
 
 	element, err := e.infer(path, merged.children)
+	if element == nil && err == nil && len(merged.children) > 0 {
+		err = fmt.Errorf("the array %.200s has only nulls or empty arrays, which tell no type", path)
+	}
 	if element == nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package debezium
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -171,8 +172,14 @@ func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	if err := layout.read(r.Value); err != nil {
 		return false, err
 	}
-	return t.applyToEvent(r, layout, layout.values[layout.before], layout.values[layout.after])
+	before, after, err := layout.rows()
+	if err != nil {
+		return false, err
+	}
+	return t.applyToEvent(r, layout, before, after)
 }
+
+var errNoBefore = errors.New("the event of a delete has no field before. Remove that field only after this transform")
 
 // setOnce sets a flag. Loading costs less than storing, and this is called for each record.
 func setOnce(flag *atomic.Bool) {

@@ -28,6 +28,9 @@ func (t *unwrap) applyToJSON(r *smt.Record) (bool, error) {
 	if !hasRows || members.Get("op").IsNull() || members.Get("source").IsNull() {
 		return true, nil
 	}
+	if !hasBefore && after.IsNull() && string(members.Get("op").Encoded()) == `"`+opDelete+`"` {
+		return false, errNoBefore
+	}
 	return t.applyToEvent(r, &jsonEvent{transform: t, value: r.Value, members: members}, before, after)
 }
 

@@ -1,7 +1,6 @@
 package debezium
 
 import (
-	"cmp"
 	"log/slog"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 
 // eventLayout is the [eventReader] for the events of one schema.
 type eventLayout struct {
-	before, after   int // indexes of the fields
+	before, after   int // indexes of the fields; before is -1 if a transform has removed it
 	fields, headers []location
 	hasDeletedField bool
 	plans           *smt.Cache[*connectapi.Schema, *smt.Plan] // for the schemas of both rows
@@ -44,20 +43,20 @@ func (t *unwrap) newLayout(s *connectapi.Schema) (*eventLayout, error) {
 	if !isEventSchema(s) {
 		return nil, nil
 	}
-	before, beforeErr := smt.FindField(s, "before")
-	after, afterErr := smt.FindField(s, "after")
-	if err := cmp.Or(beforeErr, afterErr); err != nil {
+	before := s.FieldIndex("before")
+	after, err := smt.FindField(s, "after")
+	if err != nil {
 		return nil, err
 	}
 
 	l := &eventLayout{
-		before:          before.Index,
+		before:          before,
 		after:           after.Index,
 		fields:          t.locate(s, t.fields),
 		headers:         t.locate(s, t.headers),
 		hasDeletedField: t.onDelete == rewriteDelete,
 		currentEvent:    &t.current,
-		needed:          max(before.Index, after.Index) + 1,
+		needed:          max(before, after.Index) + 1,
 	}
 	for _, at := range slices.Concat(l.fields, l.headers) {
 		l.needed = max(l.needed, at.outer+1)
@@ -115,6 +114,18 @@ func (l *eventLayout) read(event connectapi.Value) error {
 		l.values[i] = r.Value(fields[i].Schema)
 	}
 	return r.Err()
+}
+
+// rows returns the rows of the current event.
+func (l *eventLayout) rows() (before, after connectapi.Value, err error) {
+	after = l.values[l.after]
+	switch {
+	case l.before >= 0:
+		before = l.values[l.before]
+	case after.IsNull():
+		err = errNoBefore
+	}
+	return before, after, err
 }
 
 func (l *eventLayout) valueAt(at location) (v connectapi.Value, err error) {
