@@ -70,6 +70,11 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		warn(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
 	}
 
+	if change.leavesHistory() {
+		warn(historyTopicKey, "the connector needs the schema history in the old topic, and fails if the new one is empty. "+
+			"To begin a new history, wait until it has read all DDL, and start it once with snapshot.mode=recovery")
+	}
+
 	explain := change.explainForSource
 	if v.Class.Sink {
 		explain = change.explainForSink
@@ -92,6 +97,13 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 			v.Lasting = append(v.Lasting, text)
 		}
 	}
+}
+
+// leavesHistory reports whether a source that has run gets another topic for its schema history, and is not told to fill it.
+func (c Change) leavesHistory() bool {
+	isRecovery := strings.Contains(strings.ToLower(c.After["snapshot.mode"]), "recovery")
+	keepsOffset := c.Before[topicPrefixKey] == c.After[topicPrefixKey]
+	return len(c.Topics) > 0 && keepsOffset && !isRecovery && historyTopicOf(c.Before) != historyTopicOf(c.After)
 }
 
 // AddStoredOffsets warns that a new connector goes on from the offsets of an earlier one with its name. Users delete a

@@ -134,3 +134,20 @@ func TestAChangeOfKeysOnlyLastsInASinkThatMayGoByThem(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherHistoryTopicNeedsARecovery(t *testing.T) {
+	const history = " " + historyTopicKey + "="
+
+	for after, want := range map[string]bool{
+		"topic.prefix=a" + history + "b":                        true,
+		"topic.prefix=a" + history + "a.schema-history":         false,
+		"topic.prefix=a snapshot.mode=recovery" + history + "b": false,
+		"topic.prefix=b": false,
+	} {
+		change := Change{Before: configOf("topic.prefix=a"), After: configOf(after), Topics: []string{"a.shop.orders"}}
+
+		if got := change.leavesHistory(); got != want {
+			t.Errorf("%s: got %v, want %v", after, got, want)
+		}
+	}
+}

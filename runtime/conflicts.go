@@ -26,6 +26,7 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 				"of %s, so a record that fails in each would go round for ever: name another topic", strings.Join(loop, ", ")))
 		}
 		v.warnOfHistoryTopics(cfg, others)
+		v.warnOfSharedGroup(cfg, others)
 		return
 	}
 
@@ -34,6 +35,38 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 
 	if id := strings.TrimSpace(cfg[serverIDKey]); id != "0" { // 0 stands for a random one
 		v.warnIfShared(cfg, onSameServer(cfg, others), serverIDKey, "end each other's connections to the server")
+	}
+}
+
+// ShareGroup reports whether two connectors are sinks with the same consumer group, which splits the records between them.
+func ShareGroup(cfg, other map[string]string) bool {
+	const brokersKey = "consumer.override.bootstrap.servers"
+	isSink := func(cfg map[string]string) bool { return cfg["topics"] != "" || cfg["topics.regex"] != "" }
+	groupOf := func(cfg map[string]string) string {
+		return cmp.Or(strings.TrimSpace(cfg[consumerGroupKey]), "connect-"+cfg["name"])
+	}
+
+	if cfg[consumerGroupKey] == "" && other[consumerGroupKey] == "" {
+		return false
+	}
+	return isSink(cfg) && isSink(other) && cfg[brokersKey] == other[brokersKey] && groupOf(cfg) == groupOf(other)
+}
+
+// SharedGroupWarning completes a sentence that begins with the other sink.
+const SharedGroupWarning = " has the same consumer group. Of a topic that both read, each gets only a part, and a reset " +
+	"of offsets moves both. Remove " + consumerGroupKey + ", or give each its own"
+
+func (v *Validation) warnOfSharedGroup(cfg map[string]string, others map[string]map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if ShareGroup(cfg, others[name]) {
+			key := "name"
+			if cfg[consumerGroupKey] != "" {
+				key = consumerGroupKey
+			}
+			item := v.item(key)
+			item.Value.Warnings = append(item.Value.Warnings, "connector "+name+SharedGroupWarning)
+			return
+		}
 	}
 }
 
@@ -46,7 +79,7 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 	reads := sink.Guess(cfg)
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		prefix := strings.TrimSpace(others[name][topicPrefixKey])
-		history := cmp.Or(strings.TrimSpace(others[name][historyTopicKey]), prefix+".schema-history")
+		history := historyTopicOf(others[name])
 		if prefix != "" && reads(history) {
 			item := v.item("topics.regex")
 			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("topics.regex also matches %s, the schema history "+
@@ -55,6 +88,12 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 			return
 		}
 	}
+}
+
+// historyTopicOf returns the topic with the schema history of a source of database changes.
+func historyTopicOf(cfg map[string]string) string {
+	named := cmp.Or(cfg[historyTopicKey], cfg["database.history.kafka.topic"])
+	return cmp.Or(strings.TrimSpace(named), strings.TrimSpace(cfg[topicPrefixKey])+".schema-history")
 }
 
 // onSameServer returns those of the other connectors that name the same database server.

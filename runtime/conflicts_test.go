@@ -69,3 +69,31 @@ func TestOnlyTrustedSinksMakeALoopOfDeadLetters(t *testing.T) {
 		}
 	}
 }
+
+func TestASharedConsumerGroupIsAWarning(t *testing.T) {
+	const group = " consumer.override.group.id="
+	others := map[string]map[string]string{
+		"a":      configOf("name=a topics=t"),
+		"b":      configOf("name=b topics=t" + group + "team"),
+		"c":      configOf("name=c topics=t" + group + "connect-taken"),
+		"source": configOf("name=source" + group + "unused"),
+	}
+
+	for cfg, isShared := range map[string]bool{
+		"name=new":                       false,
+		"name=taken":                     true,
+		"name=new" + group + "team":      true,
+		"name=new" + group + "connect-a": true,
+		"name=new" + group + "connect-b": false,
+		"name=new" + group + "unused":    false,
+		"name=new consumer.override.bootstrap.servers=far:9092" + group + "team": false,
+	} {
+		v := &Validation{Class: &plugins.ConnectorClass{}}
+		v.Class.Sink = true
+		v.AddConflicts(configOf(cfg+" topics=t"), others)
+
+		if got := v.Warnings(); len(got) > 0 != isShared {
+			t.Errorf("%s: the warnings are %q", cfg, got)
+		}
+	}
+}

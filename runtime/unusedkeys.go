@@ -87,6 +87,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			unused = append(unused, UnusedKey{Name: name, Text: name + " has no effect: " + reason, IsHarmless: isHarmless})
 		} else if key, isUnknown := unknownTopicKey(name, cfg); isUnknown {
 			unused = append(unused, key)
+		} else if key, isUnused := misplacedConverterKey(name, cfg, class.Sink); isUnused {
+			unused = append(unused, key)
 		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
 			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class); isUnused {

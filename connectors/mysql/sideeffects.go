@@ -210,13 +210,25 @@ func keepsRows(statement *schema.Statement, before, after *schema.Table) bool {
 }
 
 func keepsValues(old, now schema.Column) bool {
-	isSameType := now.Type == old.Type && now.Scale == old.Scale && now.Charset == old.Charset &&
+	keepsType := now.Type == old.Type || isLongerType(old.Type, now.Type) && now.IsJSON == old.IsJSON
+	isSameType := keepsType && now.Scale == old.Scale && now.Charset == old.Charset &&
 		now.IsUnsigned == old.IsUnsigned && now.IsAutoIncrement == old.IsAutoIncrement
 	keepsLength := now.Length == old.Length || now.Length > old.Length && now.Type != "binary"
 	keepsNulls := now.IsNullable || !old.IsNullable
 	keepsLabels := slices.Equal(old.Labels, now.Labels[:min(len(old.Labels), len(now.Labels))])
 
 	return isSameType && keepsLength && keepsNulls && keepsLabels
+}
+
+// isLongerType reports whether a type of text or of bytes is a longer one of the same kind.
+func isLongerType(old, now string) bool {
+	for _, kind := range []string{"text", "blob"} {
+		byLength := []string{"tiny" + kind, kind, "medium" + kind, "long" + kind}
+		if i := slices.Index(byLength, old); i >= 0 {
+			return slices.Index(byLength, now) > i
+		}
+	}
+	return false
 }
 
 // warnIfMergeTable is called when rows of a table are changed. Those of a MERGE table belong to other tables.

@@ -532,3 +532,14 @@ func TestUnwrapNeedsTheOldRowOnlyForDeletes(t *testing.T) {
 	expect(t, setup, "delete", "has no field before")
 	expect(t, setup, "delete-json", "has no field before")
 }
+
+func TestAMissingFieldInASchemaChangeAsksForAPredicate(t *testing.T) {
+	key := connectapi.NewStruct("io.debezium.connector.mysql.SchemaChangeKey").Field("databaseName", connectapi.StringSchema)
+	r := &Record{Topic: "shop", Key: valueOf(key.MustBuild(), `{"databaseName":"shop"}`)}
+
+	_, err := newChain(t, "ExtractField$Key; field=id").Apply(r)
+
+	if err == nil || !strings.Contains(err.Error(), "TopicNameMatches") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -4,16 +4,36 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
-// A source and a sink can each be valid and still not fit together. No task can notice that, since it can't miss a
-// record that is never sent. The warnings name a topic and not its source, which the reader may have no right to see.
+// Two connectors can each be valid and still not fit together. No task can notice that, since it can't miss a record
+// that it never gets. The warnings do not name the other connector, which the reader may have no right to see.
 
-// pipelineWarnings returns the warnings about settings of a sink that the sources of its topics leave without effect.
+// pipelineWarnings returns the warnings about a connector that follow from the configurations of others.
 func (h *Herder) pipelineWarnings(name string, config map[string]string) []string {
+	return append(h.groupWarnings(name, config), h.sourceWarnings(name, config)...)
+}
+
+// groupWarnings returns a warning if a sink names a consumer group that another one uses.
+func (h *Herder) groupWarnings(name string, config map[string]string) []string {
+	if config["consumer.override.group.id"] == "" {
+		return nil
+	}
+
+	for _, other := range h.cfg.Configs.Names() {
+		if connector, _ := h.cfg.Configs.Get(other); other != name && runtime.ShareGroup(config, connector.Config) {
+			return []string{"another sink" + runtime.SharedGroupWarning}
+		}
+	}
+	return nil
+}
+
+// sourceWarnings returns the warnings about settings of a sink that the sources of its topics leave without effect.
+func (h *Herder) sourceWarnings(name string, config map[string]string) []string {
 	if isChangeSource(config) || !deletesOnTombstones(config) && !unwrapsAllRecords(config) {
 		return nil
 	}

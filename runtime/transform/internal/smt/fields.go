@@ -39,7 +39,12 @@ func FindField(s *connectapi.Schema, name string) (connectapi.Field, error) {
 	for _, f := range s.Fields() {
 		names = append(names, f.Name)
 	}
-	return connectapi.Field{}, fmt.Errorf("there is no field %s in %s, which has %.500s", name, s, strings.Join(names, ", "))
+	err := fmt.Errorf("there is no field %s in %s, which has %.500s", name, s, strings.Join(names, ", "))
+	if strings.HasPrefix(s.Name(), "io.debezium.connector.") && !strings.HasSuffix(s.Name(), ".Source") {
+		err = fmt.Errorf("%w. This record tells of a schema change, a heartbeat or a transaction, and is no row: limit the "+
+			"transform to the topics of tables with the predicate TopicNameMatches", err)
+	}
+	return connectapi.Field{}, err
 }
 
 // Field returns a field of a struct or a member of a JSON object. A missing member is null, but a missing field is an
