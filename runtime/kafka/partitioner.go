@@ -1,39 +1,54 @@
 package kafka
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"math/rand/v2"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
 // ByKey is the partition of a record whose key chooses the partition.
 const ByKey int32 = -1
 
+// stickyBytes is how many bytes of records without a key go to one partition in a row.
+const stickyBytes = 64 << 10
+
 // partitioner keeps the partition of a record that has one. For others it chooses as Java's default partitioner does,
-// by murmur2 of the key, so that a key is in the same partition whoever writes it.
+// by murmur2 of the key, so that a key is in the same partition whoever writes it. Records without a key stay in one
+// partition for a number of bytes, also as in Java. So a few of them keep their order.
 type partitioner struct{ byKey kgo.Partitioner }
 
-type topicPartitioner struct{ kgo.TopicPartitioner }
+type topicPartitioner struct {
+	byKey kgo.TopicPartitioner
+
+	sticky    int // for records without a key, modulo the number of partitions
+	usedBytes int // in that partition
+}
 
 func newPartitioner() kgo.Partitioner { return partitioner{kgo.StickyKeyPartitioner(nil)} }
 
 // ForTopic returns the partitioner of one topic.
 func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return topicPartitioner{p.byKey.ForTopic(topic)}
+	return &topicPartitioner{byKey: p.byKey.ForTopic(topic), sticky: rand.IntN(1 << 20)}
 }
 
 // RequiresConsistency reports whether the record must go to its partition even while that has no leader.
-func (p topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	return r.Partition >= 0 || p.TopicPartitioner.RequiresConsistency(r)
+func (p *topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
+	return r.Partition >= 0 || r.Key != nil
 }
 
 // Partition returns the partition of a record.
-func (p topicPartitioner) Partition(r *kgo.Record, partitions int) int {
-	if r.Partition >= 0 {
+func (p *topicPartitioner) Partition(r *kgo.Record, partitions int) int {
+	switch {
+	case r.Partition >= 0:
 		return int(r.Partition)
+	case r.Key != nil:
+		return p.byKey.Partition(r, partitions)
 	}
-	return p.TopicPartitioner.Partition(r, partitions)
-}
 
-// OnNewBatch lets the embedded partitioner choose another partition for records without a key.
-func (p topicPartitioner) OnNewBatch() {
-	if sticky, ok := p.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch); ok {
-		sticky.OnNewBatch()
+	if p.usedBytes >= stickyBytes {
+		p.sticky, p.usedBytes = (p.sticky+1)%partitions, 0
 	}
+	const recordOverhead = 10
+	p.usedBytes += len(r.Value) + recordOverhead
+	return p.sticky % partitions
 }

@@ -78,6 +78,7 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 	}
 
 	firstSize := sizeOf(r)
+	r.PlainTimes = r.PlainTimes[:0]
 	for i := range c.steps {
 		s := &c.steps[i]
 		c.keys.beforeStep(i, r)

@@ -543,3 +543,31 @@ func TestAMissingFieldInASchemaChangeAsksForAPredicate(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestATimeWithoutASchemaKeepsItsTypeForTheNextTransform(t *testing.T) {
+	const (
+		next   = " >> TimestampConverter$Value; "
+		toDate = "TimestampConverter$Value; field=a; target.type=Date; format=yyyy-MM-dd"
+		toTime = "TimestampConverter$Value; field=a; target.type=Timestamp; "
+		asText = "target.type=string; format=dd.MM.yyyy"
+		micros = "unix.precision=microseconds"
+	)
+
+	for _, c := range [][3]string{
+		{toDate + next + "field=a; " + asText, `{"a":"2024-03-15"}`, `{"a":"15.03.2024"}`},
+		{toDate + next + "field=a; target.type=unix", `{"a":"2024-03-15"}`, `{"a":1710460800000}`},
+		{toTime + micros + next + "field=a; " + asText + "; " + micros, `{"a":1710498030000000}`, `{"a":"15.03.2024"}`},
+		{toTime + "format=yyyy" + next + "field=a; target.type=unix; unix.precision=seconds", `{"a":"1971"}`, `{"a":31536000}`},
+		{toDate + " >> ExtractField$Value; field=a" + next + asText, `{"a":"2024-03-15"}`, `"15.03.2024"`},
+		{toDate + " >> ReplaceField$Value; renames=a:b" + next + "field=b; " + asText, `{"a":"2024-03-15"}`, `{"b":"15.03.2024"}`},
+		{toDate + next + "field=b; " + asText, `{"a":"2024-03-15","b":19797}`, `{"a":19797,"b":"01.01.1970"}`},
+	} {
+		r := &Record{Topic: "t", Value: valueOf(nil, c[1])}
+
+		_, err := newChain(t, c[0]).Apply(r)
+
+		if got := string(r.Value.Encoded()); got != c[2] || err != nil {
+			t.Errorf("%s: got %s (%v), want %s", c[0], got, err, c[2])
+		}
+	}
+}

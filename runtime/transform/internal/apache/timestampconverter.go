@@ -1,9 +1,11 @@
 package apache
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +49,8 @@ type timestampConverter struct {
 	editor *smt.Editor
 
 	target, optionalTarget *connectapi.Schema
+
+	record *smt.Record // during Apply
 
 	otherPrecision atomic.Pointer[string] // that the schema of the field names, if it is not unix.precision
 }
@@ -94,12 +98,16 @@ func (t *timestampConverter) Warning() string {
 }
 
 func (t *timestampConverter) Apply(r *smt.Record) (keep bool, err error) {
-	v := t.part.Of(r)
-	if t.cfg.Field == "" {
-		*v, err = smt.Convert(*v, t.targetFor(v.Schema()), t.convert)
-	} else {
+	t.record = r
+	switch v := t.part.Of(r); {
+	case t.cfg.Field != "":
 		*v, err = t.editor.Change(*v)
+	case v.Schema() == nil:
+		*v, err = smt.Convert(*v, t.target, t.plainConversion(nil))
+	default:
+		*v, err = smt.Convert(*v, t.targetFor(v.Schema()), t.convert)
 	}
+	t.record = nil
 	return true, err
 }
 
@@ -126,7 +134,39 @@ func (t *timestampConverter) PlanStruct(p *smt.Planner) error {
 }
 
 func (t *timestampConverter) EditObject(o *smt.Object) error {
-	return o.Convert(t.cfg.Field, t.target, t.convert)
+	return o.Convert(t.cfg.Field, t.target, t.plainConversion(*o))
+}
+
+// plainConversion returns the conversion for a value without a schema, which is a member of o or else the whole value.
+// It reads and leaves an [smt.PlainTime], so that one transform can parse a time and the next one format it.
+func (t *timestampConverter) plainConversion(o smt.Object) smt.Conversion {
+	return func(dst []byte, v connectapi.Value) ([]byte, error) {
+		if i := t.findPlainTime(o, v); i >= 0 {
+			v = t.record.PlainTimes[i].Value
+			t.record.PlainTimes = slices.Delete(t.record.PlainTimes, i, i+1)
+		}
+
+		converted, err := t.convert(dst, v)
+		if err == nil && javatext.IsTime(t.target) {
+			made := smt.PlainTime{Field: t.cfg.Field, Value: connectapi.NewValue(t.target, converted[len(dst):])}
+			t.record.PlainTimes = append(t.record.PlainTimes, made)
+		}
+		return converted, err
+	}
+}
+
+// findPlainTime returns the index of the plain time that a value is, or -1. If its field is gone, a transform in between
+// has renamed or moved it.
+func (t *timestampConverter) findPlainTime(o smt.Object, v connectapi.Value) int {
+	if v.Schema().Type() != connectapi.TypeInt64 {
+		return -1
+	}
+
+	return slices.IndexFunc(t.record.PlainTimes, func(made smt.PlainTime) bool {
+		_, isStillThere := o.Lookup(made.Field)
+		isSameNumber := bytes.Equal(made.Value.Encoded(), v.Encoded())
+		return isSameNumber && (made.Field == t.cfg.Field || !isStillThere)
+	})
 }
 
 func (t *timestampConverter) convert(dst []byte, v connectapi.Value) ([]byte, error) {

@@ -15,6 +15,16 @@ type Record struct {
 	Value     connectapi.Value
 	Headers   []connectapi.Header
 	Origin    connectapi.Origin // where a sink has read it; zero for a source
+
+	// PlainTimes is for transforms only. A chain empties it before each record.
+	PlainTimes []PlainTime
+}
+
+// PlainTime is a Date, a Time or a Timestamp that a transform has put into a value without a schema. There it is only a
+// number, and a later transform would not know its unit.
+type PlainTime struct {
+	Field string // empty for the whole key or value
+	Value connectapi.Value
 }
 
 // Header returns the last header with a name.
