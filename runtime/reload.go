@@ -24,11 +24,14 @@ const (
 	ReloadOfKey        = "reload.of"             // the name of the sink
 	ReloadSourceKey    = "reload.snapshot.of"    // the source that takes a snapshot, if any; a sink may read it
 	ReloadFinishingKey = "reload.finishing.from" // during the swap: the target state that the sink had before
+
+	// ReloadLacksDeletesKey is set if that source's deletes do not reach the sink as tombstones. A sink may read it.
+	ReloadLacksDeletesKey = "reload.lacks.deletes"
 )
 
 // IsWorkersReloadKey reports whether a key of a loader is one that the worker sets and reads.
 func IsWorkersReloadKey(key string) bool {
-	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey
+	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey || key == ReloadLacksDeletesKey
 }
 
 // CanReload reports whether a connector is a sink whose class takes part in reloads.

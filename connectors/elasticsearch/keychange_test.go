@@ -68,7 +68,7 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 	}
 
 	reload := reloadConfig(es.URL, ix, "keys")
-	reload[snapshotSourceKey] = "source"
+	reload[snapshotSourceKey], reload["behavior.on.null.values"] = "source", "delete"
 	start("second", reload).writeWithKey(t, "id", "r")
 	mustFinishReload(t, reload)
 

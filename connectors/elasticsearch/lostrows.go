@@ -34,6 +34,10 @@ func (t *task) checkRows(r *connectapi.Record, a *action) {
 		w.hasWarnedOfKey = true
 		t.warnOfPartialKey(tp.Topic, a.index)
 	}
+	if isSingleValue := len(t.trans.idFields) == 1 && t.trans.idFields[0].Name == ""; isSingleValue && !w.hasWarnedOfKey {
+		w.hasWarnedOfKey = true
+		t.warnOfIdleKeyFields(tp.Topic)
+	}
 	if !w.isDeleteKnown && w.missesTombstone(a, t.trans.document) {
 		t.warnings.set("marked rows of "+tp.Topic, fmt.Sprintf("%sindex %s keeps the deleted rows of topic %s, since they come with "+
 			"%s=true and no tombstone. Set delete.tombstone.handling.mode=tombstone in ExtractNewRecordState, and delete the "+
@@ -71,4 +75,11 @@ func (t *task) warnOfPartialKey(topic, index string) {
 	t.warnings.set("partial key of "+topic, fmt.Sprintf("%skey.fields leaves %.200s out of the key of topic %s, so rows that differ "+
 		"only in that overwrite and delete each other in index %s. That is harmless if the rest is unique. Otherwise remove "+
 		"key.fields, and run %s", connectapi.LastingPrefix, strings.Join(leftOut, ", "), topic, servedNameOf(index), t.set.reloadCommand()))
+}
+
+func (t *task) warnOfIdleKeyFields(topic string) {
+	if len(t.set.KeyFields) > 0 {
+		t.warnings.set("single key of "+topic, fmt.Sprintf("key.fields has no effect for topic %s: its keys are single "+
+			"values, which become the ids. To take ids from the row, use the transform ValueToKey", topic))
+	}
 }

@@ -29,3 +29,12 @@ func TestStatusWarnsOfMarkedRowsWithoutTombstones(t *testing.T) {
 	deleted.checkNoWarning(t)
 	keptOnPurpose.checkNoWarning(t)
 }
+
+func TestKeyFieldsHaveNoEffectOnAKeyOfOneValue(t *testing.T) {
+	r := newRun(t, index(t), realServer(t).URL, map[string]string{"key.fields": "mail"})
+
+	r.write(t, rec{key: text("a"), value: jsonValue(`{"mail":"b"}`)})
+	r.flush(t)
+
+	contains(t, r.warning(), "key.fields has no effect")
+}

@@ -165,7 +165,7 @@ func (s *settings) mismatchError(index string, mismatches []mismatch, chosen cho
 	}
 
 	text := fmt.Sprintf("the mapping of index %s can't hold the record exactly: %s.", index, strings.Join(problems, "; "))
-	if isMendedBySnapshot {
+	if isMendedBySnapshot && !s.keepsEachChange() {
 		text += fmt.Sprintf(" For the table of a database, run `%s`, which gives the index the new type. Otherwise:",
 			s.snapshotReloadCommand())
 	}

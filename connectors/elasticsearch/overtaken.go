@@ -31,6 +31,7 @@ func overtakingWarning(served string) string {
 func (t *task) describeOvertaking(index string) string {
 	return fmt.Sprintf("%s, because their records are in several partitions or topics, "+
 		"as after partitions were added, topic.prefix was changed, or the broker went back to the data from before a restore. "+
+		"Or its documents have their versions from another cluster. "+
 		"Rebuild it: %s. If several topics go on writing the same documents, "+
 		"set external.version.field", overtakingWarning(servedNameOf(index)), t.set.snapshotReloadCommand())
 }

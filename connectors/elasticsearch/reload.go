@@ -26,6 +26,9 @@ const reloadInfix = "-reload-"
 // snapshotSourceKey is set by the worker if the copy reads a new snapshot. It names the source.
 const snapshotSourceKey = "reload.snapshot.of"
 
+// lacksDeletesKey is set by the worker if the deletes of that source do not reach the sink.
+const lacksDeletesKey = "reload.lacks.deletes"
+
 // reloadSuffix returns what follows the served name in the name of a new index, or "" outside of a reload.
 func (s *settings) reloadSuffix() string {
 	if s.ReloadID == "" {
@@ -43,8 +46,11 @@ func (s *settings) snapshotReloadCommand() string { return s.reloadCommand() + "
 
 // rebuildAdvice returns the sentences that tell users how to rebuild an index.
 func (s *settings) rebuildAdvice() string {
-	return "To rebuild it, run `" + s.reloadCommand() + "`. For the table of a database, add `--from-snapshot auto`: " +
-		"the topic may have lost records to retention, or still have truncated rows and dropped columns"
+	if s.keepsEachChange() {
+		return "To rebuild it from what its topic still has, run `" + s.reloadCommand() + "`"
+	}
+	return "To rebuild it from the table of a database, run `" + s.snapshotReloadCommand() + "`. Without that option it is " +
+		"rebuilt from the topic, which may have lost records to retention, or still have truncated rows and dropped columns"
 }
 
 // commitOften asks for a commit each second until the task ends. The worker follows a reload by its committed offsets.
@@ -298,7 +304,7 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 			newIndex, oldIndex, oldCount)
 	}
 	if a.set.Raw[snapshotSourceKey] != "" {
-		return nil // a snapshot has all rows, whatever the topic has lost
+		return a.set.checkSnapshotLosesNothing(oldIndex, oldCount, newCount)
 	}
 
 	if newCount < oldCount/2 {
@@ -319,6 +325,31 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 		}
 	}
 	return nil
+}
+
+// checkSnapshotLosesNothing is called if a snapshot has made fewer documents than an index has. That is the purpose of
+// many reloads, but the index may also be meant to keep what its table does not have any more.
+func (s *settings) checkSnapshotLosesNothing(index string, oldCount, newCount int64) error {
+	var reason string
+	switch {
+	case s.keepsEachChange():
+		reason = "the sink ignores keys, so the index may be a history of changes"
+	case s.onNull != "delete" || s.Raw[lacksDeletesKey] != "":
+		reason = "deletes remove no documents, so the index may be an archive of deleted rows"
+	case newCount < oldCount/2:
+		reason = "that is less than half"
+	default:
+		return nil
+	}
+
+	return fmt.Errorf("the snapshot has only %d of the %d documents of index %s, and %s. Nothing was replaced. Cancel the "+
+		"reload. If the others should go, start it again with force; otherwise reload from the topic",
+		newCount, oldCount, index, reason)
+}
+
+// keepsEachChange reports whether the records of a topic each get a document of their own, whatever their keys are.
+func (s *settings) keepsEachChange() bool {
+	return s.KeyIgnore || s.generatesIDs || slices.ContainsFunc(s.topics(), func(topic string) bool { return s.topicsWithoutKey[topic] })
 }
 
 // countDocuments returns how many documents an index has, including nested ones. It reads the statistics, because a

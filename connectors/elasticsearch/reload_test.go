@@ -176,6 +176,46 @@ func TestReloadDoesNotDropMostDocuments(t *testing.T) {
 	contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "only 1 of the 4 documents")
 }
 
+func TestASnapshotOnlyShrinksAnIndexThatMirrorsItsTable(t *testing.T) {
+	const onNullKey = "behavior.on.null.values"
+
+	for _, c := range []struct {
+		config   map[string]string
+		newCount int64
+		want     string
+	}{
+		{map[string]string{onNullKey: "delete"}, 60, ""},
+		{map[string]string{onNullKey: "delete"}, 40, "less than half"},
+		{map[string]string{onNullKey: "delete", lacksDeletesKey: "true"}, 99, "archive"},
+		{map[string]string{onNullKey: "ignore"}, 99, "archive"},
+		{map[string]string{"key.ignore": "true"}, 99, "history"},
+		{map[string]string{onNullKey: "delete", "topics": "a", "topic.key.ignore": "a"}, 99, "history"},
+	} {
+		err := settingsOf(t, c.config).checkSnapshotLosesNothing("orders", 100, c.newCount)
+
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%v with %d documents: got %v, want %q", c.config, c.newCount, err, c.want)
+		}
+	}
+}
+
+func TestASnapshotDoesNotReplaceAHistory(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	for id := range 2 {
+		do(t, es, "PUT", fmt.Sprint("/", ix, "/_doc/", id), `{}`, 201)
+	}
+	config := reloadConfig(es.URL, ix, "history")
+	config["key.ignore"], config[snapshotSourceKey] = "true", "source"
+	newRun(t, ix, es.URL, config).writeRow(t, 1)
+
+	err := finishReload(t.Context(), configOf(t, config))
+
+	contains(t, fmt.Sprint(err), "only 1 of the 2 documents")
+	if docs := documents(t, es, ix); len(docs) != 2 {
+		t.Errorf("the index has %v", docs)
+	}
+}
+
 // The sink itself has not seen the new topic, and upserts have no versions.
 func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 	es, ix := realServer(t), index(t)

@@ -164,6 +164,9 @@ func (t *task) run(ctx context.Context) error {
 			failures = 0
 			backoff.Reset()
 		}
+		if server.Code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
+			err = fmt.Errorf("%w. To see the GRANT that is missing, run penstock doctor", err)
+		}
 		if !t.shouldRetry(err, failures) {
 			return err
 		}

@@ -199,6 +199,7 @@ func TestReloadMendsAnIndexAfterThePrimaryKeyHasChanged(t *testing.T) {
 		"transforms.route.type":        "RegexRouter",
 		"transforms.route.regex":       ".*",
 		"transforms.route.replacement": "rekeyed",
+		"behavior.on.null.values":      "delete",
 	})
 	awaitHits(t, es, "rekeyed", "*", 1)
 	const status, warning = "/connectors/search/status", "from (id) to (id, r)"
@@ -252,7 +253,10 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 	awaitHits(t, es, merged, "*", 3)
 	db.Exec(t, "TRUNCATE shards.t3")
 
-	sh.expect(0, "connector reload search --yes --from-snapshot shards --wait 2m", "all of its tables", "DONE")
+	const reload = "connector reload search --yes --from-snapshot shards --wait 2m"
+	sh.expect(4, reload, "all of its tables", "may be an archive of deleted rows")
+	sh.expect(0, "connector reload search --cancel")
+	sh.expect(0, reload+" --force", "DONE")
 	awaitHits(t, es, merged, "*", 2)
 
 	sh.expect(0, "connector offsets reset shards --dry-run", "Rows that were deleted after its old offset")

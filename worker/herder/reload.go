@@ -145,6 +145,10 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		}
 	}
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
+	if source, _ := h.cfg.Configs.Get(r.source()); !changesOf(source.Config).After(sink.Config).HasTombstones {
+		r.config[runtime.ReloadLacksDeletesKey] = "true"
+	}
+
 	signal, err := h.snapshotSignal(ctx, r)
 	return r, signal, err
 }
