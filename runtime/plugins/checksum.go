@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 )
 
 // checksumSuffix follows the name of a plugin in that of its checksum file, which holds what sha256sum prints.
@@ -15,7 +16,7 @@ const checksumSuffix = ".sha256"
 
 // verifyChecksum returns an error if a plugin has a checksum file that does not match it.
 func verifyChecksum(path string) error {
-	file, err := os.Open(path + checksumSuffix)
+	file, err := openRegular(path + checksumSuffix)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -39,8 +40,26 @@ func verifyChecksum(path string) error {
 	return nil
 }
 
+// openRegular opens a file for reading, unless it is something like a named pipe, which could make the caller wait forever.
+func openRegular(path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	info, err := file.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		err = fmt.Errorf("%s is not a regular file; replace it with one", path)
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
 func hashFile(path string) (string, error) {
-	file, err := os.Open(path)
+	file, err := openRegular(path)
 	if err != nil {
 		return "", err
 	}
