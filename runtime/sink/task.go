@@ -120,7 +120,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		hasPartitions:   make(chan struct{}),
 		converter:       newRecordConverter(cfg.Account),
 	}
-	t.work, t.endWork = context.WithCancelCause(context.Background())
+	t.work, t.endWork = context.WithCancelCause(waiting.NewContext(context.Background(), &t.waits))
 
 	var err error
 	t.stream, err = cfg.Process.OpenSink(ctx, host.SinkOptions{

@@ -152,7 +152,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 // when it is cut off or has failed.
 func (t *Task) Run(ctx context.Context) error {
 	defer t.stream.Close()
-	work, cutOff := context.WithCancel(context.WithoutCancel(ctx))
+	work, cutOff := context.WithCancel(waiting.NewContext(context.WithoutCancel(ctx), &t.waits))
 	defer cutOff()
 	stopWatching := t.watchForStop(ctx, work, cutOff)
 	defer stopWatching()

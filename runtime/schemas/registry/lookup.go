@@ -226,11 +226,11 @@ func (r *Registry) VersionNumbers(ctx context.Context, subject string, filter Fi
 
 // Format returns the text of a stored schema in a form that clients can ask for, see [schemas.Parsed]. An empty name
 // stands for the text as it is stored.
-func (r *Registry) Format(_ context.Context, subject string, s schemas.Schema, name string) (string, error) {
+func (r *Registry) Format(ctx context.Context, subject string, s schemas.Schema, name string) (string, error) {
 	if name == "" {
 		return s.Text, nil
 	}
-	parsed, err := r.parse(parseSubject(subject).context, s)
+	parsed, err := r.parse(ctx, parseSubject(subject).context, s)
 	if err != nil {
 		return "", err
 	}
@@ -268,7 +268,7 @@ func (r *Registry) FindSchema(
 			return subjectNotFound(name)
 		}
 
-		c, err := r.newCandidate(name, s, options.Normalize)
+		c, err := r.newCandidate(ctx, name, s, options.Normalize)
 		if err != nil {
 			return err
 		}
@@ -295,7 +295,7 @@ func (r *Registry) CheckCompatibility(
 	}
 
 	name := parseSubject(subject)
-	c, err := r.newCandidate(name, s, normalize)
+	c, err := r.newCandidate(ctx, name, s, normalize)
 	if err != nil {
 		return nil, err
 	}
@@ -399,12 +399,15 @@ func (v *view) selected(filter Filter) [][]*version {
 
 	prefix, isEveryContext := strings.CutPrefix(filter.Prefix, EveryContext)
 	wanted := parseSubject(prefix)
-	var found [][]*version
-	for _, contextName := range slices.Sorted(maps.Keys(v.contexts)) {
-		if !isEveryContext && contextName != wanted.context {
-			continue
-		}
+	var contextNames []string
+	if isEveryContext {
+		contextNames = slices.Sorted(maps.Keys(v.contexts))
+	} else if v.contexts[wanted.context] != nil {
+		contextNames = []string{wanted.context}
+	}
 
+	var found [][]*version
+	for _, contextName := range contextNames {
 		subjects := v.contexts[contextName].subjects
 		for _, name := range slices.Sorted(maps.Keys(subjects)) {
 			if !strings.HasPrefix(name, wanted.name) {

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
+	"github.com/penstockio/penstock/runtime/waiting"
 )
 
 // parsers has the function that parses schemas of each type.
@@ -32,7 +34,7 @@ var parsing = make(chan struct{}, 3)
 func Types() []schemas.Type { return []schemas.Type{schemas.JSON, schemas.Protobuf, schemas.Avro} }
 
 // parse parses a schema that is used within a context.
-func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, error) {
+func (r *Registry) parse(ctx context.Context, contextName string, s schemas.Schema) (schemas.Parsed, error) {
 	parse := parsers[s.Type]
 	if parse == nil {
 		return nil, schemas.Errorf(schemas.InvalidSchema,
@@ -44,16 +46,26 @@ func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, erro
 	}
 
 	hash := hashOf(s)
-	if parsed := r.parsed.get(context, hash); parsed != nil {
+	if parsed := r.parsed.get(contextName, hash); parsed != nil {
 		return parsed, nil
 	}
 
-	dependencies, err := r.view.dependencies(context, s)
+	defer waiting.Begin(ctx, "the schema registry to parse a schema")()
+	select {
+	case parsing <- struct{}{}:
+		defer func() { <-parsing }()
+	case <-ctx.Done():
+		return nil, schemas.Errorf(schemas.StoreTimedOut,
+			"The schema registry is busy parsing other schemas; try again later: %v", ctx.Err())
+	}
+	if parsed := r.parsed.get(contextName, hash); parsed != nil { // another call has parsed it meanwhile
+		return parsed, nil
+	}
+
+	dependencies, err := r.view.dependencies(contextName, s)
 	if err != nil {
 		return nil, err
 	}
-	parsing <- struct{}{}
-	defer func() { <-parsing }()
 	parsed, err := parse(s.Text, dependencies)
 	if err != nil {
 		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %.5000v", s.Type, err)
@@ -63,7 +75,7 @@ func (r *Registry) parse(context string, s schemas.Schema) (schemas.Parsed, erro
 	for _, d := range dependencies { // each parsed schema has its own copy of them
 		size += len(d.Text)
 	}
-	r.parsed.put(context, hash, parsed, size)
+	r.parsed.put(contextName, hash, parsed, size)
 	return parsed, nil
 }
 

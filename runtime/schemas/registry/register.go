@@ -70,7 +70,7 @@ func (r *Registry) tryRegister(
 	}
 
 	registration.Schema.References = examined.references
-	c, err := r.newCandidate(name, registration.Schema, registration.Normalize)
+	c, err := r.newCandidate(ctx, name, registration.Schema, registration.Normalize)
 	if err != nil {
 		return schemas.Version{}, err
 	}
@@ -149,14 +149,16 @@ type candidate struct {
 	parsed  schemas.Parsed
 }
 
-func (r *Registry) newCandidate(name subjectName, s schemas.Schema, normalize bool) (*candidate, error) {
+func (r *Registry) newCandidate(
+	ctx context.Context, name subjectName, s schemas.Schema, normalize bool,
+) (*candidate, error) {
 	references, err := r.view.resolveAllLatest(name.context, s.References)
 	if err != nil {
 		return nil, err
 	}
 	s.References = references
 
-	parsed, err := r.parse(name.context, s)
+	parsed, err := r.parse(ctx, name.context, s)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +184,7 @@ func (r *Registry) find(ctx context.Context, c *candidate, versions []*version) 
 		if !canMatch || ctx.Err() != nil {
 			continue
 		}
-		stored, err := r.parse(c.subject.context, v.schema.Schema)
+		stored, err := r.parse(ctx, c.subject.context, v.schema.Schema)
 		if err == nil && stored.Canonical() == c.parsed.Canonical() {
 			return v, nil
 		}
@@ -302,7 +304,10 @@ func (r *Registry) incompatibilities(
 			return []string{fmt.Sprintf("version %d is a schema of type %s", v.number, v.schema.Type)}, nil
 		}
 
-		parsed, err := r.parse(c.subject.context, v.schema.Schema)
+		parsed, err := r.parse(ctx, c.subject.context, v.schema.Schema)
+		if schemas.CodeOf(err) == schemas.StoreTimedOut {
+			return nil, err
+		}
 		if err != nil {
 			return nil, fmt.Errorf("version %d of subject %s, with which the schema must be compatible, can't be used: %w",
 				v.number, c.subject, err)

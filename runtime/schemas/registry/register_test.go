@@ -23,7 +23,7 @@ func (s watchedSchema) CheckReads(writer schemas.Parsed) []schemas.Problem {
 // watch makes a registry call a function whenever it checks whether a schema reads another one.
 func watch(t *testing.T, r *Registry, s schemas.Schema, onCompare func()) {
 	context := parseSubject("people").context
-	parsed, err := r.parse(context, s)
+	parsed, err := r.parse(t.Context(), context, s)
 	if err != nil {
 		t.Fatal(err)
 	}

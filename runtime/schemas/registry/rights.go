@@ -18,6 +18,9 @@ func NameInContext(subject string) string {
 	return subject
 }
 
+// ContextOf returns the name of a subject's context.
+func ContextOf(subject string) string { return parseSubject(subject).context }
+
 // TopicOf returns T for the subjects T-key and T-value, and for others their own name.
 func TopicOf(subject string) string {
 	name := NameInContext(subject)
