@@ -49,12 +49,12 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 			return
 		}
 
-		endTurn, err := g.awaitTurn()
+		end, err := g.awaitTurn()
 		if err != nil {
 			g.refuse(err)
 			return
 		}
-		defer endTurn()
+		defer end()
 
 		release, err := g.readBody()
 		defer release()

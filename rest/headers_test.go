@@ -1,8 +1,8 @@
 package rest
 
 import (
-	"strings"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 

@@ -56,7 +56,7 @@ func (r response) write(c *gin.Context) {
 	case r.body != nil:
 		writeJSON(c, r.status, r.body)
 	case len(r.encoded) > 0:
-		c.Data(r.status, "application/json", r.encoded)
+		writeBody(c, r.status, "application/json", r.encoded)
 	default:
 		c.Status(r.status)
 		c.Writer.WriteHeaderNow()
@@ -100,6 +100,8 @@ func writeReserved(c *gin.Context, status int, contentType string, body []byte, 
 		c.Header("Retry-After", "5")
 		status, body = http.StatusServiceUnavailable, []byte(`{"error_code":503,"message":"`+busyMessage+`"}`)
 	}
+
+	endTurn(c) // a client that reads slowly holds only its part of the budget
 	c.Data(status, contentType, body)
 }
 

@@ -136,13 +136,20 @@ func (h schemaServer) isReadable(ctx context.Context, c *gin.Context, id int, su
 	return len(readableVersions(c, versions)) > 0, err
 }
 
-// maySeeContext reports whether the caller may know that a context exists.
-func (h schemaServer) maySeeContext(ctx context.Context, c *gin.Context, name string) bool {
-	if name == registry.DefaultContext || sessionOf(c).IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
-		return true
+// contextFilter returns a function that reports whether the caller may know that a context exists.
+func (h schemaServer) contextFilter(ctx context.Context, c *gin.Context) (isVisible func(name string) bool) {
+	if sessionOf(c).IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
+		return func(string) bool { return true }
 	}
-	subjects, _ := h.registry.Subjects(ctx, registry.Filter{Prefix: registry.Qualify(name, "")}) // in doubt it is left out
-	return slices.ContainsFunc(subjects, func(subject string) bool { return mayReadSubject(c, subject) })
+
+	visible := map[string]bool{registry.DefaultContext: true}
+	subjects, _ := h.registry.Subjects(ctx, registry.Filter{Prefix: registry.EveryContext}) // in doubt they are left out
+	for _, subject := range subjects {
+		if name := registry.ContextOf(subject); !visible[name] {
+			visible[name] = mayReadSubject(c, subject)
+		}
+	}
+	return func(name string) bool { return visible[name] }
 }
 
 func mayReadSchemaID(g *guardedCall) error {

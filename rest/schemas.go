@@ -452,8 +452,9 @@ type contextID struct {
 func (h schemaServer) getIDsOfGUID(ctx context.Context, c *gin.Context) (any, error) {
 	ids, err := h.registry.IDsOfGUID(ctx, pathParam(c, "guid"))
 	answer := []contextID{}
+	isVisible := h.contextFilter(ctx, c)
 	for name, id := range ids {
-		if h.maySeeContext(ctx, c, name) {
+		if isVisible(name) {
 			answer = append(answer, contextID{name, id})
 		}
 	}
@@ -539,8 +540,10 @@ func (h schemaServer) listContexts(ctx context.Context, c *gin.Context) (any, er
 	if err != nil {
 		return nil, err
 	}
+
+	isVisible := h.contextFilter(ctx, c)
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return !strings.HasPrefix(name, c.Query("contextPrefix")) || !h.maySeeContext(ctx, c, name)
+		return !strings.HasPrefix(name, c.Query("contextPrefix")) || !isVisible(name)
 	})
 	return page(c, names)
 }

@@ -186,3 +186,18 @@ func TestClientLeavesLevelsAsTheyWere(t *testing.T) {
 		t.Errorf("a tolerant registration under the subject's own level returned %v, want a refusal", err)
 	}
 }
+
+func TestUsersSeeTheContextsInWhichTheyMayRead(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	cfg := newSecuredConfig(t)
+	cfg.Schemas = registry.New(clients, kafka.TopicSpec{Name: registry.DefaultTopic, Replication: 1}, cfg.Log)
+	t.Cleanup(cfg.Schemas.Close)
+	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Topic, "m", access.Read)
+	s := New(cfg, &fakeWorker{isReady: true, isStarted: true})
+	for _, subject := range []string{":.both:a", ":.both:m", ":.both:z", ":.hidden:a"} {
+		expectAnswer(t, s, requestAs("admin", "POST /subjects/"+subject+"/versions", `{"schema":"\"int\""}`), 200, "")
+	}
+
+	expectAnswer(t, s, requestAs("shop", "GET /contexts", ""), 200, `[".",".both"]`)
+	expectAnswer(t, s, requestAs("admin", "GET /contexts", ""), 200, `[".",".both",".hidden"]`)
+}

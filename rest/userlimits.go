@@ -1,24 +1,33 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
 )
 
-// A body is decoded, masked and audited before it is clear that the caller may make the call, and a validation starts a
-// plugin. So calls have limits for each user, unless the user administers the cluster. A call above the last two waits.
+// A body is decoded, masked and audited before it is clear that the caller may make the call, a validation starts a
+// plugin, and the size of an answer is only known when it is made. So calls have limits for each user, unless the user
+// administers the cluster. Every call waits for one of the user's turns, and keeps it until its answer is charged to the
+// budget of bodies. An answer that is not charged keeps the turn until it is sent.
 const (
-	maxUserBodySize       = 1 << 20 // as much as a topic takes by default
-	userBodyBytesASecond  = 256 << 10
-	maxUserConnectorCalls = 2 // at a time that read, and as many others
+	maxUserBodySize      = 1 << 20 // as much as a topic takes by default
+	userBodyBytesASecond = 256 << 10
+	maxUserCalls         = 2 // at a time, of each kind in userLimit
+	maxTurnWait          = 30 * time.Second
 )
+
+// turnKey is the key under which a gin.Context has the function that ends its turn.
+type turnKey struct{}
 
 // userLimits has the state of those limits, by user. It is safe for concurrent use.
 type userLimits struct {
@@ -29,7 +38,9 @@ type userLimits struct {
 type userLimit struct {
 	bodyBytes      *rate.Limiter
 	reads, changes *semaphore.Weighted // calls about connectors
-	schemas        *semaphore.Weighted // calls that send a schema
+	schemas        *semaphore.Weighted // calls that may parse a schema, one at a time
+	others         *semaphore.Weighted
+	fromWorkers    *semaphore.Weighted // others that a worker has passed on, so that workers don't wait for each other
 }
 
 func (l *userLimits) of(user string) *userLimit {
@@ -45,10 +56,12 @@ func (l *userLimits) of(user string) *userLimit {
 		l.byUser = map[string]*userLimit{}
 	}
 	l.byUser[user] = &userLimit{
-		bodyBytes: rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
-		reads:     semaphore.NewWeighted(maxUserConnectorCalls),
-		schemas:   semaphore.NewWeighted(1),
-		changes:   semaphore.NewWeighted(maxUserConnectorCalls),
+		bodyBytes:   rate.NewLimiter(userBodyBytesASecond, 4*maxUserBodySize),
+		reads:       semaphore.NewWeighted(maxUserCalls),
+		others:      semaphore.NewWeighted(maxUserCalls),
+		fromWorkers: semaphore.NewWeighted(maxUserCalls),
+		schemas:     semaphore.NewWeighted(1),
+		changes:     semaphore.NewWeighted(maxUserCalls),
 	}
 	return l.byUser[user]
 }
@@ -69,29 +82,48 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	payRest := func() { limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0)) }
 
-	var calls *semaphore.Weighted
-	switch method, isAboutConnectors := g.c.Request.Method, strings.Contains(g.c.FullPath(), "/connector"); {
-	case isAboutConnectors && method == http.MethodGet:
-		calls = limit.reads
-	case isAboutConnectors:
-		calls = limit.changes
-	case method == http.MethodPost:
-		calls = limit.schemas
-	default:
-		return payRest, nil
-	}
-	if !calls.TryAcquire(1) {
+	turns := g.turnsIn(limit)
+	if !turns.TryAcquire(1) {
 		g.server.countRefusal(tooManyUserCalls)
-		if err := calls.Acquire(g.c.Request.Context(), 1); err != nil {
-			return nil, err
+		ctx, cancel := context.WithTimeout(g.c.Request.Context(), maxTurnWait)
+		defer cancel()
+		if turns.Acquire(ctx, 1) != nil {
+			g.c.Header("Retry-After", "5")
+			return nil, api.Errorf(http.StatusServiceUnavailable,
+				"The call has waited in vain for other calls of %s; make fewer at a time", g.session.Principal())
 		}
 	}
-	return func() {
-		payRest()
-		calls.Release(1)
-	}, nil
+
+	end = sync.OnceFunc(func() {
+		limit.bodyBytes.ReserveN(time.Now(), max(len(g.body)-paid, 0))
+		turns.Release(1)
+	})
+	g.c.Set(turnKey{}, end)
+	return end, nil
+}
+
+// turnsIn returns the turns of which the call needs one. There are several kinds, so that slow calls don't hold up
+// quick ones.
+func (g *guardedCall) turnsIn(limit *userLimit) *semaphore.Weighted {
+	switch method, isAboutConnectors := g.c.Request.Method, strings.Contains(g.c.FullPath(), "/connector"); {
+	case isAboutConnectors && method == http.MethodGet:
+		return limit.reads
+	case isAboutConnectors:
+		return limit.changes
+	case method == http.MethodPost || g.c.Query("format") != "":
+		return limit.schemas
+	case g.claim != nil:
+		return limit.fromWorkers
+	}
+	return limit.others
+}
+
+// endTurn gives the turn of a call back, if it has one. What the call still holds must be charged before.
+func endTurn(c *gin.Context) {
+	if end, hasTurn := c.Get(turnKey{}); hasTurn {
+		end.(func())()
+	}
 }
 
 // payForBody limits the size of the body, and waits until the user may send it. It returns the size that it has counted,

@@ -10,10 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/schemas/registry"
 )
 
 // stallingWorker does not finish creating the connector slow until it is told to.
@@ -48,7 +52,7 @@ func TestCallsOfOneUserTakeTurns(t *testing.T) {
 		})
 	}
 	testenv.Eventually(t, time.Minute, "all calls but the first ones wait", func() bool {
-		return worker.stalled.Load() == maxUserConnectorCalls && refusalsFor(t, s, tooManyUserCalls) == calls-maxUserConnectorCalls
+		return worker.stalled.Load() == maxUserCalls && refusalsFor(t, s, tooManyUserCalls) == calls-maxUserCalls
 	})
 
 	expectAnswer(t, s, requestAs("admin", "POST /connectors", `{"name":"other","config":{}}`), http.StatusCreated, "other")
@@ -71,4 +75,50 @@ func TestLargeBodiesOfOneUserAreLimited(t *testing.T) {
 	if refusalsFor(t, s, tooManyUserBytes) == 0 {
 		t.Error("none of 20 large calls had to wait")
 	}
+}
+
+// TestEveryCallOfAUserNeedsATurn also holds for routes that are added later.
+func TestEveryCallOfAUserNeedsATurn(t *testing.T) {
+	cfg := newSecuredConfig(t)
+	cfg.Schemas = registry.New(nil, kafka.TopicSpec{}, cfg.Log)
+	s := New(cfg, &fakeWorker{isReady: true})
+	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusOK, "") // the login is known from now on
+	limit := s.userLimits.of("shop")
+	for _, turns := range []*semaphore.Weighted{limit.reads, limit.changes, limit.schemas, limit.others} {
+		for turns.TryAcquire(1) {
+		}
+	}
+	expectAnswer(t, s, requestAs("admin", "GET /", ""), http.StatusOK, "")
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for _, route := range allRoutes(s) {
+		request := requestAs("shop", route.Method+" "+route.Path, "").WithContext(gone)
+		expectAnswer(t, s, request, http.StatusServiceUnavailable, "make fewer at a time")
+	}
+}
+
+func TestUnreadAnswersAreChargedAndHoldNoTurn(t *testing.T) {
+	cfg := newSecuredConfig(t)
+	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Connector, "*", access.All)
+	s := New(cfg, &stallingWorker{echoWorker: echoWorker{fakeWorker{isReady: true}}})
+	const calls, size = maxUserCalls + 2, 2 * smallBodySize
+	body := `{"name":"x","config":{"note":"` + strings.Repeat("x", size) + `"}}`
+
+	mayRead := make(chan struct{})
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defer close(mayRead)
+	for range calls {
+		callers.Go(func() {
+			reader := &slowReader{httptest.NewRecorder(), mayRead}
+			s.endpoints[0].Handler.ServeHTTP(reader, requestAs("shop", "POST /connectors", body))
+		})
+	}
+
+	testenv.Eventually(t, 10*time.Second, "all requests and answers are charged", func() bool {
+		bodies.mu.Lock()
+		defer bodies.mu.Unlock()
+		return bodies.byUser["shop"] >= 2*calls*size
+	})
 }
