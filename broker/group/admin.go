@@ -35,6 +35,15 @@ func (c *Coordinator) List(states []string) []Listing {
 	return listings
 }
 
+// Exists reports whether there is a group with an id.
+func (c *Coordinator) Exists(id string) bool {
+	g := c.lockGroup(id)
+	if g != nil {
+		g.mu.Unlock()
+	}
+	return g != nil
+}
+
 // Description is a group as DescribeGroups shows it.
 type Description struct {
 	ID           string

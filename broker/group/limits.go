@@ -14,6 +14,10 @@ const (
 	maxNameLength  = 1024     // of the names of groups, instances, protocols and protocol types
 	maxMemberBytes = 1 << 20  // of one member, without its assignment
 	maxGroupBytes  = 16 << 20 // of all members of a group together, with their assignments
+
+	// maxRepeatedNameBytes limits the length of a group's name times the number of its offsets. The index has the name
+	// with each offset, and one record can change all of them.
+	maxRepeatedNameBytes = 16 << 20
 )
 
 // The memory that each thing takes, besides the strings and bytes that clients send.
@@ -22,6 +26,8 @@ const (
 	memberCost        = 1 << 10
 	pendingMemberCost = 512
 	offsetCost        = 128
+
+	ordinaryNameLength = 100 // offsetCost includes a group's name up to this length
 )
 
 // ErrLimit is wrapped by errors about groups that are too large. Most responses have no room for a message, so the
@@ -89,6 +95,15 @@ func (m *member) memoryWithoutAssignment() int64 {
 // memory returns how many bytes an offset takes.
 func (o OffsetAndMetadata) memory() int64 { return int64(offsetCost + len(o.Metadata)) }
 
+// nameCost returns what a long name of a group adds to each of its offsets. The index repeats the name, and the end of
+// a transaction or of a group writes all offsets at once.
+func nameCost(groupID string) int64 { return int64(max(len(groupID)-ordinaryNameLength, 0)) }
+
+// IndexMemory returns how much more memory than usual it takes to write offsets of a group, because its name is long.
+func IndexMemory(groupID string, offsets int) int64 {
+	return 2 * min(int64(offsets)*nameCost(groupID), maxRepeatedNameBytes) // the key has the name, and so has the value
+}
+
 // memory returns how many bytes the group takes.
 func (g *group) memory() int64 { return groupCost + int64(len(g.id)) + g.memberMemory + g.offsetMemory }
 
@@ -129,13 +144,13 @@ func (g *group) recountOffsetMemory() {
 	g.offsetMemory = 0
 	for _, partitions := range g.offsets {
 		for _, o := range partitions {
-			g.offsetMemory += o.memory()
+			g.offsetMemory += o.memory() + nameCost(g.id)
 		}
 	}
 	for _, pending := range g.pendingOffsets {
 		for _, partitions := range pending {
 			for _, o := range partitions {
-				g.offsetMemory += o.memory()
+				g.offsetMemory += o.memory() + nameCost(g.id)
 			}
 		}
 	}
@@ -155,35 +170,38 @@ func (g *group) checkMemberMemory(added int64) error {
 
 // checkOffsetMemory returns an error if there is no memory for the offsets of a commit. current holds the group's
 // committed offsets, or the pending ones of a transaction. A commit that takes no more memory than the offsets it
-// replaces there is always possible.
+// replaces there is always possible. The commit names each partition once.
 func checkOffsetMemory[O interface{ memory() int64 }](g *group, r CommitRequest, current partitionMap[O]) error {
 	g.claim(r.User)
 
-	offsets := r.Offsets
-	var total int64
-	for i := range offsets {
-		total += offsets[i].memory()
-	}
-	if g.checkMemory(total, kerr.InvalidCommitOffsetSize) == nil {
-		return nil // there is enough even if the commit replaces nothing
-	}
-
-	// A request may name a partition several times. Then the last offset counts.
-	last := partitionMap[int64]{}
-	for i := range offsets {
-		last.set(offsets[i].Topic, offsets[i].Partition, offsets[i].memory())
-	}
-	var added int64
-	for t, partitions := range last {
-		for partition, memory := range partitions {
-			added += memory
-			if old, exists := current.get(t, partition); exists {
-				added -= old.memory()
-			}
+	var addedOffsets int
+	var addedBytes int64
+	for _, o := range r.Offsets {
+		addedBytes += o.memory()
+		if old, exists := current.get(o.Topic, o.Partition); exists {
+			addedBytes -= old.memory()
+		} else {
+			addedOffsets++
+			addedBytes += nameCost(g.id)
 		}
 	}
-	if added <= 0 {
+
+	if addedOffsets > 0 {
+		if err := g.checkOffsetCount(current.count() + addedOffsets); err != nil {
+			return err
+		}
+	}
+	if addedBytes <= 0 {
 		return nil
 	}
-	return g.checkMemory(added, kerr.InvalidCommitOffsetSize)
+	return g.checkMemory(addedBytes, kerr.InvalidCommitOffsetSize)
+}
+
+// checkOffsetCount returns an error if the group's name is too long for so many offsets.
+func (g *group) checkOffsetCount(n int) error {
+	if limit := maxRepeatedNameBytes / len(g.id); n > limit {
+		return fmt.Errorf("%w: group %q would have %d offsets, and its name allows %d; give it a shorter one: %w",
+			ErrLimit, g.id, n, limit, kerr.InvalidCommitOffsetSize)
+	}
+	return nil
 }

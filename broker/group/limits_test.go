@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -266,5 +267,75 @@ func TestEmptyProtocolsCountAsMemory(t *testing.T) {
 
 	if joined := c.Join(t.Context(), r); !errors.Is(joined.Err, ErrLimit) {
 		t.Errorf("got %v", joined.Err)
+	}
+}
+
+// offsetsOf returns n offsets, which name the given number of partitions in turn.
+func offsetsOf(n, partitions int) []PartitionOffset {
+	offsets := make([]PartitionOffset, n)
+	for i := range offsets {
+		offsets[i] = PartitionOffset{Topic: topic.ID{1}, Partition: int32(i % partitions)}
+		offsets[i].Offset = int64(i)
+	}
+	return offsets
+}
+
+func TestRepeatedPartitionsAreWrittenOnce(t *testing.T) {
+	c, _ := open(t, t.TempDir(), testConfig())
+	name := strings.Repeat("n", maxNameLength)
+	r := CommitRequest{Group: name, Generation: -1, Offsets: offsetsOf(20_000, 2)}
+	finish := func(wait func() error, err error) error {
+		if err != nil {
+			return err
+		}
+		return wait()
+	}
+
+	for _, step := range []struct {
+		name  string
+		write func() error
+	}{
+		{"a commit", func() error { return finish(c.CommitOffsets(r)) }},
+		{"a commit in a transaction", func() error { return finish(c.CommitTransactionalOffsets(1, r)) }},
+		{"a deletion", func() error {
+			if o, _ := c.FetchOffset(name, topic.ID{1}, 1); o.Offset != 19_999 {
+				t.Errorf("the offset is %d, and not the last one", o.Offset)
+			}
+			_, err := c.DeleteOffsets(name, r.Offsets)
+			return err
+		}},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		err := step.write()
+		runtime.ReadMemStats(&after)
+
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > 16<<20 {
+			t.Errorf("%s has taken %d MiB: %v", step.name, allocated>>20, err)
+		}
+	}
+}
+
+func TestLongNameCountsForEachOffset(t *testing.T) {
+	for _, test := range []struct {
+		maxMemory  int64
+		partitions int
+	}{
+		{maxMemory: 1 << 20, partitions: 2000},
+		{maxMemory: 1 << 30, partitions: maxRepeatedNameBytes/maxNameLength + 1},
+	} {
+		cfg := testConfig()
+		cfg.MaxMemory = test.maxMemory
+		c, _ := open(t, t.TempDir(), cfg)
+		offsets := offsetsOf(test.partitions, test.partitions)
+		long := CommitRequest{Group: strings.Repeat("n", maxNameLength), Generation: -1, Offsets: offsets}
+
+		_, plain := c.CommitOffsets(long)
+		_, transactional := c.CommitTransactionalOffsets(1, long)
+		wait, short := c.CommitOffsets(CommitRequest{Group: "short", Generation: -1, Offsets: offsets})
+
+		if !errors.Is(plain, ErrLimit) || !errors.Is(transactional, ErrLimit) || short != nil || wait() != nil {
+			t.Errorf("%+v: a long name: %.80v, in a transaction: %.80v; a short one: %v", test, plain, transactional, short)
+		}
 	}
 }

@@ -63,6 +63,7 @@ func (c *Coordinator) lockForCommit(r CommitRequest) (*group, error) {
 // CommitOffsets appends a commit. The caller must call wait, which waits until the offsets are durable and then makes
 // them visible.
 func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err error) {
+	r.Offsets = lastOfEachPartition(r.Offsets)
 	g, err := c.lockForCommit(r)
 	if err != nil {
 		return nil, err
@@ -79,6 +80,26 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 		return func() error { return nil }, nil
 	}
 	return g.appendCommit(r.Offsets), nil
+}
+
+// lastOfEachPartition returns offsets without those that a later one replaces. A request may name a partition any number
+// of times, and the index would write the group's name for each.
+func lastOfEachPartition(offsets []PartitionOffset) []PartitionOffset {
+	if len(offsets) < 2 {
+		return offsets
+	}
+
+	var kept []PartitionOffset
+	places := partitionMap[int]{} // in kept
+	for _, o := range offsets {
+		if i, isRepeated := places.get(o.Topic, o.Partition); isRepeated {
+			kept[i] = o
+			continue
+		}
+		places.set(o.Topic, o.Partition, len(kept))
+		kept = append(kept, o)
+	}
+	return kept
 }
 
 // admitCommit returns an error if the sender may not commit offsets now. A commit that is admitted also counts as a
@@ -169,14 +190,14 @@ func (g *group) applyCommit(offsets []PartitionOffset, timeMs int64, sequence ui
 			continue
 		}
 		if exists {
-			g.addOffsetMemory(-old.memory())
+			g.addOffsetMemory(-old.memory() - nameCost(g.id))
 		}
 
 		if o.isDeleted {
 			g.offsets.remove(o.Topic, o.Partition)
 			continue
 		}
-		g.addOffsetMemory(o.memory())
+		g.addOffsetMemory(o.memory() + nameCost(g.id))
 		g.offsets.set(o.Topic, o.Partition, committedOffset{
 			OffsetAndMetadata: o.OffsetAndMetadata,
 			commitTimeMs:      timeMs,
@@ -249,7 +270,7 @@ func (c *Coordinator) DeleteOffsets(groupID string, partitions []PartitionOffset
 		return errs, nil
 	}
 
-	wait := g.appendCommit(deleted)
+	wait := g.appendCommit(lastOfEachPartition(deleted))
 	g.mu.Unlock()
 	return errs, wait()
 }

@@ -26,3 +26,11 @@ func (m partitionMap[V]) remove(t topic.ID, partition int32) {
 		delete(m, t)
 	}
 }
+
+// count returns the number of partitions.
+func (m partitionMap[V]) count() (n int) {
+	for _, partitions := range m {
+		n += len(partitions)
+	}
+	return n
+}

@@ -24,6 +24,7 @@ import (
 func (c *Coordinator) CommitTransactionalOffsets(
 	producerID int64, r CommitRequest,
 ) (waitDurable func() error, err error) {
+	r.Offsets = lastOfEachPartition(r.Offsets)
 	g, err := c.lockForCommit(r)
 	if err != nil {
 		return nil, err
@@ -141,7 +142,7 @@ func (c *Coordinator) EndTransaction(
 func (g *group) endTransaction(r *offsetRecord, commitSequence uint64) {
 	for _, partitions := range g.pendingOffsets[r.producerID] {
 		for _, o := range partitions {
-			g.addOffsetMemory(-o.memory())
+			g.addOffsetMemory(-o.memory() - nameCost(g.id))
 		}
 	}
 	delete(g.pendingOffsets, r.producerID)
@@ -182,13 +183,13 @@ func (g *group) addPendingOffsets(producerID int64, offsets []PartitionOffset) {
 
 	for _, o := range offsets {
 		if old, exists := pending.get(o.Topic, o.Partition); exists {
-			g.addOffsetMemory(-old.memory())
+			g.addOffsetMemory(-old.memory() - nameCost(g.id))
 		}
 		if o.isDeleted {
 			pending.remove(o.Topic, o.Partition)
 			continue
 		}
-		g.addOffsetMemory(o.memory())
+		g.addOffsetMemory(o.memory() + nameCost(g.id))
 		pending.set(o.Topic, o.Partition, o.OffsetAndMetadata)
 	}
 

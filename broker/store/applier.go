@@ -95,6 +95,14 @@ func (a *applier) indexBatch() *index.Batch {
 	return a.batch
 }
 
+// maxIndexBatchBytes is the size from which a start commits its index batch. One frame can make thousands of entries.
+const maxIndexBatchBytes = 16 << 20
+
+// isBatchFull reports whether a start should commit what it has applied.
+func (a *applier) isBatchFull() bool {
+	return a.frames >= maxIndexBatchItems || a.batch != nil && a.batch.Len() >= maxIndexBatchBytes
+}
+
 // change returns the state of a queue as of the frames applied, to be changed by the caller. It returns nil if there is
 // no such queue.
 func (a *applier) change(q queue.ID) *queueChange {

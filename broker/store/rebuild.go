@@ -70,7 +70,7 @@ func (a *applier) restoreBatches(ctx context.Context, end int64) error {
 				return err
 			}
 		}
-		if isGroupEnd && a.frames >= maxIndexBatchItems {
+		if isGroupEnd && a.isBatchFull() {
 			return a.commit()
 		}
 		return nil

@@ -96,7 +96,7 @@ func (s *Store) replayLog(ctx context.Context, from, to int64) error {
 			return nil
 		}
 		s.applier.noteApplied(end)
-		if s.applier.frames < maxIndexBatchItems {
+		if !s.applier.isBatchFull() {
 			return nil
 		}
 		return s.applier.commit()

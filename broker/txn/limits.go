@@ -10,8 +10,8 @@ import (
 // Transactional ids stay in memory until they expire, by default a week after their last use. The partitions and groups
 // of a transaction stay while it is open. All of them come back at every start. Therefore their numbers are limited.
 const (
-	maxNameLength              = 1024 // of transactional ids, and of groups in transactions
-	maxGroupsInTransaction     = 1000
+	maxNameLength              = 1024      // of transactional ids, and of groups in transactions
+	maxGroupsInTransaction     = 16        // clients add one; each addition writes the whole record again
 	maxOpenPartitions          = 2_000_000 // in all open transactions together
 	defaultMaxTransactionalIDs = 200_000
 )
