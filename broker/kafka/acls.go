@@ -103,7 +103,7 @@ func (s *Server) describeACLs(r *request) kmsg.Response {
 	}
 	rules := s.access.Rules(filter.matches)
 	if !r.reserveResponse(sizeOfRules(rules)) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	places := map[access.Rule]int{} // of resources in the response
@@ -138,6 +138,7 @@ func (s *Server) changeEach(r *request, op access.Operation, n int, change func(
 		err = fmt.Errorf("a request can make %d changes at most: %w", access.MaxChanges, kerr.PolicyViolation)
 	}
 	if err == nil {
+		r.turn.end()
 		err = s.access.Change(r.ctx, r.session.Session, func(c *access.Changes) error {
 			for i := range errs {
 				errs[i] = change(c, i)
@@ -160,7 +161,7 @@ func (s *Server) createACLs(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	if !r.reserveResponse(int64(len(req.Creations)) * partitionErrorBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	errs := s.changeEach(r, access.Alter, len(req.Creations), func(c *access.Changes, i int) error {
@@ -198,7 +199,7 @@ func (s *Server) deleteACLs(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
 	if !r.reserveResponse(int64(len(req.Filters)) * partitionErrorBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	deleted, total := make([][]access.Rule, len(req.Filters)), 0

@@ -131,6 +131,19 @@ func (b *budget) resize(s *share, n int64) {
 	}
 }
 
+// tryReserve makes the share n bytes larger if that is possible now, and reports whether it was.
+func (s *share) tryReserve(n int64) bool {
+	b := s.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if !b.canGrow(s, n) {
+		return false
+	}
+	b.resize(s, n)
+	return true
+}
+
 // reserve makes the share n bytes larger, and waits until that is possible.
 func (s *share) reserve(ctx context.Context, n int64) error {
 	b := s.budget

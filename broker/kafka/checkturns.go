@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"runtime"
 	"sync"
 
@@ -9,6 +10,8 @@ import (
 
 // userTurns limits how many requests of one user do something at a time. It is safe for concurrent use.
 type userTurns struct {
+	size int // how many turns a user has; 0: one for each CPU
+
 	mu     sync.Mutex
 	byUser map[string]chan struct{}
 }
@@ -22,7 +25,7 @@ func (c *userTurns) of(user string) chan struct{} {
 		if c.byUser == nil || len(c.byUser) >= maxUsers {
 			c.byUser = map[string]chan struct{}{}
 		}
-		c.byUser[user] = make(chan struct{}, runtime.GOMAXPROCS(0))
+		c.byUser[user] = make(chan struct{}, cmp.Or(c.size, runtime.GOMAXPROCS(0)))
 	}
 	return c.byUser[user]
 }

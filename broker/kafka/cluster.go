@@ -122,7 +122,7 @@ func (s *Server) describeLogDirs(r *request) kmsg.Response {
 	if req.Topics == nil { // all topics
 		topics := s.topics.All()
 		if !r.reserveResponse(countPartitions(topics) * logDirPartitionBytes) {
-			return resp // nothing is sent: the connection ends
+			return resp // it is not sent
 		}
 		for _, t := range topics {
 			dir.Topics = append(dir.Topics, s.describeTopicSize(t, allPartitions(t)))
@@ -182,7 +182,7 @@ func (s *Server) electLeaders(r *request) kmsg.Response {
 		partitions += len(req.Topics[i].Partitions)
 	}
 	if !r.reserveResponse(int64(partitions) * partitionErrorBytes) {
-		return resp // nothing is sent: the connection ends
+		return resp // it is not sent
 	}
 
 	// A request without topics asks for those that need an election. None does.

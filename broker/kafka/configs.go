@@ -41,7 +41,7 @@ func (s *Server) describeConfigs(r *request) kmsg.Response {
 		return configResource{resource.ResourceType, name}
 	})
 	if !r.reserveResponse(s.estimateConfigs(req)) {
-		return resp // nothing is sent: the connection ends
+		return resp // it is not sent
 	}
 
 	resp.Resources = make([]kmsg.DescribeConfigsResponseResource, 0, len(req.Resources))
@@ -364,6 +364,7 @@ func (a *alteration) alter(
 		if !r.isAllowed(access.AlterConfigs, access.Topic, name) {
 			return fmt.Errorf("changing settings of topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 		}
+		r.turn.end()
 		if err := s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), a.audited(name, change)); err != nil {
 			return err
 		}
@@ -433,7 +434,7 @@ func (s *Server) configResourceNames(r *request, resourceType kmsg.ConfigResourc
 	case kmsg.ConfigResourceTypeTopic:
 		topics := s.topics.All()
 		if !r.reserveResponse(int64(len(topics)) * listedNameBytes) {
-			return nil, nil // nothing is sent: the connection ends
+			return nil, nil // it is not sent
 		}
 		names := make([]string, len(topics))
 		for i, t := range topics {

@@ -245,26 +245,36 @@ func (c *conn) respond(ctx context.Context, startedAt time.Time, memory *reserva
 	}
 
 	r := &request{
-		ctx:          ctx,
-		conn:         c,
-		api:          decoded.api,
-		session:      c.session,
-		body:         decoded.body,
-		startedAt:    startedAt,
-		canSendFiles: c.canSendFiles(),
-		memory:       memory,
+		ctx:           ctx,
+		conn:          c,
+		api:           decoded.api,
+		session:       c.session,
+		body:          decoded.body,
+		correlationID: header.correlationID,
+		startedAt:     startedAt,
+		canSendFiles:  c.canSendFiles(),
+		memory:        memory,
 	}
-	resp, err := c.callHandler(r)
+	answer := func() (response, error) {
+		resp, err := c.callHandler(r)
+		if err == nil && len(limits) > 0 {
+			c.chargeQuotas(limits, r, size, &resp)
+		}
+		return resp, err
+	}
+
+	var resp response
+	if needsTurn(header.key) {
+		resp, err = r.answerInTurn(answer)
+	} else {
+		resp, err = answer()
+	}
 	if err != nil {
 		if ctx.Err() == nil {
 			c.server.limiters.failed.Log(c.log, slog.LevelError, "ending a connection",
 				"client", header.clientID, "request", header.key.Name(), "version", header.version, "error", err)
 		}
 		return header, response{}, false
-	}
-
-	if len(limits) > 0 {
-		c.chargeQuotas(limits, r, size, &resp)
 	}
 	return header, resp, true
 }
@@ -312,7 +322,7 @@ func (c *conn) writeResponses() {
 			isBroken = true
 			c.netConn.Close()
 		}
-		if r.body != nil && !isBroken {
+		if hasResponse := r.body != nil || r.encoded != nil; hasResponse && !isBroken {
 			if err := c.send(&r); err != nil {
 				if errors.Is(err, os.ErrDeadlineExceeded) {
 					c.server.metrics.refuse(refusedWriteTimeout)
@@ -343,6 +353,10 @@ var responseBuffers = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); r
 
 // send encodes and sends a response.
 func (c *conn) send(r *pendingResponse) error {
+	if r.encoded != nil {
+		return c.sendEncoded(&encodedResponse{buf: r.encoded})
+	}
+
 	buf := responseBuffers.Get().(*[]byte)
 	encoded := encodeResponse((*buf)[:0], r.correlationID, r.body, r.recordBatches)
 	defer func() {
@@ -351,6 +365,10 @@ func (c *conn) send(r *pendingResponse) error {
 			responseBuffers.Put(buf)
 		}
 	}()
+	return c.sendEncoded(&encoded)
+}
+
+func (c *conn) sendEncoded(encoded *encodedResponse) error {
 	c.server.metrics.responseBytes.Add(float64(encoded.size()))
 
 	c.outgoing.begin(time.Now())

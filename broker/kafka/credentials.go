@@ -39,7 +39,7 @@ func (s *Server) describeCredentials(r *request) kmsg.Response {
 		}
 	}
 	if !r.reserveResponse(int64(len(names)) * partitionErrorBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	for _, name := range names {
@@ -103,7 +103,7 @@ func (s *Server) alterCredentials(r *request) kmsg.Response {
 		add(credentialChange{upsertion, false})
 	}
 	if !r.reserveResponse(int64(len(names)) * partitionErrorBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	errs := s.changeEach(r, access.Alter, len(names), func(c *access.Changes, i int) error {

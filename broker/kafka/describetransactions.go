@@ -37,7 +37,7 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 				producers, err = s.store.Producers(q)
 			}
 			if !r.reserveResponse(partitionErrorBytes + int64(len(producers))*producerBytes) {
-				return resp // nothing is sent: the connection ends
+				return resp // it is not sent
 			}
 
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
@@ -79,7 +79,7 @@ func (s *Server) describeTransactions(r *request) kmsg.Response {
 
 		record, exists := s.txns.Lookup(id)
 		if !r.reserveResponse(int64(len(record.Partitions)) * txnPartitionBytes) {
-			return resp // nothing is sent: the connection ends
+			return resp // it is not sent
 		}
 		switch {
 		case !r.isAllowed(access.Describe, access.TransactionalID, id):
@@ -149,9 +149,7 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 	}
 
 	records := s.txns.List()
-	if !r.reserveResponse(int64(len(records)) * listedNameBytes) {
-		return resp // nothing is sent: the connection ends
-	}
+	var size int64
 	ctx, cancel := context.WithTimeout(r.ctx, maxListingTime)
 	defer cancel()
 	for i := range records {
@@ -169,7 +167,10 @@ func (s *Server) listTransactions(r *request) kmsg.Response {
 		state.ProducerID = record.ProducerID
 		state.TransactionState = record.State.String()
 		resp.TransactionStates = append(resp.TransactionStates, state)
+		size += listedNameBytes + int64(len(record.TransactionalID))
 	}
+
+	r.reserveResponse(size) // the ids are copied when the response is encoded
 	return resp
 }
 

@@ -9,7 +9,7 @@
 //   - The reader reads one request after the other (requestreader.go).
 //   - The handler decodes a request (decode.go) and calls the function that apis.go names for it. There is one file for
 //     each family of requests, such as produce.go, groups.go or configs.go.
-//   - The writer encodes the responses (encode.go) and sends them (send.go).
+//   - The writer sends the responses (send.go), and encodes those that were not complete before (encode.go).
 //
 // Most requests are complete when their function returns. So a Fetch that waits for records, or a JoinGroup
 // that waits for other members, holds up later requests of the same connection, as in Kafka. Produce, OffsetCommit and
@@ -41,6 +41,11 @@
 // connection can always use 32 KiB. So heartbeats and other small requests never wait for large ones. estimates.go
 // says how much memory a request and its response need, and reservation.go reserves and releases it. Before a request
 // is decoded, layout.go counts its elements and tagged fields, since these can take a hundred times their size.
+//
+// A handler may copy much of the broker's state before it knows the size of its response. So all requests but Produce,
+// Fetch and Heartbeat are handled in turns, of which a user has four, and all but super users sixteen together
+// (turns.go). The response is encoded within the turn, and its real size is charged. Nobody waits for memory or for
+// other clients in a turn: a request that only reads drops its response, waits for the memory, and is handled again.
 //
 // Quotas limit the bytes and the time of a user or a client (throttle.go). A connection ends with its session: when its user is
 // disabled, or its token or certificate is no longer valid (sessions.go).

@@ -44,7 +44,7 @@ const (
 	configBytes            = 250 // a setting in DescribeConfigs and CreateTopics
 	configWithDetailsBytes = 600 // a setting in DescribeConfigs with documentation or synonyms
 	groupMemberBytes       = 250 // in DescribeGroups and JoinGroup, without its metadata and assignment
-	listedNameBytes        = 200 // in lists of groups, transactional ids and resources
+	listedNameBytes        = 200 // in lists of groups, transactional ids and resources, without a long name
 	producerBytes          = 120 // in DescribeProducers
 	txnPartitionBytes      = 20  // a partition number in DescribeTransactions, in a list that grows by doubling
 	partitionErrorBytes    = 400 // an error with its message

@@ -97,7 +97,7 @@ func (s *Server) offsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
-	if refusal != nil {
+	if refusal != nil || !r.reserveIndexEntries(req.Group, len(commit.Offsets)) {
 		return response{body: resp}
 	}
 	wait, err := s.groups.CommitOffsets(commit)
@@ -107,6 +107,13 @@ func (s *Server) offsetCommit(r *request) response {
 		return response{body: resp}
 	}
 	return response{body: resp, complete: func() { setResult(wait()) }}
+}
+
+// reserveIndexEntries reserves the memory that it takes to write offsets of a group with a long name, and waits until
+// there is some. It counts as memory of the response, of which a connection has only one large amount at a time. If it
+// returns false, the connection ends.
+func (r *request) reserveIndexEntries(groupID string, offsets int) bool {
+	return r.reserveResponse(group.IndexMemory(groupID, offsets))
 }
 
 // isMetadataTooLarge reports whether the text that a client stores with an offset is too large.
@@ -144,7 +151,7 @@ func (s *Server) offsetFetch(r *request) kmsg.Response {
 }
 
 // committedOffsets returns the committed offsets of the partitions that are requested. A request without a list of
-// topics asks for all. If there is no memory for the response, it returns nil, and the connection ends.
+// topics asks for all. If there is no memory for the response, it returns nil, and nothing is sent.
 func (s *Server) committedOffsets(
 	r *request, reqGroup *kmsg.OffsetFetchRequestGroup,
 ) []kmsg.OffsetFetchResponseGroupTopic {
@@ -297,6 +304,10 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 		}
 	}
 
+	r.turn.end()
+	if !r.reserveIndexEntries(req.Group, len(offsets)) {
+		return resp // it is not sent
+	}
 	if len(offsets) > 0 {
 		if err := r.session.RecordChange("delete-offsets", "group:"+req.Group, nil, nil); err != nil {
 			resp.ErrorCode = errorCode(err)

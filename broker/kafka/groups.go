@@ -3,6 +3,7 @@ package kafka
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,10 +59,10 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 	resp.ProtocolType, resp.Protocol = &result.ProtocolType, &result.Protocol
 	var size int64
 	for _, member := range result.Members {
-		size += groupMemberBytes + int64(len(member.Metadata))
+		size += groupMemberBytes + int64(len(member.ID)+len(member.InstanceID)+len(member.Metadata))
 	}
 	if !r.reserveResponse(size) {
-		return resp // nothing is sent: the connection ends
+		return resp // it is not sent
 	}
 	for _, member := range result.Members {
 		m := kmsg.NewJoinGroupResponseMember()
@@ -142,7 +143,7 @@ func (s *Server) syncGroup(r *request) kmsg.Response {
 	}
 
 	if !r.reserveResponse(int64(len(result.Assignment))) {
-		return resp // nothing is sent: the connection ends
+		return resp // it is not sent
 	}
 	resp.ProtocolType, resp.Protocol = &result.ProtocolType, &result.Protocol
 	if result.Assignment != nil {
@@ -248,6 +249,7 @@ func (s *Server) describeGroup(
 	var size int64
 	for _, member := range description.Members {
 		size += groupMemberBytes + int64(len(member.Metadata)+len(member.Assignment))
+		size += int64(len(member.ID) + len(member.InstanceID) + len(member.ClientID))
 	}
 	if !r.reserveResponse(size) {
 		return false
@@ -282,14 +284,18 @@ func (s *Server) listGroups(r *request) kmsg.Response {
 	}
 
 	groups := s.groups.List(distinct(req.StatesFilter))
-	if !r.reserveResponse(int64(len(groups)) * listedNameBytes) {
-		return resp // nothing is sent: the connection ends
+	if !r.isVisible(access.Cluster, access.ClusterName) {
+		groups = slices.DeleteFunc(groups, func(g group.Listing) bool { return !r.isVisible(access.Group, g.ID) })
 	}
-	seesAll := r.isVisible(access.Cluster, access.ClusterName)
+	var size int64
 	for _, g := range groups {
-		if !seesAll && !r.isVisible(access.Group, g.ID) {
-			continue
-		}
+		size += listedNameBytes + int64(len(g.ID)+len(g.ProtocolType))
+	}
+	if !r.reserveResponse(size) {
+		return resp // it is not sent
+	}
+
+	for _, g := range groups {
 		respGroup := kmsg.NewListGroupsResponseGroup()
 		respGroup.Group, respGroup.ProtocolType = g.ID, g.ProtocolType
 		respGroup.GroupState, respGroup.GroupType = string(g.State), classicGroup
@@ -305,9 +311,10 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 	groupIDs := distinct(req.Groups)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, 0, len(groupIDs))
 
+	r.turn.end()
 	for _, id := range groupIDs {
 		err := s.checkGroup(r, access.Delete, id)
-		if _, exists := s.groups.Describe(id); err == nil && exists {
+		if err == nil && s.groups.Exists(id) {
 			err = r.session.RecordChange("delete", "group:"+id, nil, nil)
 		}
 		if err == nil {

@@ -48,7 +48,7 @@ func (s *Server) metadata(r *request) kmsg.Response {
 func (s *Server) describeAllTopics(r *request, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	topics := slices.DeleteFunc(s.topics.All(), func(t *topic.Topic) bool { return !r.isVisible(access.Topic, t.Name) })
 	if !r.reserveResponse(countPartitions(topics) * metadataPartitionBytes) {
-		return // nothing is sent: the connection ends
+		return // it is not sent
 	}
 	for _, t := range topics {
 		resp.Topics = append(resp.Topics, s.describeTopic(r, req, t))
@@ -75,7 +75,7 @@ func (s *Server) describeRequestedTopics(r *request, req *kmsg.MetadataRequest, 
 		}
 	}
 	if !r.reserveResponse(countPartitions(topics) * metadataPartitionBytes) {
-		return // nothing is sent: the connection ends
+		return // it is not sent
 	}
 
 	for i := range req.Topics {
@@ -203,8 +203,12 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 		return errs
 	}
 
+	r.turn.end()
+	results := s.topics.Create(r.ctx, specs, topic.Apply)
+	r.takeTurn() // without one, reserveResponse fails
+
 	created := 0
-	for i, result := range s.topics.Create(r.ctx, specs, topic.Apply) {
+	for i, result := range results {
 		switch {
 		case result.Err == nil:
 			r.session.Record(audit.Change, "topic:"+specs[i].Name, "created on first use")

@@ -135,11 +135,13 @@ func (s *Server) listOffset(
 		offset = bounds.LogStart
 	case latestTieredOffset: // there is no tiered storage
 	case maxTimestampOffset:
+		r.turn.end()
 		offset, timestamp, err = s.store.MaxTimestamp(r.ctx, q)
 	default:
 		if reqPartition.Timestamp < 0 {
 			return fmt.Errorf("timestamp %d has no meaning: %w", reqPartition.Timestamp, kerr.InvalidRequest)
 		}
+		r.turn.end()
 		offset, timestamp, err = s.store.OffsetForTime(r.ctx, q, reqPartition.Timestamp)
 	}
 	if err != nil {
@@ -215,7 +217,7 @@ func (s *Server) deleteRecords(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Topics = make([]kmsg.DeleteRecordsResponseTopic, 0, len(req.Topics))
 
-	ctx, cancel := withTimeout(r, req.TimeoutMillis)
+	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
 	for i := range req.Topics {
 		reqTopic := &req.Topics[i]

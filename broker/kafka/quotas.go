@@ -28,7 +28,7 @@ func (s *Server) describeQuotas(r *request) kmsg.Response {
 
 	quotas := slices.DeleteFunc(s.access.Quotas(), func(q access.Quota) bool { return !matchesQuotaFilter(req, q.Entity) })
 	if !r.reserveResponse(int64(len(quotas)) * configWithDetailsBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
@@ -84,7 +84,7 @@ func (s *Server) alterQuotas(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Entries = make([]kmsg.AlterClientQuotasResponseEntry, len(req.Entries))
 	if !r.reserveResponse(int64(len(req.Entries)) * partitionErrorBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
 
 	errs := s.changeEach(r, access.AlterConfigs, len(req.Entries), func(c *access.Changes, i int) error {

@@ -9,15 +9,18 @@ import (
 
 // request is a decoded request, as a handler gets it.
 type request struct {
-	ctx          context.Context // ends when the client is gone or the server drains
-	conn         *conn
-	api          *servedAPI
-	session      *session
-	body         kmsg.Request
-	startedAt    time.Time // when the broker began to handle it; it may have arrived earlier
-	canSendFiles bool      // the response may contain ranges of files
-	memory       *reservation
-	failure      error // set if there can be no response: the connection ends
+	ctx           context.Context // ends when the client is gone or the server drains
+	conn          *conn
+	api           *servedAPI
+	session       *session
+	body          kmsg.Request
+	correlationID int32
+	startedAt     time.Time // when the broker began to handle it; it may have arrived earlier
+	canSendFiles  bool      // the response may contain ranges of files
+	memory        *reservation
+	neededBytes   int64 // the sum of what reserveResponse was asked for
+	turn          turn
+	failure       error // set if there can be no response: the connection ends
 
 	changedPartitions int // how many the handler has created or deleted, for the quota
 }
@@ -25,6 +28,9 @@ type request struct {
 // response is what a handler returns.
 type response struct {
 	body kmsg.Response // nil: nothing is answered, as for a Produce with acks=0
+
+	// encoded, if it is set, is the whole response with its size and header. It replaces body; handlers don't set it.
+	encoded []byte
 
 	// recordBatches are record batches of a Fetch that are not in the body, in the order of its partitions.
 	recordBatches []partitionBatches
@@ -43,19 +49,33 @@ type response struct {
 	release func()
 }
 
-// reserveResponse reserves memory for a response that can be much larger than its request, and waits until there is
-// some. Handlers call it before they make the response. If it returns false, there is no memory. Then the response is
-// not sent and the connection ends, so the handler should return. Further calls return false, too.
+// reserveResponse reserves memory for a response that can be much larger than its request. Handlers call it before they
+// make the response, so that they don't make it in vain. If it returns false, there is no memory. Then the response is
+// not sent, so the handler should return. Further calls return false, too.
+//
+// It never waits in a turn. A request that only reads is handled again later, and any other one ends its turn and waits.
 func (r *request) reserveResponse(bytes int64) bool {
-	if bytes > 0 && r.failure == nil {
-		r.failure = r.memory.growResponse(bytes)
+	if r.failure != nil {
+		return false
+	}
+
+	r.neededBytes += bytes
+	missing := r.neededBytes - r.memory.responseBytes
+	switch {
+	case missing <= 0 || r.memory.tryGrowResponse(missing):
+	case r.api.isRepeatable():
+		r.failure = errNoRoomYet
+	default:
+		r.turn.end()
+		r.failure = r.memory.growResponse(missing)
 	}
 	return r.failure == nil
 }
 
-// releaseMemory releases the memory of the request. Handlers call it when they have copied what they need,
-// and are going to wait for other clients. They must keep no pointer into the body, which is nil afterwards.
+// releaseMemory releases the memory of the request, and ends its turn. Handlers call it when they have copied what they
+// need, and are going to wait for other clients. They must keep no pointer into the body, which is nil afterwards.
 func (r *request) releaseMemory() {
+	r.turn.end()
 	r.body = nil
 	r.memory.releaseRequest()
 }

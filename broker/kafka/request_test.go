@@ -3,6 +3,7 @@ package kafka
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -13,7 +14,7 @@ func TestFailedReservationIsNotForgotten(t *testing.T) {
 		responseShare: newBudget(responseMemory, connAllowance).newShare(ignoreMakeRoom),
 		unreadBytes:   semaphore.NewWeighted(maxUnreadBytes),
 	}
-	r := &request{memory: &reservation{conn: c, ctx: t.Context()}}
+	r := &request{api: findAPI(kmsg.OffsetFetch), memory: &reservation{conn: c, ctx: t.Context()}}
 
 	r.reserveResponse(maxResponseMemory + 1)
 

@@ -66,6 +66,31 @@ func (m *reservation) growResponse(n int64) error {
 	return nil
 }
 
+// tryGrowResponse is growResponse without waiting. It reports whether there was memory.
+func (m *reservation) tryGrowResponse(n int64) bool {
+	total := m.responseBytes + n
+	unread := unreadWeight(total) - unreadWeight(m.responseBytes)
+	if total > maxResponseMemory || !m.conn.unreadBytes.TryAcquire(unread) {
+		return false
+	}
+	if !m.conn.responseShare.tryReserve(n) {
+		m.conn.unreadBytes.Release(unread)
+		return false
+	}
+
+	m.responseBytes = total
+	return true
+}
+
+// shrinkResponse releases what the response holds beyond size bytes.
+func (m *reservation) shrinkResponse(size int64) {
+	if m.responseBytes > size {
+		m.conn.responseShare.release(m.responseBytes - size)
+		m.conn.unreadBytes.Release(unreadWeight(m.responseBytes) - unreadWeight(size))
+		m.responseBytes = size
+	}
+}
+
 // unreadWeight returns how much of conn.unreadBytes a response takes. One that is larger than the limit takes
 // all of it.
 func unreadWeight(responseBytes int64) int64 { return min(responseBytes, maxUnreadBytes) }
@@ -88,11 +113,7 @@ func (m *reservation) releaseRequest() {
 // release releases everything. The response has been sent, or there will be none.
 func (m *reservation) release() {
 	m.releaseRequest()
-	if m.responseBytes > 0 {
-		m.conn.responseShare.release(m.responseBytes)
-		m.conn.unreadBytes.Release(unreadWeight(m.responseBytes))
-		m.responseBytes = 0
-	}
+	m.shrinkResponse(0)
 }
 
 // makeRoom is called again and again while other connections wait for memory and this one holds some. If the client

@@ -63,6 +63,7 @@ func (s *Server) saslAuthenticate(r *request) response {
 	}
 
 	mechanism := c.sasl.mechanism
+	r.turn.end() // logins have limits of their own
 	answer, lifetime, err := c.stepLogin(r.ctx, req.SASLAuthBytes)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(describeLoginFailure(mechanism, err))

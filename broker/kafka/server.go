@@ -54,6 +54,7 @@ type Server struct {
 	startDraining  context.CancelFunc
 	connGoroutines sync.WaitGroup
 
+	turns           *handlerTurns
 	checkTurns      userTurns
 	largeBatchTurns userTurns
 
@@ -87,6 +88,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		requestBudget:  newBudget(cmp.Or(config.RequestMemory, defaultRequestMemory), connAllowance),
 		responseBudget: newBudget(responseMemory, connAllowance),
 		fetchBudget:    fetchBudget{size: fetchMemory, minimum: minFetchMemory},
+		turns:          newHandlerTurns(),
 		conns:          map[*conn]struct{}{},
 		connsByUser:    map[string]int{},
 		accounts:       accounts{paidAt: map[string]time.Time{}},

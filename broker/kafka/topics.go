@@ -15,9 +15,10 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// withTimeout returns a context that ends with that of the request, and also after the timeout that the client has
-// given.
-func withTimeout(r *request, timeoutMillis int32) (context.Context, context.CancelFunc) {
+// beginWaiting ends the turn of a request that is going to wait for the disk. It returns a context that ends with that
+// of the request, and also after the timeout that the client has given.
+func beginWaiting(r *request, timeoutMillis int32) (context.Context, context.CancelFunc) {
+	r.turn.end()
 	if timeoutMillis <= 0 {
 		return context.WithCancel(r.ctx)
 	}
@@ -48,9 +49,9 @@ func (s *Server) createTopics(r *request) kmsg.Response {
 
 	possibleTopics := int64(min(len(specs), topic.MaxNewPartitions))
 	if !r.reserveResponse(possibleTopics * int64(len(topic.Keys)) * configBytes) {
-		return resp // it is not sent: the connection ends
+		return resp // it is not sent
 	}
-	ctx, cancel := withTimeout(r, req.TimeoutMillis)
+	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
 	created := 0
 	for i, result := range s.createAudited(ctx, r, specs, topic.Mode(req.ValidateOnly)) {
@@ -243,7 +244,7 @@ func (s *Server) deleteTopics(r *request) kmsg.Response {
 		resp.Topics[i] = respTopic
 	}
 
-	ctx, cancel := withTimeout(r, req.TimeoutMillis)
+	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
 	deleted := 0
 	for i, err := range s.deleteAudited(ctx, r, ids) {
@@ -292,7 +293,7 @@ func (s *Server) createPartitions(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Topics = make([]kmsg.CreatePartitionsResponseTopic, 0, len(req.Topics))
 
-	ctx, cancel := withTimeout(r, req.TimeoutMillis)
+	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
 	for i := range req.Topics {
 		respTopic := kmsg.NewCreatePartitionsResponseTopic()

@@ -46,6 +46,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 	resp := kmsg.NewPtrInitProducerIDResponse()
 	resp.Version = req.Version
 	resp.ProducerID, resp.ProducerEpoch = -1, -1
+	r.turn.end() // the rest waits for the disk
 
 	if req.TransactionalID == nil {
 		if !r.session.IsAllowedAny(access.Write, access.Topic) && !r.isAllowedOnCluster(access.IdempotentWrite) {
@@ -243,6 +244,10 @@ func (s *Server) txnOffsetCommit(r *request) response {
 			respPartition.ErrorCode = errorCode(err)
 		}
 	}
+	if !r.reserveIndexEntries(req.Group, len(commit.Offsets)) {
+		return response{} // the connection ends
+	}
+
 	err := refusal
 	var wait func() error
 	if err == nil {

@@ -1,0 +1,174 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
+)
+
+// newTurnServer returns a server without a store. Its user admin is a super user.
+func newTurnServer(t *testing.T) *Server {
+	users, _ := accesstest.NewStore(access.Config{})
+	accesstest.PutUser(t, users, access.User{Name: "admin", IsSuper: true})
+	return New(Config{}, Backend{Access: users}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+}
+
+// replaceHandler makes a function answer a kind of request until the test ends.
+func replaceHandler(t *testing.T, key kmsg.Key, handle func(*request) kmsg.Response) {
+	api := findAPI(key)
+	original := api.handle
+	t.Cleanup(func() { api.handle = original })
+	api.handle = func(_ *Server, r *request) response { return response{body: handle(r)} }
+}
+
+// sendAs handles an empty request on a new connection, and returns the memory that its unread response holds. It returns
+// nil if there is no response.
+func sendAs(ctx context.Context, s *Server, user string, key kmsg.Key) *reservation {
+	identity := s.access.NewSession(access.Origin{}, access.Identity{User: user})
+	c := newConn(s, nil, &Listener{}, &session{Session: identity})
+	req := key.Request()
+	req.SetVersion(findAPI(key).minVersion)
+	memory := &reservation{conn: c, ctx: ctx, data: kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:]}
+
+	if _, _, ok := c.respond(ctx, time.Now(), memory); !ok {
+		return nil
+	}
+	memory.data = nil // it is not from the pool
+	return memory
+}
+
+func responseOfSize(size int) kmsg.Response {
+	return &kmsg.ListGroupsResponse{Version: 3, Groups: []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("x", size)}}}
+}
+
+func TestEveryKindOfRequestIsHandledInATurnAndCharged(t *testing.T) {
+	const size = 100 << 10
+	s := newTurnServer(t)
+
+	for _, api := range apis {
+		if api.key == kmsg.Produce || api.key == kmsg.Fetch || api.key == kmsg.Heartbeat {
+			continue
+		}
+		var turns int
+		replaceHandler(t, api.key, func(*request) kmsg.Response {
+			turns = len(s.turns.shared)
+			return responseOfSize(size) // and it reserves nothing
+		})
+
+		memory := sendAs(t.Context(), s, "shop", api.key)
+
+		if memory == nil || turns != 1 || len(s.turns.shared) != 0 || memory.responseBytes < size {
+			t.Fatalf("%s was handled in %d turns, and holds %+v", api.key.Name(), turns, memory)
+		}
+		memory.release()
+	}
+}
+
+func TestUsersLeaveTurnsForOthers(t *testing.T) {
+	s := newTurnServer(t)
+	synctest.Test(t, func(t *testing.T) {
+		s.turns = newHandlerTurns()
+		var running atomic.Int64
+		replaceHandler(t, kmsg.ListGroups, func(r *request) kmsg.Response {
+			running.Add(1)
+			<-r.ctx.Done()
+			return responseOfSize(1)
+		})
+		flood := func(user string) (started int64) {
+			before := running.Load()
+			for range 2 * turnsOfUser {
+				go sendAs(t.Context(), s, user, kmsg.ListGroups)
+			}
+			synctest.Wait()
+			return running.Load() - before
+		}
+
+		for i := range sharedTurns / turnsOfUser {
+			if started := flood(fmt.Sprint("user", i)); started != turnsOfUser {
+				t.Errorf("user %d has %d turns", i, started)
+			}
+		}
+		if late, super := flood("late"), flood("admin"); late != 0 || super != turnsOfUser {
+			t.Errorf("when all turns are taken, a user gets %d, and a super user %d", late, super)
+		}
+		if sendAs(t.Context(), s, "late", kmsg.ListGroups) != nil {
+			t.Error("a request without a turn was answered")
+		}
+	})
+}
+
+func TestRequestsWaitForMemoryWithoutATurn(t *testing.T) {
+	const size = 1 << 20
+	for key, wantCalls := range map[kmsg.Key]int{kmsg.ListGroups: 2, kmsg.DeleteGroups: 1} { // a change is made once
+		s := newTurnServer(t)
+		synctest.Test(t, func(t *testing.T) {
+			s.turns = newHandlerTurns()
+			others := s.responseBudget.newShare(ignoreMakeRoom)
+			s.responseBudget.size = 4 * size
+			s.responseBudget.resize(others, 4*size)
+			s.responseBudget.resize(s.responseBudget.newShare(ignoreMakeRoom), size)
+			calls := 0
+			replaceHandler(t, key, func(*request) kmsg.Response {
+				calls++
+				return responseOfSize(size)
+			})
+
+			answered := make(chan *reservation, 1)
+			go func() { answered <- sendAs(t.Context(), s, "shop", key) }()
+			synctest.Wait()
+			if len(answered) != 0 || len(s.turns.shared) != 0 {
+				t.Fatalf("%s has not waited, or holds a turn meanwhile", key.Name())
+			}
+			others.close()
+
+			if memory := <-answered; memory == nil || memory.responseBytes < size || calls != wantCalls {
+				t.Errorf("%s was handled %d times, and holds %+v", key.Name(), calls, memory)
+			}
+		})
+	}
+}
+
+func TestHandlerThatReservesBitByBitIsRepeatedOnlyAFewTimes(t *testing.T) {
+	s := newTurnServer(t)
+	calls := 0
+	replaceHandler(t, kmsg.DescribeGroups, func(r *request) kmsg.Response {
+		calls++
+		for range 1000 {
+			if r.neededBytes += 1000; r.neededBytes > r.memory.responseBytes { // as if the budget were always full
+				r.failure = errNoRoomYet
+				break
+			}
+		}
+		return responseOfSize(1)
+	})
+
+	memory := sendAs(t.Context(), s, "shop", kmsg.DescribeGroups)
+
+	if memory == nil || calls > 12 || memory.responseBytes > 1000 {
+		t.Errorf("the request was handled %d times, and holds %+v", calls, memory)
+	}
+}
+
+func TestCommitReservesMemoryForALongGroupName(t *testing.T) {
+	c := newConn(newTurnServer(t), nil, &Listener{}, &session{Session: &access.Session{}})
+	r := &request{api: findAPI(kmsg.OffsetCommit), memory: &reservation{conn: c, ctx: t.Context()}}
+
+	r.reserveIndexEntries("ordinary", 1000)
+	ordinary := r.memory.responseBytes
+	r.reserveIndexEntries(strings.Repeat("n", 1024), 1000)
+
+	if long := r.memory.responseBytes; ordinary != 0 || long < 1<<20 {
+		t.Errorf("an ordinary name takes %d bytes, and a long one %d", ordinary, long)
+	}
+}
