@@ -17,8 +17,8 @@ import (
 
 // A body is decoded, masked and audited before it is clear that the caller may make the call, a validation starts a
 // plugin, and the size of an answer is only known when it is made. So calls have limits for each user, unless the user
-// administers the cluster. Every call waits for one of the user's turns, and keeps it until its answer is charged to the
-// budget of bodies. An answer that is not charged keeps the turn until it is sent.
+// administers the cluster. Every call waits for one of the user's turns, and keeps it until its answer is charged to
+// the budget of bodies. An answer that is not charged keeps the turn until it is sent.
 const (
 	maxUserBodySize      = 1 << 20 // as much as a topic takes by default
 	userBodyBytesASecond = 256 << 10

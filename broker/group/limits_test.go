@@ -335,7 +335,8 @@ func TestLongNameCountsForEachOffset(t *testing.T) {
 		wait, short := c.CommitOffsets(CommitRequest{Group: "short", Generation: -1, Offsets: offsets})
 
 		if !errors.Is(plain, ErrLimit) || !errors.Is(transactional, ErrLimit) || short != nil || wait() != nil {
-			t.Errorf("%+v: a long name: %.80v, in a transaction: %.80v; a short one: %v", test, plain, transactional, short)
+			t.Errorf("%+v: a long name: %.80v, in a transaction: %.80v; a short one: %v",
+				test, plain, transactional, short)
 		}
 	}
 }

@@ -82,8 +82,8 @@ func (c *Coordinator) CommitOffsets(r CommitRequest) (wait func() error, err err
 	return g.appendCommit(r.Offsets), nil
 }
 
-// lastOfEachPartition returns offsets without those that a later one replaces. A request may name a partition any number
-// of times, and the index would write the group's name for each.
+// lastOfEachPartition returns offsets without those that a later one replaces. A request may name a partition any
+// number of times, and the index would write the group's name for each.
 func lastOfEachPartition(offsets []PartitionOffset) []PartitionOffset {
 	if len(offsets) < 2 {
 		return offsets

@@ -53,7 +53,8 @@ type response struct {
 // make the response, so that they don't make it in vain. If it returns false, there is no memory. Then the response is
 // not sent, so the handler should return. Further calls return false, too.
 //
-// It never waits in a turn. A request that only reads is handled again later, and any other one ends its turn and waits.
+// It never waits in a turn. A request that only reads is handled again later, and any other one ends its turn and
+// waits.
 func (r *request) reserveResponse(bytes int64) bool {
 	if r.failure != nil {
 		return false

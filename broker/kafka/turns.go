@@ -28,8 +28,8 @@ func needsTurn(key kmsg.Key) bool {
 	return key != kmsg.Produce && key != kmsg.Fetch && key != kmsg.Heartbeat
 }
 
-// isRepeatable reports whether a handler's response can be dropped and made again. Metadata may create topics, but finds
-// them the next time.
+// isRepeatable reports whether a handler's response can be dropped and made again. Metadata may create topics, but
+// finds them the next time.
 func (a *servedAPI) isRepeatable() bool {
 	switch a.key {
 	case kmsg.Metadata, kmsg.OffsetFetch, kmsg.OffsetForLeaderEpoch, kmsg.FindCoordinator, kmsg.ApiVersions:
@@ -54,7 +54,8 @@ type turn struct {
 	shared chan struct{} // nil for a super user
 }
 
-// take waits for a turn. The user's own turn comes first, so that only a few requests of each user wait for a shared one.
+// take waits for a turn. The user's own turn comes first, so that only a few requests of each user wait for a
+// shared one.
 func (h *handlerTurns) take(ctx context.Context, s *session) (turn, error) {
 	t := turn{ofUser: h.byUser.of(s.User)}
 	if err := awaitPlace(ctx, t.ofUser); err != nil {

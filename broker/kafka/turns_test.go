@@ -32,8 +32,8 @@ func replaceHandler(t *testing.T, key kmsg.Key, handle func(*request) kmsg.Respo
 	api.handle = func(_ *Server, r *request) response { return response{body: handle(r)} }
 }
 
-// sendAs handles an empty request on a new connection, and returns the memory that its unread response holds. It returns
-// nil if there is no response.
+// sendAs handles an empty request on a new connection, and returns the memory that its unread response holds. It
+// returns nil if there is no response.
 func sendAs(ctx context.Context, s *Server, user string, key kmsg.Key) *reservation {
 	identity := s.access.NewSession(access.Origin{}, access.Identity{User: user})
 	c := newConn(s, nil, &Listener{}, &session{Session: identity})
@@ -49,7 +49,8 @@ func sendAs(ctx context.Context, s *Server, user string, key kmsg.Key) *reservat
 }
 
 func responseOfSize(size int) kmsg.Response {
-	return &kmsg.ListGroupsResponse{Version: 3, Groups: []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("x", size)}}}
+	groups := []kmsg.ListGroupsResponseGroup{{Group: strings.Repeat("x", size)}}
+	return &kmsg.ListGroupsResponse{Version: 3, Groups: groups}
 }
 
 func TestEveryKindOfRequestIsHandledInATurnAndCharged(t *testing.T) {

@@ -40,7 +40,7 @@ func verifyChecksum(path string) error {
 	return nil
 }
 
-// openRegular opens a file for reading, unless it is something like a named pipe, which could make the caller wait forever.
+// openRegular opens a file for reading, unless it is something like a named pipe, which could block forever.
 func openRegular(path string) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
