@@ -33,7 +33,7 @@ func metricValue(t *testing.T, metrics *prometheus.Registry, name string) float6
 
 // A member can wait for half an hour, and meanwhile its request counts against no budget.
 func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
-	const members, padding = 16, 3 << 20
+	const members, padding = 32, 3 << 20
 	padded := map[string]func(*groupMember) kmsg.Request{
 		"Stable": func(m *groupMember) kmsg.Request {
 			req := m.joinRequest("changed") // so it waits for the leader
@@ -66,7 +66,7 @@ func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 				metricValue(t, metrics, "penstock_broker_request_memory_bytes") < padding
 		})
 
-		// The pool of buffers keeps 16 MiB.
+		// The pool of buffers keeps 16 MiB. Half of the requests leave room for what else the broker allocates.
 		waitFor(t, "the requests are freed in "+state, func() bool { return liveHeap()-before < members*padding/2 })
 	}
 }
