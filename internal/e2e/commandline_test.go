@@ -117,7 +117,7 @@ func TestCommandLineOnKafkaConnect(t *testing.T) {
 
 	applyFilePipeline(sh)
 	rewindFilePipeline(sh)
-	for _, line := range []string{"logs in", "snapshot in a.b", "offsets set out --to earliest --dry-run"} {
+	for _, line := range []string{"logs in", "acknowledge in", "snapshot in a.b", "offsets set out --to earliest --dry-run"} {
 		sh.expect(4, "connector "+line, "needs Penstock")
 	}
 	changeAndPruneFilePipeline(sh)

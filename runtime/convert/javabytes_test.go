@@ -111,3 +111,15 @@ func TestParametersKeepTheirOrderAsInJava(t *testing.T) {
 		`"name":"org.apache.kafka.connect.data.Decimal","version":1,`+
 		`"parameters":{"scale":"0","connect.decimal.precision":"10"}},"payload":"AQ=="}`)
 }
+
+func TestAnotherEncodingIsRefusedUnderEachOfItsNames(t *testing.T) {
+	for _, key := range []string{"converter.encoding", "key.serializer.encoding", "value.deserializer.encoding"} {
+		for encoding, isRefused := range map[string]bool{"UTF-8": false, "ISO-8859-1": true} {
+			_, err := New("StringConverter", Options{}, map[string]string{key: encoding})
+
+			if (err != nil) != isRefused {
+				t.Errorf("%s=%s: got %v", key, encoding, err)
+			}
+		}
+	}
+}

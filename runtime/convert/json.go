@@ -225,7 +225,8 @@ func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byt
 	if c.content != nil {
 		v, err := c.decodePayload(c.content, data)
 		if err != nil {
-			return v, connectapi.DataError(fmt.Errorf("reading a value of topic %s with schema.content: %w", record.Topic, err))
+			err = fmt.Errorf("reading a %s of topic %s with schema.content: %w", cmp.Or(c.kind, Value), record.Topic, err)
+			return v, connectapi.DataError(err)
 		}
 		return v, nil
 	}
@@ -241,7 +242,7 @@ func (c *jsonConverter) Decode(_ context.Context, record *kgo.Record, data []byt
 		err = fmt.Errorf("its schema is in a schema registry: use JsonSchemaConverter, or schemas.enable=false for rows without types")
 	}
 	if err != nil {
-		err = fmt.Errorf("reading a value of topic %s as JSON with schemas.enable=true: %w", record.Topic, err)
+		err = fmt.Errorf("reading a %s of topic %s as JSON with schemas.enable=true: %w", cmp.Or(c.kind, Value), record.Topic, err)
 		return connectapi.Value{}, connectapi.DataError(err)
 	}
 	return v, nil

@@ -13,14 +13,25 @@ import (
 	"github.com/penstockio/penstock/runtime/convert/javatext"
 )
 
-var stringDefinition = mustDefine(connectapi.ConfigKey{
-	Name:       "converter.encoding",
-	Type:       connectapi.StringConfig,
-	Default:    new("UTF-8"),
-	OneOf:      []string{"UTF-8", "UTF8"},
-	Importance: connectapi.High,
-	Doc:        "Character encoding of the bytes. Only UTF-8 is supported.",
-})
+// Java's converter passes its keys on to a serializer and a deserializer, which have their own names for the encoding.
+var stringDefinition = mustDefine(
+	encodingKey("converter.encoding", connectapi.High),
+	encodingKey("key.serializer.encoding", connectapi.Low),
+	encodingKey("key.deserializer.encoding", connectapi.Low),
+	encodingKey("value.serializer.encoding", connectapi.Low),
+	encodingKey("value.deserializer.encoding", connectapi.Low),
+)
+
+func encodingKey(name string, importance connectapi.Importance) connectapi.ConfigKey {
+	return connectapi.ConfigKey{
+		Name:       name,
+		Type:       connectapi.StringConfig,
+		Default:    new("UTF-8"),
+		OneOf:      []string{"UTF-8", "UTF8"},
+		Importance: importance,
+		Doc:        "Character encoding of the bytes. Only UTF-8 is supported.",
+	}
+}
 
 // stringConverter writes any value as text, and reads optional strings.
 type stringConverter struct {

@@ -220,6 +220,9 @@ func (s *session) acknowledgeCommand() *cobra.Command {
 		"Remove the warnings about missing or wrong data; tasks that still show some are restarted", cobra.MinimumNArgs(1))
 
 	return s.remote(command, func(ctx context.Context, names []string) error {
+		if err := s.requirePenstock(ctx, "connector acknowledge"); err != nil {
+			return err
+		}
 		return s.changeEach(names, "acknowledged", func(name string) error { return s.worker.AcknowledgeWarnings(ctx, name) })
 	})
 }
