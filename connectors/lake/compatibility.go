@@ -59,7 +59,7 @@ func (m *rowMaker) projection(from, to *connectapi.Schema) projection {
 	case !isOrderKnown:
 		project = projector{isAltered: &m.isAltered}.present(from, to)
 	case isToOlder == (m.cfg.Compatibility == "FORWARD"):
-		project = projector{mayDropFields: true, isAltered: &m.isAltered}.present(from, to)
+		project = projector{isOrderKnown: true, isAltered: &m.isAltered}.present(from, to)
 	}
 
 	if m.projections == nil || len(m.projections) >= maxCachedSchemas {

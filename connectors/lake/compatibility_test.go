@@ -18,10 +18,10 @@ func TestInterleavedVersionsMakeFewFiles(t *testing.T) {
 		{"BACKWARD", [2]int32{1, 2}, []string{"0|1|NULL", "1|9|[default new]"}},
 		{"FULL", [2]int32{1, 2}, []string{"0|1|NULL", "1|9|[default new]"}},
 		{"FORWARD", [2]int32{1, 2}, []string{"0|10|NULL"}},
-		{"BACKWARD", [2]int32{}, []string{"0|1|NULL", "1|9|[default new]"}},
-		{"FORWARD", [2]int32{}, []string{"0|1|NULL", "1|9|[default new]"}}, // no field is dropped without versions
+		{"BACKWARD", [2]int32{}, []string{"0|1|NULL", "1|9|[new]"}}, // without versions, no default is invented
+		{"FORWARD", [2]int32{}, []string{"0|1|NULL", "1|9|[new]"}},  // and no field is dropped
 	} {
-		added := connectapi.NewSchema(connectapi.TypeString).Default("default").MustBuild()
+		added := connectapi.NewSchema(connectapi.TypeString).Optional().Default("default").MustBuild()
 		older := connectapi.NewStruct("v").Version(c.versions[0]).Field("n", connectapi.Int64Schema).MustBuild()
 		newer := older.Builder().Version(c.versions[1]).Field("added", added).MustBuild()
 		dir := t.TempDir()
@@ -85,7 +85,7 @@ func TestProjection(t *testing.T) {
 		from, to   *connectapi.Builder
 		value      string
 		want       string // empty: it is not possible
-		dropsField bool
+		needsOrder bool   // it drops a field, or gives one its default
 	}{
 		"fields in another order": {
 			field("a", int32s).Field("b", connectapi.StringSchema),
@@ -94,7 +94,7 @@ func TestProjection(t *testing.T) {
 		},
 		"within an array": {
 			field("a", arrayOf(field("x", int32s))), field("a", arrayOf(field("y", seven).Field("x", floats))),
-			`{"a":[{"x":1},{"x":2}]}`, `{"a":[{"y":7,"x":1.0},{"y":7,"x":2.0}]}`, false,
+			`{"a":[{"x":1},{"x":2}]}`, `{"a":[{"y":7,"x":1.0},{"y":7,"x":2.0}]}`, true,
 		},
 		"within a map": {
 			field("a", mapOf(connectapi.Float32Schema)), field("a", mapOf(floats)), `{"a":{"k":0.5}}`, `{"a":{"k":0.5}}`, false,
@@ -109,10 +109,10 @@ func TestProjection(t *testing.T) {
 	} {
 		from, to := c.from.MustBuild(), c.to.MustBuild()
 
-		project := projector{mayDropFields: true, isAltered: new(bool)}.present(from, to)
+		project := projector{isOrderKnown: true, isAltered: new(bool)}.present(from, to)
 		isLossless := projector{}.present(from, to) != nil
 
-		if (project != nil) != (c.want != "") || isLossless != (c.want != "" && !c.dropsField) {
+		if (project != nil) != (c.want != "") || isLossless != (c.want != "" && !c.needsOrder) {
 			t.Errorf("%s: it is possible: %t, without loss: %t", name, project != nil, isLossless)
 		}
 		if project == nil {

@@ -18,7 +18,9 @@ var numberTypes = []connectapi.Type{
 
 // projector makes projections. Its methods return nil if a projection is not possible.
 type projector struct {
-	mayDropFields bool
+	// isOrderKnown is set if version numbers say which schema is the newer one. Only then may fields be left out or get
+	// their default: a field that is missing may as well have been dropped, and its default would be an invented value.
+	isOrderKnown bool
 
 	// isAltered is set by a projection that has rounded an integer, or met a null for a required field. Its result must not be used then.
 	isAltered *bool
@@ -124,7 +126,7 @@ func projectBlocks(from *connectapi.Schema, parts ...projection) projection {
 // fields returns the projection for a struct. Fields are matched by name.
 func (p projector) fields(from, to *connectapi.Schema) projection {
 	isDropped := func(f connectapi.Field) bool { return to.FieldIndex(f.Name) < 0 }
-	if !p.mayDropFields && slices.ContainsFunc(from.Fields(), isDropped) {
+	if !p.isOrderKnown && slices.ContainsFunc(from.Fields(), isDropped) {
 		return nil
 	}
 
@@ -134,7 +136,7 @@ func (p projector) fields(from, to *connectapi.Schema) projection {
 
 		var isPossible bool
 		if field.fromIndex < 0 {
-			field.missing, isPossible = encodedDefault(f.Schema)
+			field.missing, isPossible = p.missingField(f.Schema)
 		} else {
 			field.project = p.nested(from.Fields()[field.fromIndex].Schema, f.Schema)
 			isPossible = field.project != nil
@@ -145,6 +147,14 @@ func (p projector) fields(from, to *connectapi.Schema) projection {
 		s.fields = append(s.fields, field)
 	}
 	return s.project
+}
+
+// missingField returns the encoded value for a field that a record does not have.
+func (p projector) missingField(s *connectapi.Schema) (encoded []byte, isPossible bool) {
+	if p.isOrderKnown {
+		return encodedDefault(s)
+	}
+	return connectapi.AppendNull(nil), s.Optional()
 }
 
 type structProjection struct {
