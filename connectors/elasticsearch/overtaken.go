@@ -157,6 +157,7 @@ func (t *task) explainConflict(it *item, r *itemReply) {
 	topics, isShared := t.shared.Load(it.index)
 	if !isShared {
 		t.checkEdited(it, r)
+		t.checkOvertaken(it, r)
 		return
 	}
 
@@ -180,6 +181,16 @@ func (t *task) checkEdited(it *item, r *itemReply) {
 		t.warnings.set("edits in "+it.index, fmt.Sprintf("%s%s, because somebody else has written its "+
 			"document, which raises the version. Rebuild it with %s. If others go on writing there, "+
 			"set write.method=UPSERT", connectapi.LastingPrefix, editedWarning(servedNameOf(it.index)), t.set.reloadCommand()), "id", it.id)
+	}
+}
+
+// checkOvertaken warns if a document's version can't be that of a later record of the item's partition: no task has read
+// so far yet, or the version is from a later history. A busy partition may never settle such a conflict.
+func (t *task) checkOvertaken(it *item, r *itemReply) {
+	version := versionInConflict(r)
+	isAhead := it.isNew && version > it.history<<historyShift|it.origin.Offset
+	if isAhead || version>>historyShift > it.history {
+		t.warnOfOvertaking(it.index)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestTheStatusWarnsIfTheBrokerGoesBackToAnEarlierHistory(t *testing.T) {
 	var r *run
 	for i, history := range []string{"original", "restored", "original"} {
 		r = newRun(t, topic, es.URL, nil)
-		r.history, r.offset, r.quietTime = history, int64(i), 0
+		r.history, r.offset, r.quietTime = history, int64(i), time.Hour // the topic is never quiet
 		r.assigned[r.tp()] = true
 		r.write(t, rec{key: text("k"), value: jsonValue(`{"at":%d}`, i)})
 		r.flush(t)
@@ -147,4 +147,20 @@ func TestAChangeThatIsLostToAnEditIsReported(t *testing.T) {
 	write()
 
 	contains(t, r.warning(), "somebody else has written")
+}
+
+func TestANewChangeThatLosesToAnotherPartitionIsReportedAtOnce(t *testing.T) {
+	ix := index(t)
+	before := newRun(t, ix, realServer(t).URL, nil)
+	before.offset = 100
+	before.write(t, rec{key: text("a"), value: jsonValue(`{}`)})
+	before.flush(t)
+
+	r := newRun(t, ix, realServer(t).URL, nil)
+	r.partition, r.quietTime, r.assignedAt = 1, time.Hour, time.Now().Add(-time.Minute)
+	r.millis = time.Now().Add(-time.Second).UnixMilli() - 1_700_000_000_000
+	r.write(t, rec{key: text("a"), value: jsonValue(`{}`)})
+	r.flush(t)
+
+	contains(t, r.warning(), "keeps old or deleted documents")
 }
