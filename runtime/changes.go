@@ -171,7 +171,7 @@ func (c Change) explainForSource(effect connectapi.Effect, class *plugins.Connec
 	switch effect {
 	case connectapi.AffectsColumns:
 		return fmt.Sprintf("What it hides is still readable in the topics and in %s, and what it uncovers is missing there. "+
-			"To send the rows again, %s. To erase hidden values, delete their topics before that (penstock topic delete), and %s",
+			"To send the rows again, %s. To erase hidden values, delete their topics and dead letter queues before that (penstock topic delete), and %s",
 			sinks, sendAgain, rebuild)
 	case connectapi.AffectsKeys:
 		return fmt.Sprintf("Rows stay under their old keys in the topics and in %s, where no update or delete reaches them. "+

@@ -13,6 +13,7 @@ const healthyAfter = time.Minute
 type retrySchedule struct {
 	backoff  wait.Backoff
 	attempts int       // that were planned since the last success
+	outages  int       // those of the attempts that were planned because a server was away
 	next     time.Time // when the next attempt is due; zero: none is planned
 }
 
@@ -33,6 +34,6 @@ func (s *retrySchedule) clearPlan() { s.next = time.Time{} }
 // reset is called after a success.
 func (s *retrySchedule) reset() {
 	s.backoff.Reset()
-	s.attempts = 0
+	s.attempts, s.outages = 0, 0
 	s.next = time.Time{}
 }

@@ -123,13 +123,15 @@ func (r *Runner) planRestart(t *task, err error) string {
 	case policy.maxAttempts == 0:
 		return "It is not started again by itself (" + restartAttemptsKey + "=0)."
 	case isUnreachable(err):
+		retry.outages++
 		return fmt.Sprintf("It is started again in %v, and so on until it works.", retry.plan(0))
-	case retry.attempts >= policy.maxAttempts:
-		return fmt.Sprintf("It is not started again by itself any more, after %d times (%s).", retry.attempts, restartAttemptsKey)
+	case retry.attempts-retry.outages >= policy.maxAttempts:
+		return fmt.Sprintf("It is not started again by itself any more, after %d times (%s).", policy.maxAttempts, restartAttemptsKey)
 	}
 
 	delay := retry.plan(connectapi.AsError(err).RetryAfter)
-	return fmt.Sprintf("It is started again in %v (automatic restart %d of %d).", delay, retry.attempts, policy.maxAttempts)
+	return fmt.Sprintf("It is started again in %v (automatic restart %d of %d).",
+		delay, retry.attempts-retry.outages, policy.maxAttempts)
 }
 
 // isRestartDue reports whether a failed task is to be started again now.

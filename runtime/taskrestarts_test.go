@@ -105,9 +105,10 @@ func TestAnOutageDoesNotUseUpTheRestarts(t *testing.T) {
 	for range 5 {
 		runner.planRestart(failed, fmt.Errorf("starting: %w", connectapi.NotConnectedError(errors.New("refused"))))
 	}
+	next := runner.planRestart(failed, errors.New("the login is refused"))
 
-	if runner.taskRetries[0].next.IsZero() {
-		t.Error("no restart is planned")
+	if runner.taskRetries[0].next.IsZero() || !strings.Contains(next, "restart 1 of 2") {
+		t.Errorf("what happens next: %s", next)
 	}
 }
 

@@ -133,6 +133,9 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 		dlq(t, s, "replay --all --dry-run --topic t "+name, "0:0 superseded - - 0:1 would be replayed")
 		dlq(t, s, "replay --all --dry-run --force --topic t "+name, "0:0 would be replayed")
 	}
+
+	recreateTopic(t, s, "t") // the tombstone is gone
+	dlq(t, s, "replay --dry-run headers-true 0:0", "not in its topic any more")
 }
 
 func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {

@@ -371,3 +371,39 @@ func TestReloadFromASnapshotMendsAChangedTypeAndEndsALastingWarning(t *testing.T
 		return !strings.Contains(call(t, s, "GET", status, "").body, stale)
 	})
 }
+
+func TestReloadLeavesNoDeadLetterToReplay(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("set PENSTOCK_SLOW=1 to run it")
+	}
+	t.Parallel()
+	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
+	db.Exec(t, "CREATE DATABASE moot; CREATE TABLE moot.t (id INT PRIMARY KEY, n INT); INSERT INTO moot.t VALUES (1, 1)")
+	s := server(t, "mysql", "elasticsearch")
+	withSchemas := config{"key.converter.schemas.enable": "true", "value.converter.schemas.enable": "true"}
+	s.Create(t, "moot", mysqlSource(db, "moot", "moot", withSchemas))
+	s.Create(t, "search", config{
+		"connector.class":                   "elasticsearch",
+		"connection.url":                    es.URL,
+		"topics":                            "moot.moot.t",
+		"key.converter":                     jsonConverter,
+		"value.converter":                   jsonConverter,
+		"transforms":                        "row",
+		"transforms.row.type":               "ExtractNewRecordState",
+		"errors.tolerance":                  "all",
+		"errors.deadletterqueue.topic.name": "failed",
+
+		"errors.deadletterqueue.context.headers.enable": "true",
+	})
+	awaitHits(t, es, "moot.moot.t", "*", 1)
+	db.Exec(t, "ALTER TABLE moot.t MODIFY n DECIMAL(5,1); INSERT INTO moot.t VALUES (2, 2.5)")
+	awaitAnswer(t, s, "/api/v1/connectors/search/dlq", `"id":"0:0"`)
+	db.Exec(t, "TRUNCATE moot.t; INSERT INTO moot.t VALUES (3, 3.5)")
+
+	newShell(t, s.REST, s.Broker).expect(0, "connector reload search --yes --from-snapshot auto --wait 2m", "DONE")
+
+	dlq(t, s, "replay search 0:0 --dry-run", "replayed before")
+	if answer := call(t, s, "GET", "/api/v1/connectors/search/dlq", "").body; strings.Contains(answer, `"replayed":false`) {
+		t.Errorf("a dead letter is left: %s", answer)
+	}
+}

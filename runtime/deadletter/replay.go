@@ -72,15 +72,15 @@ type Outcome struct {
 func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target) ([]Outcome, error) {
 	request.IDs = slices.Compact(slices.SortedFunc(slices.Values(request.IDs), ID.compare))
 
-	var superseded map[ID]bool
+	var withheld map[ID]Outcome
 	if !request.Force {
 		var err error
-		if superseded, err = q.findSuperseded(ctx, request, target); err != nil {
+		if withheld, err = q.findWithheld(ctx, request, target); err != nil {
 			return nil, err
 		}
 	}
 
-	outcomes := q.replayAll(ctx, request, target, superseded)
+	outcomes := q.replayAll(ctx, request, target, withheld)
 	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Result == Replayed }) {
 		return outcomes, nil
 	}
@@ -92,14 +92,14 @@ func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target
 	return outcomes, nil
 }
 
-func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Target, superseded map[ID]bool) []Outcome {
+func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Target, withheld map[ID]Outcome) []Outcome {
 	byID := map[ID]Outcome{}
 	err := q.scanIDs(ctx, request.IDs, func(letter Letter, record *kgo.Record) {
-		switch {
+		switch outcome, isWithheld := withheld[letter.ID]; {
 		case letter.IsReplayed && !request.Again:
 			byID[letter.ID] = Outcome{Result: ReplayedBefore}
-		case superseded[letter.ID]:
-			byID[letter.ID] = Outcome{Result: Superseded}
+		case isWithheld:
+			byID[letter.ID] = outcome
 		default:
 			byID[letter.ID] = q.replayOne(ctx, record, request, target)
 		}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -96,4 +98,29 @@ func (r *replayedLetters) add(id ID) {
 	}
 	ranges = slices.Replace(ranges, first, end, added)
 	r.ranges[id.Partition] = ranges[max(len(ranges)-maxRanges, 0):]
+}
+
+// MarkDelivered marks the dead letters of records below some offsets as replayed. It is for records that have reached
+// their target in another way.
+func (q *Queue) MarkDelivered(ctx context.Context, below connectapi.Offsets) error {
+	hasMarked := false
+	for partition := range q.partitions {
+		err := q.scan(ctx, ID{Partition: partition}, math.MaxInt64, func(letter Letter, _ *kgo.Record) error {
+			origin := letter.Failure.Origin
+			end := below[connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}]
+			if !letter.IsReplayed && origin.Offset >= 0 && origin.Offset < end {
+				q.replayed.add(letter.ID)
+				hasMarked = true
+			}
+			return ctx.Err()
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	if !hasMarked {
+		return nil
+	}
+	return q.replayed.store(ctx)
 }

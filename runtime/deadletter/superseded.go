@@ -3,6 +3,7 @@ package deadletter
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -51,8 +52,24 @@ func valueDigest(record *kgo.Record) digest {
 // candidates holds the candidates for one topic by their keys.
 type candidates map[digest][]*candidate
 
-// findSuperseded returns the dead letters of a request whose topics have a later record with the same key.
-func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, target Target) (map[ID]bool, error) {
+var errOriginGone = errors.New("the record that failed is not in its topic any more, so later changes of its key may " +
+	"be gone too, and a replay could undo them. Use the option force if it should come back")
+
+// withheld returns the outcome for a candidate that must not be replayed, after all later records were compared with it.
+func (c *candidate) withheld() (_ Outcome, isWithheld bool) {
+	isOfSink := c.sequence == 0 && c.origin.Offset >= 0
+	switch {
+	case c.isSuperseded:
+		return Outcome{Result: Superseded}, true
+	case isOfSink && !c.isFound:
+		return Outcome{Result: Failed, Err: errOriginGone}, true
+	}
+	return Outcome{}, false
+}
+
+// findWithheld returns the outcomes for the dead letters of a request whose topics have a later record with the same key,
+// or may have had one.
+func (q *Queue) findWithheld(ctx context.Context, request ReplayRequest, target Target) (map[ID]Outcome, error) {
 	byTopic := map[string]candidates{}
 	err := q.scanIDs(ctx, request.IDs, func(letter Letter, stored *kgo.Record) {
 		record, _ := target.Restore(ctx, stored) // the replay itself reports errors
@@ -81,12 +98,11 @@ func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, targe
 	}
 	delete(byTopic, "")
 
-	superseded := map[ID]bool{}
+	withheld := map[ID]Outcome{}
 	for topic, byKey := range byTopic {
 		err := byKey.readLaterRecords(ctx, target.Cluster, topic, func(record *kgo.Record) error {
 			for _, c := range byKey[sha256.Sum256(record.Key)] {
 				q.compare(c, record)
-				superseded[c.id] = c.isSuperseded
 			}
 			return nil
 		})
@@ -94,8 +110,16 @@ func (q *Queue) findSuperseded(ctx context.Context, request ReplayRequest, targe
 			return nil, fmt.Errorf("nothing was replayed: looking for later records with the same keys in topic %s, "+
 				"which the option force leaves out: %w", topic, err)
 		}
+
+		for _, sameKey := range byKey {
+			for _, c := range sameKey {
+				if outcome, isWithheld := c.withheld(); isWithheld {
+					withheld[c.id] = outcome
+				}
+			}
+		}
 	}
-	return superseded, nil
+	return withheld, nil
 }
 
 // readLaterRecords reads a topic from where the first candidate belongs.

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/worker/errs"
@@ -361,7 +362,41 @@ func (h *Herder) finishReload(ctx context.Context, r reload) error {
 	}
 
 	h.withdrawChangeWarnings(r)
+	h.settleDeadLetters(ctx, r, sink.Config)
 	return h.endReload(ctx, r, api.ReloadDone)
+}
+
+// settleDeadLetters marks the sink's dead letters as replayed, as far as the new target has their records or newer ones.
+// A replay would otherwise bring back rows that a snapshot has removed. The sink is stopped, so this must not take long.
+func (h *Herder) settleDeadLetters(ctx context.Context, r reload, sinkConfig map[string]string) {
+	mayLackRecords := r.config[runtime.ReloadSkipKey] == "true" || r.source() == "" && r.config[runtime.ReloadForceKey] == "true"
+	if mayLackRecords || deadletter.TopicOf(sinkConfig) == "" {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if err := h.markDelivered(ctx, r); err != nil {
+		h.log.Warn("the dead letters from before a reload were not marked as replayed; do not replay them",
+			"connector", r.sink, "error", err)
+	}
+}
+
+func (h *Herder) markDelivered(ctx context.Context, r reload) error {
+	bounds, err := h.cfg.Runtime.SinkBounds(ctx, r.loader(), r.config)
+	if err != nil {
+		return err
+	}
+	reached := connectapi.Offsets{}
+	for tp := range bounds.Ends {
+		reached[tp] = bounds.Next(tp)
+	}
+
+	if err := h.replaying.Lock(ctx, r.sink); err != nil {
+		return err
+	}
+	defer h.replaying.Unlock(r.sink)
+	return h.withDeadLetters(ctx, r.sink, func(queue *runtime.DeadLetters) error { return queue.MarkDelivered(ctx, reached) })
 }
 
 // offsetsForSwap returns the offsets that the loader has reached, and the lower of those and the sink's.
