@@ -120,7 +120,15 @@ func (w *snapshotWriter) write() (*table.Snapshot, error) {
 		return nil, err
 	}
 
-	manifests, planned := w.plan(existing)
+	mustRewrite, err := w.lackingBounds(existing)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range w.change.Removed {
+		mustRewrite[f.manifest] = true
+	}
+
+	manifests, planned := w.plan(existing, mustRewrite)
 	for kind, plan := range planned {
 		manifest, err := w.writeManifest(kind, plan)
 		if err != nil {
@@ -154,12 +162,10 @@ func (w *snapshotWriter) newMetadataPath() string {
 	return path
 }
 
-// plan returns the manifests that stay as they are, and those to write.
-func (w *snapshotWriter) plan(existing []iceberg.ManifestFile) ([]iceberg.ManifestFile, map[manifestKind]newManifest) {
-	hasRemovals := map[string]bool{}
-	for _, f := range w.change.Removed {
-		hasRemovals[f.manifest] = true
-	}
+// plan returns the manifests that stay as they are, and those to write. mustRewrite is by the paths of manifests.
+func (w *snapshotWriter) plan(
+	existing []iceberg.ManifestFile, mustRewrite map[string]bool,
+) ([]iceberg.ManifestFile, map[manifestKind]newManifest) {
 	smallCount := map[manifestKind]int{}
 	for _, m := range existing {
 		if m.Length() < smallManifestBytes {
@@ -173,7 +179,7 @@ func (w *snapshotWriter) plan(existing []iceberg.ManifestFile) ([]iceberg.Manife
 		kind := manifestKind{m.ManifestContent(), m.PartitionSpecID()}
 		switch {
 		case !m.HasAddedFiles() && !m.HasExistingFiles(): // it only says what an earlier snapshot has removed
-		case hasRemovals[m.FilePath()], m.Length() < smallManifestBytes && smallCount[kind] >= manifestsToMerge:
+		case mustRewrite[m.FilePath()], m.Length() < smallManifestBytes && smallCount[kind] >= manifestsToMerge:
 			planned[kind] = newManifest{replaced: append(planned[kind].replaced, m)}
 		default:
 			kept = append(kept, m)
@@ -208,7 +214,12 @@ func (w *snapshotWriter) writeManifest(kind manifestKind, plan newManifest) (ice
 	if err != nil {
 		return nil, err
 	}
-	return manifest.ToManifestFile(path, size)
+
+	file, err := manifest.ToManifestFile(path, size)
+	if err != nil {
+		return nil, err
+	}
+	return withEmptyBounds(file), nil
 }
 
 func (w *snapshotWriter) writeEntries(manifest *iceberg.ManifestWriter, plan newManifest) error {

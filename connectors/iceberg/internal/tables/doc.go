@@ -12,4 +12,5 @@
 //	    any error: at most one attempt takes effect.
 //	I2. A file is durable before a commit names it.
 //	I3. A file is removed only if it is certain that no commit has named it, or that no snapshot has it any more.
+//	I4. The bounds of a new file or manifest include all its values. A commit repairs manifests that lack bounds.
 package tables

@@ -78,9 +78,14 @@ func (t *Table) Write(f NewFile) (iceberg.DataFile, error) {
 	}
 
 	var err error
-	args.FileSize, err = t.create(args.FilePath, func(out io.Writer) (err error) {
-		args.Metadata, err = rows.Write(out, f.Layout, codec, f.Rows)
-		return err
+	args.FileSize, err = t.create(args.FilePath, func(out io.Writer) error {
+		footer, err := rows.Write(out, f.Layout, codec, f.Rows)
+		if err != nil {
+			return err
+		}
+		args.Metadata = footer
+		omitPartialBounds(args.Properties, args.Schema, footer)
+		return nil
 	})
 	if err != nil {
 		return nil, err

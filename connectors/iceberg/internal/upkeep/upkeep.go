@@ -33,6 +33,12 @@ func Run(ctx context.Context, t *tables.Table, o Options) (r Result, err error) 
 	}
 	r.Compaction = compaction
 
+	if compaction.RemovedFiles == 0 { // otherwise its commit has done that
+		if err := t.RepairBounds(ctx); err != nil {
+			return r, err
+		}
+	}
+
 	if r.ExpiredSnapshots, err = ExpireSnapshots(ctx, t); err != nil || o.OrphanAge == 0 {
 		return r, err
 	}
