@@ -30,6 +30,7 @@ type event struct {
 
 	isInsert      bool // the row is known to be new, so a table without a key can take it
 	isRead        bool // the row is from a snapshot
+	hasSchema     bool // the types of the row were not inferred from JSON
 	isWholeSchema bool // the schema has all columns of the source's table
 	marksDeletes  bool // a delete is a record like this one, so the tombstone after it is not needed
 
@@ -109,7 +110,8 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	if r.last.key != key.Schema() || r.last.value != value.Schema() {
 		r.last = r.formOf(key.Schema(), value.Schema())
 	}
-	e.isWholeSchema = record.Value.Schema() != nil && (r.last.envelope != nil || r.last.isFlattened)
+	e.hasSchema = record.Value.Schema() != nil
+	e.isWholeSchema = e.hasSchema && (r.last.envelope != nil || r.last.isFlattened)
 	e.marksDeletes = r.last.envelope != nil || r.last.deleteMark == deletedField
 
 	var err error

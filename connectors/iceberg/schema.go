@@ -121,7 +121,9 @@ const (
 func (w *writer) planAlteration(t *tables.Table, e *event) (alteration, error) {
 	s, policy := w.task.settings, keepColumns
 	if !s.evolves {
-		return alteration{fields: e.row.Schema().Fields()}, nil
+		fields := e.row.Schema().Fields()
+		properties, err := w.followTypedColumns(t, e, t.Schema(), fields)
+		return alteration{fields: fields, properties: properties}, w.withRemedy(err, t, e)
 	}
 	if s.OnTypeChange == "replace" {
 		policy = replaceColumns
@@ -169,13 +171,19 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 	if _, err := rows.NewConverter(rows.NewLayout(a.schema), e.row.Schema(), a.fields, s.IgnoreCase); err != nil {
 		return a, err // the table is not altered for a record that fails anyway
 	}
+	if a.properties, err = w.followTypedColumns(t, e, a.schema, a.fields); err != nil {
+		return a, err
+	}
 
 	if a.doubts = evolution.Doubts; a.schema.Equals(t.Schema()) {
 		a.schema = nil
 	}
 	if isFollowed && (a.schema != nil || w.source.Topic == "" || !slices.Equal(w.source.Columns, columns)) {
 		encoded, _ := json.Marshal(sourceSchema{columns, e.origin.Topic, logPlaceOf(e.envelope)})
-		a.properties = map[string]string{propertyName("source-schema", s.connector, t.Branch): string(encoded)}
+		if a.properties == nil {
+			a.properties = map[string]string{}
+		}
+		a.properties[propertyName("source-schema", s.connector, t.Branch)] = string(encoded)
 	}
 	return a, nil
 }

@@ -39,6 +39,7 @@ type shape struct {
 	key       *rows.Projection // nil: the records have none
 	recordKey string           // see describeKey; empty for records that are appended
 	converter *rows.Converter  // makes a row, or for a delete a key
+	keyCheck  *rows.Converter  // makes the key of a row, if that can fail for a row that converter takes
 	isFromKey bool             // the converter takes the record's key, not its row
 	isIgnored bool             // the records change nothing
 	err       error            // the records fail
@@ -154,6 +155,9 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 		w.notePartialKey(e)
 		if s.converter, err = w.keyConverter(s.key, e.row.Schema(), fields...); err != nil {
 			return nil, blame(err)
+		}
+		if s.converter.ParsesKey {
+			s.keyCheck = s.converter
 		}
 	}
 	if e.operation != deleteRow {

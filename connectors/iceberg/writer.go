@@ -119,6 +119,9 @@ func (w *writer) add(s *shape, e *event) (err error) {
 		t.key, err = s.converter.Convert(t.key[:0], e.row)
 	default:
 		t.row, err = s.converter.Convert(t.row[:0], e.row)
+		if err == nil && s.keyCheck != nil {
+			t.key, err = s.keyCheck.Convert(t.key[:0], e.row)
+		}
 	}
 	if err != nil {
 		return err

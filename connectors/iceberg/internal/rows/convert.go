@@ -18,6 +18,10 @@ type Converter struct {
 
 	// LeftOut has the paths of the empty JSON values that are not in the rows, since they have no column yet.
 	LeftOut []string
+
+	// ParsesKey is set if the rows are keys for which strings are parsed. It refuses strings that a converter for whole
+	// rows takes.
+	ParsesKey bool
 }
 
 // convertFunc appends a value that is not null, without its length.
@@ -26,12 +30,13 @@ type convertFunc func(dst []byte, v connectapi.Value) ([]byte, error)
 // NewConverter returns a converter for structs of a schema. fields are those of its fields that go into the row, with the
 // names of their columns. It returns an error if no such struct can fit into the layout.
 func NewConverter(l *Layout, schema *connectapi.Schema, fields []connectapi.Field, ignoreCase bool) (*Converter, error) {
-	var leftOut []string
-	convert, err := planner{ignoreCase: ignoreCase, leftOut: &leftOut}.planStruct(l.columns, schema, fields)
+	c := &Converter{}
+	convert, err := planner{ignoreCase: ignoreCase, isKey: l.isKey, result: c}.planStruct(l.columns, schema, fields)
 	if err != nil {
 		return nil, err
 	}
-	return &Converter{convert, leftOut}, nil
+	c.convert = convert
+	return c, nil
 }
 
 // NewValueConverter returns a converter for values that are no structs. The layout must have a single column.
@@ -40,8 +45,10 @@ func NewValueConverter(l *Layout, schema *connectapi.Schema) (*Converter, error)
 		return nil, fmt.Errorf("a value of the type %s can't fill the columns %s", schema.Type(), strings.Join(l.Names(), ", "))
 	}
 
-	f, err := planner{leftOut: new([]string)}.planField(l.columns[0], schema)
-	return &Converter{convert: f.append}, err
+	c := &Converter{}
+	f, err := planner{isKey: l.isKey, result: c}.planField(l.columns[0], schema)
+	c.convert = f.append
+	return c, err
 }
 
 // Convert appends the row for a value that is not null.
@@ -52,8 +59,9 @@ func (c *Converter) Convert(dst Row, v connectapi.Value) (Row, error) {
 // planner chooses the conversions for a schema.
 type planner struct {
 	ignoreCase bool
-	path       string    // of the column that is planned, with a dot at its end
-	leftOut    *[]string // see Converter.LeftOut
+	isKey      bool
+	path       string     // of the column that is planned, with a dot at its end
+	result     *Converter // gets what the planner finds out
 }
 
 // field converts the values of one column, which may be null.
@@ -105,6 +113,9 @@ func (p planner) plan(t iceberg.Type, s *connectapi.Schema) (convertFunc, error)
 		}
 	default:
 		if convert := planPrimitive(t, s); convert != nil && !infer.IsUntyped(s) {
+			if p.isKey && isParsed(t) && isText(t, s) {
+				convert, p.result.ParsesKey = onlyUsualForm(t, convert), true
+			}
 			return convert, nil
 		}
 	}
@@ -121,7 +132,7 @@ func (p planner) planStruct(
 	for _, f := range fields {
 		i := indexOfName(columns, f.Name, p.ignoreCase)
 		if i < 0 && infer.IsUntyped(f.Schema) {
-			*p.leftOut = append(*p.leftOut, p.path+f.Name)
+			p.result.LeftOut = append(p.result.LeftOut, p.path+f.Name)
 			continue
 		}
 		if i < 0 {

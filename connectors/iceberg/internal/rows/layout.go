@@ -11,6 +11,7 @@ import (
 type Layout struct {
 	Schema  *iceberg.Schema
 	columns []iceberg.NestedField
+	isKey   bool
 }
 
 // NewLayout returns the layout of a schema.
@@ -18,7 +19,7 @@ func NewLayout(schema *iceberg.Schema) *Layout {
 	return &Layout{Schema: schema, columns: schema.Fields()}
 }
 
-// Projection is a choice of the columns of a layout, such as those of the key.
+// Projection is the columns of a layout that make up a key.
 type Projection struct {
 	*Layout
 	indexes []int // of the chosen columns in the whole layout
@@ -37,6 +38,7 @@ func (l *Layout) Project(ids []int) (*Projection, error) {
 	}
 
 	p.Layout = NewLayout(iceberg.NewSchema(0, columns...))
+	p.isKey = true
 	return p, nil
 }
 
