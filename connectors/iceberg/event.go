@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // operation is what a record asks of a table.
@@ -103,8 +102,6 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	case value.Schema().Type() != connectapi.TypeStruct:
 		return e, fmt.Errorf("the value is of the type %s, but a row needs fields. "+
 			"Check value.converter, or give the value a name with the transform HoistField", value.Schema().Type())
-	case infer.IsUntyped(value.Schema()) && len(value.Schema().Fields()) == 0:
-		return e, errors.New("the value has no member that is not null, so it has no columns")
 	}
 
 	if r.last.key != key.Schema() || r.last.value != value.Schema() {

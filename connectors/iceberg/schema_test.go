@@ -481,3 +481,15 @@ func TestRenamingTheColumnMendsAClashWithinOneCommit(t *testing.T) {
 
 	l.wantRows("1|NULL", "NULL|1.5", "NULL|2.0")
 }
+
+func TestJSONWithOnlyNullsIsARowOnceTheTableExists(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.refuse(jsonRecord(`{"a":null}`), "a table needs a column")
+
+	task.commit(numbered(1, jsonRecord(`{"a":1}`), jsonRecord(`{"a":null}`), jsonRecord(`{}`))...)
+	keyed := l.start(config{"iceberg.tables.default-id-columns": "a"})
+	keyed.refuse(jsonRecord(`{"a":null}`).at(0, 4, 0), "no field a", "key")
+
+	l.wantRows("1", "NULL", "NULL")
+}

@@ -181,6 +181,10 @@ func (t *task) write(ctx context.Context, record *connectapi.Record, now time.Ti
 	if err != nil {
 		return blame(err)
 	}
+	if s := value.Schema(); s != nil && s.Type() == connectapi.TypeStruct && len(s.Fields()) == 0 && infer.IsUntyped(s) {
+		value = connectapi.NewValue(s, []byte{}) // an object with only nulls has no bytes, but is not null itself
+	}
+
 	var key connectapi.Value
 	if t.settings.Mode != appendMode {
 		if key, err = t.keyInferer.Convert(record.Key); err != nil {
