@@ -3,6 +3,7 @@ package iceberg
 import (
 	"cmp"
 	"encoding/json"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -64,6 +65,19 @@ const (
 
 // maxClockError is how far the times of events may be out of order. Those of snapshots are from the worker's clock.
 const maxClockError = time.Minute
+
+// noteDroppedFields warns if fields of an earlier event are left out although its time is later. Only its position has
+// made it an earlier one, and the log may have been reset.
+func (w *writer) noteDroppedFields(s *shape, e *event) {
+	if len(s.droppedFields) == 0 || logPlaceOf(e.envelope).Time <= w.source.Since.Time {
+		return
+	}
+
+	w.task.status.warnOnce(w.name, doubtfulOrder, "table %s has left out %.200s at offset %d of topic %s. The event's "+
+		"position in the database's log is before a change of the columns, but its time is after it. If the log was "+
+		"reset, wait a minute, and have the source load the table again (penstock connector snapshot)",
+		w.name, strings.Join(s.droppedFields, ", "), e.origin.Offset, e.origin.Topic)
+}
 
 func (s *sourceSchema) orderOf(e *event) order {
 	if e.envelope.IsNull() || s.Topic != "" && s.Topic != e.origin.Topic {

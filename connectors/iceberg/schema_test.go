@@ -493,3 +493,20 @@ func TestJSONWithOnlyNullsIsARowOnceTheTableExists(t *testing.T) {
 
 	l.wantRows("1", "NULL", "NULL")
 }
+
+func TestColumnThatIsLeftOutAfterAResetOfTheLogIsReported(t *testing.T) {
+	withPhone := newSource(1, "id", integer, "name", text, "phone", text)
+	old := withPhone.insert(1, "kiwi", "p1")
+	place := map[string]any{"ts_ms": 1700000005000, "file": "log.000001", "pos": 0}
+	afterReset := record{key: old.key, value: valueOf(withPhone.envelope,
+		nil, namedValues(withPhone.row, []any{1, "kiwi", "new"}), place, "u")}
+	task := newLake(t, nil).start()
+
+	task.commit(numbered(0, old, fruit.insert(2, "plum"), old)...)
+	if strings.Contains(task.worker.activity, "phone") {
+		t.Fatalf("an event that was only repeated has caused the warning %q", task.worker.activity)
+	}
+
+	task.commit(afterReset.at(0, 3, 0))
+	task.wantWarning("left out phone")
+}

@@ -45,6 +45,8 @@ type shape struct {
 	err       error            // the records fail
 	errTime   time.Time
 
+	droppedFields []string // of earlier events, whose columns were dropped or replaced since
+
 	hasPresentColumns bool // the records have just the columns that the source's table has now, or say nothing of those
 }
 
@@ -143,6 +145,12 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	s := &shape{layout: w.layout, spec: w.spec}
 	s.hasPresentColumns = len(fields) == len(e.row.Schema().Fields()) &&
 		(!e.isWholeSchema || slices.Equal(namesOf(e.row.Schema().Fields()), w.source.Columns))
+	for _, f := range e.row.Schema().Fields() {
+		if !slices.ContainsFunc(fields, func(kept connectapi.Field) bool { return kept.Index == f.Index }) {
+			s.droppedFields = append(s.droppedFields, f.Name)
+		}
+	}
+
 	if s.key, err = w.keyOf(t, e, fields); err != nil {
 		return nil, blame(err)
 	}

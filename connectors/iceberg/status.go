@@ -76,6 +76,7 @@ const (
 	keylessChanges
 	recreatedTopic
 	partialKey
+	doubtfulOrder
 )
 
 type tableWarning struct {

@@ -128,6 +128,7 @@ func (w *writer) add(s *shape, e *event) (err error) {
 	}
 
 	if e.operation == upsertRow && s.key != nil {
+		w.noteDroppedFields(s, e)
 		t.key = s.key.Apply(t.key[:0], t.row)
 		if t.settings.DeleteMode == "equality" && hasPlaceholder(t.row, t.placeholder) {
 			return errors.New("the source has left out a value, and the table's can only be kept with iceberg.tables.delete-mode=position")
