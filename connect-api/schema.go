@@ -64,7 +64,7 @@ type Schema struct {
 	version      int32
 	doc          string
 	params       []Parameter
-	defaultValue []byte      // encoded; nil: none
+	defaultValue []byte // encoded; nil: none
 
 	fields []Field
 	index  map[string]int // of the fields, by name; nil if there are few

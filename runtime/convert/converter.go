@@ -97,6 +97,7 @@ func Classes() []string { return slices.Sorted(maps.Keys(factories)) }
 
 // Resolve returns the full name of a class. The name may be without the package, and without "Converter".
 func Resolve(class string) (fullName string, ok bool) {
+	class = strings.TrimSpace(class)
 	if _, ok := factories[class]; ok {
 		return class, true
 	}

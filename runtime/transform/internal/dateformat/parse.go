@@ -16,12 +16,12 @@ func (f *Format) Parse(text string) (int64, error) {
 				"the year is yyyy", e.letter, f.pattern)
 		}
 
-		// A number takes all digits, unless another one follows directly.
-		width := len(text)
-		if i+1 < len(f.elements) && f.elements[i+1].isNumber() {
+		// A number takes all digits, unless another one follows directly. Then blanks and a sign count towards its width.
+		width := len(p.rest)
+		if e.isNumber() && i+1 < len(f.elements) && f.elements[i+1].isNumber() {
 			width = e.count
 		}
-		if !p.element(e, width) {
+		if width > len(p.rest) || !p.element(e, width) {
 			return 0, fmt.Errorf("the text %.40q does not have the format %s", text, f.pattern)
 		}
 	}
@@ -68,9 +68,10 @@ func (p *parser) element(e element, width int) bool {
 		return p.skip(string([]byte{e.letter}))
 	}
 
+	lengthBefore := len(p.rest)
 	p.rest = strings.TrimLeft(p.rest, " \t")
 	if e.isNumber() {
-		return p.number(e, width)
+		return p.number(e, width-(lengthBefore-len(p.rest)))
 	}
 
 	var index int
@@ -96,6 +97,9 @@ func (p *parser) element(e element, width int) bool {
 
 func (p *parser) number(e element, width int) bool {
 	isNegative := p.skip("-")
+	if isNegative {
+		width--
+	}
 	n, length := p.digits(width)
 	if isNegative {
 		n = -n
