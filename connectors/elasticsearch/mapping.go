@@ -70,13 +70,19 @@ func fieldMapping(n *node) mapping {
 
 	m := mappingOfType(fieldType(n))
 	m["meta"] = mapping{originKey: originSchema}
-	if n.schema.Name() == "" {
-		switch value := n.schema.Default(); value.(type) {
-		case bool, int8, int16, int32, int64, float32, float64:
-			m["null_value"] = value
-		}
-	}
 	return m
+}
+
+// removeNullValues removes the defaults that earlier versions gave their fields. With those, searches took a null for
+// the default of its column.
+func removeNullValues(m mapping) {
+	for _, property := range propertiesOf(m) {
+		field, _ := property.(mapping)
+		if isFromSchema(field) {
+			delete(field, "null_value")
+		}
+		removeNullValues(field)
+	}
 }
 
 // A field whose type follows from a schema says so in its mapping: {"type": "date", "meta": {"penstock": "from schema"}}

@@ -86,7 +86,8 @@ func TestMappingsOnARealServer(t *testing.T) {
 	do(t, es, "POST", "/"+ix+"/_refresh", "", 200)
 	for _, query := range []string{
 		`{"range":{"date":{"gte":"2022-01-08","lte":"2022-01-08"}}}`, `{"range":{"dbz_date":{"gte":"2022-01-08","lte":"2022-01-08"}}}`,
-		`{"range":{"timestamp":{"gte":"2023-11-14","lte":"2023-11-15"}}}`, `{"term":{"decimal":-12.5}}`, `{"term":{"default":7}}`,
+		`{"range":{"timestamp":{"gte":"2023-11-14","lte":"2023-11-15"}}}`, `{"term":{"decimal":-12.5}}`,
+		`{"bool":{"must_not":{"exists":{"field":"default"}},"must":{"ids":{"values":["all"]}}}}`, // null is not its default
 		`{"range":{"dbz_microtimestamp":{"gte":"1969-12-31","lt":"1970-01-01"}}}`,
 	} {
 		hits := do(t, es, "POST", "/"+ix+"/_search", `{"query":`+query+`}`, 200)["hits"].(map[string]any)["hits"].([]any)

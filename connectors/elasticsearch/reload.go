@@ -132,6 +132,7 @@ func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinitio
 	}
 
 	old.Mappings = a.set.noteMended(key, old.Mappings)
+	removeNullValues(old.Mappings)
 
 	a.set.chosenTypes.forTopic(key.topic, served).apply(served, "", propertiesOf(old.Mappings))
 	return indexDefinition{Mappings: old.Mappings, Settings: settings}, nil

@@ -242,3 +242,18 @@ func TestReloadFromARecreatedTopicDoesNotShrinkTheIndex(t *testing.T) {
 		t.Errorf("the old index has %v", docs)
 	}
 }
+
+func TestReloadEndsTheDefaultsThatEarlierVersionsHaveMapped(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	do(t, es, "PUT", "/"+ix, `{"mappings":{"properties":{
+		"after": {"properties": {"ours": {"type": "integer", "null_value": 5, "meta": {"penstock": "from schema"}}}},
+		"theirs": {"type": "integer", "null_value": 6}}}}`, 200)
+	config := reloadConfig(es.URL, ix, "nulls")
+
+	mustFinishReload(t, config)
+
+	got := fmt.Sprint(do(t, es, "GET", "/"+ix+"/_mapping", "", 200))
+	if strings.Contains(got, "null_value:5") || !strings.Contains(got, "null_value:6") {
+		t.Errorf("the mapping is %s", got)
+	}
+}
