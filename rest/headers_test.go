@@ -49,3 +49,11 @@ func TestWrongHeadersAreRefused(t *testing.T) {
 		t.Errorf("no headers: %v %v", headers, err)
 	}
 }
+
+func TestALongPathIsRefused(t *testing.T) {
+	handler := New(newConfig(t), &fakeWorker{isReady: true}).endpoints[0].Handler
+
+	if answer := call(handler, "GET", "/subjects/"+strings.Repeat("x", maxPathBytes), ""); answer.Code != 414 {
+		t.Errorf("the answer is %d", answer.Code)
+	}
+}

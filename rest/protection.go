@@ -19,6 +19,9 @@ var (
 	errPanic        = api.Errorf(http.StatusInternalServerError, "internal error; the log has the details")
 )
 
+// maxPathBytes limits the names that a call can make the server keep. Kafka Connect's server has the same limit.
+const maxPathBytes = 8 << 10
+
 // protect refuses calls that change something if a browser sends them from a page of another origin, unless the
 // configuration allows that page to make them. It also refuses calls to host names that are not the server's.
 func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
@@ -34,6 +37,11 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 			s.countRefusal(badHost)
 			writeError(w, http.StatusMisdirectedRequest,
 				"this interface does not answer to the host name "+r.Host+": add it to rest.allowed.hosts, or use an address")
+			return
+		}
+
+		if len(r.URL.Path) > maxPathBytes {
+			writeError(w, http.StatusRequestURITooLong, "the path is longer than 8 KiB: use shorter names")
 			return
 		}
 

@@ -2,7 +2,6 @@ package group
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,14 +19,18 @@ type Listing struct {
 
 // List returns the groups that are in one of the states, or all groups if there are no states. They are sorted by id.
 func (c *Coordinator) List(states []string) []Listing {
+	wanted := map[string]bool{}
+	for _, state := range states {
+		wanted[strings.ToLower(state)] = true
+	}
+
 	var listings []Listing
 	for _, g := range c.allGroups() {
 		g.mu.Lock()
 		l := Listing{ID: g.id, ProtocolType: g.protocolType, State: g.state}
 		g.mu.Unlock()
 
-		isWanted := len(states) == 0 ||
-			slices.ContainsFunc(states, func(s string) bool { return strings.EqualFold(s, string(l.State)) })
+		isWanted := len(states) == 0 || wanted[strings.ToLower(string(l.State))]
 		if isWanted && l.State != Dead {
 			listings = append(listings, l)
 		}

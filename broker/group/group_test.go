@@ -47,6 +47,7 @@ func TestBadJoinsAreRefused(t *testing.T) {
 		"other type":       {func(r *JoinRequest) { r.ProtocolType = "other" }, kerr.InconsistentGroupProtocol},
 		"other protocol":   {func(r *JoinRequest) { r.Protocols = []Protocol{{"q", nil}} }, kerr.InconsistentGroupProtocol},
 		"no protocol":      {func(r *JoinRequest) { r.Protocols = nil }, kerr.InconsistentGroupProtocol},
+		"many protocols":   {func(r *JoinRequest) { r.Protocols = make([]Protocol, 65) }, ErrLimit},
 		"unknown member":   {func(r *JoinRequest) { r.MemberID = "x" }, kerr.UnknownMemberID},
 		"unknown group":    {func(r *JoinRequest) { r.Group, r.MemberID = "none", "x" }, kerr.UnknownMemberID},
 		"unknown instance": {func(r *JoinRequest) { r.MemberID, r.InstanceID = "x", "i" }, kerr.UnknownMemberID},

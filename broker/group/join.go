@@ -29,6 +29,9 @@ type JoinRequest struct {
 
 	RequiresKnownMemberID      bool // the client understands MEMBER_ID_REQUIRED, and joins with the id it gets (KIP-394)
 	SupportsSkippingAssignment bool // the client understands JoinResult.SkipAssignment (KIP-814)
+
+	// OnHandled is called when the group has refused the request, or counts its memory itself. It may be nil.
+	OnHandled func()
 }
 
 // JoinResult is the answer to a JoinGroup request.
@@ -54,7 +57,11 @@ type JoinedMember struct {
 // no new generation is needed, for example because a member has only lost the answer to its last request. If ctx ends,
 // the member stays in the group until its session ends.
 func (c *Coordinator) Join(ctx context.Context, r JoinRequest) JoinResult {
-	return waitForReply(ctx, c.join(r), JoinResult{Err: kerr.CoordinatorNotAvailable, MemberID: r.MemberID})
+	reply, canceled := c.join(r), JoinResult{Err: kerr.CoordinatorNotAvailable, MemberID: r.MemberID}
+	if r.OnHandled != nil {
+		r.OnHandled()
+	}
+	return waitForReply(ctx, reply, canceled)
 }
 
 // waitForReply returns the reply to a request, or canceled if ctx ends before there is one.

@@ -51,6 +51,12 @@ func (r *JoinRequest) check() error {
 		return err
 	}
 
+	const maxProtocols = 64 // they are compared with those of all members while the group is locked
+	if len(r.Protocols) > maxProtocols {
+		return fmt.Errorf("%w: a member of group %q names %d protocols, the limit is %d: %w",
+			ErrLimit, r.Group, len(r.Protocols), maxProtocols, kerr.InvalidRequest)
+	}
+
 	longestName := max(len(r.InstanceID), len(r.ProtocolType))
 	for _, p := range r.Protocols {
 		longestName = max(longestName, len(p.Name))

@@ -18,6 +18,7 @@ type SyncRequest struct {
 	ProtocolType *string // this and Protocol are nil in versions that do not have them
 	Protocol     *string
 	Assignments  map[string][]byte // by member id; set by the leader alone
+	OnHandled    func()            // as in JoinRequest
 }
 
 // SyncResult is the answer to a SyncGroup request.
@@ -32,6 +33,9 @@ type SyncResult struct {
 // durable, or until ctx ends.
 func (c *Coordinator) Sync(ctx context.Context, r SyncRequest) SyncResult {
 	reply, completeSync := c.sync(r)
+	if r.OnHandled != nil {
+		r.OnHandled()
+	}
 	if completeSync != nil {
 		completeSync() // even if ctx has ended: the other members wait for their assignments
 	}

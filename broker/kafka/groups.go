@@ -45,7 +45,7 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 	}
 
 	joinRequest := newJoinRequest(r.session, req)
-	r.releaseMemory()
+	joinRequest.OnHandled = r.releaseMemory
 	result := s.groups.Join(r.ctx, joinRequest)
 	resp.MemberID = result.MemberID
 	if result.Err != nil {
@@ -134,7 +134,7 @@ func (s *Server) syncGroup(r *request) kmsg.Response {
 	for _, assignment := range req.GroupAssignment {
 		syncRequest.Assignments[assignment.MemberID] = append([]byte{}, assignment.MemberAssignment...)
 	}
-	r.releaseMemory()
+	syncRequest.OnHandled = r.releaseMemory
 	result := s.groups.Sync(r.ctx, syncRequest)
 	if result.Err != nil {
 		s.logReachedLimit(r, result.Err)

@@ -135,14 +135,14 @@ func (s *Server) listOffset(
 		offset = bounds.LogStart
 	case latestTieredOffset: // there is no tiered storage
 	case maxTimestampOffset:
-		r.turn.end()
-		offset, timestamp, err = s.store.MaxTimestamp(r.ctx, q)
+		offset, timestamp, err = s.searchByTime(r, func() (int64, int64, error) { return s.store.MaxTimestamp(r.ctx, q) })
 	default:
 		if reqPartition.Timestamp < 0 {
 			return fmt.Errorf("timestamp %d has no meaning: %w", reqPartition.Timestamp, kerr.InvalidRequest)
 		}
-		r.turn.end()
-		offset, timestamp, err = s.store.OffsetForTime(r.ctx, q, reqPartition.Timestamp)
+		offset, timestamp, err = s.searchByTime(r, func() (int64, int64, error) {
+			return s.store.OffsetForTime(r.ctx, q, reqPartition.Timestamp)
+		})
 	}
 	if err != nil {
 		return err
@@ -156,6 +156,18 @@ func (s *Server) listOffset(
 	respPartition.Timestamp = timestamp
 	respPartition.LeaderEpoch = bounds.LeaderEpoch
 	return nil
+}
+
+// searchByTime calls search in a turn of its own kind. It reads a whole batch, which no budget counts, and waits for the disk.
+func (s *Server) searchByTime(r *request, search func() (offset, timestamp int64, err error)) (int64, int64, error) {
+	r.turn.end()
+
+	turns := s.searchTurns.of(r.session.User)
+	if err := awaitPlace(r.ctx, turns); err != nil {
+		return -1, -1, fmt.Errorf("%w: %w", err, kerr.RequestTimedOut)
+	}
+	defer func() { <-turns }()
+	return search()
 }
 
 // offsetForLeaderEpoch returns at which offset a leader epoch of a partition ended.

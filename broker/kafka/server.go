@@ -57,6 +57,7 @@ type Server struct {
 	turns           *handlerTurns
 	checkTurns      userTurns
 	largeBatchTurns userTurns
+	searchTurns     userTurns
 
 	mu          sync.Mutex
 	conns       map[*conn]struct{}

@@ -120,7 +120,7 @@ func (v *view) referenced(context string, r schemas.Reference) *version {
 type parsedCache struct {
 	mu      sync.Mutex
 	entries map[string]schemas.Parsed
-	size    int // of the texts
+	size    int // of the texts and the keys
 }
 
 func (c *parsedCache) clear() {
@@ -144,6 +144,9 @@ func (c *parsedCache) get(context string, hash schemaHash) schemas.Parsed {
 func (c *parsedCache) put(context string, hash schemaHash, parsed schemas.Parsed, size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	const entrySize = 200 // so that many tiny schemas count too
+	size += len(context) + entrySize
 	if c.size+size > maxParsedSize || c.entries == nil {
 		c.entries = map[string]schemas.Parsed{}
 		c.size = 0

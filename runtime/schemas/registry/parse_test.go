@@ -2,7 +2,9 @@ package registry
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -62,4 +64,17 @@ func TestCallsThatWaitForOneSchemaParseItOnce(t *testing.T) {
 			t.Error("the calls have not got the same parsed schema")
 		}
 	})
+}
+
+func TestTheNamesOfContextsCountInTheCache(t *testing.T) {
+	var cache parsedCache
+	long := strings.Repeat("x", maxParsedSize/10)
+
+	for i := range 100 {
+		cache.put(fmt.Sprint(i, long), schemaHash{}, nil, 1)
+	}
+
+	if len(cache.entries) > 10 {
+		t.Errorf("the cache has %d entries", len(cache.entries))
+	}
 }
