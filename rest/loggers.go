@@ -72,6 +72,9 @@ func (s *Server) putLogger(c *gin.Context) (response, error) {
 
 func (s *Server) setLevel(logger string, level slog.Level) (response, error) {
 	s.log.Info("the level of a logger and its descendants changes", "name", logger, "level", logging.LevelName(level))
+	if !s.levels.IsUsed(logger) && logging.Counterpart(logger, level) == "" {
+		s.log.Warn("nothing logs under this name, so its level has no effect; for a connector, use connector.NAME", "name", logger)
+	}
 	changed, err := s.levels.Set(logger, level)
 	if err != nil {
 		return response{}, api.Errorf(http.StatusBadRequest, "Logger %s: %v", logger, err)

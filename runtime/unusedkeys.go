@@ -53,11 +53,14 @@ func (r *Runtime) unusedKeysHere(cfg map[string]string, class *plugins.Connector
 
 // idleTransactionKeys returns the keys that ask for transactions of a source, for a worker that makes none.
 func idleTransactionKeys(cfg map[string]string) []UnusedKey {
-	if policy.Is(cfg[transactionBoundaryKey], "") || policy.Is(cfg[transactionBoundaryKey], "poll") {
-		return nil
+	var idle []UnusedKey
+	for _, name := range []string{transactionBoundaryKey, transactionBoundaryKey + ".interval.ms"} {
+		if !policy.Is(cfg[name], "") && !policy.Is(cfg[name], "poll") {
+			text := name + " has no effect unless the workers have exactly.once.source.support=enabled"
+			idle = append(idle, UnusedKey{Name: name, Text: text})
+		}
 	}
-	text := transactionBoundaryKey + " has no effect unless the workers have exactly.once.source.support=enabled"
-	return []UnusedKey{{Name: transactionBoundaryKey, Text: text}}
+	return idle
 }
 
 func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKey {

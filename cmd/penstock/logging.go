@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"os"
@@ -58,8 +59,9 @@ func nameLevel(groups []string, a slog.Attr) slog.Attr {
 // asked a worker of Kafka Connect, the logger or the level may not exist here. Then nothing changes.
 func (n *node) logLevelRequested(logger, levelName string) {
 	level, ok := logging.ParseLevel(levelName)
+	logger = cmp.Or(logging.Counterpart(logger, level), logger)
 	if !ok || !n.levels.Exists(logger) {
-		n.log.Debug("a requested log level means nothing here", "name", logger, "level", levelName)
+		n.log.Info("a requested log level means nothing here", "name", logger, "level", levelName)
 		return
 	}
 

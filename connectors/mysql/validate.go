@@ -327,11 +327,17 @@ func (c *checker) checkTopics(captured []schema.TableID) {
 func (c *checker) checkIncludeLists(captured []schema.TableID) {
 	const key = "table.include.list"
 	grant := c.conn.Grant("SELECT", "*.*")
+	within := ""
+	for _, list := range []string{"database.include.list", "database.exclude.list"} {
+		if c.Raw[list] != "" {
+			within = " in the databases that " + list + " allows"
+		}
+	}
 
 	switch {
 	case len(captured) == 0 && c.TableInclude != "":
-		c.refuse(key, "no table of the server matches %s=%s; names are database.table. "+
-			"If the user can't see them, run: %s", key, c.TableInclude, grant)
+		c.refuse(key, "no table of the server matches %s=%s%s; names are database.table. "+
+			"If the user can't see them, run: %s", key, c.TableInclude, within, grant)
 		return
 	case len(captured) == 0:
 		c.warn("database.include.list", "no table is captured yet. If the user can't see them, run: %s", grant)
@@ -340,7 +346,7 @@ func (c *checker) checkIncludeLists(captured []schema.TableID) {
 	for _, pattern := range cdc.SplitPatterns(c.TableInclude) {
 		matches := c.NewMatcher(key, pattern)
 		if !slices.ContainsFunc(captured, func(id schema.TableID) bool { return matches(id.String()) }) {
-			c.warn(key, "%s matches no table that the user can see", pattern)
+			c.warn(key, "%s matches no table that the user can see%s", pattern, within)
 		}
 	}
 	if len(captured) > 0 && c.TableInclude == "" {

@@ -96,3 +96,18 @@ func TestLoggers(t *testing.T) {
 	level(a, "root", "INFO")
 	level(b, "root", "TRACE")
 }
+
+func TestDebugShowsTheBatchesAndOffsetsOfAConnector(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	in := filepath.Join(s.Dir, "in")
+	write(t, in, "a\nb\n")
+	want(t, s, 200, "PUT", "/admin/loggers/org.apache.kafka.connect", `{"level":"DEBUG"}`)
+
+	s.Create(t, "in", fileSource(in, "lines"))
+	s.Create(t, "out", fileSink(filepath.Join(s.Dir, "out"), "lines"))
+
+	for _, line := range []string{"records came from the plugin", `position\":4`, "records were read", "partition=0 offset=2"} {
+		testenv.Eventually(t, time.Minute, "the log has "+line, func() bool { return strings.Contains(s.Log(), line) })
+	}
+}

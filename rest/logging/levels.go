@@ -115,6 +115,28 @@ func (l *Levels) Exists(name string) bool {
 	return slices.ContainsFunc(l.components, func(component string) bool { return isWithin(name, component) })
 }
 
+// IsUsed reports whether anything logs under a name, or below it.
+func (l *Levels) IsUsed(name string) bool {
+	name = normalize(name)
+	isRelated := func(component string) bool { return isWithin(name, component) || isWithin(component, name) }
+	return slices.ContainsFunc(l.components, isRelated)
+}
+
+// javaConnectors are the packages in which users of Kafka Connect look for the log of their connectors.
+var javaConnectors = []string{
+	"io.debezium", "io.confluent.connect", "io.aiven", "org.apache.iceberg", "org.apache.kafka.connect",
+}
+
+// Counterpart returns the logger that stands for one of Java, or "". There is none for a level above INFO: people
+// silence single classes with that, and must not lose the log of all connectors.
+func Counterpart(name string, level slog.Level) string {
+	isRelated := func(pkg string) bool { return isWithin(name, pkg) || isWithin(pkg, name) }
+	if level > slog.LevelInfo || name == Root || !slices.ContainsFunc(javaConnectors, isRelated) {
+		return ""
+	}
+	return "connector"
+}
+
 // isWithin reports whether a logger is ancestor or one of its descendants.
 func isWithin(name, ancestor string) bool {
 	return ancestor == Root || name == ancestor || strings.HasPrefix(name, ancestor+".")
@@ -142,7 +164,7 @@ func (l *Levels) Explicit() map[string]Level {
 }
 
 // Set gives a level to a logger and to all its descendants that are components or have a level of their own.
-// It returns their names, sorted.
+// It does the same for the logger's [Counterpart]. It returns their names, sorted.
 func (l *Levels) Set(name string, level slog.Level) ([]string, error) {
 	name = normalize(name)
 	if name == "" || len(name) > maxNameLength {
@@ -157,14 +179,9 @@ func (l *Levels) Set(name string, level slog.Level) ([]string, error) {
 		return nil, errors.New("too many loggers have a level of their own: give one to a common ancestor, such as connector")
 	}
 
-	affected := map[string]bool{name: true}
-	for _, component := range l.components {
-		if isWithin(component, name) {
-			affected[component] = true
-		}
-	}
-	for other := range explicit {
-		if isWithin(other, name) {
+	affected, counterpart := map[string]bool{name: true}, Counterpart(name, level)
+	for _, other := range slices.AppendSeq(slices.Clone(l.components), maps.Keys(explicit)) {
+		if isWithin(other, name) || counterpart != "" && isWithin(other, counterpart) {
 			affected[other] = true
 		}
 	}

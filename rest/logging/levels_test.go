@@ -163,3 +163,23 @@ func TestCheckingALevelAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func TestJavasLoggersShowMoreOfConnectorsButNeverLess(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		level, want slog.Level
+	}{
+		{"io.debezium.connector.mysql", Trace, Trace},
+		{"io.confluent", slog.LevelDebug, slog.LevelDebug},
+		{"org.apache.kafka.connect.runtime.rest", slog.LevelError, slog.LevelInfo},
+		{"org.reflections", slog.LevelDebug, slog.LevelInfo},
+	} {
+		levels := New(slog.LevelInfo, "worker", "connector")
+
+		_, err := levels.Set(c.name, c.level)
+
+		if got := levels.Get("connector.orders").Level; got != c.want || err != nil {
+			t.Errorf("%s at %v: a connector has %v (%v), want %v", c.name, c.level, got, err, c.want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,6 +89,11 @@ func (t *Task) commit(ctx context.Context) error {
 
 	t.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
 	t.partitions.noteCommitted(offsets)
+	if t.cfg.Log.Enabled(ctx, slog.LevelDebug) {
+		for tp, next := range offsets {
+			t.cfg.Log.Debug("an offset was committed", "topic", tp.Topic, "partition", tp.Partition, "offset", next.Offset)
+		}
+	}
 	return nil
 }
 

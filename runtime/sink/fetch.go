@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -189,6 +190,10 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 	tp := connectapi.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	t.cfg.Metrics.read.Add(float64(len(p.Records)))
 	t.cfg.OnTopicUsed(p.Topic)
+	if t.cfg.Log.Enabled(ctx, slog.LevelDebug) {
+		t.cfg.Log.Debug("records were read", "topic", p.Topic, "partition", p.Partition,
+			"first", p.Records[0].Offset, "last", p.Records[len(p.Records)-1].Offset)
+	}
 
 	// The offsets go into the batch's maps once for all records, not for each. -1 stands for none.
 	read, sent := int64(-1), int64(-1)
@@ -243,6 +248,7 @@ func (t *Task) send(batch *outgoingBatch) error {
 	t.partitions.noteSent(batch.read, batch.sent)
 	t.cfg.Metrics.sent.Add(float64(batch.Len()))
 
+	t.cfg.Log.Debug("records go to the plugin", "count", batch.Len(), "bytes", batch.Size())
 	defer t.chargeOutgoing(batch.Size())()
 	t.endTurn()
 

@@ -99,6 +99,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 	}
 
 	t.cfg.Metrics.polled.Add(float64(batch.Count))
+	t.cfg.Log.Debug("records came from the plugin", "count", batch.Count)
 	now := time.Now()
 	clock := func() time.Time { return now } // saves reading the time for every record
 	rows := batch.Rows()
@@ -195,6 +196,7 @@ func (t *Task) commit(work context.Context) (hasCommitted bool, err error) {
 			return false, fmt.Errorf("committing %d source positions: %w", len(c.positions), err)
 		}
 		t.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
+		t.logCommitted(work, c.positions)
 	}
 
 	t.acknowledgeToPlugin(c.lastBatch)

@@ -417,6 +417,7 @@ func (l *exactlyOnceLoop) commit(work context.Context) error {
 		return fmt.Errorf("committing a transaction with %d source positions: %w", len(positions), explainFencing(err))
 	}
 	l.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
+	l.logCommitted(work, positions)
 
 	l.isOpen = false
 	l.lastCommitAt = time.Now()

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -81,6 +82,15 @@ func (t *Task) writeOffsets(work context.Context, positions []connectapi.Positio
 		return explainFencing(errors.Join(err, t.abortTransaction()))
 	}
 	return explainFencing(kafka.CommitTransaction(work, producer, kafka.TopicsOf(records)...))
+}
+
+func (t *Task) logCommitted(work context.Context, positions []connectapi.Position) {
+	if !t.cfg.Log.Enabled(work, slog.LevelDebug) {
+		return
+	}
+	for _, position := range positions {
+		t.cfg.Log.Debug("an offset was committed", "partition", string(position.Partition), "offset", readableOffset(position.Offset))
+	}
 }
 
 // The time for aborting a transaction. It is shorter after the task was cut off, since the broker may be down then. If
