@@ -95,7 +95,7 @@ func hasPosition(parent reflect.Type, name string) bool {
 	return name != "Version" && name != "UnknownTags" && !slices.Contains(taggedFields, parent.Name()+"."+name)
 }
 
-// changeValue gives a value another content. A slice gets one element.
+// changeValue sets v to another value than it has. A slice gets one element.
 func changeValue(v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Bool:

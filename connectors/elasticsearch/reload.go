@@ -350,7 +350,8 @@ func (s *settings) checkSnapshotLosesNothing(index string, oldCount, newCount in
 
 // keepsEachChange reports whether the records of a topic each get a document of their own, whatever their keys are.
 func (s *settings) keepsEachChange() bool {
-	return s.KeyIgnore || s.generatesIDs || slices.ContainsFunc(s.topics(), func(topic string) bool { return s.topicsWithoutKey[topic] })
+	hasNoKey := func(topic string) bool { return s.topicsWithoutKey[topic] }
+	return s.KeyIgnore || s.generatesIDs || slices.ContainsFunc(s.topics(), hasNoKey)
 }
 
 // countDocuments returns how many documents an index has, including nested ones. It reads the statistics, because a

@@ -233,7 +233,7 @@ func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
 		"rotate.idle.ms": "100",
 	})
 	awaitRows(5)
-	time.Sleep(16 * time.Second)
+	time.Sleep(16 * time.Second) // nothing shows that the client's time has passed
 
 	admin := kadm.NewClient(client(t, s))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {

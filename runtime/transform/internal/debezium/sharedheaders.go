@@ -7,7 +7,7 @@ import (
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
-// sharedHeaders gives the tombstone of a delete the headers that a transform has added to the delete. In Debezium's
+// sharedHeaders holds the headers that a transform has added to a delete, until its tombstone comes. In Debezium's
 // sources both records have one list of headers, and users route by these. In a sink, each record has its own.
 type sharedHeaders struct {
 	key     []byte
