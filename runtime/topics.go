@@ -58,6 +58,7 @@ func (r *Runtime) topicGroups(cfg map[string]string) (topicGroups, error) {
 
 func parseTopicGroups(cfg map[string]string) (topicGroups, error) {
 	keys := keysUnder(cfg, topicCreationPrefix)
+	delete(keys, "enable") // it belongs to the worker, and gets a warning
 	if len(keys) == 0 {
 		return nil, nil
 	}

@@ -38,6 +38,12 @@ func TestTopicCreationNeedsDefaults(t *testing.T) {
 	}
 }
 
+func TestTheWorkersKeyForTopicCreationNeedsNoDefaults(t *testing.T) {
+	if groups, err := parseTopicGroups(map[string]string{"topic.creation.enable": "true"}); groups != nil || err != nil {
+		t.Errorf("got %v, %v", groups, err)
+	}
+}
+
 func TestTopicCreationRefusesNumbersThatDoNotFit(t *testing.T) {
 	for key, value := range map[string]string{
 		"topic.creation.default.partitions":         "4294967297", // 1<<32 + 1

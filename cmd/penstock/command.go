@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -94,7 +96,13 @@ var nodeFlags = []nodeFlag{
 
 // nodeCommand returns the command that runs a node with the given parts.
 func nodeCommand(use, short string, p parts) *cobra.Command {
-	command := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
+	command := &cobra.Command{Use: use, Short: short}
+	command.Args = func(command *cobra.Command, args []string) error {
+		if len(args) == 1 && strings.HasSuffix(args[0], ".properties") { // as for Kafka's scripts
+			return fmt.Errorf("a file with properties is given as --config %s", args[0])
+		}
+		return cobra.NoArgs(command, args)
+	}
 	file := command.Flags().String("config", "",
 		"configuration file, .properties or .yaml; each key is also an environment variable PENSTOCK_…")
 	printConfig := command.Flags().Bool("print-config", false,

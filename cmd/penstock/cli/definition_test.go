@@ -55,7 +55,7 @@ func TestExportedYAMLIsReadAsItWas(t *testing.T) {
 	for _, value := range []string{
 		"", "null", "~", "007", "no", "a: b #c", "*x", " a\n b\n", "\na", "\ta\nb", "\x1b\u0085😀", "${ENV:X}", "$${ENV:X}",
 	} {
-		config := api.Config{"name": "a", "connector.class": "c", "key": value}
+		config := api.Config{"name": "a", "connector.class": "c", "key": value, "<<": value}
 		var exported bytes.Buffer
 		if err := writeYAML(&exported, []definition{{Name: "a", Config: escapeEnvironment(config)}}); err != nil {
 			t.Fatal(err)

@@ -152,8 +152,8 @@ func writeYAML(out io.Writer, value any) error {
 }
 
 // needsQuotes matches text of several lines, whose white space the encoder may change, and what YAML 1.1 takes for a
-// boolean or a time.
-var needsQuotes = regexp.MustCompile(`\n|^(?i:y|n|yes|no|on|off|[\d:]+)$`)
+// boolean, a time or a merge.
+var needsQuotes = regexp.MustCompile(`\n|^(?i:y|n|yes|no|on|off|[\d:]+|<<)$`)
 
 // clearStyle removes the braces and quotes that a node has from JSON. The encoder adds those that are needed.
 func clearStyle(node *yaml.Node) {

@@ -23,7 +23,7 @@ type setSchemaMetadata struct {
 
 func newSetSchemaMetadata(part smt.Part, cfg setSchemaMetadataConfig) (smt.Transform, error) {
 	if cfg.Name == "" && cfg.Version == 0 {
-		return nil, errors.New("set schema.name or schema.version")
+		return nil, errors.New("set schema.name, or a schema.version other than 0")
 	}
 
 	schemas := smt.NewCache(cfg.Account, func(s *connectapi.Schema) (*connectapi.Schema, error) {
