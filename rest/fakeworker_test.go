@@ -170,7 +170,7 @@ func (w *fakeWorker) FenceTasks(_ context.Context, _ string, signed peer.SignedB
 	return peer.Default.Verify(w.sessionKey, signed)
 }
 
-func (w *fakeWorker) Plugins(bool) []api.PluginInfo {
+func (w *fakeWorker) Plugins(context.Context, bool) []api.PluginInfo {
 	return []api.PluginInfo{{Class: "x", Type: "sink"}}
 }
 

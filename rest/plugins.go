@@ -14,7 +14,10 @@ func (s *Server) listPlugins(c *gin.Context) (response, error) {
 			return response{}, err
 		}
 	}
-	return success(s.worker.Plugins(connectorsOnly)), nil
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	return success(s.worker.Plugins(ctx, connectorsOnly)), nil
 }
 
 func (s *Server) getPluginConfig(c *gin.Context) (response, error) {

@@ -75,7 +75,7 @@ type Worker interface {
 	PutTasks(ctx context.Context, name string, signed peer.SignedBody) error
 	FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error
 
-	Plugins(connectorsOnly bool) []api.PluginInfo
+	Plugins(ctx context.Context, connectorsOnly bool) []api.PluginInfo
 	PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error)
 	Validate(ctx context.Context, class string, config api.Config) (api.ConfigInfos, error)
 

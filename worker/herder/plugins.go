@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
@@ -14,7 +15,12 @@ import (
 
 // Plugins returns the classes of connectors, and with connectorsOnly=false also those of transforms,
 // converters and the like. Files that are no usable plugins come last.
-func (h *Herder) Plugins(connectorsOnly bool) []api.PluginInfo {
+func (h *Herder) Plugins(ctx context.Context, connectorsOnly bool) []api.PluginInfo {
+	// Right after the start, the plugins are still being asked for their classes. One that hangs must not hold up the list.
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	h.cfg.Runtime.Plugins().Scan(ctx)
+
 	infos := []api.PluginInfo{}
 	for _, class := range h.cfg.Runtime.Classes(connectorsOnly) {
 		version := cmp.Or(class.Version, h.cfg.Info.Version) // built-in classes have none of their own
