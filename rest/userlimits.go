@@ -119,7 +119,7 @@ func (g *guardedCall) turnsIn(limit *userLimit) *semaphore.Weighted {
 	return limit.others
 }
 
-// endTurn gives the turn of a call back, if it has one. What the call still holds must be charged before.
+// endTurn releases the turn of a call, if it has one. What the call still holds must be charged before.
 func endTurn(c *gin.Context) {
 	if end, hasTurn := c.Get(turnKey{}); hasTurn {
 		end.(func())()

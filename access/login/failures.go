@@ -74,7 +74,7 @@ func (f *failures) sweep(now time.Time) {
 	f.counts, f.sweptAt = current, now
 }
 
-// remove takes back one call of add.
+// remove lowers the counts that add has raised. It is for a password that has turned out to be right.
 func (f *failures) remove(address netip.Addr, user string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

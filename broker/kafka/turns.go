@@ -93,7 +93,7 @@ func awaitPlace(ctx context.Context, places chan<- struct{}) error {
 	}
 }
 
-// end gives the turn back. Further calls do nothing. A handler calls it before it waits for the disk or for other
+// end releases the turn. Further calls do nothing. A handler calls it before it waits for the disk or for other
 // clients. Afterwards, its response may only grow with its request, or by what it has reserved.
 func (t *turn) end() {
 	if t.shared != nil {

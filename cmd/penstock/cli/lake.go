@@ -101,7 +101,7 @@ func (s *session) onLake(name, short string) *cobra.Command {
 	})
 }
 
-// noteRefusedTables tells the user which tables the plugin has left out, and returns the others.
+// noteRefusedTables prints why the plugin has left out some tables, and returns the others.
 func (s *session) noteRefusedTables(tables []lakeTable) []lakeTable {
 	const maxNamed = 20
 
