@@ -426,7 +426,7 @@ type settings struct {
 }
 
 // resolveSettings checks the settings that the user has set, and adds the defaults of the others. It logs a warning
-// for each name that does not exist.
+// for each name that does not exist, and for each setting that has no effect.
 func resolveSettings(given map[string]string, log *slog.Logger) (settings, error) {
 	given, err := withRetentionInMs(given)
 	if err != nil {
@@ -446,6 +446,10 @@ func resolveSettings(given map[string]string, log *slog.Logger) (settings, error
 			return settings{}, err
 		}
 		s.values[key.Name] = value
+
+		if key.topicKey != nil && !key.topicKey.HasEffect() && value != key.Default {
+			log.Warn("a broker setting has no effect here", "setting", key.Name, "why", key.Doc)
+		}
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(given)) {

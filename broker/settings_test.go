@@ -29,6 +29,24 @@ func TestSegmentSizeIsASettingOfTheBroker(t *testing.T) {
 	}
 }
 
+func TestSettingsWithoutEffectAreLogged(t *testing.T) {
+	for setting, isLogged := range map[string]bool{
+		"min.insync.replicas=2": true,
+		"compression.type=zstd": true,
+		"min.insync.replicas=1": false,
+		"log.retention.ms=1000": false,
+	} {
+		var log strings.Builder
+		name, value, _ := strings.Cut(setting, "=")
+
+		_, err := resolveSettings(map[string]string{name: value}, slog.New(slog.NewTextHandler(&log, nil)))
+
+		if err != nil || strings.Contains(log.String(), "has no effect") != isLogged {
+			t.Errorf("%s: error %v, log %q", setting, err, log.String())
+		}
+	}
+}
+
 func TestLongestOffsetsRetentionDoesNotOverflow(t *testing.T) {
 	values, err := resolveSettings(map[string]string{offsetsRetentionMinutes: "2147483647"}, discardLogs())
 	if err != nil {

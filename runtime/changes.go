@@ -75,6 +75,11 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 			"To begin a new history, wait until it has read all DDL, and start it once with snapshot.mode=recovery")
 	}
 
+	if change.asksForLateSnapshot() {
+		warn(snapshotModeKey, "this mode reads the tables only at the first start. If the connector has run, it goes on in the log. "+
+			"To send the present rows, run penstock connector snapshot "+change.After["name"]+" with the names of the tables")
+	}
+
 	explain := change.explainForSource
 	if v.Class.Sink {
 		explain = change.explainForSink
@@ -101,9 +106,21 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 
 // leavesHistory reports whether a source that has run gets another topic for its schema history, and is not told to fill it.
 func (c Change) leavesHistory() bool {
-	isRecovery := strings.Contains(strings.ToLower(c.After["snapshot.mode"]), "recovery")
+	isRecovery := strings.Contains(strings.ToLower(c.After[snapshotModeKey]), "recovery")
 	keepsOffset := c.Before[topicPrefixKey] == c.After[topicPrefixKey]
 	return len(c.Topics) > 0 && keepsOffset && !isRecovery && historyTopicOf(c.Before) != historyTopicOf(c.After)
+}
+
+const snapshotModeKey = "snapshot.mode"
+
+// asksForLateSnapshot reports whether a source that began without a snapshot gets a mode that takes one only at the first start.
+func (c Change) asksForLateSnapshot() bool {
+	hasMode := func(cfg map[string]string, modes ...string) bool {
+		return slices.Contains(modes, strings.ToLower(strings.TrimSpace(cfg[snapshotModeKey])))
+	}
+	keepsOffset := c.Before[topicPrefixKey] == c.After[topicPrefixKey]
+	return keepsOffset && hasMode(c.Before, "no_data", "schema_only", "never") &&
+		hasMode(c.After, "", "initial", "initial_only", "when_needed")
 }
 
 // AddStoredOffsets warns that a new connector goes on from the offsets of an earlier one with its name. Users delete a

@@ -151,3 +151,23 @@ func TestAnotherHistoryTopicNeedsARecovery(t *testing.T) {
 		}
 	}
 }
+
+func TestASnapshotModeThatComesTooLateIsNamed(t *testing.T) {
+	for _, c := range []struct {
+		before, after string
+		want          bool
+	}{
+		{"snapshot.mode=no_data", "snapshot.mode=initial", true},
+		{"snapshot.mode=SCHEMA_ONLY", "", true},
+		{"snapshot.mode=no_data", "snapshot.mode=always", false},
+		{"snapshot.mode=no_data", "snapshot.mode=initial topic.prefix=b", false},
+		{"snapshot.mode=recovery", "snapshot.mode=initial", false},
+		{"", "snapshot.mode=when_needed", false},
+	} {
+		change := Change{Before: configOf(c.before), After: configOf(c.after)}
+
+		if got := change.asksForLateSnapshot(); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

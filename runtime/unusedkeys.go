@@ -94,6 +94,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			unused = append(unused, key)
 		} else if key, isUnused := idleConverterKey(name, cfg); isUnused {
 			unused = append(unused, key)
+		} else if key, isUnused := idleTransformKey(name, cfg); isUnused {
+			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class); isUnused {
 			unused = append(unused, key)
 		}
@@ -133,6 +135,8 @@ func whyIdle(name string, cfg map[string]string, class *plugins.ConnectorClass) 
 	case name == "producer.override.enable.idempotence" && policy.Is(cfg[name], "true") &&
 		slices.Contains([]string{"0", "1"}, cfg["producer.override.acks"]):
 		return "it needs producer.override.acks=all"
+	case name == consumerGroupKey && class.Sink && policy.Is(cfg[name], ""):
+		return "it is empty, so the sink reads in its usual group"
 	case strings.HasPrefix(name, "consumer.override.") && !class.Sink:
 		return "a source has no consumer, and reads its own topics with the settings of producer.override"
 	}
@@ -184,6 +188,23 @@ func idleConverterKey(name string, cfg map[string]string) (UnusedKey, bool) {
 		registers := converter + ".auto.register.schemas"
 		if key == "use.latest.version" && strings.EqualFold(cfg[name], "true") && !strings.EqualFold(cfg[registers], "false") {
 			return UnusedKey{Name: name, Text: fmt.Sprintf("%s has no effect without %s=false", name, registers)}, true
+		}
+	}
+	return UnusedKey{}, false
+}
+
+// idleTransformKey describes a key of a transform that has no effect because another key is missing. It returns false for
+// other keys.
+func idleTransformKey(name string, cfg map[string]string) (UnusedKey, bool) {
+	for _, alias := range kafka.SplitList(cfg["transforms"]) {
+		prefix := "transforms." + alias + "."
+		key, ok := strings.CutPrefix(name, prefix)
+		if !ok {
+			continue
+		}
+
+		if missing := transform.MissingSetting(key, func(key string) string { return cfg[prefix+key] }); missing != "" {
+			return UnusedKey{Name: name, Text: name + " has no effect without " + prefix + missing}, true
 		}
 	}
 	return UnusedKey{}, false

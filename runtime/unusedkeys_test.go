@@ -111,3 +111,27 @@ func TestLoginsOfARegistryThatAreNotUsedAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysOfATransformThatNeedAnotherKeyAreNamed(t *testing.T) {
+	for _, c := range []struct{ class, setting, other, want string }{
+		{"ExtractNewRecordState", "add.fields.prefix=x", "", "without transforms.t.add.fields"},
+		{"ExtractNewRecordState", "add.fields.prefix=x", "add.fields=op", ""},
+		{"ExtractNewRecordState", "add.fields.prefix=__", "", ""},
+		{"UnwrapFromEnvelope", "drop.fields.from.key=true", "", "drop.fields.header.name"},
+		{"InsertField$Value", "static.value=x", "topic.field=t", "static.field"},
+		{"ByLogicalTableRouter", "key.field.name=shard", "", ""},
+		{"ByLogicalTableRouter", "key.field.name=shard", "key.enforce.uniqueness=false", "key.enforce.uniqueness=true"},
+		{"EventRouter", "field.name.adjustment.mode=avro", "", "table.expand.json.payload=true"},
+		{"EventRouter", "field.name.adjustment.mode=avro", "table.expand.json.payload=TRUE", ""},
+	} {
+		settings := strings.Fields("type=" + c.class + " " + c.setting + " " + c.other)
+		cfg := configOf("transforms=t transforms.t." + strings.Join(settings, " transforms.t."))
+		name, _, _ := strings.Cut(c.setting, "=")
+
+		key, isIdle := idleTransformKey("transforms.t."+name, cfg)
+
+		if isIdle != (c.want != "") || !strings.Contains(key.Text, c.want) {
+			t.Errorf("%+v: the warning is %q", c, key.Text)
+		}
+	}
+}

@@ -53,6 +53,9 @@ func newNode(s *settings, p parts) (*node, error) {
 	for _, problem := range s.findUnknown(knownKeys()) {
 		log.Warn("unknown configuration key", "key", problem)
 	}
+	for name, ours := range s.unreadVariables {
+		log.Warn("an environment variable of Kafka Connect's is not read", "variable", name, "use", ours)
+	}
 	for _, problem := range worker.IgnoredKeys(s.values) {
 		log.Warn("a key of Kafka Connect's that changes nothing here", "key", problem)
 	}

@@ -23,6 +23,9 @@ type settings struct {
 	values  map[string]string
 	origins map[string]string // where each value comes from, for errors
 
+	// unreadVariables has the environment variables that would configure an image of Kafka Connect, each with our name for it.
+	unreadVariables map[string]string
+
 	hasJoined bool // join was called, so this server runs only a worker
 }
 
@@ -58,7 +61,27 @@ func loadSettings(file string, environment []string, flags map[string]string, kn
 	}
 	s.merge(fromEnvironment, "the environment")
 	s.merge(flags, flagOrigin)
+	s.findUnreadVariables(environment, knownKeys)
 	return s, nil
+}
+
+// findUnreadVariables notes the variables such as CONNECT_GROUP_ID whose keys have another value here.
+func (s *settings) findUnreadVariables(environment, knownKeys []string) {
+	s.unreadVariables = map[string]string{}
+	for _, variable := range environment {
+		name, value, _ := strings.Cut(variable, "=")
+		rest, isOfConnect := strings.CutPrefix(name, "CONNECT_")
+		if !isOfConnect {
+			continue
+		}
+
+		for key := range parseEnvironment([]string{envPrefix + rest + "="}, knownKeys) {
+			isKey := slices.Contains(knownKeys, key) || hasOpenPrefix(key)
+			if isKey && s.values[key] != value {
+				s.unreadVariables[name] = envPrefix + rest
+			}
+		}
+	}
 }
 
 func (s *settings) merge(values map[string]string, origin string) {

@@ -112,6 +112,24 @@ func TestUnknownKeysAreReportedWithTheNearestKnownOne(t *testing.T) {
 	}
 }
 
+func TestVariablesOfKafkaConnectsImagesAreNamed(t *testing.T) {
+	environment := []string{
+		"CONNECT_GROUP_ID=a", "CONNECT_PRODUCER_ACKS=1",
+		"CONNECT_PLUGIN_PATH=b", "PENSTOCK_PLUGIN_PATH=b",
+		"CONNECT_SERVICE_HOST=10.0.0.1", // Kubernetes sets it for a service with the name connect
+	}
+
+	s, err := loadSettings("", environment, nil, knownKeys())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want := map[string]string{"CONNECT_GROUP_ID": "PENSTOCK_GROUP_ID", "CONNECT_PRODUCER_ACKS": "PENSTOCK_PRODUCER_ACKS"}
+	if d := cmp.Diff(want, s.unreadVariables); d != "" {
+		t.Error(d)
+	}
+}
+
 func TestWrongLogSettingsAreNamed(t *testing.T) {
 	if _, _, err := newLogger("loud", "text", &logging.Ring{}); err == nil || !strings.Contains(err.Error(), "log.level") {
 		t.Error(err)

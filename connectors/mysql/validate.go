@@ -84,6 +84,7 @@ type checker struct {
 	*settings
 	conn     *server.Conn
 	columns  map[cdc.TableID][]string // of the tables that were checked
+	types    []string                 // of those columns, as database.table.type
 	findings []error
 }
 
@@ -307,6 +308,7 @@ func (c *checker) checkTables() {
 		}
 	}
 	c.findings = append(c.findings, c.IdlePatterns(c.columns)...)
+	c.findings = append(c.findings, c.IdleTypePatterns(c.types)...)
 }
 
 // checkTopics warns if two tables have the same topic, where the keys of one would overwrite those of the other.
@@ -394,6 +396,7 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 
 	for _, column := range definition.Table.Columns {
 		c.columns[toCDC(id)] = append(c.columns[toCDC(id)], column.Name)
+		c.types = append(c.types, toCDC(id).String()+"."+column.TypeName())
 	}
 	for _, text := range table.events.Warnings {
 		c.warn("column.exclude.list", "%s", text)

@@ -60,6 +60,18 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 	return warnings
 }
 
+// IdleTypePatterns returns a warning if datatype.propagate.source.type matches none of the types, which are given as
+// database.table.type. Single patterns may well be for types that no table has yet.
+func (s *Settings) IdleTypePatterns(types []string) (warnings []error) {
+	if s.PropagatedTypes == "" || slices.ContainsFunc(types, s.propagatesType) {
+		return nil
+	}
+
+	const key = "datatype.propagate.source.type"
+	text := key + " matches no type of a captured column; names are database.table.type"
+	return []error{&connectapi.ConfigWarning{Key: key, Text: text}}
+}
+
 // fitsAny reports whether the rule names a table that has all its columns.
 func (r keyRule) fitsAny(tables map[TableID][]string) bool {
 	for id, names := range tables {
