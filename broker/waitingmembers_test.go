@@ -31,6 +31,25 @@ func metricValue(t *testing.T, metrics *prometheus.Registry, name string) float6
 	return 0
 }
 
+// sendTogether sends a request for each member, and completes none before all have begun. So each is read into a buffer of
+// its own, and not into the one that the request before it has given back.
+func sendTogether(t *testing.T, members []*groupMember, request func(*groupMember) kmsg.Request) {
+	lastBytes := make([]byte, len(members))
+	for i, m := range members {
+		encoded := m.encode(request(m))
+		lastBytes[i] = encoded[len(encoded)-1]
+		if err := m.write(encoded[:len(encoded)-1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for i, m := range members {
+		if err := m.write(lastBytes[i : i+1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // A member can wait for half an hour, and meanwhile its request counts against no budget.
 func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 	const members, padding = 32, 3 << 20
@@ -49,7 +68,8 @@ func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 
 	for state, request := range padded {
 		metrics := prometheus.NewRegistry()
-		b := startBrokerWithMetrics(t, Config{DataDir: t.TempDir()}, metrics)
+		settings := map[string]string{requestMemory: "17179869184"} // all requests fit at once
+		b := startBrokerWithMetrics(t, Config{DataDir: t.TempDir(), Settings: settings}, metrics)
 		var followers []*groupMember
 		for i := range members {
 			_, follower := groupInState(t, b, string(rune('a'+i)), state)
@@ -57,16 +77,14 @@ func TestMembersThatWaitKeepNothingOfTheirRequests(t *testing.T) {
 		}
 		before := liveHeap()
 
-		for _, follower := range followers {
-			follower.send(request(follower))
-		}
+		sendTogether(t, followers, request)
 
 		waitFor(t, "all requests have come and count no more", func() bool {
 			return metricValue(t, metrics, "penstock_broker_request_bytes_total") > members*padding &&
 				metricValue(t, metrics, "penstock_broker_request_memory_bytes") < padding
 		})
 
-		// The pool of buffers keeps 16 MiB. Half of the requests leave room for what else the broker allocates.
-		waitFor(t, "the requests are freed in "+state, func() bool { return liveHeap()-before < members*padding/2 })
+		// The pool of buffers keeps 16 MiB.
+		waitFor(t, "the requests are freed in "+state, func() bool { return liveHeap()-before < members*padding/3 })
 	}
 }

@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"crypto/x509"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -125,7 +124,7 @@ func (c *conn) run(ctx context.Context) {
 	defer stop()
 
 	for data := range c.requests {
-		if !c.handle(ctx, data) {
+		if !c.handle(ctx, c.newReservation(ctx, data)) {
 			cancel()
 			break
 		}
@@ -178,16 +177,12 @@ func (c *conn) logReadError(ctx context.Context, err error) {
 
 // handle serves one request and hands its response to the writer. It returns false if there can be no
 // response, so that the connection must end (invariant 2).
-func (c *conn) handle(ctx context.Context, data []byte) bool {
+//
+// The encoded request is only reached through memory, so that it is freed when a handler releases it before a long wait.
+// A parameter of its own would keep it alive for as long as its length is used.
+func (c *conn) handle(ctx context.Context, memory *reservation) bool {
 	startedAt := time.Now()
-	key := kmsg.Key(binary.BigEndian.Uint16(data))
-	size := len(data) // data is not used below, so that it is freed if the handler releases it
-	memory := &reservation{
-		conn:         c,
-		ctx:          ctx,
-		data:         data,
-		requestBytes: estimateRequestMemory(key, size),
-	}
+	size := len(memory.data)
 
 	header, response, ok := c.respond(ctx, startedAt, memory)
 	if !ok {

@@ -2,9 +2,12 @@ package kafka
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // See "What is limited" in doc.go for how these belong together.
@@ -34,6 +37,17 @@ type reservation struct {
 
 	requestBytes  int64 // of conn.requestShare
 	responseBytes int64 // of conn.responseShare
+}
+
+// newReservation returns the reservation of a request that the reader has reserved memory for.
+func (c *conn) newReservation(ctx context.Context, data []byte) *reservation {
+	key := kmsg.Key(binary.BigEndian.Uint16(data))
+	return &reservation{
+		conn:         c,
+		ctx:          ctx,
+		data:         data,
+		requestBytes: estimateRequestMemory(key, len(data)),
+	}
 }
 
 // growRequest reserves more memory for the request, and waits until there is some.
