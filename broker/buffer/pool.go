@@ -42,7 +42,11 @@ func (p *Pool) Take(size int) []byte {
 func (p *Pool) takeFree(i int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.removeLast(i)
+}
 
+// removeLast is takeFree for a caller that holds the lock.
+func (p *Pool) removeLast(i int) []byte {
 	list := p.free[i]
 	if len(list) == 0 {
 		return nil
@@ -55,7 +59,8 @@ func (p *Pool) takeFree(i int) []byte {
 }
 
 // Give returns a buffer to the pool. The caller must not use it any more. The pool leaves the buffer to the garbage
-// collector if it would hold more than its limit, or if Take makes no buffers of this size.
+// collector if Take makes no buffers of this size. A full pool drops buffers of the size that takes the most room, so that
+// a burst of one size does not keep the others out for ever.
 func (p *Pool) Give(b []byte) {
 	i := listFor(cap(b))
 	if i >= len(p.free) || cap(b) != 1<<(i+smallest) {
@@ -64,10 +69,21 @@ func (p *Pool) Give(b []byte) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.bytes+cap(b) <= p.limit {
-		p.free[i] = append(p.free[i], b[:0])
-		p.bytes += cap(b)
+	p.free[i] = append(p.free[i], b[:0])
+	p.bytes += cap(b)
+	for p.bytes > p.limit {
+		p.removeLast(p.fullestList())
 	}
+}
+
+// fullestList returns the index of the list whose buffers have the most bytes together.
+func (p *Pool) fullestList() (fullest int) {
+	for i, list := range p.free {
+		if len(list)<<i > len(p.free[fullest])<<fullest {
+			fullest = i
+		}
+	}
+	return fullest
 }
 
 // Grow copies b to a new buffer with room for size bytes, and gives b back to the pool.

@@ -43,6 +43,20 @@ func TestKeptBytesAreBounded(t *testing.T) {
 	}
 }
 
+func TestABurstOfSmallBuffersDoesNotKeepLargeOnesOut(t *testing.T) {
+	p := NewPool(1 << 20)
+	for range 1000 {
+		p.Give(make([]byte, 0, 4096))
+	}
+
+	large := make([]byte, 1, 256<<10)
+	p.Give(large)
+
+	if again := p.Take(cap(large)); &again[:1][0] != &large[0] {
+		t.Error("the large buffer was not used again")
+	}
+}
+
 func TestGrowKeepsBytes(t *testing.T) {
 	p := NewPool(1 << 20)
 	b := append(p.Take(10), "hello"...)
