@@ -80,7 +80,7 @@ func identifiesRow(key, value *connectapi.Schema) bool {
 		return true
 	}
 
-	isMissing := func(f connectapi.Field) bool { return value.FieldIndex(f.Name) < 0 }
+	isMissing := func(f connectapi.Field) bool { return value.FieldIndex(f.Name) < 0 && !isUntyped(f) }
 	return len(key.Fields()) > 0 && !slices.ContainsFunc(key.Fields(), isMissing)
 }
 

@@ -97,7 +97,7 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 	if next.Journal, err = c.writeJournal(t, next.Journal); err != nil {
 		return nil, err
 	}
-	next.Snapshot, c.next = change.SnapshotID, next
+	next.Snapshot, next.Sequence, c.next = change.SnapshotID, t.Metadata().LastSequenceNumber()+1, next
 	change.Properties = map[string]string{propertyName("offsets", c.task.settings.connector, t.Branch): next.encode()}
 	return change, nil
 }

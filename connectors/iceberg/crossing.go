@@ -110,6 +110,9 @@ func (w *writer) checkTruncation(e *event) error {
 			}
 		}
 	}
+	if w.source.table == severalTables {
+		return errMergedTruncation
+	}
 	return nil
 }
 

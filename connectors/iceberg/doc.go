@@ -31,7 +31,7 @@
 //	I2. A record changes a table at most once, and in the same snapshot as the offsets that cover it.
 //	I3. All rows of a buffer have one layout and one key. It is committed before either changes.
 //	I4. A column is dropped or renamed only if records had it, and only for an event that is later in the
-//	    database's log (order.go).
+//	    database's log (order.go), and only if all events come from one table (merged.go).
 //	I5. Buffers take at most iceberg.buffer.bytes, and one batch more.
 //	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
 //	I7. Of two changes to a key in different partitions of a topic, the one with the later time counts (overtaking.go).

@@ -27,6 +27,8 @@ type event struct {
 	before    connectapi.Value // the row before an update, if the record has it
 	envelope  connectapi.Value // null if the record has none
 
+	sourceTable string // that the envelope names; see merged.go
+
 	isInsert      bool // the row is known to be new, so a table without a key can take it
 	isRead        bool // the row is from a snapshot
 	hasSchema     bool // the types of the row were not inferred from JSON
@@ -43,7 +45,7 @@ type event struct {
 }
 
 // envelope has the indexes of the fields of Debezium's envelope. One that is missing has -1.
-type envelope struct{ op, before, after int }
+type envelope struct{ op, before, after, source int }
 
 // recordForm is what the schemas of a record say about it.
 type recordForm struct {
@@ -58,7 +60,7 @@ type recordForm struct {
 func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form := recordForm{key: key, value: value}
 
-	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after")}
+	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after"), value.FieldIndex("source")}
 	// Without a schema, fields that are null are missing.
 	hasImage := e.before >= 0 || e.after >= 0 || value.FieldIndex("ts_ms") >= 0
 	if e.op >= 0 && hasImage && isStruct(value, "source") && value.Fields()[e.op].Schema.Type() == connectapi.TypeString {
@@ -82,6 +84,9 @@ type eventReader struct {
 	mode     string
 	cdcField []string
 	last     recordForm
+
+	lastTable string // of the source; it is kept so that a record needs no allocation
+	name      []byte
 
 	unwraps, unwrapsAll bool     // see findUnwrap
 	possibleMarks       []string // see deletemark.go
@@ -120,7 +125,7 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 		e.keyedOperation, err = r.operationOfRow(value)
 	case r.last.envelope != nil && r.cdcField == nil:
 		e.envelope = value
-		err = e.readEnvelope(value, r.last.envelope)
+		err = r.readEnvelope(&e, r.last.envelope)
 	default:
 		e.operation, err = r.operationOfRow(value)
 	}
@@ -149,10 +154,10 @@ func (r *eventReader) operationOfRow(value connectapi.Value) (operation, error) 
 	return upsertRow, nil
 }
 
-func (e *event) readEnvelope(value connectapi.Value, fields *envelope) error {
-	var op, before, after connectapi.Value
-	in := value.Reader()
-	for i, f := range value.Schema().Fields()[:max(fields.op, fields.before, fields.after)+1] {
+func (r *eventReader) readEnvelope(e *event, fields *envelope) error {
+	var op, before, after, source connectapi.Value
+	in := e.envelope.Reader()
+	for i, f := range e.envelope.Schema().Fields()[:max(fields.op, fields.before, fields.after, fields.source)+1] {
 		switch v := in.Value(f.Schema); i {
 		case fields.op:
 			op = v
@@ -160,11 +165,18 @@ func (e *event) readEnvelope(value connectapi.Value, fields *envelope) error {
 			before = v
 		case fields.after:
 			after = v
+		case fields.source:
+			source = v
 		}
 	}
 	if in.Err() != nil {
 		return in.Err()
 	}
+
+	if r.name = appendSourceTable(r.name[:0], source); string(r.name) != r.lastTable {
+		r.lastTable = string(r.name)
+	}
+	e.sourceTable = r.lastTable
 
 	switch string(op.Encoded()) {
 	case "c", "r":

@@ -331,16 +331,17 @@ func jsonRecord(text string) record {
 // source makes the change events of a table, as Debezium does.
 type source struct {
 	row, key, envelope *connectapi.Schema
+	table              string
 }
 
 // newSource returns a source whose key is the first keyFields of its fields.
 func newSource(keyFields int, fields ...any) source {
-	s := source{row: structOf("fruit.Value", fields...).AsOptional()}
+	s := source{row: structOf("fruit.Value", fields...).AsOptional(), table: "fruit"}
 	if keyFields > 0 {
 		s.key = structOf("fruit.Key", fields[:2*keyFields]...)
 	}
 	s.envelope = structOf("fruit.Envelope", "before", s.row, "after", s.row,
-		"source", structOf("source", "ts_ms", long, "file", text, "pos", long), "op", connectapi.StringSchema)
+		"source", structOf("source", "ts_ms", long, "db", text, "table", text, "file", text, "pos", long), "op", connectapi.StringSchema)
 	return s
 }
 
@@ -352,6 +353,7 @@ var logPosition atomic.Int64
 
 func (s source) event(op string, before, after []any) (r record) {
 	place := map[string]any{"ts_ms": 1700000000000, "file": "log.000001", "pos": logPosition.Add(1)}
+	place["db"], place["table"] = "shop", s.table
 	envelope := map[string]any{"op": op, "source": place}
 	for name, image := range map[string][]any{"before": before, "after": after} {
 		if image != nil {

@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // keyNames returns the names of the fields that identify a record's row, or nil if neither it nor the configuration says.
@@ -21,6 +22,23 @@ func (w *writer) keyNames(e *event) []string {
 		return w.idColumns
 	}
 	return namesOf(key.Fields())
+}
+
+// isUntyped reports whether a field of a key without a schema is null. The row then lacks that field.
+func isUntyped(f connectapi.Field) bool { return infer.IsUntyped(f.Schema) }
+
+// nullsOf returns the names of the fields of a key for which isUntyped is true.
+func nullsOf(key *connectapi.Schema) (names []string) {
+	if key == nil {
+		return nil
+	}
+
+	for _, f := range key.Fields() {
+		if isUntyped(f) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // notePartialKey warns if the id columns are only a part of a record's key. Other columns may be another unique key.
@@ -57,6 +75,10 @@ func (w *writer) keyIDs(schema *iceberg.Schema, e *event, fields []connectapi.Fi
 		}
 
 		i := slices.IndexFunc(columns, func(c iceberg.NestedField) bool { return w.isSameName(c.Name, name) })
+		if i < 0 && slices.Contains(nullsOf(e.key.Schema()), name) {
+			return nil, fmt.Errorf("the key's field %s is null, and the table has no such column yet. "+
+				"A null does not tell its type: add the column, or give the records a schema", name)
+		}
 		if i < 0 {
 			return nil, fmt.Errorf("the key has the field %s, but rows have no such column. Add it to the value with a transform, "+
 				"or name columns that exist in iceberg.tables.default-id-columns", name)
@@ -105,30 +127,75 @@ func (w *writer) keyOf(t *tables.Table, e *event, fields []connectapi.Field) (*r
 	return w.keys[name], nil
 }
 
-// keyConverter returns a converter from values of a schema to a key. fields are those of the schema, if they have other names.
-func (w *writer) keyConverter(key *rows.Projection, schema *connectapi.Schema, fields ...connectapi.Field) (*rows.Converter, error) {
+// keyConverter returns a converter from values of a schema to a key.
+func (w *writer) keyConverter(key *rows.Projection, schema *connectapi.Schema) (*rows.Converter, error) {
 	switch {
 	case schema == nil:
 		return nil, errors.New("the record deletes a row, but its key is null")
 	case schema.Type() != connectapi.TypeStruct:
 		return rows.NewValueConverter(key.Layout, schema)
-	case fields == nil:
-		fields = schema.Fields()
 	}
+	return w.structKeyConverter(key, schema, schema.Fields(), nil)
+}
 
+// structKeyConverter is keyConverter for a struct whose fields have these names in the table. It may lack the fields that are
+// known to be null.
+func (w *writer) structKeyConverter(
+	key *rows.Projection, schema *connectapi.Schema, fields []connectapi.Field, nulls []string,
+) (*rows.Converter, error) {
 	var chosen []connectapi.Field
 	for _, name := range key.Names() {
 		i := slices.IndexFunc(fields, func(f connectapi.Field) bool { return w.isSameName(f.Name, name) })
-		if i < 0 {
+		if i >= 0 {
+			chosen = append(chosen, fields[i])
+		} else if !slices.ContainsFunc(nulls, func(null string) bool { return w.isSameName(null, name) }) {
 			return nil, fmt.Errorf("the record has no field %s, which is a column of the key", name)
 		}
-		chosen = append(chosen, fields[i])
 	}
 	return rows.NewConverter(key.Layout, schema, chosen, w.task.settings.IgnoreCase)
 }
 
 func (w *writer) isSameName(a, b string) bool {
 	return a == b || w.task.settings.IgnoreCase && strings.EqualFold(a, b)
+}
+
+// checkKey returns an error if the key of a row, which add has converted, is not the key of its record. That happens if a column
+// of the key is masked, truncated or cast in the value alone. Rows could then replace each other, and no delete would find them.
+func (w *writer) checkKey(s *shape, e *event) error {
+	if s.ownKey == nil || e.key.IsNull() {
+		return nil
+	}
+
+	t := w.task
+	key, err := s.ownKey.Convert(t.ownKey[:0], e.key)
+	if err != nil {
+		return nil //nolint:nilerr // a delete with this key fails with that error
+	}
+	if t.ownKey = key; bytes.Equal(key, t.key) || hasPlaceholder(t.key, t.placeholder) {
+		return nil
+	}
+
+	return fmt.Errorf("the row has other values in %s than the record's key, as after a mask or a cast, so rows could replace each "+
+		"other and deletes would miss them. Change the key in the same way, or choose another key with message.key.columns in the "+
+		"source. If the row's values still identify it, name these columns in iceberg.tables.default-id-columns",
+		strings.Join(s.key.Names(), ", "))
+}
+
+// noteChangingIDColumns warns if flattened events are applied by columns that their source lets change without a delete.
+func (w *writer) noteChangingIDColumns(e *event) {
+	key := e.key.Schema()
+	if !e.envelope.IsNull() || w.task.events.last.sign == "" || key == nil || key.Type() != connectapi.TypeStruct {
+		return
+	}
+
+	for _, column := range w.idColumns {
+		if !slices.ContainsFunc(key.Fields(), func(f connectapi.Field) bool { return w.isSameName(f.Name, column) }) {
+			w.task.status.showOnce(w.name, changingIDColumn, "table %s has a row twice if its id column %s changes, because that is "+
+				"not in the key of topic %s, and the records do not say what it was before. If it can change, leave out "+
+				"ExtractNewRecordState, or name it in message.key.columns of the source", w.name, column, e.origin.Topic)
+			return
+		}
+	}
 }
 
 // changedKey returns the key that a row had before an update, or nil if that is the same or not known. A source sends a

@@ -1,6 +1,10 @@
 package iceberg
 
-import "testing"
+import (
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
 
 func TestStatusWarnsOfIDColumnsThatAreAPartOfTheKey(t *testing.T) {
 	key := structOf("", "id", integer, "name", text)
@@ -35,4 +39,65 @@ func TestApachesClassWarnsIfItAppendsChangesDespiteIDColumns(t *testing.T) {
 
 	byDefault.wantWarning("id columns don't ask for upserts")
 	askedFor.wantNoWarning()
+}
+
+// jsonRow returns a record without schemas.
+func jsonRow(key, value string) record {
+	r := record{key: connectapi.NewValue(nil, []byte(key))}
+	if value != "" {
+		r.value = connectapi.NewValue(nil, []byte(value))
+	}
+	return r
+}
+
+func TestANullInAKeyWithoutASchemaIsAPartOfTheKey(t *testing.T) {
+	forBothDeleteModes(t, func(l *lake) {
+		row := func(key, v string) record { return jsonRow("{"+key+"}", "{"+key+`,"v":"`+v+`"}`) }
+		task := l.start(config{"iceberg.tables.write-mode": "upsert"})
+
+		task.commit(numbered(0, row(`"a":1,"b":1`, "x"), row(`"a":2,"b":1`, "y"), row(`"a":2,"b":null`, "gone"))...)
+		task.commit(numbered(3, jsonRow(`{"a":2,"b":null}`, ""), row(`"a":1,"b":null`, "old"))...)
+		task.commit(numbered(5, row(`"a":1,"b":null`, "new"), row(`"a":null,"b":null`, "none"))...)
+
+		l.compact() // DuckDB misses equality deletes for keys that are null
+		l.wantRows("1|1|x", "2|1|y", "1|NULL|new", "NULL|NULL|none")
+		task.wantNoWarning()
+	})
+}
+
+func TestANullInTheKeyOfTheFirstRecordIsExplained(t *testing.T) {
+	task := newLake(t, config{"iceberg.tables.write-mode": "upsert"}).start()
+
+	task.refuse(jsonRow(`{"a":1,"b":null}`, `{"a":1,"b":null}`), "field b is null", "give the records a schema")
+}
+
+func TestARowThatDiffersFromItsKeyFails(t *testing.T) {
+	users := newSource(1, "email", connectapi.StringSchema, "name", text)
+	hashed := func(r record) record {
+		r.key = valueOf(users.key, "ann@example.com")
+		return r
+	}
+	byKey, byColumn := newLake(t, nil), newLake(t, config{"iceberg.tables.default-id-columns": "email"})
+
+	byKey.start().refuse(hashed(users.insert("0dde", "Ann")), "other values in email", "default-id-columns")
+	task := byColumn.start()
+	task.commit(numbered(0, hashed(users.insert("0dde", "Ann")), users.insert("2f7c", "Bob"))...)
+	task.commit(numbered(2, hashed(users.delete("0dde", "Ann")), users.tombstone("ann@example.com"))...)
+
+	byColumn.wantRows("2f7c|Bob")
+}
+
+func TestStatusWarnsOfIDColumnsWhoseChangeFlattenedEventsHide(t *testing.T) {
+	start := func(columns string) *sinkTask {
+		return newLake(t, config{"iceberg.tables.default-id-columns": columns}).start()
+	}
+	flattened, inKey, withEnvelope := start("name"), start("id"), start("name")
+
+	flattened.write(withSchemas(fruit.key, fruit.row)(1, "one"))
+	inKey.write(withSchemas(fruit.key, fruit.row)(1, "one"))
+	withEnvelope.write(fruit.insert(1, "one"))
+
+	flattened.wantWarning("twice if its id column name changes")
+	inKey.wantNoWarning()
+	withEnvelope.wantNoWarning()
 }

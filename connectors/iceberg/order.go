@@ -19,6 +19,8 @@ type sourceSchema struct {
 	Columns []string `json:"columns"`
 	Topic   string   `json:"topic"`
 	Since   logPlace `json:"since"`
+
+	table string // from a property of its own; see merged.go
 }
 
 // logPlace is where an event is in the log of its database. It is zero if the event does not say.
@@ -31,8 +33,9 @@ type logPlace struct {
 func readSourceSchema(t *tables.Table, s *settings) (source sourceSchema) {
 	// If it is missing or damaged, no column is dropped.
 	if json.Unmarshal([]byte(t.Properties()[propertyName("source-schema", s.connector, t.Branch)]), &source) != nil {
-		return sourceSchema{}
+		source = sourceSchema{}
 	}
+	source.table = t.Properties()[sourceTableProperty(s, t.Branch)]
 	return source
 }
 
@@ -80,7 +83,8 @@ func (w *writer) noteDroppedFields(s *shape, e *event) {
 }
 
 func (s *sourceSchema) orderOf(e *event) order {
-	if e.envelope.IsNull() || s.Topic != "" && s.Topic != e.origin.Topic {
+	hasOtherEvents := s.table == severalTables || s.Topic != "" && s.Topic != e.origin.Topic
+	if e.envelope.IsNull() || hasOtherEvents {
 		return unknownOrder
 	}
 	place := logPlaceOf(e.envelope)

@@ -36,7 +36,8 @@ type mark struct {
 // docs/formats/iceberg.md describes it.
 type progress struct {
 	Version  int                       `json:"version"`
-	Snapshot int64                     `json:"snapshot"` // that has stored it
+	Snapshot int64                     `json:"snapshot"`           // that has stored it
+	Sequence int64                     `json:"sequence,omitempty"` // the sequence number of that snapshot
 	Topics   map[string]map[int32]mark `json:"topics"`
 
 	// These are by topic:
@@ -114,7 +115,7 @@ func readProgress(t *tables.Table, s *settings) (*progress, error) {
 	}
 
 	for name, text := range t.Properties() {
-		rest, isProgress := strings.CutPrefix(name, propertyName("offsets", "", "main"))
+		rest, isProgress := strings.CutPrefix(name, tables.OffsetsPrefix)
 		connector, _, _ := strings.Cut(rest, "/")
 		if !isProgress || connector == s.connector || name != propertyName("offsets", connector, t.Branch) {
 			continue
@@ -142,9 +143,14 @@ func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 		}
 	}
 
-	// If the snapshot has expired as an ancestor, those of earlier commits are gone too.
+	if inAncestor == t.Properties()[name] { // a later snapshot has repeated it
+		return p, nil
+	}
+
+	// If the snapshot has expired as an ancestor, those of earlier commits are gone too, and the head is newer.
 	stored := t.SnapshotByID(p.Snapshot)
-	if stored == nil && inAncestor == "" {
+	isHeadOlder := t.Head() != nil && t.Head().SequenceNumber < p.Sequence
+	if stored == nil && inAncestor == "" && !isHeadOlder {
 		return p, nil
 	}
 	// It may be an ancestor behind others that have expired, if a tag keeps it.

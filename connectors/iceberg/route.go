@@ -142,6 +142,9 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 
 	r, field := t.settings.router, t.settings.router.field
 	isInRow := !e.envelope.IsNull() && field[0] == "after"
+	if isInRow && e.operation == truncateTable && !r.isDynamic { // its rows may be in any of the tables
+		return t.writeTo(ctx, r.tables, e, now)
+	}
 	if isInRow && e.operation == deleteRow {
 		value, field = e.row, field[1:]
 	}

@@ -47,6 +47,9 @@ func (w *writer) create(ctx context.Context, e *event) error {
 
 	properties := maps.Clone(defaultProperties)
 	maps.Copy(properties, withPrefix(s.Raw, "iceberg.tables.auto-create-props."))
+	if e.sourceTable != "" {
+		properties[sourceTableProperty(s, w.branch)] = e.sourceTable
+	}
 	if err := w.task.catalog.Create(ctx, w.name, schema, spec, properties); err != nil {
 		return err
 	}
@@ -179,7 +182,7 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 		a.schema = nil
 	}
 	if isFollowed && (a.schema != nil || w.source.Topic == "" || !slices.Equal(w.source.Columns, columns)) {
-		encoded, _ := json.Marshal(sourceSchema{columns, e.origin.Topic, logPlaceOf(e.envelope)})
+		encoded, _ := json.Marshal(sourceSchema{Columns: columns, Topic: e.origin.Topic, Since: logPlaceOf(e.envelope)})
 		if a.properties == nil {
 			a.properties = map[string]string{}
 		}

@@ -37,9 +37,10 @@ type shape struct {
 	layout    *rows.Layout
 	spec      int
 	key       *rows.Projection // nil: the records have none
-	recordKey string           // see describeKey; empty for records that are appended
+	recordKey string           // see describeKey; empty for records that are appended, or whose key does not tell its types
 	converter *rows.Converter  // makes a row, or for a delete a key
 	keyCheck  *rows.Converter  // makes the key of a row, if that can fail for a row that converter takes
+	ownKey    *rows.Converter  // makes the key from the record's key, if a delete would; see checkKey
 	isFromKey bool             // the converter takes the record's key, not its row
 	isIgnored bool             // the records change nothing
 	err       error            // the records fail
@@ -58,7 +59,7 @@ func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
 		id.order = w.source.orderOf(e)
 		s = w.shapes[id]
 	}
-	if s != nil && (s.err == nil || time.Since(s.errTime) < recheckInterval) {
+	if s != nil && !w.isFromOtherTable(e) && (s.err == nil || time.Since(s.errTime) < recheckInterval) {
 		return s, nil
 	}
 
@@ -68,7 +69,7 @@ func (w *writer) shapeOf(ctx context.Context, e *event) (*shape, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if e.operation != appendRow && !e.key.IsNull() {
+	if e.operation != appendRow && !e.key.IsNull() && len(nullsOf(e.key.Schema())) == 0 {
 		s.recordKey = describeKey(e.key.Schema())
 	}
 	if s.key != nil {
@@ -110,6 +111,11 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 		case t == nil:
 			w.task.receipts.check(ctx, w.name)
 			if err := w.create(ctx, e); err != nil {
+				return nil, err
+			}
+			continue
+		case w.isFromOtherTable(e):
+			if err := w.noteSourceTable(ctx, t, e); err != nil {
 				return nil, err
 			}
 			continue
@@ -161,11 +167,15 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 
 	if s.key != nil { // also for an upsert: a row without its key would replace all others that have none
 		w.notePartialKey(e)
-		if s.converter, err = w.keyConverter(s.key, e.row.Schema(), fields...); err != nil {
+		w.noteChangingIDColumns(e)
+		if s.converter, err = w.structKeyConverter(s.key, e.row.Schema(), fields, nullsOf(e.key.Schema())); err != nil {
 			return nil, blame(err)
 		}
 		if s.converter.ParsesKey {
 			s.keyCheck = s.converter
+		}
+		if len(w.idColumns) == 0 {
+			s.ownKey, _ = w.keyConverter(s.key, e.key.Schema()) // without it, deletes go by their row
 		}
 	}
 	if e.operation != deleteRow {
@@ -177,10 +187,8 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	}
 
 	// The row of a delete may have only some of its values, but the record's key is whole.
-	if s.key != nil && len(w.idColumns) == 0 {
-		if converter, err := w.keyConverter(s.key, e.key.Schema()); err == nil {
-			s.converter, s.isFromKey = converter, true
-		}
+	if s.ownKey != nil {
+		s.converter, s.isFromKey = s.ownKey, true
 	}
 	return s, nil
 }

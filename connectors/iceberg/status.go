@@ -76,6 +76,7 @@ const (
 	keylessChanges
 	recreatedTopic
 	partialKey
+	changingIDColumn
 	doubtfulOrder
 )
 

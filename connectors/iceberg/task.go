@@ -79,7 +79,7 @@ type task struct {
 	// These are used again for each record:
 	events                 eventReader
 	keyInferer, rowInferer infer.Converter
-	key, row               rows.Row
+	key, ownKey, row       rows.Row
 }
 
 // partition is a topic partition of the task.
@@ -111,6 +111,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		partitions:  map[connectapi.TopicPartition]*partition{},
 		writers:     map[string]*writer{},
 		events:      eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
+		keyInferer:  infer.Converter{KeepsNulls: true},
 		rowInferer:  infer.Converter{KeepsEmpty: true},
 		timer:       time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}

@@ -200,6 +200,39 @@ func TestRollbackIsNoticedAfterTheLostSnapshotsHaveExpired(t *testing.T) {
 	l.start().failCommit("was rolled back", numbers(3, 4)...)
 }
 
+func TestRollbackToACompactionIsNoticedAndCanBeMended(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": "0"})
+	keepOnlyHead := func() {
+		testenv.Eventually(t, time.Minute, "the other snapshots expire", func() bool {
+			must1(upkeep.ExpireSnapshots(t.Context(), l.table(tableName)))
+			return len(l.table(tableName).Metadata().Snapshots()) == 1
+		})
+	}
+	task := l.start()
+	for i := range int64(8) {
+		task.commit(numbers(i, i+1)...)
+	}
+	task.crash()
+	l.compact()
+	compaction := l.table(tableName).Head()
+	if compaction.Summary.Operation != "replace" {
+		t.Fatal("the table was not compacted")
+	}
+	keepOnlyHead()
+	l.start().commit(numbers(8, 9)...)
+
+	tx := l.table(tableName).NewTransaction()
+	must(t, tx.RollbackToSnapshot(compaction.SnapshotID))
+	must1(tx.Commit(t.Context()))
+	keepOnlyHead()
+
+	l.start().failCommit("was rolled back", numbers(9, 10)...)
+	l.start(config{"iceberg.tables.on-rollback": "continue"}).commit(numbers(0, 10)...) // after a reset of the offsets
+	if got := l.table(tableName).Total("total-records"); got != 10 {
+		t.Fatalf("the table has %d rows", got)
+	}
+}
+
 // drop does the work of penstock lake drop.
 func (l *lake) drop(name string, more config) error {
 	values := maps.Clone(l.config)

@@ -130,6 +130,9 @@ func (w *writer) add(s *shape, e *event) (err error) {
 	if e.operation == upsertRow && s.key != nil {
 		w.noteDroppedFields(s, e)
 		t.key = s.key.Apply(t.key[:0], t.row)
+		if err := w.checkKey(s, e); err != nil {
+			return err
+		}
 		if t.settings.DeleteMode == "equality" && hasPlaceholder(t.row, t.placeholder) {
 			return errors.New("the source has left out a value, and the table's can only be kept with iceberg.tables.delete-mode=position")
 		}
@@ -220,7 +223,7 @@ func (w *writer) follow(t *tables.Table) error {
 		w.layout, w.spec = rows.NewLayout(t.Schema()), spec
 		w.keys, w.shapes = map[string]*rows.Projection{}, map[shapeID]*shape{}
 	}
-	if source.Since != w.source.Since {
+	if source.Since != w.source.Since || source.table != w.source.table {
 		clear(w.shapes)
 	}
 	w.source = source

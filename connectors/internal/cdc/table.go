@@ -184,6 +184,8 @@ func (t *Table) warnIfVisible(rule *maskRule, column *Column, inRow int) {
 	switch {
 	case rule.kind == maskByTruncating && !canBeTruncated:
 		t.Warnings = append(t.Warnings, name+" is NOT truncated, since only text and bytes can be")
+	case rule.kind == maskByTruncating && slices.Contains(t.key, inRow):
+		t.Warnings = append(t.Warnings, name+" is NOT truncated in keys; choose another key with message.key.columns")
 	case rule.kind == maskByTruncating:
 	case !column.IsText:
 		t.Warnings = append(t.Warnings, name+" is NOT masked, since only text can be; use column.exclude.list")

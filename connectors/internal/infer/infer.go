@@ -30,6 +30,10 @@ type Converter struct {
 	// their schemas from others.
 	KeepsEmpty bool
 
+	// KeepsNulls makes Convert keep members that are null, with a schema for which [IsUntyped] is true. That is for keys: one
+	// without such a member would be another key.
+	KeepsNulls bool
+
 	schemas map[uint64][]knownShape // by the hash of the shape
 	seed    maphash.Seed
 	encoded []byte
@@ -161,7 +165,7 @@ func (c *Converter) shapeOfObject(object map[string]any, depth int) (*shape, err
 		if err != nil {
 			return nil, fmt.Errorf("member %.100q: %w", name, err)
 		}
-		if s != nil {
+		if s != nil || c.KeepsNulls && object[name] == nil {
 			members = append(members, member{name, s})
 		}
 	}
@@ -222,10 +226,12 @@ func (s *shape) equals(other *shape) bool {
 }
 
 func (s *shape) writeTo(hash *maphash.Hash) {
-	_ = hash.WriteByte(byte(s.typ))
-	if s.element != nil {
-		s.element.writeTo(hash)
+	if s == nil {
+		return
 	}
+
+	_ = hash.WriteByte(byte(s.typ))
+	s.element.writeTo(hash)
 	for _, m := range s.members {
 		_, _ = hash.WriteString(m.name)
 		m.shape.writeTo(hash)

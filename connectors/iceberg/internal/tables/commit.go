@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -265,7 +266,7 @@ func (w *snapshotWriter) summary() *table.Summary {
 		removed.add(f)
 	}
 
-	properties := iceberg.Properties{}
+	properties := w.inheritedProperties()
 	maps.Copy(properties, w.change.Properties)
 	for i, names := range countNames {
 		if added[i] > 0 {
@@ -289,6 +290,23 @@ func (w *snapshotWriter) summary() *table.Summary {
 		operation = table.OpDelete
 	}
 	return &table.Summary{Operation: operation, Properties: properties}
+}
+
+// OffsetsPrefix begins the names of the properties that say which records a table has.
+const OffsetsPrefix = "penstock.offsets."
+
+// inheritedProperties returns the offsets in the summary of the newest snapshot that has any. Each snapshot repeats them, so that
+// it tells what the table has after a rollback to it, even when all others have expired.
+func (t *Table) inheritedProperties() iceberg.Properties {
+	inherited := iceberg.Properties{}
+	for s := t.Head(); s != nil && len(inherited) == 0; s = t.SnapshotByID(valueOf(s.ParentSnapshotID)) {
+		for name, value := range valueOf(s.Summary).Properties {
+			if strings.HasPrefix(name, OffsetsPrefix) {
+				inherited[name] = value
+			}
+		}
+	}
+	return inherited
 }
 
 // Total returns a total from the summary of Head, such as total-data-files. It returns -1 if that is not known.

@@ -3,6 +3,7 @@ package tables
 import (
 	"context"
 	"errors"
+	iofs "io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -31,6 +32,16 @@ func (fs syncedFS) Create(name string) (iceio.FileWriter, error) {
 		return nil, err
 	}
 	return syncedFile{file.(*os.File)}, nil
+}
+
+// WalkDir leaves out the files that another program removes meanwhile.
+func (fs syncedFS) WalkDir(root string, visit iofs.WalkDirFunc) error {
+	return fs.LocalFS.WalkDir(root, func(path string, entry iofs.DirEntry, err error) error {
+		if err = visit(path, entry, err); errors.Is(err, iofs.ErrNotExist) && entry != nil && !entry.IsDir() {
+			return nil
+		}
+		return err
+	})
 }
 
 func (fs syncedFS) WriteFile(name string, content []byte) error {

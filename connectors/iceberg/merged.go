@@ -1,0 +1,58 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+)
+
+// A source may route several of its tables into one topic, such as shards. Then no event speaks for all rows: another shard may
+// still have a column that this one lacks, and keeps its rows when this one is truncated. So a table notes which of the
+// source's tables its events come from.
+
+// severalTables stands in the place of a name once events have come from more than one table.
+const severalTables = "*"
+
+var errMergedTruncation = errors.New("a table of the source was truncated, but the rows come from several, " +
+	"so it is not known which of them are gone. " + startAgain)
+
+func sourceTableProperty(s *settings, branch string) string {
+	return propertyName("source-table", s.connector, branch)
+}
+
+// appendSourceTable appends the name of the table in the field source of an envelope, such as shop.orders.
+func appendSourceTable(name []byte, source connectapi.Value) []byte {
+	if !isPresentStruct(source) {
+		return name
+	}
+
+	for _, part := range [...]string{"db", "schema", "table"} {
+		i := source.Schema().FieldIndex(part)
+		if i < 0 {
+			continue
+		}
+		if field, err := source.FieldAt(i); err == nil && !field.IsNull() {
+			if len(name) > 0 {
+				name = append(name, '.')
+			}
+			name = append(name, field.Encoded()...)
+		}
+	}
+	return name
+}
+
+// isFromOtherTable reports whether an event comes from a table of the source that is not noted yet.
+func (w *writer) isFromOtherTable(e *event) bool {
+	return e.sourceTable != "" && e.sourceTable != w.source.table && w.source.table != severalTables
+}
+
+// noteSourceTable notes where an event comes from, for which isFromOtherTable is true.
+func (w *writer) noteSourceTable(ctx context.Context, t *tables.Table, e *event) error {
+	name := e.sourceTable
+	if w.source.table != "" {
+		name = severalTables
+	}
+	return t.Alter(ctx, nil, map[string]string{sourceTableProperty(w.task.settings, w.branch): name})
+}
