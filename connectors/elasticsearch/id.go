@@ -142,6 +142,10 @@ func (t *transcoder) structKeyText(key connectapi.Value, n *node) (string, error
 		case value.optional && !reader.Union():
 		case value.kind == kindString:
 			text = reader.Bytes()
+		case value.kind == kindEpochMillis: // never with a fraction; see appendTime
+			start := len(t.keyTexts)
+			t.keyTexts = strconv.AppendInt(t.keyTexts, reader.Int(), 10)
+			text = t.keyTexts[start:]
 		default:
 			start := len(t.keyTexts)
 			t.keyTexts = value.appendPresent(t.keyTexts, &reader)

@@ -42,6 +42,7 @@ type node struct {
 	kind     kind
 	optional bool
 	text     bool // decimals as strings
+	isMapped bool // by its schema, and not by what Elasticsearch guesses from a value
 	scale    int
 	idForm   string // see idField
 	schema   *connectapi.Schema
@@ -57,7 +58,13 @@ type fieldNode struct {
 
 // compile makes a schema ready.
 func compile(s *connectapi.Schema, set *settings) (*node, error) {
-	n := &node{kind: kindOf(s), optional: s.Optional(), schema: s, text: set.decimalsAsText}
+	n := &node{
+		kind:     kindOf(s),
+		optional: s.Optional(),
+		schema:   s,
+		text:     set.decimalsAsText,
+		isMapped: !set.SchemaIgnore,
+	}
 	var err error
 	switch n.kind {
 	case kindDecimal:

@@ -205,3 +205,26 @@ func TestAChosenIntegerTypeCutsOffNoFractions(t *testing.T) {
 
 	contains(t, set.mismatchError("items", mismatches, set.chosenTypes).Error(), "Add items:f:double")
 }
+
+func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	timestamp := connectapi.NewTimestamp().MustBuild()
+	key := connectapi.NewStruct("key").Field("at", timestamp).MustBuild()
+	values := []int64{-10000, -9999, -1000, -999, 0, 999, 1000, 9999, 10000, 20260131}
+	sink := newRun(t, ix, es.URL, nil)
+
+	for _, millis := range values {
+		row := rowWith(t, "", "at", timestamp, millis)
+		row.key = structOf(t, key, map[string]any{"at": millis})
+		sink.write(t, row)
+	}
+	sink.flush(t)
+
+	docs := documents(t, es, ix)
+	for _, millis := range values {
+		query := fmt.Sprintf(`{"range":{"at":{"gte":"%d","lte":"%[1]d","format":"epoch_millis"}}}`, millis)
+		if countHits(t, es, ix, query) != 1 || docs[fmt.Sprint(millis)] == nil {
+			t.Errorf("%d is not found by its time or its id: %v", millis, docs)
+		}
+	}
+}

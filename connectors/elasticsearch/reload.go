@@ -283,11 +283,21 @@ func (a *admin) createUnwritten(ctx context.Context) error {
 	return nil
 }
 
-// checkComplete returns an error if a new index seems to lack documents: it is empty, less than half as large as the old
-// one, or smaller while its topic may have lost records.
+// checkComplete returns an error if a new index seems to lack documents: it was lost meanwhile, is empty, less than half as large
+// as the old one, or smaller while its topic may have lost records.
 func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) error {
 	if a.set.ReloadForce || oldIndex == "" || oldIndex == newIndex {
 		return nil
+	}
+
+	// Elasticsearch makes an index that is missing for the next document, perhaps before a task notices. That one is not hidden.
+	_, definition, err := a.readServed(ctx, newIndex)
+	if err != nil {
+		return err
+	}
+	if lossIn(definition.Mappings) != nil || definition.Settings["index.hidden"] != "true" {
+		return fmt.Errorf("the new index %s was deleted or replaced during the reload, so it lacks documents. "+
+			"Cancel the reload, and start it again", newIndex)
 	}
 
 	newCount, err := a.countDocuments(ctx, newIndex)
@@ -313,11 +323,8 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 			"reload, and start it again from a snapshot, or with force if that is right", newIndex, newCount, oldCount, oldIndex)
 	}
 
-	current, err := a.readMapping(ctx, newIndex) // it has the notes of the old one, and its own
-	if err != nil {
-		return err
-	}
-	_, notes := historiesIn(current)
+	// It has the notes of the old index, and its own.
+	_, notes := historiesIn(indexMapping{byIndex: map[string]mapping{newIndex: definition.Mappings}})
 	for topic, histories := range notes {
 		if len(histories) > 1 {
 			return fmt.Errorf("the new index %s has only %d of the %d documents of %s, and topic %s was created again or "+

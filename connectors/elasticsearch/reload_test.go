@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -162,6 +163,28 @@ func TestReloadOfAnEmptyTableDoesNotLeaveTheOldDocuments(t *testing.T) {
 
 	if docs := documents(t, es, ix); len(docs) != 0 {
 		t.Errorf("after the swap, the index has %v", docs)
+	}
+}
+
+func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
+	for name, lastCheck := range map[string]time.Time{"noticed": {}, "unnoticed": time.Now().Add(time.Hour)} {
+		t.Run(name, func(t *testing.T) {
+			es, ix := realServer(t), index(t)
+			first, second := rec{key: text("a"), value: jsonValue(`{}`)}, rec{key: text("b"), value: jsonValue(`{}`)}
+			config := reloadConfig(es.URL, ix, "lost")
+			sink, loader := newRun(t, ix, es.URL, nil), newRun(t, ix, es.URL, config)
+			for _, r := range []*run{sink, loader} {
+				r.write(t, first)
+				r.flush(t)
+			}
+
+			do(t, es, "DELETE", "/"+ix+loader.set.reloadSuffix(), "", 200)
+			loader.index.lastWrite, loader.index.roundStart = lastCheck, lastCheck
+			loader.write(t, second)
+			loader.flush(t)
+
+			contains(t, fmt.Sprint(finishReload(t.Context(), configOf(t, config))), "was deleted or replaced")
+		})
 	}
 }
 

@@ -65,7 +65,13 @@ func (n *node) appendTime(dst []byte, v int64) []byte {
 	case kindTimeNanos:
 		return appendClock(dst, v, 1e9)
 	}
-	return strconv.AppendInt(dst, v, 10)
+
+	// A date takes a number of four digits for a year, but with a fraction for milliseconds. MySQL's least TIMESTAMP is 1000.
+	dst = strconv.AppendInt(dst, v, 10)
+	if size := max(v, -v); n.isMapped && 1000 <= size && size <= 9999 {
+		dst = append(dst, ".0"...)
+	}
+	return dst
 }
 
 // appendISO appends a point in time as Elasticsearch's strict_date_optional_time reads it: that has years of four digits, so
