@@ -160,6 +160,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	b.onClose(offsetStore.close)
 
 	b.onClose(func() { b.rt.sourceMetrics.Forget(b.connector, b.taskLabel()) })
+	trackTopic := b.rt.trackTopics(b.connector, b.task.id)
 	task, err := source.Open(ctx, source.Config{
 		Connector:  b.connector,
 		Task:       b.task.id,
@@ -183,7 +184,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		ExactlyOnce:    b.exactlyOnce(),
 		CheckLease:     b.rt.cfg.CheckLease,
 		DrainTimeout:   b.rt.drainTimeout,
-		OnTopicUsed:    b.rt.trackTopics(b.connector, b.task.id),
+		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}) },
 
 		Metrics: b.rt.sourceMetrics.Task(b.connector, b.taskLabel()),
 		Log:     b.log,

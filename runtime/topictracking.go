@@ -1,12 +1,16 @@
 package runtime
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/penstockio/penstock/runtime/kafka"
+)
 
 // TopicTracker learns which topics connectors use (KIP-558).
 type TopicTracker interface {
 	// TopicUsed is called when a task has read a record from a topic, or written one to it, for the first time since the
-	// task started or the tracker forgot topics. It must not block.
-	TopicUsed(connector string, task int, topic string)
+	// task started or the tracker forgot topics. It must not block. Only a sink tells the id of the topic; otherwise it is "".
+	TopicUsed(connector string, task int, topic, topicID string)
 
 	// ActiveTopics returns the topics that a connector has used.
 	ActiveTopics(connector string) []string
@@ -28,19 +32,19 @@ type usedTopics struct {
 }
 
 // trackTopics returns a function that a source task calls with the topic of each record, and a sink task with that of
-// each partition it has fetched.
-func (r *Runtime) trackTopics(connector string, task int) func(topic string) {
+// each partition it has fetched. The id may be zero.
+func (r *Runtime) trackTopics(connector string, task int) func(topic string, id [16]byte) {
 	if r.cfg.TopicTracker == nil {
-		return func(string) {}
+		return func(string, [16]byte) {}
 	}
 
 	u := &usedTopics{tracker: r.cfg.TopicTracker, connector: connector, task: task, reported: map[string]struct{}{}}
 	return u.add
 }
 
-func (u *usedTopics) add(topic string) {
+func (u *usedTopics) add(topic string, id [16]byte) {
 	if u.isNew(topic) {
-		u.tracker.TopicUsed(u.connector, u.task, topic)
+		u.tracker.TopicUsed(u.connector, u.task, topic, kafka.TopicID(id))
 	}
 }
 

@@ -59,8 +59,8 @@ type Config struct {
 	// why the task has to stop.
 	DrainTimeout func(stopped context.Context) time.Duration
 
-	// OnTopicUsed is called with each topic that records come from. It must not block.
-	OnTopicUsed func(topic string)
+	// OnTopicUsed is called with each topic that records come from, and its id if that is known. It must not block.
+	OnTopicUsed func(topic string, id [16]byte)
 
 	Metrics *TaskMetrics
 	Log     *slog.Logger

@@ -16,8 +16,8 @@ func (h *Herder) ResetActiveTopics(ctx context.Context, connector string) error 
 }
 
 // TopicUsed notes that a task here uses a topic. It is part of [runtime.TopicTracker].
-func (h *Herder) TopicUsed(connector string, task int, topic string) {
-	h.statusWriter.putActiveTopic(connector, task, topic)
+func (h *Herder) TopicUsed(connector string, task int, topic, topicID string) {
+	h.statusWriter.putActiveTopic(connector, task, topic, topicID)
 }
 
 // TopicResets returns a number that changes when topics may have been forgotten. It is part of

@@ -50,6 +50,7 @@ type statusWrite struct {
 	connector string
 	task      int    // or runtime.ConnectorUnit
 	topic     string // of writeActiveTopic
+	topicID   string // the same
 	warningID string // of writeWarning
 	beginning string // of deleteWarnings
 }
@@ -133,10 +134,10 @@ func (w *statusWriter) put(s runtime.Status) {
 }
 
 // putActiveTopic notes that a task uses a topic.
-func (w *statusWriter) putActiveTopic(connector string, task int, topic string) {
+func (w *statusWriter) putActiveTopic(connector string, task int, topic, topicID string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
+	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic, topicID: topicID}, nil)
 }
 
 // putWarning has a lasting warning written.
@@ -283,7 +284,7 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 
 	switch {
 	case write.kind == writeActiveTopic:
-		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
+		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic, write.topicID)
 	case write.kind == writeWarning:
 		return w.store.PutWarning(ctx, write.connector, write.task, status.Warning)
 	case write.kind == deleteWarnings:

@@ -28,6 +28,7 @@ type activeTopic struct {
 	Connector         string `json:"connector"`
 	Task              int    `json:"task"`              // the first task that used it
 	DiscoverTimestamp int64  `json:"discoverTimestamp"` // Unix ms
+	ID                string `json:"id,omitempty"`      // of the topic that a sink has read; Java's workers ignore it
 }
 
 func activeTopicKey(connector, topic string) []byte {
@@ -44,13 +45,28 @@ func (s *Statuses) ActiveTopics(connector string) []string {
 	return topics
 }
 
-// PutActiveTopic notes that a task uses a topic, unless that is known already.
-func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic string) error {
+// PutActiveTopic notes that a task uses a topic, unless that is known already. id may be empty.
+//
+// If the connector has read another topic of that name before, it also stores a lasting warning. Nothing else could tell, since
+// the offsets of a group are deleted with their topic.
+func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic, id string) (err error) {
 	s.mu.Lock()
-	_, isKnown := s.activeTopics[connector][topic]
+	knownID, isKnown := s.activeTopics[connector][topic]
 	s.mu.Unlock()
-	if isKnown {
+	if isKnown && (id == "" || id == knownID) {
 		return nil
+	}
+
+	defer func() {
+		if err != nil {
+			s.topicResets.Add(1) // so that the task reports the topic again
+		}
+	}()
+	if knownID != "" {
+		warning := "topic " + topic + " was deleted and created again. What the sink had not read of it by then is missing in its target"
+		if err := s.PutWarning(ctx, connector, task, warning); err != nil {
+			return err
+		}
 	}
 
 	value := encodeJSON(activeTopicValue{activeTopic{
@@ -58,12 +74,9 @@ func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task in
 		Connector:         connector,
 		Task:              task,
 		DiscoverTimestamp: time.Now().UnixMilli(),
+		ID:                id,
 	}})
-	err := s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic), Value: value})
-	if err != nil {
-		s.topicResets.Add(1) // so that the task reports the topic again
-	}
-	return err
+	return s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic), Value: value})
 }
 
 // ResetActiveTopics forgets the active topics of a connector.
@@ -113,7 +126,7 @@ func (s *Statuses) applyActiveTopic(key string, value []byte) {
 		return
 	}
 	if s.activeTopics[connector] == nil {
-		s.activeTopics[connector] = map[string]struct{}{}
+		s.activeTopics[connector] = map[string]string{}
 	}
-	s.activeTopics[connector][topic] = struct{}{}
+	s.activeTopics[connector][topic] = v.Topic.ID
 }

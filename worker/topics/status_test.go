@@ -65,7 +65,7 @@ func TestActiveTopicsAreKeptAsInKafkaConnect(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, topic := range []string{"t2", "t1", "t1"} {
-		if err := statuses.PutActiveTopic(ctx, "c", 3, topic); err != nil {
+		if err := statuses.PutActiveTopic(ctx, "c", 3, topic, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -89,6 +89,28 @@ func TestActiveTopicsAreKeptAsInKafkaConnect(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("c:connector-x")
+}
+
+func TestASinkIsWarnedOfATopicThatWasCreatedAgain(t *testing.T) {
+	ctx := testContext(t)
+	_, clients := kafkatest.NewCluster(t)
+	statuses, err := OpenStatuses(ctx, clients, topicSpec("status", 3), discardLog)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer statuses.Close()
+
+	for _, step := range []struct {
+		id       string
+		warnings int
+	}{{"", 0}, {"first", 0}, {"", 0}, {"first", 0}, {"second", 1}} {
+		if err := statuses.PutActiveTopic(ctx, "c", 0, "orders", step.id); err != nil {
+			t.Fatal(err)
+		}
+		if got := statuses.Warnings("c"); len(got) != step.warnings {
+			t.Fatalf("after the id %q the warnings are %v", step.id, got)
+		}
+	}
 }
 
 func TestTheValueOfAnActiveTopic(t *testing.T) {
