@@ -3,6 +3,7 @@ package schemas
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 )
 
 // CompactJSON returns a JSON text without white space, and with strings in the form of QuoteJSON. Clients write the same
@@ -33,6 +34,38 @@ func CompactJSON(text []byte) ([]byte, error) {
 		result = append(result, QuoteJSON(value)...)
 		rest = rest[end:]
 	}
+}
+
+// SplitJSON returns the elements of an array, or the names and the values of an object in turn. The text must be
+// valid. Unlike json.Unmarshal, it copies nothing, so a text that is split level by level takes its memory only once.
+func SplitJSON(text []byte) (parts []json.RawMessage) {
+	depth, start := 0, 0
+	endPart := func(end int) {
+		if part := bytes.TrimSpace(text[start:end]); len(part) > 0 {
+			parts = append(parts, slices.Clip(part))
+		}
+		start = end + 1
+	}
+
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i += stringLength(text[i:]) - 1
+		case '[', '{':
+			if depth++; depth == 1 {
+				start = i + 1
+			}
+		case ',', ':':
+			if depth == 1 {
+				endPart(i)
+			}
+		case ']', '}':
+			if depth--; depth == 0 {
+				endPart(i)
+			}
+		}
+	}
+	return parts
 }
 
 // stringLength returns the length of the JSON string with which a valid text begins.

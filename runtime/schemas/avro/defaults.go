@@ -112,16 +112,21 @@ func (s *Schema) acceptsDefaults(values iter.Seq[any]) bool {
 }
 
 // acceptsMembers reports whether an object can be a default for a record. It may leave out fields that have a default
-// of their own, which validate checks.
+// of their own, which validate checks. The work depends on the object alone: a default can have thousands of empty
+// objects for a record with thousands of fields.
 func (s *Schema) acceptsMembers(members map[string]any) bool {
-	for _, f := range s.Fields {
-		member, isGiven := members[f.Name]
-		if !isGiven && f.Default != nil {
+	missing := s.requiredFields
+	for name, member := range members {
+		f := s.fieldsByName[name]
+		if f == nil {
 			continue
 		}
-		if !isGiven || !f.Type.acceptsDefault(member) {
+		if !f.Type.acceptsDefault(member) {
 			return false
 		}
+		if f.Default == nil {
+			missing--
+		}
 	}
-	return true
+	return missing == 0
 }

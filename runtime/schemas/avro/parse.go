@@ -1,7 +1,6 @@
 package avro
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,10 +54,16 @@ func (p *parser) parseText(text string) (*Schema, error) {
 		var value json.RawMessage
 		return nil, fmt.Errorf("it is not JSON: %w", json.Unmarshal([]byte(trimmed), &value))
 	}
-	return p.schema([]byte(trimmed), "")
+
+	compact, err := schemas.CompactJSON([]byte(trimmed))
+	if err != nil {
+		return nil, err
+	}
+	return p.schema(compact, "")
 }
 
-// schema parses a schema within a namespace.
+// schema parses a schema within a namespace. Each enclosing type adds to an error and so copies it. Therefore errors
+// quote only the beginning of a text.
 func (p *parser) schema(text json.RawMessage, namespace string) (*Schema, error) {
 	p.depth++
 	defer func() { p.depth-- }()
@@ -96,18 +101,13 @@ func (p *parser) named(name, namespace string) (*Schema, error) {
 	if s := p.types[name]; s != nil {
 		return s, nil
 	}
-	return nil, fmt.Errorf("the type %q is not defined", joinName(namespace, name))
+	return nil, fmt.Errorf("the type %.200q is not defined", joinName(namespace, name))
 }
 
 func (p *parser) union(text json.RawMessage, namespace string) (*Schema, error) {
-	var parts []json.RawMessage
-	if err := json.Unmarshal(text, &parts); err != nil {
-		return nil, err
-	}
-
 	union := &Schema{Kind: Union}
 	seen := map[string]bool{}
-	for _, part := range parts {
+	for _, part := range schemas.SplitJSON(text) {
 		branch, err := p.schema(part, namespace)
 		if err != nil {
 			return nil, err
@@ -229,7 +229,7 @@ func (p *parser) define(s *Schema, attributes object, namespace string) (err err
 	}
 
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", s.Kind, s.Name, err)
+		return fmt.Errorf("%s %.100s: %w", s.Kind, s.Name, err)
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func typeName(k Kind, attributes object, namespace string) (string, error) {
 }
 
 func nameError(name string) error {
-	return fmt.Errorf("the name %q is not possible in Avro: names have only ASCII letters, digits and _, "+
+	return fmt.Errorf("the name %.200q is not possible in Avro: names have only ASCII letters, digits and _, "+
 		"and begin with no digit", name)
 }
 
@@ -278,22 +278,26 @@ func isName(s string) bool {
 }
 
 func (p *parser) fields(s *Schema, attributes object, namespace string) error {
-	var texts []json.RawMessage
-	if err := json.Unmarshal(attributes.get("fields"), &texts); err != nil || texts == nil {
+	array := attributes.get("fields")
+	if array == nil || array[0] != '[' {
 		return errors.New(`"fields" must be an array`)
 	}
 
-	seen := map[string]bool{}
-	for i, text := range texts {
+	s.fieldsByName = map[string]*Field{}
+	for i, text := range schemas.SplitJSON(array) {
 		field, err := p.field(text, namespace)
 		if err != nil {
 			return fmt.Errorf("field %d: %w", i+1, err)
 		}
-		if seen[field.Name] {
+		if s.fieldsByName[field.Name] != nil {
 			return fmt.Errorf("the field %s is there twice", field.Name)
 		}
-		seen[field.Name] = true
+
 		s.Fields = append(s.Fields, field)
+		s.fieldsByName[field.Name] = field
+		if field.Default == nil {
+			s.requiredFields++
+		}
 	}
 	return nil
 }
@@ -325,7 +329,7 @@ func (p *parser) field(text json.RawMessage, namespace string) (*Field, error) {
 		return nil, err
 	}
 	if !slices.Contains([]string{"", "ascending", "descending", "ignore"}, strings.ToLower(f.order)) {
-		return nil, fmt.Errorf("%s: the order must be ascending, descending or ignore, not %s", f.Name, f.order)
+		return nil, fmt.Errorf("%s: the order must be ascending, descending or ignore, not %.40s", f.Name, f.order)
 	}
 	if f.Aliases, err = attributes.list("aliases"); err != nil {
 		return nil, err
@@ -336,7 +340,7 @@ func (p *parser) field(text json.RawMessage, namespace string) (*Field, error) {
 		return nil, fmt.Errorf("the field %s has no type", f.Name)
 	}
 	if f.Type, err = p.schema(typeText, namespace); err != nil {
-		return nil, fmt.Errorf("%s: %w", f.Name, err)
+		return nil, fmt.Errorf("%.100s: %w", f.Name, err)
 	}
 	return f, nil
 }
@@ -355,7 +359,7 @@ func (s *Schema) symbols(attributes object) (err error) {
 			return nameError(symbol)
 		}
 		if seen[symbol] {
-			return fmt.Errorf("the symbol %s is there twice", symbol)
+			return fmt.Errorf("the symbol %.200s is there twice", symbol)
 		}
 		seen[symbol] = true
 	}
@@ -364,7 +368,7 @@ func (s *Schema) symbols(attributes object) (err error) {
 		return err
 	}
 	if s.EnumDefault != "" && !seen[s.EnumDefault] {
-		return fmt.Errorf("the default %s is no symbol", s.EnumDefault)
+		return fmt.Errorf("the default %.200s is no symbol", s.EnumDefault)
 	}
 	return nil
 }
@@ -373,26 +377,17 @@ func (s *Schema) symbols(attributes object) (err error) {
 type object []Property
 
 func parseObject(text json.RawMessage) (object, error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	if open, err := decoder.Token(); err != nil || open != json.Delim('{') {
+	if text[0] != '{' {
 		return nil, fmt.Errorf("an object is expected, not %.40s", text)
 	}
 
 	var members object
-	for decoder.More() {
-		name, err := decoder.Token()
-		if err != nil {
+	for pair := range slices.Chunk(schemas.SplitJSON(text), 2) {
+		member := Property{Value: pair[1]}
+		if err := json.Unmarshal(pair[0], &member.Name); err != nil {
 			return nil, err
 		}
-
-		var value json.RawMessage
-		if err := decoder.Decode(&value); err != nil {
-			return nil, err
-		}
-		if value, err = schemas.CompactJSON(value); err != nil {
-			return nil, err
-		}
-		members = append(members, Property{Name: name.(string), Value: value})
+		members = append(members, member)
 	}
 	return members, nil
 }

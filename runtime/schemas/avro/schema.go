@@ -55,6 +55,9 @@ type Schema struct {
 	Elem        *Schema   // of an array, or the values of a map
 	Branches    []*Schema // of a union
 
+	fieldsByName   map[string]*Field
+	requiredFields int // how many have no default
+
 	isError    bool // the record's type is "error", which only protocols use
 	isExternal bool // the schema is one of the dependencies, to which the text only refers
 	hasDoc     bool

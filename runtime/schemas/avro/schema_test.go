@@ -2,6 +2,7 @@ package avro
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -240,5 +241,64 @@ func TestAChangedTypeIsReportedWithTheNameOfItsField(t *testing.T) {
 
 	if len(problems) != 2 || !strings.Contains(problems[0].Describe("new", "old"), "(in the field before.price)") {
 		t.Errorf("the problems are %+v", problems)
+	}
+}
+
+// A default must cost what its own text does, however many fields it leaves out. The record here loses its list of
+// fields but for a nil, so a check that goes through this list panics.
+func TestCheckOfADefaultDoesNotVisitTheFieldsThatItLeavesOut(t *testing.T) {
+	s, err := Parse(`{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":1},`+
+		`{"name":"b","type":"int"}]}`, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Fields = []*Field{nil}
+
+	for value, fits := range map[string]bool{`{"b":1}`: true, `{"b":1,"c":1}`: true, `{"a":1}`: false, `{"c":1}`: false} {
+		if err := (&Field{Type: s, Default: []byte(value)}).checkDefault(); (err == nil) != fits {
+			t.Errorf("the default %s: want fits %t, got the error %v", value, fits, err)
+		}
+	}
+}
+
+func TestNestedSchemasAreNotCopiedAtEachLevel(t *testing.T) {
+	long, name := strings.Repeat("x", 50<<10), strings.Repeat("n", 900)
+	levels := map[string]string{ // # is the number of the level, and @ what it contains
+		"arrays":  `{"type":"array","items":@}`,
+		"types":   `{"type":@}`,
+		"unions":  `["null",{"type":"map","values":@}]`,
+		"records": `{"type":"record","name":"` + name + `#","fields":[{"name":"` + name + `","type":@}]}`,
+	}
+	innermost := map[string]string{
+		"a property":        `{"type":"int","p":"\u00fc` + long + `"}`,
+		"an unknown type":   `"` + long + `"`,
+		"a wrong name":      `{"type":"fixed","name":"-` + long + `"}`,
+		"a wrong order":     `{"type":"record","name":"R","fields":[{"name":"a","order":"` + long + `"}]}`,
+		"a repeated symbol": `{"type":"enum","name":"E","symbols":["` + long + `","` + long + `"]}`,
+		"a wrong default":   `{"type":"enum","name":"E","symbols":[],"default":"` + long + `"}`,
+	}
+
+	for nesting, level := range levels {
+		for content, text := range innermost {
+			isValid := content == "a property"
+			if !isValid && nesting != "records" { // only records add to errors
+				continue
+			}
+			for i := range maxDepth/2 - 2 {
+				text = strings.NewReplacer("#", fmt.Sprint(i), "@", text).Replace(level)
+			}
+
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, err := Parse(text, nil)
+			runtime.ReadMemStats(&after)
+
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 10<<20 {
+				t.Errorf("%s around %s allocated %d MiB", nesting, content, allocated>>20)
+			}
+			if (err == nil) != isValid {
+				t.Errorf("%s around %s: %.200v", nesting, content, err)
+			}
+		}
 	}
 }

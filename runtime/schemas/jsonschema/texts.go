@@ -1,13 +1,17 @@
 package jsonschema
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/penstockio/penstock/runtime/schemas"
 )
 
 // Texts finds the texts of schemas that are parts of a schema, or that it refers to. The compiled schemas do not have
@@ -57,19 +61,20 @@ func (t *Texts) find(location string) (json.RawMessage, error) {
 
 // membersOf returns the members of an object, or the elements of an array by their numbers.
 func membersOf(text json.RawMessage) (map[string]json.RawMessage, error) {
-	var members map[string]json.RawMessage
-	if len(text) == 0 || text[0] != '[' {
-		err := json.Unmarshal(text, &members)
-		return members, err
+	members, parts := map[string]json.RawMessage{}, schemas.SplitJSON(text)
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
+		for i, element := range parts {
+			members[strconv.Itoa(i)] = element
+		}
+		return members, nil
 	}
 
-	var elements []json.RawMessage
-	if err := json.Unmarshal(text, &elements); err != nil {
-		return nil, err
-	}
-	members = map[string]json.RawMessage{}
-	for i, element := range elements {
-		members[strconv.Itoa(i)] = element
+	for pair := range slices.Chunk(parts, 2) {
+		var name string
+		if err := json.Unmarshal(pair[0], &name); err != nil {
+			return nil, err
+		}
+		members[name] = pair[1]
 	}
 	return members, nil
 }
