@@ -21,7 +21,8 @@
 //     the previous holder, or it gets a new producer id. The previous holder is fenced: nothing that it sends is
 //     accepted any more. If it has left a transaction open, that is aborted.
 //  2. AddPartitions and AddGroup begin a transaction, or add to it (extend). In the log, a partition is added to the
-//     transaction before its first record.
+//     transaction before its first record. Once a transaction is large, its records are continuations: they list only
+//     what is added.
 //  3. The producer appends records to its partitions. The store asks appendChecker about each batch. Offsets
 //     of consumer groups come with CommitOffsets; package group keeps them pending.
 //  4. EndTransaction commits or aborts (transition). First appendChecker is told to refuse further records.

@@ -199,7 +199,7 @@ func (c *Coordinator) appendPrepared(t *transaction, end *transactionEnd) error 
 	if end.next.ProducerID == prepared.ProducerID {
 		prepared.PreviousEpoch = end.next.PreviousEpoch
 	}
-	if _, err := c.tryAppend(store.Durable, recordEntry(&prepared)); err != nil {
+	if _, err := c.tryAppend(store.Durable, recordEntry(t.record.changeTo(prepared))); err != nil {
 		return err
 	}
 	t.record = prepared

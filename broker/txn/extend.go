@@ -86,10 +86,10 @@ func (c *Coordinator) extend(
 		next.StartTimeMs = now.UnixMilli()
 	}
 	next.UpdateTimeMs = now.UnixMilli()
-	next.Partitions = append(slices.Clip(next.Partitions), partitions...)
-	next.Groups = append(slices.Clip(next.Groups), groups...)
+	next.Partitions = append(next.Partitions, partitions...) // copies of the record never look beyond their lengths
+	next.Groups = append(next.Groups, groups...)
 
-	pending, err := c.tryAppend(store.Written, recordEntry(&next))
+	pending, err := c.tryAppend(store.Written, recordEntry(t.record.changeTo(next)))
 	if err != nil {
 		return nil, clientError(err)
 	}

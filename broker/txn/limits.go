@@ -11,7 +11,7 @@ import (
 // of a transaction stay while it is open. All of them come back at every start. Therefore their numbers are limited.
 const (
 	maxNameLength              = 1024      // of transactional ids, and of groups in transactions
-	maxGroupsInTransaction     = 16        // clients add one; each addition writes the whole record again
+	maxGroupsInTransaction     = 16        // clients add one
 	maxOpenPartitions          = 2_000_000 // in all open transactions together
 	defaultMaxTransactionalIDs = 200_000
 )

@@ -11,7 +11,13 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-const recordVersion = 1
+const (
+	recordVersion = 1
+
+	// continuationVersion is the version of a continuation: see Record.isContinuation. It has the same fields, but a
+	// program that knows only recordVersion must not take it for the whole state.
+	continuationVersion = 2
+)
 
 // Producer identifies a transactional producer, as it does itself in its requests.
 type Producer struct {
@@ -47,6 +53,10 @@ type Record struct {
 	Partitions  []Partition
 	Groups      []string // consumer groups whose offsets it commits
 
+	// isContinuation is set in a record that lists only the partitions and groups which it adds to those of the records
+	// before it. Such records are only in the log and in the index.
+	isContinuation bool
+
 	isDeleted     bool
 	unknownFields []byte // fields that a later version has written, kept as they are
 }
@@ -74,9 +84,44 @@ const (
 	fieldPartitionQueue  protowire.Number = 3
 )
 
+// isLarge reports whether a transaction has too many partitions and groups to write them again with each change.
+func (r *Record) isLarge() bool {
+	const maxRepeatedBytes, partitionBytes = 2 << 10, 28
+
+	size := len(r.Partitions) * partitionBytes
+	for _, g := range r.Groups {
+		size += len(g)
+	}
+	return size > maxRepeatedBytes
+}
+
+// changeTo returns the record to write when an open transaction goes on as next, which has at least its partitions and
+// groups. For a large transaction that is a continuation.
+func (r *Record) changeTo(next Record) *Record {
+	if r.isLarge() {
+		next.isContinuation = true
+		next.Partitions, next.Groups = next.Partitions[len(r.Partitions):], next.Groups[len(r.Groups):]
+	}
+	return &next
+}
+
+// continuedBy returns the whole state after a continuation.
+func (r *Record) continuedBy(next Record) Record {
+	next.isContinuation = false
+	next.Partitions, next.Groups = append(r.Partitions, next.Partitions...), append(r.Groups, next.Groups...)
+	return next
+}
+
+func (r *Record) version() byte {
+	if r.isContinuation {
+		return continuationVersion
+	}
+	return recordVersion
+}
+
 // encode returns the payload of a commitlog.KindTxn frame.
 func (r *Record) encode() []byte {
-	b := statemachine.AppendString([]byte{recordVersion}, fieldTransactionalID, r.TransactionalID)
+	b := statemachine.AppendString([]byte{r.version()}, fieldTransactionalID, r.TransactionalID)
 	if r.isDeleted {
 		return statemachine.AppendBool(b, fieldIsDeleted, true)
 	}
@@ -109,7 +154,8 @@ func (p *Partition) appendTo(b []byte) []byte {
 // decodeRecord reads the payload of a commitlog.KindTxn frame.
 func decodeRecord(payload []byte) (*Record, error) {
 	r := &Record{PreviousEpoch: -1, PreviousProducerID: -1}
-	err := statemachine.DecodeRecord(payload, recordVersion, r.decodeField)
+	r.isContinuation = len(payload) > 0 && payload[0] == continuationVersion
+	err := statemachine.DecodeRecord(payload, r.version(), r.decodeField)
 	if err == nil {
 		err = r.check()
 	}

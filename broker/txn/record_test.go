@@ -39,6 +39,16 @@ func TestRecordBytes(t *testing.T) {
 	}
 }
 
+func TestContinuationBytes(t *testing.T) {
+	continuation := sampleRecord()
+	continuation.isContinuation = true
+	golden.Compare(t, "continuation.bin", continuation.encode())
+
+	if decoded, err := decodeRecord(continuation.encode()); err != nil || !decoded.isContinuation {
+		t.Errorf("the record was decoded as %+v: %v", decoded, err)
+	}
+}
+
 func TestDeletedRecordBytes(t *testing.T) {
 	deleted := Record{Producer: Producer{TransactionalID: "g-c-0"}, isDeleted: true}
 	golden.Compare(t, "deleted.bin", deleted.encode())

@@ -1,7 +1,9 @@
 package txn
 
 import (
+	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
@@ -14,6 +16,10 @@ import (
 type stateMachine struct {
 	statemachine.Keys
 	coordinator *Coordinator
+
+	// hasContinuations has the transactional ids with continuations in the index. Deleting a range of keys is too
+	// costly to do for every transaction. Only Load and Apply use it, which never run at the same time.
+	hasContinuations map[string]bool
 }
 
 var _ store.StateMachine = stateMachine{}
@@ -22,6 +28,8 @@ func newStateMachine(c *Coordinator) stateMachine {
 	return stateMachine{
 		Keys:        statemachine.Keys{FormatVersion: recordVersion, Prefixes: []index.Prefix{index.PrefixTxn}},
 		coordinator: c,
+
+		hasContinuations: map[string]bool{},
 	}
 }
 
@@ -30,12 +38,19 @@ func newStateMachine(c *Coordinator) stateMachine {
 const (
 	keyKindReservation     = 'b'
 	keyKindTransactionalID = 'i' // followed by the transactional id
+	keyKindContinuation    = 'n' // see continuationKey; these sort after the records that they continue
 )
 
 var reservationKey = []byte{byte(index.PrefixTxn), keyKindReservation}
 
 func transactionalIDKey(id string) []byte {
 	return append([]byte{byte(index.PrefixTxn), keyKindTransactionalID}, id...)
+}
+
+// continuationKey returns the key of the continuation at a position of the log.
+func continuationKey(id string, position int64) []byte {
+	key := binary.BigEndian.AppendUint16([]byte{byte(index.PrefixTxn), keyKindContinuation}, uint16(len(id)))
+	return binary.BigEndian.AppendUint64(append(key, id...), uint64(position))
 }
 
 // Load implements store.StateMachine.
@@ -48,6 +63,9 @@ func (m stateMachine) Load(db *index.DB) error {
 		change, err := decodeChange(kind, value)
 		if err != nil {
 			return fmt.Errorf("reading key %q from the index: %w", key, err)
+		}
+		if key[1] == keyKindContinuation {
+			m.hasContinuations[change.record.TransactionalID] = true
 		}
 		m.replay(change)
 		return nil
@@ -64,14 +82,26 @@ func (m stateMachine) Apply(f commitlog.Frame, b *index.Batch) error {
 		m.replay(change)
 	}
 
-	switch {
-	case change.record == nil:
+	if change.record == nil {
 		return b.Set(reservationKey, f.Payload)
-	case change.record.isDeleted:
-		return b.Delete(transactionalIDKey(change.record.TransactionalID))
-	default:
-		return b.Set(transactionalIDKey(change.record.TransactionalID), f.Payload)
 	}
+
+	id := change.record.TransactionalID
+	if change.record.isContinuation {
+		m.hasContinuations[id] = true
+		return b.Set(continuationKey(id, f.Position), f.Payload)
+	}
+	if m.hasContinuations[id] {
+		delete(m.hasContinuations, id)
+		if err := b.DeleteRange(continuationKey(id, 0), continuationKey(id, math.MaxInt64)); err != nil {
+			return err
+		}
+	}
+
+	if change.record.isDeleted {
+		return b.Delete(transactionalIDKey(id))
+	}
+	return b.Set(transactionalIDKey(id), f.Payload)
 }
 
 // change is a decoded metadata record: that of a transactional id, or, if record is nil, a reservation of
@@ -101,6 +131,12 @@ func (m stateMachine) replay(change change) {
 		c.reservedUntil = max(c.reservedUntil, change.reservedUntil)
 	case change.record.isDeleted:
 		delete(c.transactions, change.record.TransactionalID)
+	case change.record.isContinuation:
+		var earlier Record // a repair of the log may have removed it
+		if t := c.transactions[change.record.TransactionalID]; t != nil {
+			earlier = t.record
+		}
+		c.transactions[change.record.TransactionalID] = newTransaction(earlier.continuedBy(*change.record))
 	default:
 		c.transactions[change.record.TransactionalID] = newTransaction(*change.record)
 	}
