@@ -257,7 +257,7 @@ func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, err
 
 // These bound what a client can make the registry hold and send. Tests change them.
 var (
-	maxRegistryBytes = 128 << 20 // beyond which only super users register schemas
+	maxRegistryBytes = 128 << 20 // beyond which only super users add schemas and settings
 	maxListBytes     = 32 << 20
 )
 
@@ -272,16 +272,41 @@ func checkListSize(versions []schemas.Version) error {
 	return nil
 }
 
+// hasRoom reports whether the caller may add to the registry.
+func (h schemaServer) hasRoom(c *gin.Context) bool {
+	return sessionOf(c).IsSuper() || h.registry.Bytes() < maxRegistryBytes
+}
+
+func fullRegistryError() error {
+	return api.Errorf(http.StatusForbidden, "the registry holds more than %d bytes, so only super users may add schemas "+
+		"and settings. Delete settings that are not needed, and subjects with permanent=true", maxRegistryBytes)
+}
+
 // checkRoom returns an error if the registry is too full for a new version from this caller.
 func (h schemaServer) checkRoom(ctx context.Context, c *gin.Context, schema schemas.Schema, normalize bool) error {
-	if sessionOf(c).IsSuper() || h.registry.Bytes() < maxRegistryBytes {
+	if h.hasRoom(c) {
 		return nil
 	}
 	if _, err := h.registry.FindSchema(ctx, subjectParam(c), schema, registry.LookupOptions{Normalize: normalize}); err == nil {
 		return nil // producers register their schema at each start
 	}
-	return api.Errorf(http.StatusForbidden, "the registry holds more than %d bytes, so only super users may add schemas. "+
-		"Delete subjects that are not needed, with permanent=true", maxRegistryBytes)
+	return fullRegistryError()
+}
+
+// checkRoomForSetting returns an error if the registry is too full for a new level or mode from this caller. One that
+// exists may be changed. get is the method of the registry that reads it.
+func checkRoomForSetting[S any](
+	ctx context.Context, h schemaServer, c *gin.Context, get func(context.Context, string, bool) (S, error),
+) error {
+	if h.hasRoom(c) {
+		return nil
+	}
+
+	_, err := get(ctx, subjectParam(c), false)
+	if code := schemas.CodeOf(err); code == schemas.SubjectHasNoLevel || code == schemas.SubjectHasNoMode {
+		return fullRegistryError()
+	}
+	return err
 }
 
 // latestVersions returns the last version of each subject. The versions are sorted.
@@ -692,6 +717,9 @@ func (h schemaServer) putLevel(ctx context.Context, c *gin.Context) (any, error)
 	if err := decodeBody(c, &request); err != nil {
 		return nil, err
 	}
+	if err := checkRoomForSetting(ctx, h, c, h.registry.Level); err != nil {
+		return nil, err
+	}
 	level, err := h.registry.SetLevel(ctx, subjectParam(c), cmp.Or(request.levelRequest.Level, request.Level))
 	return levelRequest{string(level)}, err
 }
@@ -721,6 +749,9 @@ func (h schemaServer) putMode(ctx context.Context, c *gin.Context) (any, error) 
 	}
 	var request modeAnswer
 	if err := decodeBody(c, &request); err != nil {
+		return nil, err
+	}
+	if err := checkRoomForSetting(ctx, h, c, h.registry.Mode); err != nil {
 		return nil, err
 	}
 	mode, err := h.registry.SetMode(ctx, subjectParam(c), request.Mode, isForced)

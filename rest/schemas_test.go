@@ -143,6 +143,13 @@ func TestTheRegistryAndItsListsAreBounded(t *testing.T) {
 	expectAnswer(t, s, requestAs("shop", "POST /subjects/b/versions", schema), 403, "only super users")
 	expectAnswer(t, s, requestAs("admin", "POST /subjects/b/versions", schema), 200, "")
 
+	settings := map[string]string{"PUT /config/a": `{"compatibility":"FULL"}`, "PUT /mode/a": `{"mode":"READWRITE"}`}
+	for call, body := range settings {
+		expectAnswer(t, s, requestAs("shop", call, body), 403, "only super users")
+		expectAnswer(t, s, requestAs("admin", call, body), 200, "")
+		expectAnswer(t, s, requestAs("shop", call, body), 200, "")
+	}
+
 	expectAnswer(t, s, requestAs("shop", "GET /schemas", ""), 422, "Ask for 1 at a time")
 	expectAnswer(t, s, requestAs("shop", "GET /schemas?limit=1&offset=1", ""), 200, `"subject":"b"`)
 

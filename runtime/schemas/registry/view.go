@@ -26,6 +26,8 @@ type view struct {
 
 	// users maps a version to the versions that refer to it.
 	users map[versionKey][]*version
+
+	bytes int // estimates the memory of all versions, settings and contexts
 }
 
 // contextView has the subjects and the ids of a context.
@@ -36,7 +38,6 @@ type contextView struct {
 
 	byID   map[int]*storedSchema
 	lastID int // the highest that was ever given
-	bytes  int // of all versions
 
 	// A hash or a GUID has several entries only if the same schema was imported with several ids.
 	byHash        map[schemaHash][]*storedSchema
@@ -70,21 +71,38 @@ type storedSchema struct {
 	versionCount int // guarded by view.mu; everything else never changes
 }
 
-// bytesOfAVersion estimates the memory of a version with this schema, as if no other one shared it.
-func (s *storedSchema) bytesOfAVersion() int {
-	const overhead = 500
-	return overhead + s.Size()
+// Estimates of memory in bytes, besides names and texts.
+const (
+	versionOverhead = 500
+	settingOverhead = 100
+	contextOverhead = 1200
+)
+
+// bytes estimates the memory of a name. That of its context is there twice, since parseSubject copies it.
+func (s subjectName) bytes() int { return 2*len(s.context) + len(s.name) }
+
+// bytes estimates the memory of a version, as if no other one shared its schema.
+func (v *version) bytes() int {
+	return versionOverhead + v.subject.bytes() + len(v.md5) + len(v.tags) + v.schema.Size() + len(v.schema.foreignGUID)
 }
 
-// Bytes estimates the memory of all versions that the registry has read so far.
-func (r *Registry) Bytes() (total int) {
+// Bytes estimates the memory of all versions, settings and contexts that the registry has read so far.
+func (r *Registry) Bytes() int {
 	r.view.mu.RLock()
 	defer r.view.mu.RUnlock()
+	return r.view.bytes
+}
 
-	for _, c := range r.view.contexts {
-		total += c.bytes
+// putSetting stores the level or the mode of a subject, or removes it if it is empty. The caller holds the write lock.
+func putSetting[S Level | Mode](v *view, settings map[subjectName]S, name subjectName, setting S) {
+	if _, exists := settings[name]; exists {
+		delete(settings, name)
+		v.bytes -= settingOverhead + name.bytes()
 	}
-	return total
+	if setting != "" {
+		settings[name] = setting
+		v.bytes += settingOverhead + name.bytes()
+	}
 }
 
 func newView(log *slog.Logger) *view {
@@ -108,6 +126,7 @@ func (v *view) ensureContext(name string) *contextView {
 			byForeignGUID: map[string][]*storedSchema{},
 		}
 		v.contexts[name] = c
+		v.bytes += contextOverhead + len(name) // it stays, since its ids must not be given again
 	}
 	return c
 }
@@ -163,29 +182,25 @@ func (v *view) applyValue(key recordKey, value []byte) error {
 	case levelRecord:
 		var decoded levelValue
 		if value == nil {
-			delete(v.levels, name)
+			putSetting(v, v.levels, name, "")
 			return nil
 		}
 		if err := json.Unmarshal(value, &decoded); err != nil {
 			return err
 		}
-		if decoded.Level == "" { // the record has only settings that we do not support
-			delete(v.levels, name)
-			return nil
-		}
-		v.levels[name] = decoded.Level
+		putSetting(v, v.levels, name, decoded.Level) // it is empty if the record has only settings that we do not support
 		return nil
 
 	case modeRecord:
 		var decoded modeValue
 		if value == nil {
-			delete(v.modes, name)
+			putSetting(v, v.modes, name, "")
 			return nil
 		}
 		if err := json.Unmarshal(value, &decoded); err != nil {
 			return err
 		}
-		v.modes[name] = decoded.Mode
+		putSetting(v, v.modes, name, decoded.Mode)
 		return nil
 
 	case noopRecord:
@@ -241,6 +256,7 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 	versions := context.subjects[name.name]
 	i, _ := slices.BinarySearchFunc(versions, added.number, compareNumber)
 	context.subjects[name.name] = slices.Insert(versions, i, added)
+	v.bytes += added.bytes()
 	for _, r := range stored.References {
 		key := referencedKey(name.context, r)
 		v.users[key] = append(v.users[key], added)
@@ -337,7 +353,6 @@ func (c *contextView) store(value schemaValue) *storedSchema {
 		}
 	}
 	stored.versionCount++
-	c.bytes += stored.bytesOfAVersion()
 	return stored
 }
 
@@ -355,12 +370,12 @@ func (v *view) removeVersion(name subjectName, number int) {
 		removeFrom(v.users, referencedKey(name.context, r), removed)
 	}
 	context.release(removed.schema)
+	v.bytes -= removed.bytes()
 }
 
 // release drops one version's use of a schema, and removes the schema when no version uses it.
 func (c *contextView) release(s *storedSchema) {
 	s.versionCount--
-	c.bytes -= s.bytesOfAVersion()
 	if s.versionCount > 0 {
 		return
 	}
