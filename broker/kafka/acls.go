@@ -222,6 +222,12 @@ func (s *Server) deleteACLs(r *request) kmsg.Response {
 		return nil
 	})
 
+	for _, rules := range deleted { // the turn has ended, and one short filter can match thousands
+		if !r.reserveResponse(sizeOfRules(rules)) {
+			return resp // it is not sent
+		}
+	}
+
 	for i, err := range errs {
 		result := &resp.Results[i]
 		result.ErrorCode, result.ErrorMessage = errorCode(err), errorMessage(err)

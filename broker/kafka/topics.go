@@ -115,6 +115,19 @@ func (s *Server) deleteAudited(ctx context.Context, r *request, ids []topic.ID) 
 	return s.topics.Delete(ctx, ids)
 }
 
+// auditMemory estimates the memory that it takes to write the settings of topics into the audit log. They can be far
+// longer than the request that deletes the topics.
+func (s *Server) auditMemory(ids []topic.ID) (size int64) {
+	for _, id := range distinct(ids) {
+		if t := s.topics.GetByID(id); t != nil {
+			for name, value := range t.Settings {
+				size += 2 * int64(len(name)+len(value)) // the encoder's buffer, and the line
+			}
+		}
+	}
+	return min(size, maxResponseMemory)
+}
+
 // topicState is a topic as the audit log has it.
 type topicState struct {
 	Partitions int32             `json:"partitions"`
@@ -244,6 +257,9 @@ func (s *Server) deleteTopics(r *request) kmsg.Response {
 		resp.Topics[i] = respTopic
 	}
 
+	if !r.reserveResponse(s.auditMemory(ids)) {
+		return resp // it is not sent
+	}
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
 	deleted := 0

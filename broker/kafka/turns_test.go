@@ -15,6 +15,9 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/store/datadir"
+	"github.com/penstockio/penstock/broker/topic"
 )
 
 // newTurnServer returns a server without a store. Its user admin is a super user.
@@ -171,5 +174,67 @@ func TestCommitReservesMemoryForALongGroupName(t *testing.T) {
 
 	if long := r.memory.responseBytes; ordinary != 0 || long < 1<<20 {
 		t.Errorf("an ordinary name takes %d bytes, and a long one %d", ordinary, long)
+	}
+}
+
+// requestOfAdmin returns a request on a new connection, as its handler gets it.
+func requestOfAdmin(t *testing.T, s *Server, body kmsg.Request) *request {
+	admin := &session{Session: s.access.NewSession(access.Origin{}, access.Identity{User: "admin"})}
+	c := newConn(s, nil, &Listener{}, admin)
+	return &request{
+		ctx:     t.Context(),
+		conn:    c,
+		api:     findAPI(kmsg.Key(body.Key())),
+		session: admin,
+		body:    body,
+		memory:  &reservation{conn: c, ctx: t.Context()},
+	}
+}
+
+// The turn of DeleteAcls ends before it knows what it deletes, and its response repeats all of that.
+func TestDeletedACLsAreReservedBeforeTheyAreAnswered(t *testing.T) {
+	s := newTurnServer(t)
+	for i := range 100 {
+		accesstest.Allow(t, s.access, fmt.Sprint("User:", i), access.Group, strings.Repeat("g", 1000), access.Read)
+	}
+	everything := kmsg.DeleteACLsRequestFilter{
+		ResourceType:        kmsg.ACLResourceTypeAny,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation:           kmsg.ACLOperationAny,
+		PermissionType:      kmsg.ACLPermissionTypeAny,
+	}
+	r := requestOfAdmin(t, s, &kmsg.DeleteACLsRequest{Version: 1, Filters: []kmsg.DeleteACLsRequestFilter{everything}})
+
+	size := int64(len(s.deleteACLs(r).AppendTo(nil)))
+
+	if size < 100_000 || r.memory.responseBytes < size {
+		t.Errorf("%d bytes are reserved for a response of %d", r.memory.responseBytes, size)
+	}
+}
+
+func TestDeletingTopicsReservesMemoryForTheirSettingsInTheAuditLog(t *testing.T) {
+	s := newTurnServer(t)
+	options := store.Options{Directory: datadir.Options{SegmentBytes: 8 << 20, MaxMessageBytes: 1 << 20}}
+	st, err := store.Open(t.TempDir(), options, s.log, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close(t.Context())
+	s.topics = topic.New(st, topic.NewDefaults(nil), s.log, nil)
+	if err := st.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.topics.Start()
+	long := strings.Repeat("delete,", 4000) + "delete"
+	spec := topic.Spec{Name: "t", Partitions: 1, Settings: map[string]string{"cleanup.policy": long}}
+	if err := s.topics.Create(t.Context(), []topic.Spec{spec}, topic.Apply)[0].Err; err != nil {
+		t.Fatal(err)
+	}
+	r := requestOfAdmin(t, s, &kmsg.DeleteTopicsRequest{Version: 1, TopicNames: []string{"t", "t", "t"}})
+
+	s.deleteTopics(r)
+
+	if reserved := int(r.memory.responseBytes); reserved < len(long) || reserved > 3*len(long) {
+		t.Errorf("%d bytes are reserved for a setting of %d", reserved, len(long))
 	}
 }

@@ -58,7 +58,7 @@ func (k *Key) Check(value string) error {
 			k.Name, len(value), maxSettingLength, kerr.InvalidConfig)
 	}
 	if !k.accepts(value) {
-		return fmt.Errorf("setting %s=%q: want %s: %w", k.Name, value, k.want(), kerr.InvalidConfig)
+		return fmt.Errorf("setting %s=%.250q: want %s: %w", k.Name, value, k.want(), kerr.InvalidConfig)
 	}
 	return nil
 }
