@@ -86,7 +86,8 @@ func TestSourceThatBreaksTheProtocolFails(t *testing.T) {
 		{"a row too many", "says it has 1 rows and holds more"},
 		{"many headers", "has 1048576 headers"},
 		{"millions of positions", "more than 262144 positions"},
-		{"endless partitions", "whose names take more than 16 MiB"},
+		{"endless partitions", "whose names and offsets take more than 16 MiB"},
+		{"many large offsets", "whose names and offsets take more than 16 MiB"},
 		{"a huge offset", "bytes of offset, where at most"},
 		{"millions of fields", "a schema message of"},
 		{"a deep schema", "a schema message of 257 levels"},
@@ -98,6 +99,7 @@ func TestSourceThatBreaksTheProtocolFails(t *testing.T) {
 		{"a huge error", "a failure message of"},
 		{"many metrics", "reported 100000 metrics"},
 		{"endless topic reads", "more than 64 topics at once"},
+		{"a huge topic to read", "a topic with a name of 5242880 bytes"},
 		{"endless credit", "bytes of credit"},
 	} {
 		t.Run(c.mode, func(t *testing.T) {

@@ -25,7 +25,7 @@ const (
 	maxConnectors       = 100         // of a binary
 	maxConfigKeys       = 5000        // of a connector
 	maxMetrics          = 200         // of a connector
-	maxNameBytes        = 256         // of the name of a connector, configuration key or metric
+	maxNameBytes        = 256         // of the name of a connector, configuration key, metric or topic
 	maxTaskConfigBytes  = 512 << 10   // a task's configuration is stored as one record
 	maxWaitingForBytes  = 1 << 10     // of the reason why a task waits
 	maxPartitionBytes   = 64 << 10    // of a source partition

@@ -7,13 +7,23 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
 
-// maxQueuedEvents is how many events may wait for Recv.
-const maxQueuedEvents = 64
+const (
+	maxQueuedEvents = 64       // that wait for Recv
+	largeEventBytes = 64 << 10 // of a message; only one event that is larger waits for Recv
+)
+
+// queuedEvent is an event that waits for Recv.
+type queuedEvent struct {
+	SinkEvent
+	isLarge bool
+}
 
 // SinkOptions configure a sink task.
 type SinkOptions struct {
@@ -28,7 +38,8 @@ type SinkOptions struct {
 // the methods of batches. The other methods are safe for concurrent use.
 type Sink struct {
 	taskStream
-	events   chan SinkEvent
+	events   chan queuedEvent
+	large    chan struct{} // is full while a large event is in events
 	credit   credit
 	slots    sharedSlots
 	stopOnce sync.Once
@@ -42,9 +53,7 @@ type Sink struct {
 
 // OpenSink opens a sink task, and waits until the plugin has opened it.
 func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error) {
-	s := &Sink{events: make(chan SinkEvent, maxQueuedEvents), catalog: connectapi.NewCatalog()}
-	s.credit.init()
-
+	s := newSink()
 	err := s.open(ctx, p, connectpb.Connector_Sink_FullMethodName, fmt.Sprintf("%s/%d", opts.Connector, opts.Task),
 		&connectpb.ToSink{Msg: &connectpb.ToSink_Open{Open: &connectpb.Open{
 			Connector:       opts.Connector,
@@ -70,6 +79,16 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 	return s, nil
 }
 
+func newSink() *Sink {
+	s := &Sink{
+		events:  make(chan queuedEvent, maxQueuedEvents),
+		large:   make(chan struct{}, 1),
+		catalog: connectapi.NewCatalog(),
+	}
+	s.credit.init()
+	return s
+}
+
 // handle handles a message. An error ends the stream; io.EOF means that the plugin has closed the task.
 func (s *Sink) handle(f *connectpb.Frame) error {
 	switch m := f.Msg.(*connectpb.FromSink).Msg.(type) {
@@ -81,26 +100,26 @@ func (s *Sink) handle(f *connectpb.Frame) error {
 		return s.setReport(m.Report)
 
 	case *connectpb.FromSink_Assigned:
-		return s.queue(&Assigned{From: wire.DecodeOffsets(m.Assigned)})
+		return s.queue(f, &Assigned{From: wire.DecodeOffsets(m.Assigned)})
 	case *connectpb.FromSink_Durable:
-		return s.queue(&Durable{Offsets: wire.DecodeOffsets(m.Durable)})
+		return s.queue(f, &Durable{Offsets: wire.DecodeOffsets(m.Durable)})
 	case *connectpb.FromSink_Failed:
 		record := m.Failed.GetRecord()
-		return s.queue(&Failed{
+		return s.queue(f, &Failed{
 			Record: connectapi.TopicPartition{Topic: record.GetTopic(), Partition: record.GetPartition()},
 			Offset: record.GetOffset(),
 			Err:    wire.DecodeError(m.Failed.GetFailure()),
 		})
 	case *connectpb.FromSink_Flushed:
-		return s.queue(&Flushed{})
+		return s.queue(f, &Flushed{})
 	case *connectpb.FromSink_Revoked:
-		return s.queue(&Revoked{Partitions: wire.DecodePartitions(m.Revoked)})
+		return s.queue(f, &Revoked{Partitions: wire.DecodePartitions(m.Revoked)})
 	case *connectpb.FromSink_Seek:
-		return s.queue(&Seek{To: wire.DecodeOffsets(m.Seek)})
+		return s.queue(f, &Seek{To: wire.DecodeOffsets(m.Seek)})
 	case *connectpb.FromSink_RequestCommit:
-		return s.queue(&CommitRequested{})
+		return s.queue(f, &CommitRequested{})
 	case *connectpb.FromSink_ConfirmFailed:
-		return s.queue(&confirmationRequested{})
+		return s.queue(f, &confirmationRequested{})
 
 	case *connectpb.FromSink_Failure:
 		return wire.DecodeError(m.Failure)
@@ -122,9 +141,19 @@ func (s *Sink) handleCredit(m *connectpb.Credit) error {
 	return nil
 }
 
-func (s *Sink) queue(e SinkEvent) error {
+// queue waits until there is room for the event that was made of a frame.
+func (s *Sink) queue(f *connectpb.Frame, e SinkEvent) error {
+	isLarge := proto.Size(f.Msg) > largeEventBytes
+	if isLarge {
+		select {
+		case s.large <- struct{}{}:
+		case <-s.ctx.Done():
+			return context.Cause(s.ctx)
+		}
+	}
+
 	select {
-	case s.events <- e:
+	case s.events <- queuedEvent{e, isLarge}:
 		return nil
 	case <-s.ctx.Done():
 		return context.Cause(s.ctx)
@@ -139,8 +168,11 @@ func (s *Sink) queue(e SinkEvent) error {
 func (s *Sink) Recv(ctx context.Context) (SinkEvent, error) {
 	for {
 		event, err := receiveNext(ctx, s.events, &s.taskStream)
-		if _, isForUs := event.(*confirmationRequested); !isForUs {
-			return event, err
+		if event.isLarge {
+			<-s.large
+		}
+		if _, isForUs := event.SinkEvent.(*confirmationRequested); !isForUs {
+			return event.SinkEvent, err
 		}
 
 		// If the stream is broken, the next round returns why.

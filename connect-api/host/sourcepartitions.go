@@ -10,50 +10,53 @@ import (
 // sourcePartitions limits the memory that the source partitions of a task take, here and where their offsets
 // are stored.
 type sourcePartitions struct {
-	known  map[connectapi.Partition]struct{} // those that have an offset
-	memory int                               // about how many bytes they take
-	last   connectapi.Partition              // known, and probably the next one, too; saves a look into the map
+	sizes  map[connectapi.Partition]int // about how many bytes each takes that has an offset
+	memory int                          // the sum of sizes
+
+	// The partition of the last position is probably that of the next one, too. This saves a look into the map.
+	last     connectapi.Partition
+	lastSize int
 }
 
 func (s *sourcePartitions) init(committed []connectapi.Position) {
-	s.known = make(map[connectapi.Partition]struct{}, len(committed))
+	s.sizes = make(map[connectapi.Partition]int, len(committed))
 	for _, position := range committed {
-		s.known[position.Partition] = struct{}{}
-		s.memory += partitionMemory(position.Partition)
+		s.set(position.Partition, position.Offset)
 	}
 }
 
-func partitionMemory(p connectapi.Partition) int {
-	return len(p) + 100 // for its places in maps
+// set notes the offset of a partition. An empty one forgets the partition.
+func (s *sourcePartitions) set(partition connectapi.Partition, offset connectapi.Offset) {
+	size := 0
+	if offset != "" {
+		size = len(partition) + len(offset) + 100 // for its places in maps
+	}
+	if partition == s.last && size == s.lastSize {
+		return
+	}
+
+	s.memory += size - s.sizes[partition]
+	s.last, s.lastSize = partition, size
+	if size == 0 {
+		delete(s.sizes, partition)
+	} else {
+		s.sizes[partition] = size
+	}
 }
 
-// update is called with the positions of each batch. It returns an error if there are too many partitions.
+// update is called with the positions of each batch. It returns an error if the partitions take too much memory.
 func (s *sourcePartitions) update(marks []connectapi.Mark) error {
 	for i := range marks {
 		mark := &marks[i]
-		isStored := mark.Partition != "" && !mark.AckOnly
-		isForgotten := mark.Offset == ""
-		if !isStored || mark.Partition == s.last && !isForgotten {
+		if mark.Partition == "" || mark.AckOnly {
 			continue
 		}
 
-		_, isKnown := s.known[mark.Partition]
-		switch {
-		case isForgotten && isKnown:
-			delete(s.known, mark.Partition)
-			s.memory -= partitionMemory(mark.Partition)
-		case !isForgotten && !isKnown:
-			s.known[mark.Partition] = struct{}{}
-			s.memory += partitionMemory(mark.Partition)
-		}
-		s.last = mark.Partition
-		if isForgotten {
-			s.last = ""
-		}
-
-		if s.memory > maxPartitionMemory {
-			return fmt.Errorf("it has positions of %d source partitions, whose names take more than %d MiB: "+
-				"a source must forget partitions that are done", len(s.known), maxPartitionMemory>>20)
+		before := s.memory
+		s.set(mark.Partition, mark.Offset)
+		if s.memory > maxPartitionMemory && s.memory > before { // a task that begins above the limit may forget some
+			return fmt.Errorf("it has positions of %d source partitions, whose names and offsets take more than %d MiB: "+
+				"a source must forget partitions that are done", len(s.sizes), maxPartitionMemory>>20)
 		}
 	}
 	return nil

@@ -27,6 +27,9 @@ type topicReads struct {
 	mu      sync.Mutex
 	running map[uint32]context.CancelFunc // by the id of the request
 
+	// unanswered counts the requests whose end has not been sent yet. They pile up if a plugin receives nothing.
+	unanswered atomic.Int64
+
 	// sending protects the catalog. It is also held while a batch is sent together with the schemas and
 	// routes that have to be announced before it.
 	sending sync.Mutex
@@ -59,14 +62,20 @@ func (t *topicReads) handleRequest(m *connectpb.ReadTopic) error {
 	if isRunning {
 		return nil
 	}
-	if len(t.running) >= maxTopicRequests {
+	if len(m.Topic) > maxNameBytes {
+		return fmt.Errorf("it asked for a topic with a name of %d bytes, where at most %d are allowed",
+			len(m.Topic), maxNameBytes)
+	}
+	if t.unanswered.Load() >= maxTopicRequests {
 		return fmt.Errorf("it asked for more than %d topics at once", maxTopicRequests)
 	}
 
 	isAllowed := len(t.running) < maxTopicReads
 	ctx, cancel := context.WithCancel(t.source.ctx)
 	t.running[m.Id] = cancel
+	t.unanswered.Add(1)
 	t.readers.Go(func() {
+		defer t.unanswered.Add(-1)
 		defer cancel()
 		err := fmt.Errorf("a task may read %d topics at once", maxTopicReads)
 		if isAllowed {

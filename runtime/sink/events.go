@@ -45,7 +45,7 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 		t.revocations.answer(e)
 
 	case *host.Seek:
-		t.seeks.add(e.To)
+		return t.seeks.add(e.To)
 
 	case *host.CommitRequested:
 		t.commitRequested.Set()

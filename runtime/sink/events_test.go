@@ -48,10 +48,32 @@ func TestSeekEndsAPollOfAnIdleTopic(t *testing.T) {
 		return task.seeks.interrupt != nil
 	})
 
-	task.seeks.add(connectapi.Offsets{{Topic: "t"}: 0})
+	if err := task.seeks.add(connectapi.Offsets{{Topic: "t"}: 0}); err != nil {
+		t.Fatal(err)
+	}
 
 	if err := <-polled; err != nil {
 		t.Errorf("the interrupted poll failed: %v", err)
+	}
+}
+
+func TestSeeksDoNotPileUp(t *testing.T) {
+	task, topic := &Task{}, strings.Repeat("t", maxPendingSeekBytes/64)
+	seek := func(partition int32) error {
+		return task.handleEvent(t.Context(), &host.Seek{To: connectapi.Offsets{{Topic: topic, Partition: partition}: 0}})
+	}
+
+	for range 2 { // those that were taken count no more
+		task.seeks.take(nil)
+		for partition := range int32(63) {
+			if err := errors.Join(seek(partition), seek(partition)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+
+	if err := seek(63); err == nil {
+		t.Error("a seek above the limit was accepted")
 	}
 }
 

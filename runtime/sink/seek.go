@@ -2,7 +2,7 @@ package sink
 
 import (
 	"context"
-	"maps"
+	"fmt"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,25 +13,40 @@ import (
 // A plugin can ask to get the records of partitions from other offsets. The protocol has that for plugins in other
 // languages; the SDK for Go does not use it.
 
+// maxPendingSeekBytes limits the offsets that wait. They wait for long while the plugin takes no records.
+const maxPendingSeekBytes = 64 << 20
+
 // pendingSeeks passes these offsets from eventLoop to fetchLoop.
 type pendingSeeks struct {
 	mu        sync.Mutex
 	offsets   connectapi.Offsets
+	bytes     int                // estimates the memory of offsets
 	interrupt context.CancelFunc // of the poll that is under way, if any
 }
 
 // add notes offsets, and interrupts a poll that waits for records.
-func (s *pendingSeeks) add(offsets connectapi.Offsets) {
+func (s *pendingSeeks) add(offsets connectapi.Offsets) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	if s.offsets == nil {
 		s.offsets = connectapi.Offsets{}
 	}
-	maps.Copy(s.offsets, offsets)
+	for tp, offset := range offsets {
+		if _, isKnown := s.offsets[tp]; !isKnown {
+			s.bytes += len(tp.Topic) + 100 // for its place in the map
+		}
+		s.offsets[tp] = offset
+	}
+	if s.bytes > maxPendingSeekBytes {
+		return fmt.Errorf("the plugin asked for other offsets in %d partitions, which take more than %d MiB: "+
+			"it may only ask for those that it was assigned", len(s.offsets), maxPendingSeekBytes>>20)
+	}
+
 	if s.interrupt != nil {
 		s.interrupt()
 	}
+	return nil
 }
 
 // take returns the offsets that were added since the last call. Later calls of add call interrupt.
@@ -40,7 +55,7 @@ func (s *pendingSeeks) take(interrupt context.CancelFunc) connectapi.Offsets {
 	defer s.mu.Unlock()
 
 	offsets := s.offsets
-	s.offsets, s.interrupt = nil, interrupt
+	s.offsets, s.bytes, s.interrupt = nil, 0, interrupt
 	return offsets
 }
 

@@ -132,6 +132,13 @@ var sourceModes = map[string]func(*sourceTask){
 			t.sendBatch(b)
 		}
 	},
+	"many large offsets": func(t *sourceTask) {
+		offset := `{"n":"` + strings.Repeat("o", 500<<10) + `"}`
+		for i := range 40 {
+			position := &connectpb.Position{Partition: fmt.Sprintf(`{"p":%d}`, i), Offset: &offset}
+			t.sendBatch(&connectpb.Batch{Positions: []*connectpb.Position{position}})
+		}
+	},
 	"a huge offset": func(t *sourceTask) {
 		offset := `{"n":"` + strings.Repeat("o", 30<<20) + `"}`
 		t.sendBatch(&connectpb.Batch{Positions: []*connectpb.Position{{Partition: `{"p":1}`, Offset: &offset}}})
@@ -213,6 +220,10 @@ var sourceModes = map[string]func(*sourceTask){
 			request := &connectpb.ReadTopic{Id: id, Topic: "lines", Follow: true}
 			t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_ReadTopic{ReadTopic: request}})
 		}
+	},
+	"a huge topic to read": func(t *sourceTask) {
+		request := &connectpb.ReadTopic{Id: 1, Topic: strings.Repeat("t", 5<<20)}
+		t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_ReadTopic{ReadTopic: request}})
 	},
 	"endless credit": func(t *sourceTask) {
 		credit := &connectpb.Credit{Bytes: 1 << 63}
