@@ -28,6 +28,10 @@ const (
 	// configuration several times.
 	vaultMemory = time.Second
 
+	// maxVaultPathBytes keeps one reference from making Vault, or a proxy before it, end the connection. That would count
+	// as a failure to reach Vault, also for the references of other users.
+	maxVaultPathBytes = 1024
+
 	serviceAccountToken = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 )
 
@@ -111,6 +115,9 @@ func (v *vaultProvider) get(secretPath, key string) (string, error) {
 	switch {
 	case secretPath == "" || path.Clean("/"+secretPath) != "/"+secretPath:
 		return "", errors.New("it must name a secret and a field of it, such as ${vault:secret/shop/db:password}")
+	case len(secretPath) > maxVaultPathBytes:
+		return "", fmt.Errorf("the path has %d bytes, and the limit is %d: use a shorter one",
+			len(secretPath), maxVaultPathBytes)
 	case !v.allowed.contain(secretPath):
 		return "", fmt.Errorf("%s is outside the provider's allowed.paths", secretPath)
 	}

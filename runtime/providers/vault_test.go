@@ -145,6 +145,25 @@ func TestFaultsOfVaultAreNamed(t *testing.T) {
 	wantError(t, err, "can't be reached")
 }
 
+func TestLongPathDoesNotMakeVaultUnreachableForOthers(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if len(r.RequestURI) > 8<<10 {
+			panic(http.ErrAbortHandler) // as proxies do
+		}
+		fmt.Fprint(w, `{"data":{"type":"kv"}}`)
+	}))
+	t.Cleanup(server.Close)
+	p := vaultProviders(t, map[string]string{"address": server.URL, "token": "t"})
+
+	_, longErr := valueOf(p, "${vault:kv/"+strings.Repeat("ü", 5000)+":type}")
+	_, err := valueOf(p, "${vault:kv/other:type}")
+
+	wantError(t, longErr, "the limit is 1024")
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestRealVault(t *testing.T) {
 	if os.Getenv("PENSTOCK_SLOW") == "" {
 		t.Skip("set PENSTOCK_SLOW=1, after tools/deps.sh vault")
