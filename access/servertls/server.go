@@ -65,24 +65,7 @@ func (s *Server) AsksForCertificates() bool {
 
 // Verify returns an error if the certificates of a client are no longer trusted. A client without any passes.
 func (s *Server) Verify(certificates []*x509.Certificate) error {
-	if len(certificates) == 0 {
-		return nil
-	}
-
-	l := s.current.Load()
-	options := x509.VerifyOptions{
-		Roots:         l.config.ClientCAs,
-		Intermediates: x509.NewCertPool(),
-		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}
-	for _, intermediate := range certificates[1:] {
-		options.Intermediates.AddCert(intermediate)
-	}
-	chains, err := certificates[0].Verify(options)
-	if err != nil {
-		return err
-	}
-	return l.checkRevoked(chains)
+	return s.current.Load().verify(certificates)
 }
 
 // Watch reads the files again whenever they change, until ctx ends. After that it calls onChange, which should Verify the

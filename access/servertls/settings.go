@@ -44,6 +44,7 @@ func load(settings map[string]string) (l *loaded, err error) {
 		return nil, err
 	}
 
+	// crypto/tls only asks for the certificates. VerifyConnection, which is set below, verifies them.
 	switch mode := strings.ToLower(strings.TrimSpace(settings[clientAuthKey])); mode {
 	case "", "none":
 		if settings[crlKey] != "" {
@@ -51,9 +52,9 @@ func load(settings map[string]string) (l *loaded, err error) {
 		}
 		return l, nil
 	case "requested":
-		l.config.ClientAuth = tls.VerifyClientCertIfGiven
+		l.config.ClientAuth = tls.RequestClientCert
 	case "required":
-		l.config.ClientAuth = tls.RequireAndVerifyClientCert
+		l.config.ClientAuth = tls.RequireAnyClientCert
 	default:
 		return nil, fmt.Errorf("%s must be none, requested or required, not %q", clientAuthKey, mode)
 	}
@@ -69,7 +70,7 @@ func load(settings map[string]string) (l *loaded, err error) {
 	}
 
 	l.config.SessionTicketsDisabled = true // a resumed session would not be checked against new authorities
-	l.config.VerifyConnection = func(state tls.ConnectionState) error { return l.checkRevoked(state.VerifiedChains) }
+	l.config.VerifyConnection = func(state tls.ConnectionState) error { return l.verify(state.PeerCertificates) }
 	return l, nil
 }
 
