@@ -85,6 +85,9 @@ func (t *task) readDefinitions(
 // useDefinitions replaces the catalog, and begins a new history with it.
 func (t *task) useDefinitions(ctx context.Context, d definitions) error {
 	t.tables.catalog = d.catalog(t.conn.Dialect)
+	for _, id := range d.changed {
+		t.tables.noteForgotten(id)
+	}
 	return t.history.beginChain(ctx, t.tables.catalog)
 }
 
@@ -208,6 +211,9 @@ func (s *sender) definitionFor(
 	if err == nil {
 		err = table.Check(m, charsetOf)
 	}
+	if server.IsDenied(err) {
+		err = fmt.Errorf("%w (run %s)", err, s.conn.Grant("SELECT", server.QuoteTable(id)))
+	}
 	if err != nil {
 		var isComplete bool
 		table, isComplete = schema.FromTableMap(m, charsetOf, known)
@@ -224,6 +230,9 @@ func (s *sender) definitionFor(
 			"reason", "the schema history "+historyProblem)
 	}
 	s.replaceDefinition(table)
+	if known == nil {
+		s.warnIfUnseen(table)
+	}
 	return table, nil
 }
 

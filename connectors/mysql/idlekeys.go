@@ -73,6 +73,10 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 
+	if s.SendsQueries && slices.ContainsFunc(slices.Collect(maps.Keys(s.Raw)), hidesColumns) {
+		warn("include.query", "statements are sent as they are, with the values of masked and excluded columns")
+	}
+
 	for _, channel := range s.SignalChannels {
 		if channel != "source" && channel != "kafka" && channel != "file" {
 			warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/%s/signals", channel, s.name())
@@ -84,4 +88,8 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 	return errors.Join(warnings...)
+}
+
+func hidesColumns(key string) bool {
+	return strings.HasPrefix(key, "column.mask.") || key == "column.exclude.list"
 }

@@ -179,6 +179,12 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 	clear(s.tableMaps)
 	s.incremental.observeStatement(query.Statement)
 
+	for id, definition := range before {
+		isRenamedOrCopied := len(before) > 1
+		if (definition != nil || isRenamedOrCopied) && s.tables.catalog.Table(id) == nil && s.settings.captures(id) {
+			s.tables.noteForgotten(id)
+		}
+	}
 	for _, change := range record.Changes {
 		if change.PreviousID != (schema.TableID{}) {
 			from, to := toCDC(change.PreviousID), toCDC(change.ID)

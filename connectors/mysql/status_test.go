@@ -86,6 +86,24 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f.awaitActivity(t, f.expand(connectapi.MendedPrefix+"table $db.u needs a snapshot"), true)
 }
 
+func TestStatusSaysHowToLoadATableThatTheUserCouldNotSee(t *testing.T) {
+	onBothServers(t, func(t *testing.T, f *fixture) {
+		user := f.database + "@'%'"
+		f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE busy LIKE t", "CREATE TABLE quiet LIKE t",
+			"CREATE USER "+user, "GRANT RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user, "GRANT SELECT ON t TO "+user,
+			"GRANT SELECT ON mysqltest.* TO "+user)
+		f.run("database.user", "$db", "database.password", "")
+		f.Stop()
+
+		f.session.Exec(f.expand("GRANT SELECT ON $db.* TO "+user), "INSERT INTO busy VALUES (1)", "CREATE TABLE created LIKE t")
+		f.run()
+
+		f.awaitActivity(t, f.expand("$db.busy needs a snapshot: it was not among"), true)
+		f.awaitActivity(t, f.expand("$db.quiet needs a snapshot: it was not among"), true)
+		f.awaitActivity(t, f.expand("$db.created needs"), false)
+	})
+}
+
 func TestStatusShowsAFailingHeartbeatQueryUntilItWorks(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))

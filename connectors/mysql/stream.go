@@ -52,6 +52,7 @@ type stream struct {
 	heartbeatAt   time.Time
 	flushedOffset connectapi.Offset // at the last report
 
+	searchedTablesAt  time.Time // see findUnseenTables
 	heartbeatLockedAt time.Time // when a lock last kept heartbeat.action.query from running
 	domains           []uint32  // of MariaDB's GTIDs before the current file, or before the start of the stream
 }
@@ -241,6 +242,9 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 		return err
 	}
 	if err := s.reportLag(); err != nil {
+		return err
+	}
+	if err := s.findUnseenTables(ctx, now); err != nil {
 		return err
 	}
 	if s.history.length > maxChainLength {

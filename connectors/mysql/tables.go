@@ -19,6 +19,8 @@ type tables struct {
 	status   *status
 	captures map[schema.TableID]*capture
 	topics   map[string]schema.TableID // the table that has last begun to use each
+
+	forgotten map[schema.TableID]bool // see unseentables.go
 }
 
 // capture turns the rows of one definition of a table into events.
@@ -55,6 +57,8 @@ func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status
 		status:   status,
 		captures: map[schema.TableID]*capture{},
 		topics:   map[string]schema.TableID{},
+
+		forgotten: map[schema.TableID]bool{},
 	}
 }
 

@@ -97,6 +97,7 @@ var findingCases = map[string]findingCase{
 	"bad pattern":  {settings: "table.include.list=*.t", want: "error table.include.list.*nothing to repeat"},
 	"no key":       {sql: "CREATE TABLE shop.u (n INT)", want: "warning message.key.columns.*shop.u"},
 	"engine":       {sql: "ALTER TABLE shop.t ENGINE=MyISAM", want: "warning snapshot.locking.mode.*shop.t"},
+	"excluded key": {settings: "column.exclude.list=shop.t.id", want: "warning .*NOT left out of keys"},
 	"idle types":   {settings: "datatype.propagate.source.type=INT", want: "warning datatype.*matches no type"},
 	"used types":   {settings: "datatype.propagate.source.type=.*INT,.*DATE"},
 	"idle mask":    {settings: "column.mask.with.3.chars=t.n", want: "warning .*matches no captured column"},

@@ -153,6 +153,12 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 	value := connectapi.NewStruct(schemaName + ".Value").Optional()
 	names := fieldNames{s.FieldNames, map[string]string{}}
 
+	for _, i := range t.key {
+		if s.Raw["column.exclude.list"] != "" && !slices.Contains(t.value, i) {
+			t.Warnings = append(t.Warnings, t.name+"."+columns[i].Name+" is NOT left out of keys; choose another key with message.key.columns")
+		}
+	}
+
 	for _, i := range t.value {
 		column := &columns[i]
 		f := field{column: i, isOptional: column.Schema.Optional()}
