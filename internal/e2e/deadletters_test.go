@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -120,7 +121,7 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("deleted"), Value: []byte("bad")},
 		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("inserted")},
 		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("inserted"), Value: []byte("bad")},
-		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("deleted")})
+		&kgo.Record{Topic: "t", Timestamp: now.Add(time.Minute), Key: []byte("deleted")})
 
 	for _, hasHeaders := range []string{"true", "false"} {
 		name := "headers-" + hasHeaders
@@ -136,6 +137,29 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 
 	recreateTopic(t, s, "t") // the tombstone is gone
 	dlq(t, s, "replay --dry-run headers-true 0:0", "not in its topic any more")
+}
+
+func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
+	t.Parallel()
+	s, now := server(t, "file"), time.Now()
+	produce(t, s,
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("k"), Value: []byte("update")},
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("k"), Value: []byte("delete")},
+		&kgo.Record{Topic: "t", Timestamp: now, Key: []byte("k")})
+	out := filepath.Join(s.Dir, "out")
+	cfg := fileSink(out, "t")
+	cfg["value.converter"], cfg["errors.tolerance"] = jsonConverter, "all"
+	cfg["errors.deadletterqueue.topic.name"], cfg["errors.deadletterqueue.context.headers.enable"] = "failed", "true"
+	s.Create(t, "out", cfg)
+	awaitAnswer(t, s, "/connectors/out/status", "skipped 2 record(s)")
+	expect(t, s, `PATCH /connectors/out/config {"value.converter":"StringConverter"}`, 200)
+
+	dlq(t, s, "replay out --yes 0:0 0:1", "0:0 superseded - - 0:1 replayed")
+
+	testenv.Eventually(t, time.Minute, "the sink has the delete, and the tombstone again", func() bool {
+		written, _ := os.ReadFile(out)
+		return strings.HasSuffix(string(written), "delete\nnull\n")
+	})
 }
 
 func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {

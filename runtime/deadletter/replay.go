@@ -72,15 +72,15 @@ type Outcome struct {
 func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target) ([]Outcome, error) {
 	request.IDs = slices.Compact(slices.SortedFunc(slices.Values(request.IDs), ID.compare))
 
-	var withheld map[ID]Outcome
+	var found verdicts
 	if !request.Force {
 		var err error
-		if withheld, err = q.findWithheld(ctx, request, target); err != nil {
+		if found, err = q.judge(ctx, request, target); err != nil {
 			return nil, err
 		}
 	}
 
-	outcomes := q.replayAll(ctx, request, target, withheld)
+	outcomes := q.replayAll(ctx, request, target, found)
 	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Result == Replayed }) {
 		return outcomes, nil
 	}
@@ -92,16 +92,16 @@ func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target
 	return outcomes, nil
 }
 
-func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Target, withheld map[ID]Outcome) []Outcome {
+func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Target, found verdicts) []Outcome {
 	byID := map[ID]Outcome{}
 	err := q.scanIDs(ctx, request.IDs, func(letter Letter, record *kgo.Record) {
-		switch outcome, isWithheld := withheld[letter.ID]; {
+		switch outcome, isWithheld := found.withheld[letter.ID]; {
 		case letter.IsReplayed && !request.Again:
 			byID[letter.ID] = Outcome{Result: ReplayedBefore}
 		case isWithheld:
 			byID[letter.ID] = outcome
 		default:
-			byID[letter.ID] = q.replayOne(ctx, record, request, target)
+			byID[letter.ID] = q.replayOne(ctx, record, request, target, found)
 		}
 	})
 
@@ -120,7 +120,7 @@ func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Tar
 var errUnknownTopic = errors.New("the dead letter does not say from which of the connector's topics it came " +
 	"(errors.deadletterqueue.context.headers.enable=true would): name the topic")
 
-func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request ReplayRequest, target Target) Outcome {
+func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request ReplayRequest, target Target, found verdicts) Outcome {
 	record, err := target.Restore(ctx, letter)
 	if err != nil {
 		return Outcome{Result: Failed, Err: err}
@@ -145,8 +145,17 @@ func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request Repla
 	id := ID{letter.Partition, letter.Offset}
 	record.Headers = slices.DeleteFunc(record.Headers, func(h kgo.RecordHeader) bool { return h.Key == replayedHeader })
 	record.Headers = append(record.Headers, kgo.RecordHeader{Key: replayedHeader, Value: []byte(q.Topic + ":" + id.String())})
-	if err := target.Produce(ctx, record); err != nil {
-		return Outcome{Result: Failed, Topic: record.Topic, Err: err}
+	records := []*kgo.Record{record}
+	if found.needsTombstone[id] {
+		tombstone := *record
+		tombstone.Value = nil
+		records = append(records, &tombstone)
+	}
+
+	for _, record := range records {
+		if err := target.Produce(ctx, record); err != nil {
+			return Outcome{Result: Failed, Topic: record.Topic, Err: err}
+		}
 	}
 	q.replayed.add(id)
 	return Outcome{Result: Replayed, Topic: record.Topic}

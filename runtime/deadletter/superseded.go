@@ -19,6 +19,9 @@ import (
 
 // A replayed record becomes the latest one of its key, for all consumers of its topic. If the row was changed or deleted
 // meanwhile, that brings its old state back. So a replay first reads what its topics have got since the failures.
+//
+// The tombstone that follows a delete event does not supersede that, since many sinks drop tombstones. The event is replayed, and
+// the tombstone after it again. The value may be unreadable, so such a pair is known by its times.
 
 type digest = [sha256.Size]byte
 
@@ -39,6 +42,16 @@ type candidate struct {
 
 	isFound      bool // the record that failed in a sink was read
 	isSuperseded bool // by the records that were read so far
+	hasTombstone bool // one has followed at once
+}
+
+// maxTombstoneDelay is how much later than a delete event its tombstone can be, in milliseconds.
+const maxTombstoneDelay = 1000
+
+// verdicts are what the later records of their topics mean for dead letters.
+type verdicts struct {
+	withheld       map[ID]Outcome
+	needsTombstone map[ID]bool
 }
 
 // valueDigest distinguishes a tombstone from an empty value.
@@ -67,9 +80,8 @@ func (c *candidate) withheld() (_ Outcome, isWithheld bool) {
 	return Outcome{}, false
 }
 
-// findWithheld returns the outcomes for the dead letters of a request whose topics have a later record with the same key,
-// or may have had one.
-func (q *Queue) findWithheld(ctx context.Context, request ReplayRequest, target Target) (map[ID]Outcome, error) {
+// judge finds the dead letters of a request whose topics have a later record with the same key, or may have had one.
+func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target) (verdicts, error) {
 	byTopic := map[string]candidates{}
 	err := q.scanIDs(ctx, request.IDs, func(letter Letter, stored *kgo.Record) {
 		record, _ := target.Restore(ctx, stored) // the replay itself reports errors
@@ -94,11 +106,11 @@ func (q *Queue) findWithheld(ctx context.Context, request ReplayRequest, target 
 		byTopic[topic][key] = append(byTopic[topic][key], c)
 	})
 	if err != nil {
-		return nil, err
+		return verdicts{}, err
 	}
 	delete(byTopic, "")
 
-	withheld := map[ID]Outcome{}
+	found := verdicts{withheld: map[ID]Outcome{}, needsTombstone: map[ID]bool{}}
 	for topic, byKey := range byTopic {
 		err := byKey.readLaterRecords(ctx, target.Cluster, topic, func(record *kgo.Record) error {
 			for _, c := range byKey[sha256.Sum256(record.Key)] {
@@ -107,19 +119,20 @@ func (q *Queue) findWithheld(ctx context.Context, request ReplayRequest, target 
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("nothing was replayed: looking for later records with the same keys in topic %s, "+
+			return verdicts{}, fmt.Errorf("nothing was replayed: looking for later records with the same keys in topic %s, "+
 				"which the option force leaves out: %w", topic, err)
 		}
 
 		for _, sameKey := range byKey {
 			for _, c := range sameKey {
 				if outcome, isWithheld := c.withheld(); isWithheld {
-					withheld[c.id] = outcome
+					found.withheld[c.id] = outcome
 				}
+				found.needsTombstone[c.id] = c.hasTombstone
 			}
 		}
 	}
-	return withheld, nil
+	return found, nil
 }
 
 // readLaterRecords reads a topic from where the first candidate belongs.
@@ -158,11 +171,12 @@ func (byKey candidates) readLaterRecords(
 
 // compare updates a candidate with the next record that has its key.
 func (q *Queue) compare(c *candidate, record *kgo.Record) {
+	replayed, isReplay := q.replayedFrom(record)
 	if valueDigest(record) == c.value { // it may be the very record that failed, and a replay changes nothing
-		c.isFound, c.isSuperseded = c.sequence == 0, false
+		c.isFound, c.isSuperseded, c.hasTombstone = c.sequence == 0, false, c.hasTombstone && isReplay
 		return
 	}
-	if replayed, isReplay := q.replayedFrom(record); isReplay {
+	if isReplay {
 		c.isSuperseded = c.isSuperseded || replayed.compare(c.id) > 0
 		return
 	}
@@ -173,7 +187,11 @@ func (q *Queue) compare(c *candidate, record *kgo.Record) {
 		sequence, _ := strconv.ParseInt(string(header.Value), 10, 64)
 		return header.Key == FollowsHeader && sequence >= c.sequence
 	})
-	if c.isFound || hasHigherOffset || isMarked || record.Timestamp.UnixMilli() > c.millis {
+	delay := record.Timestamp.UnixMilli() - c.millis
+	switch isLater := c.isFound || hasHigherOffset || isMarked || delay > 0; {
+	case isLater && record.Value == nil && delay <= maxTombstoneDelay:
+		c.hasTombstone = true
+	case isLater:
 		c.isSuperseded = true
 	}
 }
