@@ -87,6 +87,21 @@ func (a *admin) readServed(ctx context.Context, served string) (index string, de
 	return "", definition, err
 }
 
+// readOrCreateServed returns the definition of a served index. If that is missing, it creates an empty one, to which
+// Elasticsearch applies its templates. They may not match the name of the successor.
+func (a *admin) readOrCreateServed(ctx context.Context, served string) (indexDefinition, error) {
+	index, definition, err := a.readServed(ctx, served)
+	if err != nil || index != "" || a.set.resourceByTopic != nil {
+		return definition, err
+	}
+
+	if _, err := a.createIndex(ctx, served, indexDefinition{}); err != nil {
+		return definition, err
+	}
+	_, definition, err = a.readServed(ctx, served)
+	return definition, err
+}
+
 // uncopiedSettings begin the names of the settings that belong to one index and not to its successor.
 var uncopiedSettings = []string{
 	"index.uuid", "index.creation_date", "index.provided_name", "index.version.", "index.history.", "index.blocks.",
@@ -98,7 +113,7 @@ var uncopiedSettings = []string{
 // such as shards, analyzers and the mapping. Only the fields in field.types change.
 func (a *admin) successorOf(ctx context.Context, key indexTopic) (indexDefinition, error) {
 	served := key.index
-	_, old, err := a.readServed(ctx, served)
+	old, err := a.readOrCreateServed(ctx, served)
 	if err != nil {
 		return indexDefinition{}, err
 	}

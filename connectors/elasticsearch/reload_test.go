@@ -188,6 +188,22 @@ func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
 	}
 }
 
+func TestReloadOfAMissingIndexFollowsItsTemplate(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	template := `{"index_patterns":["` + ix + `"],"template":{"mappings":{"properties":{"sku":{"type":"keyword"}}}}}`
+	do(t, es, "PUT", "/_index_template/"+ix, template, 200)
+	config := reloadConfig(es.URL, ix, "template")
+	loader := newRun(t, ix, es.URL, config)
+
+	loader.write(t, rec{key: text("a"), value: jsonValue(`{"sku":"AB-1"}`)})
+	loader.flush(t)
+	mustFinishReload(t, config)
+
+	if countHits(t, es, ix, `{"term":{"sku":"AB-1"}}`) != 1 {
+		t.Errorf("the index has the types %v", fieldTypes(t, es, ix+loader.set.reloadSuffix()))
+	}
+}
+
 func TestReloadDoesNotDropMostDocuments(t *testing.T) {
 	es, ix := realServer(t), index(t)
 	for id := range 4 {
