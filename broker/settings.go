@@ -447,7 +447,7 @@ func resolveSettings(given map[string]string, log *slog.Logger) (settings, error
 		}
 		s.values[key.Name] = value
 
-		if key.topicKey != nil && !key.topicKey.HasEffect() && value != key.Default {
+		if key.topicKey != nil && topic.IsOnlyStored(key.topicKey.Name) && value != key.Default {
 			log.Warn("a broker setting has no effect here", "setting", key.Name, "why", key.Doc)
 		}
 	}

@@ -262,7 +262,7 @@ func (d *ConfigDef) Redact(values map[string]string) map[string]string {
 
 var secretWords = []string{
 	"password", "passwd", "passphrase", "secret", "token", "credential", "jaas", "private", "keystore.key",
-	"user.info", "api.key", "apikey", "account.key", "authorization",
+	"user.info", "api.key", "apikey", "account.key", "authorization", "confluent.license",
 }
 
 func isSecretName(name string) bool {

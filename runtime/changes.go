@@ -80,6 +80,11 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 			"To send the present rows, run penstock connector snapshot "+change.After["name"]+" with the names of the tables")
 	}
 
+	if before, after := change.Before[snapshotTablesKey], change.After[snapshotTablesKey]; before != "" && before != after {
+		warn(snapshotTablesKey, "it only counts for the next snapshot of all tables. To send the rows of a table that it has "+
+			"left out, run penstock connector snapshot "+change.After["name"]+" with its name")
+	}
+
 	explain := change.explainForSource
 	if v.Class.Sink {
 		explain = change.explainForSink
@@ -111,7 +116,10 @@ func (c Change) leavesHistory() bool {
 	return len(c.Topics) > 0 && keepsOffset && !isRecovery && historyTopicOf(c.Before) != historyTopicOf(c.After)
 }
 
-const snapshotModeKey = "snapshot.mode"
+const (
+	snapshotModeKey   = "snapshot.mode"
+	snapshotTablesKey = "snapshot.include.collection.list"
+)
 
 // asksForLateSnapshot reports whether a source that began without a snapshot gets a mode that takes one only at the first start.
 func (c Change) asksForLateSnapshot() bool {

@@ -38,6 +38,9 @@ type Config struct {
 	// CheckTopicSetting returns an error if the worker's broker would refuse the value. It is nil if that is not known.
 	CheckTopicSetting func(name, value string) error
 
+	// IsTopicSettingOnlyStored reports whether the worker's broker accepts a setting without acting on it. It may be nil.
+	IsTopicSettingOnlyStored func(name string) bool
+
 	// Secrets resolves references in configurations. Its store also has the rights of connectors; nil: an open one.
 	Secrets               providers.Resolver
 	SecretRefreshInterval time.Duration // secrets.refresh.interval.ms; 0: never

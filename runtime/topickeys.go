@@ -88,7 +88,23 @@ func (r *Runtime) unmetTopicKeys(cfg map[string]string) (unmet []UnusedKey) {
 		case asksForReplicas && count > 1 && hasOneBroker:
 			text := fmt.Sprintf("%s=%d has no effect: the bundled broker keeps one copy; set 1, or use a Kafka cluster", name, count)
 			unmet = append(unmet, UnusedKey{Name: name, Text: text})
+		case hasOneBroker && setting == "compression.type" && !compressesAsAsked(cfg, cfg[name]):
+			text := name + " has no effect: the bundled broker stores batches as they come; set producer.override.compression.type"
+			unmet = append(unmet, UnusedKey{Name: name, Text: text})
+		case hasOneBroker && setting != "compression.type" && !asksForReplicas && isInGroup && r.isOnlyStored(setting):
+			text := name + " has no effect: the bundled broker only stores this setting"
+			unmet = append(unmet, UnusedKey{Name: name, Text: text, IsHarmless: true})
 		}
 	}
 	return unmet
+}
+
+// compressesAsAsked reports whether a source's producer uses the codec that the compression.type of a topic asks for.
+func compressesAsAsked(cfg map[string]string, codec string) bool {
+	own := strings.TrimSpace(cfg["producer.override.compression.type"])
+	return policy.Is(codec, "producer") || own != "" && policy.Is(codec, strings.Replace(own, "none", "uncompressed", 1))
+}
+
+func (r *Runtime) isOnlyStored(setting string) bool {
+	return r.cfg.IsTopicSettingOnlyStored != nil && r.cfg.IsTopicSettingOnlyStored(setting)
 }

@@ -57,3 +57,20 @@ func TestReplicasAreOnlyAWarningOnTheBundledBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestTopicSettingsThatTheBundledBrokerOnlyStoresAreNamed(t *testing.T) {
+	isOnlyStored := func(name string) bool { return name != "retention.ms" }
+	r := &Runtime{cfg: Config{TopicCreation: true, HasBundledBroker: true, IsTopicSettingOnlyStored: isOnlyStored}}
+
+	for settings, want := range map[string]int{
+		"retention.ms=1":            0,
+		"segment.ms=1":              1,
+		"compression.type=zstd":     1,
+		"compression.type=producer": 0,
+		"compression.type=zstd producer.override.compression.type=zstd": 0,
+	} {
+		if unmet := r.unmetTopicKeys(configOf("topic.creation.default." + settings)); len(unmet) != want {
+			t.Errorf("%s: got %v, want %d warnings", settings, unmet, want)
+		}
+	}
+}

@@ -61,6 +61,9 @@ type Options struct {
 	BundledBroker     string
 	CheckTopicSetting func(name, value string) error
 
+	// IsTopicSettingOnlyStored reports whether that broker accepts a setting without acting on it. It may be nil.
+	IsTopicSettingOnlyStored func(name string) bool
+
 	// NodeCheck returns why the node does not work although the worker does, for example because of its
 	// broker. It may be nil.
 	NodeCheck func() error
@@ -284,9 +287,11 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		Overrides:            w.cfg.ClientOverrides,
 		HasBundledBroker:     w.opts.BundledBroker != "",
 		CheckTopicSetting:    w.opts.CheckTopicSetting,
-		CheckLease:           member.Lease,
-		Schemas:              w.schemas,
-		UserMemory:           budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
+
+		IsTopicSettingOnlyStored: w.opts.IsTopicSettingOnlyStored,
+		CheckLease:               member.Lease,
+		Schemas:                  w.schemas,
+		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,

@@ -35,8 +35,11 @@ type Key struct {
 	allowed  []string // the values of a String, or the items of a List; if it is empty, a List may have any items
 }
 
-// HasEffect reports whether this broker acts on the setting. Otherwise it only stores it.
-func (k *Key) HasEffect() bool { return !strings.HasPrefix(k.Doc, "Kept for other brokers") }
+// IsOnlyStored reports whether this broker accepts a setting without acting on it.
+func IsOnlyStored(name string) bool {
+	key := LookupKey(name)
+	return key != nil && strings.HasPrefix(key.Doc, "Kept for other brokers")
+}
 
 // CheckSetting returns an error that wraps kerr.InvalidConfig if there is no such setting, or if it can't have the
 // value.

@@ -260,7 +260,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		properties["bootstrap.servers"] = n.broker.AdvertisedAddr()
 		useOneReplica(properties)
 		options.BundledBroker = n.broker.AdvertisedAddr()
-		options.CheckTopicSetting = topic.CheckSetting
+		options.CheckTopicSetting, options.IsTopicSettingOnlyStored = topic.CheckSetting, topic.IsOnlyStored
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.get("data-dir", defaultDataDir)

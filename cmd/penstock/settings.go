@@ -307,6 +307,9 @@ func (s *settings) findUnknown(knownKeys []string) []string {
 		problem := fmt.Sprintf("%s (from %s) is not a known key", key, s.origins[key])
 		nearest, edits := connectapi.Nearest(key, knownKeys)
 		isTypo := edits <= len(key)/3
+		if converter, _, isOfConverter := strings.Cut(key, ".converter."); isOfConverter {
+			isTypo = isTypo && strings.HasPrefix(nearest, converter) // another converter's key is no help
+		}
 		if isTypo {
 			problem += "; did you mean " + nearest + "?"
 		}

@@ -153,7 +153,7 @@ func applyFilePipeline(sh shell) {
 	sh.expect(0, "connector apply -f files --dry-run")
 	sh.expect(1, "connector diff -f files", "create in", "create out", "+ topics = lines")
 
-	sh.expect(0, "topic create lines")
+	sh.expect(0, "topic create lines --config compression.type=gzip", "compression.type has no effect")
 	sh.expect(0, "connector apply -f files --wait 1m", "in created out created")
 	sh.awaitFile("out", "a\nb\n")
 

@@ -23,6 +23,7 @@ import (
 // brokers is a connection to the brokers of a target.
 type brokers struct {
 	*kadm.Client
+	raw     *kgo.Client // of Client
 	clients *kafka.Clients
 	login   brokerLogin
 }
@@ -139,7 +140,7 @@ func (s *session) logInAtBrokers(ctx context.Context, login brokerLogin) error {
 	if login.isAnonymous() && s.stderr != nil { // a completion has none
 		s.noteIfNothingIsAllowed(ctx, client)
 	}
-	s.brokers = brokers{Client: kadm.NewClient(client), clients: clients, login: login}
+	s.brokers = brokers{Client: kadm.NewClient(client), raw: client, clients: clients, login: login}
 	return nil
 }
 

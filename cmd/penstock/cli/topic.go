@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (s *session) topicCommand() *cobra.Command {
@@ -123,9 +124,38 @@ func (s *session) createTopicCommand() *cobra.Command {
 
 		return s.changeEach(names, "created", func(name string) error {
 			answer, err := s.brokers.CreateTopic(ctx, *partitions, *replicas, config, name)
+			if err == nil {
+				s.warnOfStoredSettings(ctx, name, config)
+			}
 			return explained(err, answer.ErrMessage)
 		})
 	})
+}
+
+// warnOfStoredSettings warns of the settings of a topic that its broker stores without acting on them. Penstock's broker says
+// that in their documentation.
+func (s *session) warnOfStoredSettings(ctx context.Context, topic string, config map[string]*string) {
+	if len(config) == 0 {
+		return
+	}
+
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.IncludeDocumentation = true
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic,
+		ResourceName: topic,
+		ConfigNames:  slices.Sorted(maps.Keys(config)),
+	}}
+	answer, err := request.RequestWith(ctx, s.brokers.raw)
+	if err != nil || len(answer.Resources) == 0 {
+		return // the user may lack the right to describe it
+	}
+
+	for _, setting := range answer.Resources[0].Configs {
+		if doc := setting.Documentation; doc != nil && strings.HasPrefix(*doc, "Kept for other brokers") {
+			s.notef("warning: %s has no effect on this broker. %s", setting.Name, *doc)
+		}
+	}
 }
 
 // parseTopicSettings parses the values of the flag --config.
@@ -166,6 +196,7 @@ func (s *session) alterTopicCommand() *cobra.Command {
 			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 		}
 
+		s.warnOfStoredSettings(ctx, names[0], config)
 		deed := "alter " + strings.Join(names, ", ") + " at " + s.target.Brokers
 		if *partitions > 0 {
 			s.notef("warning: more partitions move keys. A new record can overtake an old one with the same key, and an " +
