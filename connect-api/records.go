@@ -3,6 +3,7 @@ package connectapi
 import (
 	"bytes"
 	"iter"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -43,6 +44,17 @@ func IsSameTopic(history, other string) bool {
 	id, _, _ := strings.Cut(history, "/")
 	otherID, _, _ := strings.Cut(other, "/")
 	return id == otherID
+}
+
+// IsEarlierHistory reports whether two values of [Origin.History] belong to one topic, which was restored between the first and
+// the second. In a partition, the records of the first come before those of the second.
+func IsEarlierHistory(history, other string) bool {
+	restoredAt := func(history string) int64 {
+		_, epoch, _ := strings.Cut(history, "/")
+		n, _ := strconv.ParseInt(epoch, 10, 64) // 0 if it was never restored
+		return n
+	}
+	return IsSameTopic(history, other) && restoredAt(history) < restoredAt(other)
 }
 
 // Fail reports that this record can't be written, while the others can. The error policy in the connector's

@@ -87,7 +87,7 @@ func (c *commit) plan(ctx context.Context, t *tables.Table) (*tables.Change, err
 	}
 
 	if c.files == nil || c.fileEntries != len(c.buffer.entries) {
-		if c.files, err = c.writeFiles(t, iceberg.EntryContentData, c.buffer.layout, c.newRows()); err != nil {
+		if c.files, err = c.writeFiles(t, c.buffer.spec, iceberg.EntryContentData, c.buffer.layout, c.newRows()); err != nil {
 			return nil, err
 		}
 		c.fileEntries = len(c.buffer.entries)
@@ -125,6 +125,7 @@ func (c *commit) nextProgress(t *tables.Table) (*progress, error) {
 		}
 		next.set(tp, span.position)
 	}
+	maps.Copy(next.StrayKeys, c.strayKeys)
 	return next, nil
 }
 
@@ -140,12 +141,12 @@ func (c *commit) newRows() []rows.Row {
 
 // writeFiles writes one file for each partition that the rows have.
 func (c *commit) writeFiles(
-	t *tables.Table, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
+	t *tables.Table, specID int, content iceberg.ManifestEntryContent, layout *rows.Layout, all []rows.Row,
 ) (files []iceberg.DataFile, err error) {
-	spec := t.Metadata().PartitionSpecByID(c.buffer.spec)
+	spec := t.Metadata().PartitionSpecByID(specID)
 	if spec == nil {
 		return nil, fmt.Errorf("the partition spec %d of table %s was removed, which is %w while it is written",
-			c.buffer.spec, t.Name, tables.ErrUnsupported)
+			specID, t.Name, tables.ErrUnsupported)
 	}
 	partitioner, err := rows.NewPartitioner(layout, *spec)
 	if err != nil {
@@ -185,15 +186,46 @@ func (c *commit) planDeletes(ctx context.Context, t *tables.Table, change *table
 		change.Removed = contents.All()
 	case len(c.buffer.byKey) == 0:
 	case c.task.settings.DeleteMode == "equality":
-		var keys []rows.Row
-		for key := range c.buffer.byKey {
-			keys = append(keys, rows.Row(key))
-		}
-		change.Added, err = c.writeFiles(t, iceberg.EntryContentEqDeletes, c.buffer.key.Layout, keys)
+		change.Added, err = c.writeEqualityDeletes(ctx, t)
 	default:
 		change.Added, err = c.writePositionDeletes(ctx, t)
 	}
 	return err
+}
+
+// writeEqualityDeletes writes the keys of the buffer once for each partition spec that has rows. A file of deletes only applies
+// to its own partition.
+func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (files []iceberg.DataFile, err error) {
+	specs := map[int]bool{c.buffer.spec: true}
+	if len(t.Metadata().PartitionSpecs()) > 1 {
+		contents, err := c.task.contentsOf(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range contents.Data {
+			specs[int(file.SpecID())] = true
+		}
+	}
+
+	var keys []rows.Row
+	for key := range c.buffer.byKey {
+		keys = append(keys, rows.Row(key))
+	}
+
+	for id := range specs {
+		if spec := t.Metadata().PartitionSpecByID(id); spec != nil {
+			if err := checkEqualityDeletes(*spec, c.buffer.key.Layout.IDs()); err != nil {
+				return nil, configError("iceberg.tables.delete-mode", "table %s: %w", t.Name, err)
+			}
+		}
+
+		written, err := c.writeFiles(t, id, iceberg.EntryContentEqDeletes, c.buffer.key.Layout, keys)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, written...)
+	}
+	return files, nil
 }
 
 // partialRows has the entries with placeholders, by where their older rows are.

@@ -34,6 +34,6 @@
 //	    database's log (order.go), and only if all events come from one table (merged.go).
 //	I5. Buffers take at most iceberg.buffer.bytes, and one batch more.
 //	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
-//	I7. Of two changes to a key in different partitions of a topic, the one with the later time counts (overtaking.go).
+//	I7. Of two changes to a key in different partitions or topics, the one with the later time counts (overtaking.go).
 //	I8. If the sink has guessed that records are to be appended, it warns of any sign that they change rows (auto.go).
 package iceberg

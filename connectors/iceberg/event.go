@@ -203,6 +203,12 @@ func isPresentStruct(v connectapi.Value) bool {
 	return !v.IsNull() && v.Schema().Type() == connectapi.TypeStruct
 }
 
+// lacksBefore reports whether an event is an update in an envelope that does not say what the row was before. PostgreSQL sends
+// such events, unless the table has REPLICA IDENTITY FULL.
+func (e *event) lacksBefore() bool {
+	return e.operation == upsertRow && !e.isInsert && !e.envelope.IsNull() && !isPresentStruct(e.before)
+}
+
 // canCreateTable reports whether an event says which columns its table needs.
 func (e *event) canCreateTable() bool {
 	isWholeDelete := e.operation == deleteRow && e.isWholeSchema && !e.row.IsNull()

@@ -109,12 +109,8 @@ func (w *writer) keyOf(t *tables.Table, e *event, fields []connectapi.Field) (*r
 	}
 
 	if w.task.settings.DeleteMode == "equality" {
-		spec := t.Spec()
-		for _, field := range spec.Fields() {
-			if !slices.Contains(ids, field.SourceID()) {
-				return nil, fmt.Errorf("the partition field %s is not computed from the key, so an equality delete would miss "+
-					"a row that moves. Use iceberg.tables.delete-mode=position", field.Name)
-			}
+		if err := checkEqualityDeletes(t.Spec(), ids); err != nil {
+			return nil, err
 		}
 	}
 
@@ -125,6 +121,17 @@ func (w *writer) keyOf(t *tables.Table, e *event, fields []connectapi.Field) (*r
 		}
 	}
 	return w.keys[name], nil
+}
+
+// checkEqualityDeletes returns an error unless the columns of a key tell its partition.
+func checkEqualityDeletes(spec iceberg.PartitionSpec, key []int) error {
+	for _, field := range spec.Fields() {
+		if !slices.Contains(key, field.SourceID()) {
+			return fmt.Errorf("the partition field %s is not computed from the key, so an equality delete would miss "+
+				"a row that moves. Use iceberg.tables.delete-mode=position", field.Name)
+		}
+	}
+	return nil
 }
 
 // keyConverter returns a converter from values of a schema to a key.
@@ -161,6 +168,8 @@ func (w *writer) isSameName(a, b string) bool {
 
 // checkKey returns an error if the key of a row, which add has converted, is not the key of its record. That happens if a column
 // of the key is masked, truncated or cast in the value alone. Rows could then replace each other, and no delete would find them.
+//
+// Id columns need not be the record's key. If they are not, it only notes that tombstones must not be applied.
 func (w *writer) checkKey(s *shape, e *event) error {
 	if s.ownKey == nil || e.key.IsNull() {
 		return nil
@@ -174,6 +183,10 @@ func (w *writer) checkKey(s *shape, e *event) error {
 	if t.ownKey = key; bytes.Equal(key, t.key) || hasPlaceholder(t.key, t.placeholder) {
 		return nil
 	}
+	if len(w.idColumns) > 0 {
+		w.strayKeys[e.origin.Topic] = true
+		return nil
+	}
 
 	return fmt.Errorf("the row has other values in %s than the record's key, as after a mask or a cast, so rows could replace each "+
 		"other and deletes would miss them. Change the key in the same way, or choose another key with message.key.columns in the "+
@@ -181,18 +194,27 @@ func (w *writer) checkKey(s *shape, e *event) error {
 		strings.Join(s.key.Names(), ", "))
 }
 
-// noteChangingIDColumns warns if flattened events are applied by columns that their source lets change without a delete.
+// hasStrayKeys reports whether the keys of a topic's records are known to differ from the id columns of their rows.
+func (w *writer) hasStrayKeys(topic string) bool {
+	return w.strayKeys[topic] || w.progress.StrayKeys[topic]
+}
+
+var errStrayKey = errors.New("the record deletes the row with its key, but the keys of this topic are not the values of the id " +
+	"columns. Make them so, or have deletes come with their row, as with delete.tombstone.handling.mode=rewrite")
+
+// noteChangingIDColumns is called for a change event that does not say what its row was before. It warns if that is applied by
+// columns which the source lets change without a delete.
 func (w *writer) noteChangingIDColumns(e *event) {
 	key := e.key.Schema()
-	if !e.envelope.IsNull() || w.task.events.last.sign == "" || key == nil || key.Type() != connectapi.TypeStruct {
+	if key == nil || key.Type() != connectapi.TypeStruct || w.task.status.hasWarned(w.name, changingIDColumn) {
 		return
 	}
 
 	for _, column := range w.idColumns {
 		if !slices.ContainsFunc(key.Fields(), func(f connectapi.Field) bool { return w.isSameName(f.Name, column) }) {
 			w.task.status.showOnce(w.name, changingIDColumn, "table %s has a row twice if its id column %s changes, because that is "+
-				"not in the key of topic %s, and the records do not say what it was before. If it can change, leave out "+
-				"ExtractNewRecordState, or name it in message.key.columns of the source", w.name, column, e.origin.Topic)
+				"not in the key of topic %s, and the records do not say what it was before. If it can change, name it in "+
+				"message.key.columns of the source, or send whole events with their field before", w.name, column, e.origin.Topic)
 			return
 		}
 	}
@@ -201,6 +223,10 @@ func (w *writer) noteChangingIDColumns(e *event) {
 // changedKey returns the key that a row had before an update, or nil if that is the same or not known. A source sends a
 // delete for a change of the record's key, but knows nothing of other id columns.
 func (w *writer) changedKey(s *shape, e *event) rows.Row {
+	if e.lacksBefore() && len(w.idColumns) > 0 {
+		w.noteChangingIDColumns(e)
+	}
+
 	isOwnKey := len(w.idColumns) > 0 || e.key.IsNull()
 	if !isOwnKey || !isPresentStruct(e.before) {
 		return nil

@@ -101,3 +101,26 @@ func TestStatusWarnsOfIDColumnsWhoseChangeFlattenedEventsHide(t *testing.T) {
 	inKey.wantNoWarning()
 	withEnvelope.wantNoWarning()
 }
+
+func TestATombstoneDoesNotDeleteByAKeyThatIsNotTheIDColumn(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.default-id-columns": "no"})
+	l.start().commit(numbered(0, jsonRow("1", `{"id":1,"no":2}`), jsonRow("2", `{"id":2,"no":1}`))...)
+
+	task := l.start()
+	task.refuse(jsonRow("1", "").at(0, 2, 0), "not the values of the id columns")
+	task.commit(jsonRow("1", `{"id":1,"no":2,"__deleted":"true"}`).at(0, 3, 0), jsonRow("1", "").at(0, 4, 0))
+
+	l.wantRows("2|1")
+}
+
+func TestStatusWarnsOfUpdatesThatDoNotSayWhatTheRowWas(t *testing.T) {
+	byColumn := newLake(t, config{"iceberg.tables.default-id-columns": "name"}).start()
+	byField := newLake(t, config{"iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "after.name"}).start()
+
+	for _, task := range []*sinkTask{byColumn, byField} {
+		task.write(numbered(0, fruit.insert(1, "a.b"), fruit.event("u", []any{1, "a.b"}, []any{1, "a.c"}))...)
+		task.wantNoWarning()
+		task.write(fruit.update(1, "a.d").at(0, 2, 0))
+		task.wantWarning("do not say what")
+	}
+}

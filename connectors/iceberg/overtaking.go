@@ -9,11 +9,11 @@ import (
 )
 
 // After partitions were added to a topic, a key has its older changes in one partition and its newer ones in another. The
-// times of the records then decide which change counts (I7). Within one partition only the offsets do.
+// same holds for two topics, as after a source has got another prefix. The times of the records then decide which change counts (I7). Within one partition only the offsets do.
 
 // Why it can be unknown whether a table has the right rows:
 const (
-	doubtSameTime = "a row was changed in two partitions of its topic, by records with the same time"
+	doubtSameTime = "a row was changed in two partitions or topics, by records with the same time"
 	doubtPartial  = "a change that left out a value was applied before an older one from another partition, which may have had that value"
 	doubtRemoved  = "records were compared with only some of the later ones from other partitions, since the keys of commits " +
 		"are kept for iceberg.upkeep.orphan-age-ms. That matters only if partitions were added to the topic"
@@ -31,8 +31,7 @@ func (e *entry) change() journal.Change {
 
 // isOvertaken reports whether an entry must give way to another change of its key, which was read before it.
 func (b *buffer) isOvertaken(e *entry, other journal.Change) bool {
-	own := e.span.partition
-	if other.From.Partition == own.Partition || other.From.Topic != own.Topic || !e.hasTime() || other.Time < e.time {
+	if other.From == e.span.partition || !e.hasTime() || other.Time < e.time {
 		return false
 	}
 

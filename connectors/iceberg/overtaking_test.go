@@ -199,3 +199,24 @@ func TestJournalKeepsItsFormat(t *testing.T) {
 
 	golden.Compare(t, "journal.txt", fmt.Appendf(nil, "%s\n% x\n", header, changes))
 }
+
+func TestTheLaterChangeCountsAlsoAcrossTopics(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables": tableName})
+	task := l.start()
+
+	task.commit(fruit.update(1, "new").in("b.fruit").at(0, 0, 2000))
+	task.commit(fruit.insert(1, "old").in("a.fruit").at(0, 0, 1000), fruit.insert(2, "old").in("a.fruit").at(0, 1, 1000))
+
+	l.wantRows("1|new", "2|old")
+}
+
+func TestATableThatHasBegunAfterARestoreLeavesOutWhatCameBefore(t *testing.T) {
+	before, after := fruit.insert(1, "old").at(0, 0, 1000), fruit.update(1, "new").at(0, 1, 2000)
+	before.history, after.history = "id", "id/2000000"
+	l := newLake(t, nil)
+	l.start().commit(after)
+
+	l.start().commit(before, after) // after a reset of the offsets
+
+	l.wantRows("1|new")
+}

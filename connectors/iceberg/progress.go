@@ -43,6 +43,7 @@ type progress struct {
 	// These are by topic:
 	Keys        map[string]turningPoint `json:"keys,omitempty"`
 	Truncations map[string]turningPoint `json:"truncations,omitempty"`
+	StrayKeys   map[string]bool         `json:"strayKeys,omitempty"` // see checkKey
 
 	Journal journal.Link `json:"journal,omitzero"`
 
@@ -58,7 +59,13 @@ func (p *progress) of(tp connectapi.TopicPartition) position {
 // covers reports whether the table has a record.
 func (p *progress) covers(tp connectapi.TopicPartition, offset int64, history string) bool {
 	m := p.Topics[tp.Topic][tp.Partition]
-	return m.covers(offset, history) || slices.ContainsFunc(m.Earlier, func(e position) bool { return e.covers(offset, history) })
+	if m.History == history || slices.ContainsFunc(m.Earlier, func(e position) bool { return e.History == history }) {
+		return m.covers(offset, history) || slices.ContainsFunc(m.Earlier, func(e position) bool { return e.covers(offset, history) })
+	}
+
+	// The table has begun after a restore of the topic, so it has passed over the records from before that.
+	isPassed := func(e position) bool { return offset < e.Next && connectapi.IsEarlierHistory(history, e.History) }
+	return isPassed(m.position) || slices.ContainsFunc(m.Earlier, isPassed)
 }
 
 // allTopics returns the topics of which the table has records, whichever connector has written them.
@@ -177,13 +184,14 @@ func parseProgress(t *tables.Table, name, text string) (*progress, error) {
 		Topics:      map[string]map[int32]mark{},
 		Keys:        map[string]turningPoint{},
 		Truncations: map[string]turningPoint{},
+		StrayKeys:   map[string]bool{},
 	}
 	if text == "" {
 		return p, nil
 	}
 
 	err := json.Unmarshal([]byte(text), p)
-	if err != nil || p.Version != progressVersion || p.Topics == nil || p.Keys == nil || p.Truncations == nil {
+	if err != nil || p.Version != progressVersion || p.Topics == nil || p.Keys == nil || p.Truncations == nil || p.StrayKeys == nil {
 		return nil, fmt.Errorf("the property %s of table %s is %.200q, which is %w: it is damaged, or from a later version "+
 			"of the connector. Without it, records that are read again would be written again", name, t.Name, text, tables.ErrUnsupported)
 	}

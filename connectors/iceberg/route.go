@@ -159,7 +159,9 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 			return err
 		}
 	} else if e.envelope.IsNull() && (e.operation == upsertRow || e.keyedOperation == upsertRow && t.settings.hasIDColumns) {
-		t.noteFlatUpsert(e)
+		t.noteBlindUpsert(e, field)
+	} else if isInRow && e.lacksBefore() {
+		t.noteBlindUpsert(e, field[1:])
 	}
 	return t.writeTo(ctx, names, e, now)
 }
@@ -178,7 +180,7 @@ func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string, n
 	return t.writeTo(ctx, left, &deletion, now)
 }
 
-const routeByEnvelope = "Route change events with their envelope (iceberg.tables.route-field=after.FIELD), or by their topic"
+const routeByEnvelope = "Route change events with an envelope that has the field before (iceberg.tables.route-field=after.FIELD), or by their topic"
 
 // noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
 func (t *task) noteTombstone(e *event) {
@@ -193,14 +195,15 @@ func (t *task) noteTombstone(e *event) {
 	}
 }
 
-// noteFlatUpsert warns that a row can move to another table unseen, unless the field that names its table is part of its key.
-func (t *task) noteFlatUpsert(e *event) {
-	if t.hasSeenFlatUpsert {
+// noteBlindUpsert is called for a change that does not say what its row was before. It warns that a row can move to another
+// table unseen, unless the field of the row that names its table is part of its key.
+func (t *task) noteBlindUpsert(e *event, field []string) {
+	if t.hasSeenBlindUpsert {
 		return
 	}
-	t.hasSeenFlatUpsert = true
+	t.hasSeenBlindUpsert = true
 
-	if _, err := e.key.Field(t.settings.router.field...); err != nil || e.key.IsNull() {
+	if _, err := e.key.Field(field...); err != nil || e.key.IsNull() {
 		t.status.show(fmt.Sprintf("a row whose field %s changes will also stay in its old table, because the records do not "+
 			"say what the field was before. If it can change: %s", t.settings.RouteField, routeByEnvelope))
 	}

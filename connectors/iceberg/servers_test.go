@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/apache/iceberg-go"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -106,4 +107,22 @@ func TestJavaReadsAnUpsertedAndCompactedTable(t *testing.T) {
 		rows[3] = "3|after|NULL"
 		wantInJava(rows)
 	})
+}
+
+// DuckDB 1.5.5 crashes on such a table, and pyiceberg reads no equality deletes.
+func TestJavaReadsNoRowThatWasDeletedUnderAnotherPartitionSpec(t *testing.T) {
+	skipUnlessSlow(t)
+	for _, before := range []string{"", "bucket(id, 2)"} {
+		l := newLake(t, config{"iceberg.tables.delete-mode": "equality", "iceberg.tables.default-partition-by": before})
+		l.start().commit(numbered(0, fruit.insert(1, "old"), fruit.insert(2, "old"), fruit.insert(3, "old"))...)
+		tx := l.table(tableName).NewTransaction()
+		must(t, tx.UpdateSpec(true).AddField("id", iceberg.TruncateTransform{Width: 100}, "hundreds").Commit())
+		must1(tx.Commit(t.Context()))
+
+		l.start().commit(numbered(3, fruit.update(1, "new"), fruit.delete(2, "old"))...)
+
+		if got := testenv.JavaIceberg(l, l.table(tableName).MetadataLocation()); !slices.Equal(got, []string{"1|new", "3|old"}) {
+			t.Errorf("after the partitions %q, Java reads %q", before, got)
+		}
+	}
 }

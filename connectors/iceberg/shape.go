@@ -167,16 +167,16 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 
 	if s.key != nil { // also for an upsert: a row without its key would replace all others that have none
 		w.notePartialKey(e)
-		w.noteChangingIDColumns(e)
+		if e.envelope.IsNull() && w.task.events.last.sign != "" {
+			w.noteChangingIDColumns(e)
+		}
 		if s.converter, err = w.structKeyConverter(s.key, e.row.Schema(), fields, nullsOf(e.key.Schema())); err != nil {
 			return nil, blame(err)
 		}
 		if s.converter.ParsesKey {
 			s.keyCheck = s.converter
 		}
-		if len(w.idColumns) == 0 {
-			s.ownKey, _ = w.keyConverter(s.key, e.key.Schema()) // without it, deletes go by their row
-		}
+		s.ownKey, _ = w.keyConverter(s.key, e.key.Schema()) // without it, deletes go by their row
 	}
 	if e.operation != deleteRow {
 		s.converter, err = rows.NewConverter(w.layout, e.row.Schema(), fields, w.task.settings.IgnoreCase)
@@ -187,7 +187,7 @@ func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field
 	}
 
 	// The row of a delete may have only some of its values, but the record's key is whole.
-	if s.ownKey != nil {
+	if s.ownKey != nil && len(w.idColumns) == 0 {
 		s.converter, s.isFromKey = s.ownKey, true
 	}
 	return s, nil
@@ -205,6 +205,11 @@ func (w *writer) shapeOfDelete(t *tables.Table, e *event) (_ *shape, err error) 
 	s := &shape{layout: w.layout, spec: w.spec}
 	if s.key, err = w.keyOf(t, e, nil); err == nil && s.key == nil {
 		err = errNoKey
+	}
+	if err == nil && !isTombstone && len(w.idColumns) > 0 { // its key may be of other columns
+		if s.converter, _ = w.keyConverter(s.key, e.row.Schema()); s.converter != nil {
+			return s, nil
+		}
 	}
 	if err == nil {
 		s.converter, err = w.keyConverter(s.key, e.key.Schema())

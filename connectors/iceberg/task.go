@@ -73,8 +73,8 @@ type task struct {
 	// that has one would leave the failed one out after the restart.
 	isFailing bool
 
-	hasWarnedOfTombstones, hasSeenFlatUpsert bool // see route.go
-	recentKeys                               recentKeys
+	hasWarnedOfTombstones, hasSeenBlindUpsert bool // see route.go
+	recentKeys                                recentKeys
 
 	// These are used again for each record:
 	events                 eventReader
@@ -231,7 +231,7 @@ func (t *task) writeTo(ctx context.Context, names []string, e *event, now time.T
 func (t *task) writerOf(name string) *writer {
 	w := t.writers[name]
 	if w == nil {
-		w = &writer{task: t, name: name, tableSettings: t.settings.ofTable(name)}
+		w = &writer{task: t, name: name, tableSettings: t.settings.ofTable(name), strayKeys: map[string]bool{}}
 		t.writers[name] = w
 		t.receipts.read(t.receipts.path(name))
 	}

@@ -31,6 +31,7 @@ type writer struct {
 	shapes map[shapeID]*shape
 	buffer *buffer // nil: nothing waits
 
+	strayKeys        map[string]bool // by topic; see checkKey
 	earlyDeletes     []earlyDelete
 	hasDeleteRecords bool // see event.marksDeletes; it is that of the last record that was no tombstone
 
@@ -113,6 +114,11 @@ func (w *writer) add(s *shape, e *event) (err error) {
 		err = errNoKey
 	case s.isFromKey && e.key.IsNull():
 		err = errors.New("the record deletes a row, but its key is null")
+	case s.isFromKey && len(w.idColumns) > 0 && w.hasStrayKeys(e.origin.Topic):
+		if followsDelete := e.row.IsNull() && (w.hasDeleteRecords || w.source.Topic != ""); followsDelete {
+			return nil
+		}
+		err = errStrayKey
 	case s.isFromKey:
 		t.key, err = s.converter.Convert(t.key[:0], e.key)
 	case e.operation == deleteRow:

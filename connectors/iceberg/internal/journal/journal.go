@@ -107,18 +107,18 @@ func (l Link) latestWith(sources []Source) map[string]map[int32]int64 {
 	return latest
 }
 
-// mayBeOvertakenBy reports whether a commit has a record that is not later than s, and from another partition of its topic.
+// mayBeOvertakenBy reports whether a commit has a record that is not later than s, and from another partition or topic.
 func (c Commit) mayBeOvertakenBy(s Source) bool {
 	return slices.ContainsFunc(c.Sources, func(own Source) bool {
-		return own.Topic == s.Topic && own.Partition != s.Partition && own.Earliest <= s.Latest
+		return (own.Topic != s.Topic || own.Partition != s.Partition) && own.Earliest <= s.Latest
 	})
 }
 
 // mayOvertake reports whether the files behind a link may have changes that have overtaken those of a commit.
 func (l Link) mayOvertake(c Commit) bool {
-	for _, own := range c.Sources {
-		for partition, latest := range l.Latest[own.Topic] {
-			if partition != own.Partition && own.Earliest <= latest {
+	for topic, partitions := range l.Latest {
+		for partition, latest := range partitions {
+			if c.mayBeOvertakenBy(Source{Topic: topic, Partition: partition, Latest: latest}) {
 				return true
 			}
 		}
