@@ -228,3 +228,14 @@ func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
+	for schema, value := range map[*connectapi.Schema]any{connectapi.StringSchema: placeholder, connectapi.BytesSchema: []byte(placeholder)} {
+		sink := newRun(t, index(t), realServer(t).URL, nil)
+
+		sink.write(t, rowWith(t, "a", "body", schema, value))
+		sink.flush(t)
+
+		sink.awaitWarning(t, "in the place of values that the source has left out")
+	}
+}

@@ -252,6 +252,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
+		t.checkPlaceholder(a.index)
 		t.checkStaleFields(ctx, r, a.index)
 	}
 	t.checkRows(r, &a)
