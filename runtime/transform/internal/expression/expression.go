@@ -129,7 +129,7 @@ func compile(language Language, text string, result *cel.Type) (*program, error)
 	}
 
 	compiled, err := env.Program(checked,
-		cel.CostLimit(maxCost), cel.CostTracking(costEstimator{}), cel.EvalOptions(cel.OptOptimize))
+		cel.CostLimit(maxCost), cel.CostTracking(costEstimator{}), cel.EvalOptions(cel.OptOptimize), limitMatches())
 	return &program{compiled: compiled, variables: variables{language: language}}, err
 }
 

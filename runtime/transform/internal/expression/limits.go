@@ -3,15 +3,18 @@ package expression
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/functions"
 	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	"cel.dev/cel-go/interpreter"
 
 	"github.com/penstockio/penstock/internal/regexpsize"
 )
@@ -26,6 +29,9 @@ const (
 	valuesPerHeader = 4            // since each is a map
 
 	maxPatternInstructions = 2000 // of all regular expressions of an expression
+
+	// maxSearchSteps limits the length of a text times the size of what is searched in it. That takes about a second.
+	maxSearchSteps = 100_000_000
 
 	maxLoops            = 3
 	maxComputedElements = 16 // of all lists and maps of an expression with loops
@@ -86,6 +92,14 @@ func withTextLimit(name string, original *functions.Overload) functions.Function
 			}
 		}
 
+		if name == "indexOf" || name == "lastIndexOf" {
+			text, _ := args[0].(types.String)
+			part, _ := args[1].(types.String)
+			if err := checkSearch(name, len(text), len(part)); err != nil {
+				return err
+			}
+		}
+
 		switch {
 		case original.Unary != nil:
 			return original.Unary(args[0])
@@ -94,6 +108,42 @@ func withTextLimit(name string, original *functions.Overload) functions.Function
 		}
 		return original.Function(args...)
 	}
+}
+
+// checkSearch returns an error if a search could take long, and otherwise nil.
+func checkSearch(function string, textBytes, searchedSize int) ref.Val {
+	if textBytes*searchedSize <= maxSearchSteps {
+		return nil
+	}
+	return types.NewErr("%s has met a text of %d bytes, and for this search its limit is %d",
+		function, textBytes, maxSearchSteps/searchedSize)
+}
+
+// limitMatches returns the option with which matches refuses texts for which it could take long.
+func limitMatches() cel.ProgramOption {
+	compile := func(call interpreter.InterpretableCall, pattern string) (interpreter.InterpretableCall, error) {
+		compiled, err := regexp.Compile(pattern)
+		if err != nil {
+			return nil, err
+		}
+
+		instructions := regexpsize.Instructions(pattern)
+		return interpreter.NewCall(call.ID(), call.Function(), call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
+			text, isText := args[0].(types.String)
+			if !isText {
+				return types.NoSuchOverloadErr()
+			}
+			if err := checkSearch("matches", len(text), instructions); err != nil {
+				return err
+			}
+			return types.Bool(compiled.MatchString(string(text)))
+		}), nil
+	}
+
+	return cel.OptimizeRegex(
+		&interpreter.RegexOptimization{OverloadID: overloads.Matches, RegexIndex: 1, Factory: compile},
+		&interpreter.RegexOptimization{OverloadID: overloads.MatchesString, RegexIndex: 1, Factory: compile},
+	)
 }
 
 // checkCalls refuses the functions that could fill the memory in one call, since costs are only counted afterwards.
