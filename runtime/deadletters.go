@@ -111,9 +111,10 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 	}
 
 	target := deadletter.Target{
-		Restore:    d.restoreConsumed,
-		CheckTopic: d.checkTarget,
-		Cluster:    d.rt.clients.OfConsumers(kafka.Overrides(cfg, "consumer")),
+		Restore:      d.restoreConsumed,
+		CheckTopic:   d.checkTarget,
+		CheckCompare: d.checkCompare,
+		Cluster:      d.rt.clients.OfConsumers(kafka.Overrides(cfg, "consumer")),
 	}
 	if !d.isSink {
 		pipeline, err := d.rt.newPipeline(cfg, d.rights)
@@ -162,6 +163,17 @@ func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error 
 		return cmp.Or(d.rights.require(access.Read, access.Topic, topic), requireOfCaller(ctx, access.Write, topic))
 	}
 	return d.rights.require(access.Write, access.Topic, topic)
+}
+
+// checkCompare checks the rights for looking for later records in a topic.
+func (d *DeadLetters) checkCompare(ctx context.Context, topic string) error {
+	if err := cmp.Or(d.checkTarget(topic), d.requireForReplay(ctx, topic)); err != nil {
+		return err
+	}
+	if err := requireOfCaller(ctx, access.Read, topic); err != nil {
+		return fmt.Errorf("looking for later records with the same key, which the option force leaves out: %w", err)
+	}
+	return nil
 }
 
 // newPipeline returns the transforms and converters of a source.

@@ -108,6 +108,33 @@ func TestStuckTaskIsCutOffAfterTheDrainTimeout(t *testing.T) {
 	}
 }
 
+func TestNobodyWaitsForEverForATaskThatIgnoresItsEnd(t *testing.T) {
+	for name, stop := range map[string]func(*Runner){
+		"stopped": func(runner *Runner) { runner.Set(DesiredState{}) },
+		"closed":  func(runner *Runner) { runner.cancel() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTestRuntime(t)
+			isBusy, mayGoOn := wait.NewSignal(), make(chan struct{})
+			r.cfg.DrainTimeout, r.stopGrace = 0, 10*time.Millisecond
+			r.cfg.CheckLease = func() error {
+				isBusy.Set()
+				<-mayGoOn
+				return nil
+			}
+			runner := r.NewRunner("src", r.callbacks())
+			defer runner.Close()
+			defer close(mayGoOn)
+			r.start(runner, fileSource(newSourceFile(t, "one")))
+			<-isBusy
+
+			stop(runner)
+
+			waitDrained(t, runner)
+		})
+	}
+}
+
 func TestStuckTaskIsCutOffAtOnceWhenMembershipIsLost(t *testing.T) {
 	for name, startStuck := range map[string]func(*testRuntime) (*Runner, map[string]string){
 		"source": startStuckSource,

@@ -31,7 +31,7 @@ func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]
 		return group.Committed(ctx)
 	}
 
-	store, err := r.openOffsetStore(ctx, resolved.Values)
+	store, err := r.openOffsetStore(ctx, connector, resolved.Values, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +101,7 @@ func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.G
 		Admin:          admin,
 		Name:           r.consumerGroup(connector, cfg),
 		ListTopics:     func(ctx context.Context) ([]string, error) { return sink.ListTopics(ctx, admin, cfg, rights.mayRead) },
+		MayRead:        rights.mayRead,
 		InstancePrefix: r.taskIDPrefix(connector),
 		StartsAtEnd:    r.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",
 	}, nil
@@ -109,7 +110,7 @@ func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.G
 func (r *Runtime) editSourceOffsets(
 	ctx context.Context, edit OffsetsEdit, config *providers.Resolved,
 ) (result EditedOffsets, err error) {
-	store, err := r.openOffsetStore(ctx, edit.Config)
+	store, err := r.openOffsetStore(ctx, edit.Connector, edit.Config, nil)
 	if err != nil {
 		return result, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/source"
 )
@@ -25,6 +26,14 @@ type OffsetTopic interface {
 	Latest(ctx context.Context, connector string) ([]WrittenPosition, error)
 
 	Close()
+}
+
+// OwnOffsetTopic describes the offset topic of one connector.
+type OwnOffsetTopic struct {
+	Cluster   *kafka.Clients
+	Topic     string
+	Connector string
+	Charge    func(bytes int) // is called when what is kept of it in memory grows or shrinks
 }
 
 // WrittenPosition is an offset, or its deletion, with the time at which it was written.
@@ -64,7 +73,10 @@ type offsetStore struct {
 	overrides map[string]string // of the connector's producers
 }
 
-func (r *Runtime) openOffsetStore(ctx context.Context, cfg map[string]string) (_ *offsetStore, err error) {
+// openOffsetStore opens the offsets of a connector. account may be nil.
+func (r *Runtime) openOffsetStore(
+	ctx context.Context, connector string, cfg map[string]string, account *budget.Account,
+) (_ *offsetStore, err error) {
 	s := &offsetStore{shared: r.offsets, clients: r.clients, overrides: kafka.Overrides(cfg, "producer")}
 	cluster := r.clients.OfProducers(s.overrides)
 	s.isRemote = !slices.Equal(cluster.Bootstrap(), r.clients.Bootstrap())
@@ -73,7 +85,14 @@ func (r *Runtime) openOffsetStore(ctx context.Context, cfg map[string]string) (_
 	if topic == r.cfg.OffsetTopic && !s.isRemote {
 		return s, nil
 	}
-	if s.own, err = r.cfg.OpenOffsetTopic(ctx, cluster, topic); err != nil {
+
+	s.own, err = r.cfg.OpenOffsetTopic(ctx, OwnOffsetTopic{
+		Cluster:   cluster,
+		Topic:     topic,
+		Connector: connector,
+		Charge:    func(bytes int) { account.Add(budget.Tasks, bytes) },
+	})
+	if err != nil {
 		return nil, fmt.Errorf("opening the connector's offset topic (%s): %w", offsetTopicKey, err)
 	}
 	return s, nil

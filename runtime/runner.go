@@ -37,6 +37,8 @@ type Runner struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the loop has ended
 
+	overdue <-chan struct{} // closed if the loop does not end in time after Close
+
 	mu             sync.Mutex
 	desired        DesiredState
 	desiredChanged wait.Signal
@@ -64,6 +66,8 @@ func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 	logFilter := &providers.LogFilter{}
 	log := logFilter.Logger(r.connectorLog(connector))
 
+	done := make(chan struct{})
+
 	return &Runner{
 		rt:             r,
 		name:           connector,
@@ -72,7 +76,8 @@ func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 		logFilter:      logFilter,
 		ctx:            ctx,
 		cancel:         cancel,
-		done:           make(chan struct{}),
+		done:           done,
+		overdue:        r.overdueAfter(ctx, done, func() {}), // its tasks report that
 		desiredChanged: wait.NewSignal(),
 		calls:          make(chan func(), 16),
 		process:        newPluginProcess(),

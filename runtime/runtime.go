@@ -52,7 +52,7 @@ type Config struct {
 	OffsetTopic    string   // offset.storage.topic
 
 	// OpenOffsetTopic opens a connector's own topic of source offsets, and creates it if need be.
-	OpenOffsetTopic func(ctx context.Context, cluster *kafka.Clients, topic string) (OffsetTopic, error)
+	OpenOffsetTopic func(context.Context, OwnOffsetTopic) (OffsetTopic, error)
 
 	ReplayNotes deadletter.Notes
 
@@ -79,6 +79,8 @@ type Runtime struct {
 	sourceMetrics *source.Metrics
 	sinkMetrics   *sink.Metrics
 	policyMetrics *policy.Metrics
+
+	stopGrace time.Duration // tests set it instead of defaultStopGrace
 }
 
 // New returns a runtime that runs nothing yet.

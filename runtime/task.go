@@ -27,6 +27,7 @@ type task struct {
 	pause   *pause.Switch
 	cancel  context.CancelCauseFunc // stops the task
 	ended   chan struct{}           // closed when the loop knows that it has ended
+	overdue <-chan struct{}         // closed if it does not end in time after it was stopped
 
 	// Only the loop's goroutine uses these:
 	phase    taskPhase
@@ -150,6 +151,10 @@ func (r *Runner) startTask(id int, spec TaskSpec) {
 		cancel:  cancel,
 		ended:   make(chan struct{}),
 	}
+	t.overdue = r.rt.overdueAfter(ctx, t.ended, func() {
+		r.log.Error("a task does not stop, perhaps because a transform is busy with a record; "+
+			"other connectors no longer wait for it", "task", id)
+	})
 	r.tasks[id] = t
 
 	go func() {

@@ -153,7 +153,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, b.rt.clients); err != nil {
 		return nil, err
 	}
-	offsetStore, err := b.rt.openOffsetStore(ctx, b.connectorConfig)
+	offsetStore, err := b.rt.openOffsetStore(ctx, b.connector, b.connectorConfig, b.account)
 	if err != nil {
 		return nil, err
 	}

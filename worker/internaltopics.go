@@ -12,7 +12,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -114,10 +113,11 @@ func (t *internalTopics) close() {
 }
 
 // openOffsetTopic opens a connector's own topic of source offsets. It is created like that of the workers.
-func (w *Worker) openOffsetTopic(ctx context.Context, cluster *kafka.Clients, name string) (runtime.OffsetTopic, error) {
+func (w *Worker) openOffsetTopic(ctx context.Context, own runtime.OwnOffsetTopic) (runtime.OffsetTopic, error) {
 	spec := w.cfg.OffsetTopic
-	spec.Name = name
-	topic, err := topics.OpenOffsets(ctx, cluster, spec, w.logger("worker.topics"))
+	spec.Name = own.Topic
+	owner := topics.OffsetsOwner{Connector: own.Connector, Charge: own.Charge}
+	topic, err := topics.OpenOwnOffsets(ctx, own.Cluster, spec, owner, w.logger("worker.topics"))
 	return sourceOffsets{topic}, err
 }
 

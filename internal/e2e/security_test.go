@@ -117,6 +117,17 @@ func TestAServerGetsUsersAndATenantWorksThroughASecondWorker(t *testing.T) {
 	checkHiddenConnectorsLookMissing(t, second)
 	checkSubjectsHaveTheRightsOfTopics(t, second)
 
+	// The outcome of a made-up dead letter, or of an offset, would tell what another user's topic has.
+	sh.expect(0, "acl add --allow --user shop --topic shop.failed --op write")
+	sh.expect(0, "topic create bank.pins shop.failed --user admin --password-file admin.password"+servers)
+	tenant.withInput("alice=0").expect(0, "topic produce shop.failed --key-separator = --header __connect.errors.topic=bank.pins "+
+		"--header __connect.errors.partition=0 --header __connect.errors.offset=0 --header __connect.errors.connector.name=shop-spy")
+	expectAs(t, first, "shop", "POST /connectors", `{"name":"shop-spy","initial_state":"STOPPED","config":{"connector.class":"file-sink",`+
+		`"file":"`+sh.path("spied")+`","topics.regex":"bank.*","errors.tolerance":"all","errors.deadletterqueue.topic.name":"shop.failed"}}`, 201, "")
+	expectAs(t, first, "shop", "POST /api/v1/connectors/shop-spy/dlq/replay?dry_run=true", `{"ids":["0:0"]}`, 403, "bank.pins")
+	expectAs(t, first, "shop", "PATCH /connectors/shop-spy/offsets",
+		`{"offsets":[{"partition":{"kafka_topic":"bank.pins","kafka_partition":0},"offset":{"kafka_offset":9}}]}`, 400, "there is no topic")
+
 	sh.expect(0, "user disable shop")
 	testenv.Eventually(t, 10*time.Second, "the second worker keeps the user out", func() bool {
 		return callAs(t, second, "shop", "GET /connectors", "").code == 401

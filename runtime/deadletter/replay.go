@@ -43,6 +43,10 @@ type Target struct {
 	// CheckTopic returns an error if no records may be replayed to a topic.
 	CheckTopic func(topic string) error
 
+	// CheckCompare returns an error if dead letters may not be compared with the records of a topic. The outcomes tell which keys
+	// and values it has, and whoever can write to the queue can make up dead letters.
+	CheckCompare func(ctx context.Context, topic string) error
+
 	Cluster *kafka.Clients // that has the original topics
 	Produce func(ctx context.Context, record *kgo.Record) error
 }

@@ -112,6 +112,11 @@ func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target)
 
 	found := verdicts{withheld: map[ID]Outcome{}, needsTombstone: map[ID]bool{}}
 	for topic, byKey := range byTopic {
+		if err := target.CheckCompare(ctx, topic); err != nil {
+			byKey.withholdAll(found.withheld, Outcome{Result: Failed, Topic: topic, Err: err})
+			continue
+		}
+
 		err := byKey.readLaterRecords(ctx, target.Cluster, topic, func(record *kgo.Record) error {
 			for _, c := range byKey[sha256.Sum256(record.Key)] {
 				q.compare(c, record)
@@ -133,6 +138,14 @@ func (q *Queue) judge(ctx context.Context, request ReplayRequest, target Target)
 		}
 	}
 	return found, nil
+}
+
+func (byKey candidates) withholdAll(withheld map[ID]Outcome, outcome Outcome) {
+	for _, sameKey := range byKey {
+		for _, c := range sameKey {
+			withheld[c.id] = outcome
+		}
+	}
 }
 
 // readLaterRecords reads a topic from where the first candidate belongs.

@@ -35,6 +35,9 @@ type Group struct {
 	// ListTopics returns the existing topics that the connector reads.
 	ListTopics func(ctx context.Context) ([]string, error)
 
+	// MayRead reports whether the connector has the right to read a topic. Nil: it may read all.
+	MayRead func(topic string) bool
+
 	InstancePrefix string // the group.instance.id of a task is this and the task's number
 	StartsAtEnd    bool   // of a partition without an offset: auto.offset.reset=latest
 }
@@ -87,6 +90,9 @@ func (g *Group) Plan(ctx context.Context, request Request) ([]Change, error) {
 
 		to := wanted[tp]
 		log, exists := logs[tp]
+		if g.MayRead != nil && !g.MayRead(tp.Topic) { // its size is none of the connector's business
+			log, exists = logRange{}, false
+		}
 		if to != noOffset && !exists {
 			return nil, refusef("there is no topic %q with a partition %d", tp.Topic, tp.Partition)
 		}

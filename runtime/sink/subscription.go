@@ -72,6 +72,9 @@ func readable(topics []string, mayRead func(string) bool) []string {
 	return slices.DeleteFunc(topics, func(topic string) bool { return mayRead != nil && !mayRead(topic) })
 }
 
+// maxMatchingTime limits the time of a pattern for all topics. That for a single one has a limit of its own.
+const maxMatchingTime = 10 * time.Second
+
 func matchingTopics(regex string, existing []string) ([]string, error) {
 	pattern, err := javaregexp.Compile(regex)
 	if err != nil {
@@ -79,7 +82,12 @@ func matchingTopics(regex string, existing []string) ([]string, error) {
 	}
 
 	var topics []string
+	deadline := time.Now().Add(maxMatchingTime)
 	for _, topic := range existing {
+		if time.Now().After(deadline) {
+			return nil, fmt.Errorf("topics.regex takes more than %s for %d topics: make it simpler", maxMatchingTime, len(existing))
+		}
+
 		isMatch, err := pattern.Matches(topic)
 		if err != nil {
 			return nil, fmt.Errorf("topics.regex: %w", err)

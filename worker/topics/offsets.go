@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,8 +33,12 @@ type SourceOffset struct {
 type Offsets struct {
 	table *table.Table
 	log   *slog.Logger
+	owner *OffsetsOwner // nil: it is the topic of the workers
 
 	mu         sync.Mutex
+	ignored    int // records that could not be read
+	size       int // of the view; it is only counted for an owner
+	isTooLarge bool
 	connectors map[string]map[string]storedOffset // by connector and normalized partition
 }
 
@@ -44,16 +50,45 @@ type storedOffset struct {
 	writtenAt    time.Time
 }
 
-// OpenOffsets opens the offset topic and reads it to its end.
+// size returns about how much memory it takes in the view. The partition is there three times.
+func (s storedOffset) size() int {
+	const overhead = 200
+	if s.key == nil {
+		return 0
+	}
+	return 3*len(s.key) + len(s.Offset) + overhead
+}
+
+// OffsetsOwner is a connector that has an offset topic of its own. Users can write anything there.
+type OffsetsOwner struct {
+	Connector string
+	Charge    func(bytes int) // is called when the view grows or shrinks
+}
+
+// maxOwnOffsetBytes limits the view of such a topic. That is enough for some 100,000 source partitions.
+const maxOwnOffsetBytes = 64 << 20
+
+// OpenOffsets opens the offset topic of the workers and reads it to its end.
 func OpenOffsets(
 	ctx context.Context, clients *kafka.Clients, topic kafka.TopicSpec, log *slog.Logger,
 ) (*Offsets, error) {
-	o := &Offsets{log: log, connectors: map[string]map[string]storedOffset{}}
-	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: o.apply}, log)
-	if err != nil {
+	o := &Offsets{log: log.With("topic", topic.Name)}
+	return o.open(ctx, clients, table.Spec{Topic: topic})
+}
+
+// OpenOwnOffsets is like OpenOffsets for the topic of a connector. The view has only the offsets of that.
+func OpenOwnOffsets(
+	ctx context.Context, clients *kafka.Clients, topic kafka.TopicSpec, owner OffsetsOwner, log *slog.Logger,
+) (*Offsets, error) {
+	o := &Offsets{log: log.With("topic", topic.Name, "connector", owner.Connector), owner: &owner}
+	return o.open(ctx, clients, table.Spec{Topic: topic, MaxTailBytes: maxOwnOffsetBytes})
+}
+
+func (o *Offsets) open(ctx context.Context, clients *kafka.Clients, spec table.Spec) (_ *Offsets, err error) {
+	o.connectors, spec.Apply = map[string]map[string]storedOffset{}, o.apply
+	if o.table, err = table.Open(ctx, clients, spec, o.log); err != nil {
 		return nil, err
 	}
-	o.table = t
 	return o, nil
 }
 
@@ -97,8 +132,12 @@ func (o *Offsets) Latest(ctx context.Context, connector string) ([]WrittenOffset
 	}
 
 	o.mu.Lock()
-	offsets := maps.Clone(o.connectors[connector])
+	offsets, isTooLarge := maps.Clone(o.connectors[connector]), o.isTooLarge
 	o.mu.Unlock()
+	if isTooLarge {
+		return nil, fmt.Errorf("the offsets of connector %s in topic %s take more than %d MiB: find out who has written them, "+
+			"and delete them there", connector, o.table.Topic(), maxOwnOffsetBytes>>20)
+	}
 	if offsets == nil {
 		offsets = map[string]storedOffset{}
 	}
@@ -167,19 +206,46 @@ func (o *Offsets) recordKey(connector string, partition json.RawMessage) ([]byte
 
 func (o *Offsets) apply(r *kgo.Record) {
 	connector, partition, stored, err := decodeOffset(r)
-	if err != nil {
-		o.log.Warn("ignoring an offset record", "partition", r.Partition, "offset", r.Offset, "error", err)
-		return
-	}
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err != nil {
+		o.noteIgnored(r, err)
+		return
+	}
+	if o.owner != nil && !o.makeRoom(connector, partition, stored) {
+		return
+	}
 	if o.connectors[connector] == nil {
 		o.connectors[connector] = map[string]storedOffset{}
 	}
 
 	// A tombstone is kept, too: Committed has to know that it is newer than a record of the tail.
 	o.connectors[connector][partition] = stored
+}
+
+// noteIgnored logs the first record that can't be read, and then the tenth, the hundredth and so on.
+func (o *Offsets) noteIgnored(r *kgo.Record, err error) {
+	o.ignored++
+	if isPowerOfTen := strings.TrimRight(strconv.Itoa(o.ignored), "0") == "1"; isPowerOfTen {
+		o.log.Warn("ignoring an offset record",
+			"partition", r.Partition, "offset", r.Offset, "ignored", o.ignored, "error", fmt.Sprintf("%.500s", err))
+	}
+}
+
+// makeRoom reports whether an offset goes into the view of an owner, and charges it then.
+func (o *Offsets) makeRoom(connector, partition string, stored storedOffset) bool {
+	if connector != o.owner.Connector || o.isTooLarge {
+		return false
+	}
+
+	growth := stored.size() - o.connectors[connector][partition].size()
+	if o.isTooLarge = o.size+growth > maxOwnOffsetBytes; o.isTooLarge {
+		return false
+	}
+	o.size += growth
+	o.owner.Charge(growth)
+	return true
 }
 
 // decodeOffset returns what a record stores, with the name of the connector and the normalized source partition.

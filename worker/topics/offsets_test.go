@@ -2,6 +2,8 @@ package topics
 
 import (
 	"encoding/json"
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -139,4 +141,31 @@ func TestCommittedOffsetsAfterAnOpenTransactionAreSeen(t *testing.T) {
 	end(frozen, kgo.TryCommit)
 	expect("other", `{"f":"x"} {"n":1}`)
 	expect("c", `{"f":"a"} {"n":2}`)
+}
+
+func TestTheOwnTopicOfAConnectorCannotFillTheMemoryOrTheLog(t *testing.T) {
+	var log strings.Builder
+	charged := 0
+	o := &Offsets{
+		log:        slog.New(slog.NewTextHandler(&log, nil)),
+		owner:      &OffsetsOwner{Connector: "own", Charge: func(bytes int) { charged += bytes }},
+		connectors: map[string]map[string]storedOffset{},
+	}
+	write := func(count int, key func(i int) string) {
+		for i := range count {
+			o.apply(&kgo.Record{Key: []byte(key(i)), Value: make([]byte, 1<<20)})
+		}
+	}
+
+	write(100, func(int) string { return "no key" })
+	write(100, func(i int) string { return fmt.Sprintf(`["other",{"p":%d}]`, i) })
+	write(100, func(int) string { return `["own",{"p":0}]` })
+	if lines := strings.Count(log.String(), "\n"); lines != 3 || o.isTooLarge || charged>>20 != 1 {
+		t.Fatalf("%d lines were logged, and %d bytes are charged", lines, charged)
+	}
+
+	write(100, func(i int) string { return fmt.Sprintf(`["own",{"p":%d}]`, i) })
+	if !o.isTooLarge || charged > maxOwnOffsetBytes {
+		t.Fatalf("%d bytes are charged", charged)
+	}
 }

@@ -24,6 +24,9 @@ type Spec struct {
 
 	// Apply is called with every record, also with tombstones. It must not change the record.
 	Apply func(*kgo.Record)
+
+	// MaxTailBytes limits what [Table.Tail] reads. With 0 there is no limit.
+	MaxTailBytes int
 }
 
 // Table is an open table. It is safe for concurrent use.
@@ -83,7 +86,7 @@ func Open(ctx context.Context, clients *kafka.Clients, spec Spec, log *slog.Logg
 		admin:       kadm.NewClient(client),
 		log:         log.With("topic", topic),
 		apply:       spec.Apply,
-		tail:        newTailReader(clients),
+		tail:        newTailReader(clients, spec.MaxTailBytes),
 		writing:     semaphore.NewWeighted(1),
 		next:        next,
 		advanced:    make(chan struct{}),

@@ -22,7 +22,8 @@ const openTransactionPatience = 200 * time.Millisecond
 // tailReader reads committed records that come after the beginning of an open transaction. One read serves all
 // callers that waited for it to begin.
 type tailReader struct {
-	clients *kafka.Clients
+	clients  *kafka.Clients
+	maxBytes int // see Spec.MaxTailBytes
 
 	reading *semaphore.Weighted // held by one read at a time, which alone uses the fields below
 
@@ -30,8 +31,8 @@ type tailReader struct {
 	records  []*kgo.Record
 }
 
-func newTailReader(clients *kafka.Clients) tailReader {
-	return tailReader{clients: clients, reading: semaphore.NewWeighted(1)}
+func newTailReader(clients *kafka.Clients, maxBytes int) tailReader {
+	return tailReader{clients: clients, maxBytes: maxBytes, reading: semaphore.NewWeighted(1)}
 }
 
 // Tail returns the committed records that readers of committed records can't see yet, because an open transaction
@@ -116,18 +117,39 @@ func (t *Table) readTail(ctx context.Context) ([]*kgo.Record, error) {
 	}
 	defer client.Close()
 
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
 	var transactions transactionFilter
+	size := 0
 	reader := boundedReader{
 		client: client,
 		log:    t.log,
 		bounds: offsetBounds{ends: ends},
 		next:   next,
-		handle: transactions.add,
+		handle: func(r *kgo.Record) {
+			if size += recordSize(r); t.tail.maxBytes > 0 && size > t.tail.maxBytes {
+				cancel(fmt.Errorf("more than %d MiB follow it; wait until it has ended", t.tail.maxBytes>>20))
+				return
+			}
+			transactions.add(r)
+		},
 	}
-	if err := reader.read(ctx); err != nil {
-		return nil, err
+	if err := reader.read(ctx); err != nil || ctx.Err() != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	return transactions.committedRecords(), nil
+}
+
+// recordSize returns about how much memory a record takes.
+func recordSize(r *kgo.Record) int {
+	const recordOverhead, headerOverhead = 200, 48
+
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, header := range r.Headers {
+		size += headerOverhead + len(header.Key) + len(header.Value)
+	}
+	return size
 }
 
 // transactionFilter finds out which of the records that it is given were committed. It keeps the records of a
