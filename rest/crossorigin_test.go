@@ -53,6 +53,25 @@ func TestPagesOfOtherOriginsMayCallIfTheyAreAllowed(t *testing.T) {
 	}
 }
 
+func TestAnAllowedOriginMayBeARegularExpression(t *testing.T) {
+	allowed := CrossOrigin{Origins: []string{`https://.*[.]corp[.]example`, "https://ui.example", "http://[::1]:80"}}
+	var err error
+	if allowed.Patterns, err = OriginPatterns(allowed.Origins); err != nil {
+		t.Fatal(err)
+	}
+
+	for origin, want := range map[string]bool{
+		"https://ui.corp.example":      true,
+		"https://ui.corp.example.evil": false,
+		"https://uixexample":           false,
+		"http://[::1]:80":              true,
+	} {
+		if got := allowed.isKnown(origin); got != want {
+			t.Errorf("%s: got %v", origin, got)
+		}
+	}
+}
+
 func TestBrowsersOfOtherOriginsAreRefused(t *testing.T) {
 	handler := newHandler(t, &fakeWorker{isReady: true})
 	for _, test := range []struct {

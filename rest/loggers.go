@@ -3,6 +3,7 @@ package rest
 import (
 	"log/slog"
 	"net/http"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -49,7 +50,7 @@ func (s *Server) putLogger(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "Desired 'level' parameter was not specified in request.")
 	}
 
-	isForAll := c.Query("scope") == "cluster"
+	isForAll := strings.EqualFold(c.Query("scope"), "cluster")
 	if isForAll {
 		if err := s.checkReady(c); err != nil {
 			return response{}, err

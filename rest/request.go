@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
 
@@ -98,6 +99,10 @@ func decodeBody(c *gin.Context, v any) error {
 		return api.Errorf(http.StatusBadRequest, "the request has no body: send a JSON object")
 	}
 
+	if err := checkUTF8(body); err != nil {
+		return err
+	}
+
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(v); err != nil {
@@ -108,6 +113,22 @@ func decodeBody(c *gin.Context, v any) error {
 			position(body, decoder.InputOffset()))
 	}
 	return nil
+}
+
+// checkUTF8 refuses a body in another encoding. The decoder of JSON would replace its characters without a word.
+func checkUTF8(body []byte) error {
+	if utf8.Valid(body) {
+		return nil
+	}
+
+	offset := 0
+	for {
+		char, size := utf8.DecodeRune(body[offset:])
+		if char == utf8.RuneError && size <= 1 {
+			return api.Errorf(http.StatusBadRequest, "the body is not in UTF-8 at %s: convert it", position(body, int64(offset)))
+		}
+		offset += size
+	}
 }
 
 // describeJSONError returns the answer to a body that could not be decoded into v. offset is where the

@@ -170,6 +170,9 @@ type schemaRequest struct {
 func readSchema(c *gin.Context) (schemaRequest, schemas.Schema, error) {
 	request := schemaRequest{Type: schemas.Avro}
 	body, err := readBody(c)
+	if err == nil {
+		err = checkUTF8(body)
+	}
 	if err != nil {
 		return request, schemas.Schema{}, err
 	}

@@ -39,6 +39,7 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors", `{"name":"broken","config":{}}`, 500, `{"error_code":500,"message":"the disk is on fire"}`},
 		{"POST /connectors", `{"name":"panic","config":{}}`, 500, `internal error`},
 		{"POST /connectors", `{"name":"x"}`, 400, `no \"config\" object`},
+		{"POST /connectors", "{\"name\":\"Z\xfcrich\"}", 400, "not in UTF-8 at line 1, column 11"},
 		{"POST /connectors", "x", 400, "malformed JSON at line 1, column 1"},
 		{"POST /connectors", "{\n\"name\":\"x\",\n\"config\":", 400, "malformed JSON at line 3, column 10"},
 		{"POST /connectors", `{"name":"x","config":{}}}`, 400, "malformed JSON"},

@@ -2,6 +2,7 @@ package dateformat
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,6 +10,10 @@ import (
 
 // Parse returns the time at the beginning of a text, in milliseconds since 1970.
 func (f *Format) Parse(text string) (int64, error) {
+	if f.has("Eu") && !f.has("dD") {
+		return 0, fmt.Errorf("the format %s has a day of the week but none of the month, and can't be used to read a date", f.pattern)
+	}
+
 	p := parser{rest: text, date: date{year: 1970, month: time.January, day: 1}}
 	for i, e := range f.elements {
 		if !e.isLiteral() && strings.IndexByte("YwWF", e.letter) >= 0 {
@@ -25,7 +30,15 @@ func (f *Format) Parse(text string) (int64, error) {
 			return 0, fmt.Errorf("the text %.40q does not have the format %s", text, f.pattern)
 		}
 	}
+	if p.hasShortYear && p.isBeforeChrist {
+		return 0, fmt.Errorf("the text %.40q has a year of two digits before Christ: use yyyy in the format %s", text, f.pattern)
+	}
 	return p.result(), nil
+}
+
+// has reports whether the format has one of some letters.
+func (f *Format) has(letters string) bool {
+	return slices.ContainsFunc(f.elements, func(e element) bool { return !e.isLiteral() && strings.IndexByte(letters, e.letter) >= 0 })
 }
 
 // parser reads a text from left to right. Its methods report whether they have found what they are named after.
@@ -179,8 +192,8 @@ func (p *parser) zone() bool {
 	}
 
 	for name, hours := range zoneHours {
-		if p.skip(name) {
-			p.offsetMinutes = hours * 60
+		if len(p.rest) >= len(name) && strings.EqualFold(p.rest[:len(name)], name) {
+			p.rest, p.offsetMinutes = p.rest[len(name):], hours*60
 			return true
 		}
 	}
