@@ -62,7 +62,7 @@ type Options struct {
 	SnapshotChunkRows int           `connect:"snapshot.chunk.size,default=0,min=0,importance=low" doc:"Rows after which a snapshot can be resumed; 0: about 8 MB."`
 	IsReadOnly        bool          `connect:"read.only,default=false,importance=low" doc:"Whether the connector must not write to the signal table. It only does on MySQL without GTIDs."`
 
-	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true for the class mysql, and false for Debezium's class names."`
+	ReloadsTables string `connect:"reload.after.schema.change,one_of=true|false" doc:"Whether a table is sent again, by an incremental snapshot, after a schema change that alters its rows without events. If it is not set: true for the class mysql if the first snapshot has the table, and false for Debezium's class names. An outbox is never sent again."`
 
 	ReadsRows            bool `connect:"snapshot.mode.configuration.based.snapshot.data,default=false,importance=low" doc:"With configuration_based: whether the first snapshot reads rows."`
 	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the log is followed."`

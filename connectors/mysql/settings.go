@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
 // settings is a checked configuration.
@@ -168,13 +169,37 @@ func (s *settings) connectorName(flavor string) string {
 	return flavor
 }
 
-// reloadsTables reports whether tables are sent again after schema changes. Debezium does not do that, so under its class
-// names it has to be asked for.
-func (s *settings) reloadsTables() bool {
+// reloads reports whether a table is sent again after schema changes. Debezium does not do that, so under its class
+// names it has to be asked for. It also has to for a table whose old rows the user has not wanted at the first start.
+func (s *settings) reloads(id schema.TableID) bool {
 	if s.ReloadsTables != "" {
 		return s.ReloadsTables == "true"
 	}
-	return strings.EqualFold(strings.TrimSpace(s.Raw["connector.class"]), "mysql")
+	return strings.EqualFold(strings.TrimSpace(s.Raw["connector.class"]), "mysql") && s.ReadsRows && s.IsInFirstSnapshot(toCDC(id))
+}
+
+// isOutbox reports whether the rows of a table may go through the transform EventRouter. They are messages then, which must
+// not be sent again.
+func (s *settings) isOutbox(id schema.TableID) bool {
+	value := func(key string) string { return strings.TrimSpace(s.Raw[key]) }
+
+	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
+		transform := "transforms." + strings.TrimSpace(alias)
+		if !strings.HasSuffix(value(transform+".type"), "EventRouter") {
+			continue
+		}
+
+		predicate := "predicates." + value(transform+".predicate")
+		pattern, err := javaregexp.Compile(value(predicate + ".pattern"))
+		if err != nil || !strings.HasSuffix(value(predicate+".type"), "TopicNameMatches") {
+			return true
+		}
+		isMatch, err := pattern.Matches(s.TopicOf(toCDC(id)))
+		if err != nil || isMatch != strings.EqualFold(value(transform+".negate"), "true") {
+			return true
+		}
+	}
+	return false
 }
 
 // hasOverride reports whether snapshot.select.statement.overrides has a SELECT for a table.

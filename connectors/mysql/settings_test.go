@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
 func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
@@ -28,7 +30,7 @@ func TestTasksReloadTablesOnlyUnderOurOwnClassName(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := s.reloadsTables(); got != want {
+		if got := s.reloads(schema.TableID{Database: "shop", Name: "t"}); got != want {
 			t.Errorf("%s: got %v, want %v", class, got, want)
 		}
 	}

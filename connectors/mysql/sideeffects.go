@@ -114,10 +114,10 @@ const schemaChangeSignal = "schema-change"
 // must not or cannot, it tells the user.
 func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.Table, change schema.Change) {
 	after := s.tables.catalog.Table(change.ID)
-	if change.Type != schema.Alter || after == nil || !s.settings.captures(change.ID) {
+	if change.Type != schema.Alter || after == nil || !s.settings.captures(change.ID) || s.settings.isOutbox(change.ID) {
 		return
 	}
-	if !s.settings.reloadsTables() {
+	if !s.settings.reloads(change.ID) {
 		s.warnIfRewritten(statement, before, change)
 		return
 	}

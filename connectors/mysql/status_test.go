@@ -51,6 +51,33 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 	}
 }
 
+func TestOnlyTablesWhoseRowsAreWantedAreSentAgain(t *testing.T) {
+	const outbox = "transforms o transforms.o.type EventRouter "
+	const predicate = outbox + "transforms.o.predicate p predicates.p.type TopicNameMatches predicates.p.pattern "
+
+	for settings, isSent := range map[string]bool{
+		"":                      true,
+		"snapshot.mode no_data": false,
+		"snapshot.mode no_data reload.after.schema.change true": true,
+		"snapshot.include.collection.list $db.other":            false,
+		outbox + "reload.after.schema.change true":              false,
+		predicate + ".*[.]t":                                    false,
+		predicate + ".*[.]outbox":                               true,
+	} {
+		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+		f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)")
+		f.run(append(strings.Fields(settings), "connector.class", "mysql")...)
+
+		f.session.Exec("ALTER TABLE t ADD m INT DEFAULT 5")
+		f.MustCatchUp()
+		f.Stop()
+
+		if got := strings.Contains(strings.Join(f.LogLines(), "\n"), "a table is sent again"); got != isSent {
+			t.Errorf("with %q it is sent again: %v", settings, got)
+		}
+	}
+}
+
 // awaitActivity waits until the task's activity has a text, or no longer has it.
 func (f *fixture) awaitActivity(t *testing.T, text string, isShown bool) {
 	t.Helper()
