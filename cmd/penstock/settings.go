@@ -310,6 +310,9 @@ func (s *settings) findUnknown(knownKeys []string) []string {
 		if converter, _, isOfConverter := strings.Cut(key, ".converter."); isOfConverter {
 			isTypo = isTypo && strings.HasPrefix(nearest, converter) // another converter's key is no help
 		}
+		if slices.Contains(knownKeys, "broker."+key) || strings.HasPrefix(key, "log.retention.") {
+			nearest, isTypo = "broker."+key, true
+		}
 		if isTypo {
 			problem += "; did you mean " + nearest + "?"
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/broker"
 	connectapi "github.com/penstockio/penstock/connect-api"
 	elasticsink "github.com/penstockio/penstock/connectors/elasticsearch"
 	"github.com/penstockio/penstock/connectors/file"
@@ -34,6 +35,11 @@ func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 	ignored := worker.ReasonsForIgnoring()
 	for _, key := range slices.Sorted(maps.Keys(ignored)) {
 		page.AddRow("`"+key+"`", ignored[key])
+	}
+
+	page.AddTable("The bundled broker", "key", "default", "meaning")
+	for _, key := range broker.Keys {
+		page.AddRow("`broker."+key.Name+"`", strings.ReplaceAll("`"+key.Default+"`", "``", ""), key.Doc)
 	}
 
 	sourceKeys, sinkKeys := runtime.FrameworkKeys(false), runtime.FrameworkKeys(true)

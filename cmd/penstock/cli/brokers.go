@@ -86,7 +86,10 @@ var errUnknownBrokers = errors.New("give --bootstrap-servers, here or in the con
 func (s *session) connectToBundledBroker(ctx context.Context) error {
 	unknown := usageErrorf("the brokers of %s are not known: %w", s.target.URL, errUnknownBrokers)
 	server, err := s.worker.Server(ctx)
-	if err != nil || !isSameHost(s.target.URL, server.BundledBroker) {
+	if err != nil {
+		return usageErrorf("the brokers of %s are not known (%v): %w", s.target.URL, err.Error(), errUnknownBrokers)
+	}
+	if !isSameHost(s.target.URL, server.BundledBroker) {
 		return unknown
 	}
 
