@@ -61,9 +61,7 @@ func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form := recordForm{key: key, value: value}
 
 	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after"), value.FieldIndex("source")}
-	// Without a schema, fields that are null are missing.
-	hasImage := e.before >= 0 || e.after >= 0 || value.FieldIndex("ts_ms") >= 0
-	if e.op >= 0 && hasImage && isStruct(value, "source") && value.Fields()[e.op].Schema.Type() == connectapi.TypeString {
+	if e.op >= 0 && value.Fields()[e.op].Schema.Type() == connectapi.TypeString && isStruct(value, "source") && hasRowOrOrigin(value) {
 		form.envelope = &e
 		return form
 	}
@@ -72,6 +70,14 @@ func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form.isFlattened = form.sign != "" && identifiesRow(key, value)
 	form.deleteMark = r.deleteMarkOf(value)
 	return form
+}
+
+// hasRowOrOrigin reports whether a value with the fields op and source has the rest of Debezium's envelope. Without a schema,
+// before and after are missing if they are null, as in a truncation. Then only its source tells.
+func hasRowOrOrigin(value *connectapi.Schema) bool {
+	source, _ := value.Field("source")
+	has := func(name string) bool { return source.Schema.FieldIndex(name) >= 0 }
+	return isStruct(value, "before") || isStruct(value, "after") || has("connector") && has("ts_ms") && has("db")
 }
 
 func isStruct(s *connectapi.Schema, name string) bool {

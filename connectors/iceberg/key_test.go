@@ -124,3 +124,39 @@ func TestStatusWarnsOfUpdatesThatDoNotSayWhatTheRowWas(t *testing.T) {
 		task.wantWarning("do not say what")
 	}
 }
+
+func TestIDColumnsTakeRowsWhateverTheKeyOfTheirRecordIs(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.default-id-columns": "id"})
+	task := l.start()
+
+	for i, key := range []connectapi.Value{
+		{},
+		encode(text, "1"),
+		encode(long, 1),
+		encode(connectapi.BytesSchema, []byte("1")),
+		connectapi.NewValue(nil, []byte(`[1]`)),
+		connectapi.NewValue(nil, []byte(`{"id":"one"}`)),
+		connectapi.NewValue(nil, []byte(`{"other":null}`)),
+	} {
+		row := jsonRecord(`{"id":1,"v":"a"}`).at(0, int64(i), 0)
+		row.key = key
+		task.commit(row)
+	}
+
+	l.wantRows("1|a")
+}
+
+func TestARecordThatOnlyResemblesAnEventIsAppended(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+
+	task.commit(numbered(0,
+		jsonRecord(`{"op":"login","source":{"ip":"x"},"ts_ms":1}`),
+		jsonRecord(`{"op":"t","source":{"ip":"x"},"ts_ms":2}`),
+		jsonRecord(`{"op":"m","source":{"ip":"x"},"ts_ms":3}`),
+	)...)
+
+	if got := l.table(tableName).Total("total-records"); got != 3 {
+		t.Fatalf("the table has %d rows", got)
+	}
+}

@@ -47,8 +47,11 @@ func NewValueConverter(l *Layout, schema *connectapi.Schema) (*Converter, error)
 
 	c := &Converter{}
 	f, err := planner{isKey: l.isKey, result: c}.planField(l.columns[0], schema)
+	if err != nil {
+		return nil, err
+	}
 	c.convert = f.append
-	return c, err
+	return c, nil
 }
 
 // Convert appends the row for a value that is not null.
