@@ -41,3 +41,11 @@ func appendedTopics(class *plugins.ConnectorClass, cfg map[string]string) func(t
 	}
 	return func(topic string) bool { return appendsAll || slices.Contains(topics, topic) }
 }
+
+// ordersByOffset returns a function that reports whether a connector tells the newer of two changes in a topic only by their
+// offsets, or by the order in which they come. That goes wrong when a key moves to another partition.
+func ordersByOffset(class *plugins.ConnectorClass, cfg map[string]string) func(topic string) bool {
+	hasOwnVersions := !policy.Is(cfg["external.version.header"], "") || !policy.Is(cfg["external.version.field"], "")
+	isAppended := appendedTopics(class, cfg)
+	return func(topic string) bool { return class.Name == "elasticsearch" && !hasOwnVersions && !isAppended(topic) }
+}

@@ -295,8 +295,15 @@ func checkHeaderConverter(value any) error {
 	return checkConverter(value)
 }
 
+// maxNameBytes limits the name of a connector. It is a part of the ids of its clients, which have 256 bytes at most, and of
+// what a worker tells its group.
+const maxNameBytes = 200
+
 func checkName(value any) error {
 	name, _ := value.(string)
+	if len(name) > maxNameBytes {
+		return fmt.Errorf("String may not be longer than %d bytes", maxNameBytes)
+	}
 	if name == "" {
 		return errors.New("String may not be empty")
 	}

@@ -184,7 +184,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		ExactlyOnce:    b.exactlyOnce(),
 		CheckLease:     b.rt.cfg.CheckLease,
 		DrainTimeout:   b.rt.drainTimeout,
-		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}) },
+		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}, 0) },
 
 		Metrics: b.rt.sourceMetrics.Task(b.connector, b.taskLabel()),
 		Log:     b.log,
@@ -202,8 +202,9 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 	if err != nil {
 		return nil, err
 	}
+	deadline := time.Now().Add(maxGroupMatchingTime)
 	for _, topic := range b.knownTopics() {
-		groups.specOf(topic) // so that a group of earlier topics does not count as unused
+		_, _ = groups.specOf(topic, deadline) // so that a group of earlier topics does not count as unused
 	}
 	b.topicGroups = groups
 
@@ -277,6 +278,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		CommitInterval: b.rt.cfg.OffsetCommitInterval,
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    b.rt.trackTopics(b.connector, b.task.id),
+		OrdersByOffset: ordersByOffset(b.task.class, b.connectorConfig),
 
 		Metrics: b.rt.sinkMetrics.Task(b.connector, b.taskLabel()),
 		Log:     b.log,

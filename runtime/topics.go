@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/javaregexp"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
@@ -173,30 +175,50 @@ func compilePatterns(list string) ([]*javaregexp.Regexp, error) {
 	return patterns, nil
 }
 
-func (g *topicGroup) includes(topic string) bool {
-	return g.isDefault || matchesAny(g.include, topic) && !matchesAny(g.exclude, topic)
+// maxGroupMatchingTime limits the time of all patterns for one topic. That of a single one has a limit of its own.
+const maxGroupMatchingTime = 5 * time.Second
+
+var errSlowPatterns = errors.New("the patterns of topic.creation.groups take too long: make them simpler")
+
+func (g *topicGroup) includes(topic string, deadline time.Time) (bool, error) {
+	if g.isDefault {
+		return true, nil
+	}
+	if isIncluded, err := matchesAny(g.include, topic, deadline); !isIncluded {
+		return false, err
+	}
+	isExcluded, err := matchesAny(g.exclude, topic, deadline)
+	return !isExcluded && err == nil, err
 }
 
-func matchesAny(patterns []*javaregexp.Regexp, topic string) bool {
+func matchesAny(patterns []*javaregexp.Regexp, topic string, deadline time.Time) (bool, error) {
 	for _, pattern := range patterns {
-		if isMatch, _ := pattern.Matches(topic); isMatch { // a pattern that takes too long does not match
-			return true
+		if time.Now().After(deadline) {
+			return false, errSlowPatterns
+		}
+		if isMatch, err := pattern.Matches(topic); isMatch || err != nil {
+			return isMatch, err
 		}
 	}
-	return false
+	return false, nil
 }
 
-// specOf returns how a topic is created, or false if that is left to the broker.
-func (g topicGroups) specOf(topic string) (kafka.TopicSpec, bool) {
+// specOf returns how a topic is created, or nil if that is left to the broker.
+func (g topicGroups) specOf(topic string, deadline time.Time) (*kafka.TopicSpec, error) {
 	for _, group := range g {
-		if group.includes(topic) {
+		isIncluded, err := group.includes(topic, deadline)
+		if err != nil {
+			return nil, connectapi.ConfigError(topicCreationPrefix+"groups", fmt.Errorf("finding the group of topic %s: %w", topic, err))
+		}
+
+		if isIncluded {
 			group.lastTopic.Store(&topic)
 			spec := group.spec
 			spec.Name = topic
-			return spec, true
+			return &spec, nil
 		}
 	}
-	return kafka.TopicSpec{}, false
+	return nil, nil
 }
 
 // warning names the groups that have included no topic, once some topic has been left to the default group. It is safe for
@@ -230,8 +252,12 @@ func (t *sourceTopics) Ensure(ctx context.Context, topic string) (*kafka.TopicRu
 
 // ensure is Ensure for a caller that has checked the rights.
 func (t *sourceTopics) ensure(ctx context.Context, topic string) (*kafka.TopicRules, error) {
-	if spec, ok := t.groups.specOf(topic); ok {
-		if _, err := kafka.EnsureTopic(ctx, t.creator, spec); err != nil {
+	spec, err := t.groups.specOf(topic, time.Now().Add(maxGroupMatchingTime))
+	if err != nil {
+		return nil, err
+	}
+	if spec != nil {
+		if _, err := kafka.EnsureTopic(ctx, t.creator, *spec); err != nil {
 			return nil, err
 		}
 	}

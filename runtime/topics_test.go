@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestTopicCreationGroups(t *testing.T) {
@@ -22,10 +23,14 @@ func TestTopicCreationGroups(t *testing.T) {
 	}
 
 	for topic, wantPartitions := range map[string]int32{"big-one": 7, "big-no": 2, "other": 2} {
-		spec, ok := groups.specOf(topic)
-		if !ok || spec.Partitions != wantPartitions || spec.Replication != 1 {
+		spec, err := groups.specOf(topic, time.Now().Add(time.Hour))
+		if err != nil || spec.Partitions != wantPartitions || spec.Replication != 1 {
 			t.Errorf("%s is created as %+v", topic, spec)
 		}
+	}
+
+	if _, err := groups.specOf("big-one", time.Time{}); !errors.Is(err, errSlowPatterns) {
+		t.Errorf("after the deadline: %v", err)
 	}
 }
 
@@ -102,7 +107,7 @@ func TestATopicGroupThatIncludesNoTopicIsNamed(t *testing.T) {
 
 	var warnings []string
 	for _, topic := range []string{"shop.db.people", "db.people"} {
-		groups.specOf(topic)
+		_, _ = groups.specOf(topic, time.Now().Add(time.Hour))
 		warnings = append(warnings, groups.warning())
 	}
 

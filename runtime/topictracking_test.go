@@ -18,14 +18,14 @@ func (*recordingTracker) ActiveTopics(string) []string { return nil }
 
 func (r *recordingTracker) TopicResets() uint64 { return r.resets.Load() }
 
-func (r *recordingTracker) TopicUsed(connector string, task int, topic, _ string) {
-	r.reported = append(r.reported, fmt.Sprint(connector, task, topic))
+func (r *recordingTracker) TopicUsed(connector string, task int, topic UsedTopic) {
+	r.reported = append(r.reported, fmt.Sprint(connector, task, topic.Name))
 }
 
 func TestTopicsAreReportedOnceUntilTheyAreReset(t *testing.T) {
 	tracker := &recordingTracker{}
 	track := (&Runtime{cfg: Config{TopicTracker: tracker}}).trackTopics("c", 1)
-	add := func(topic string) { track(topic, [16]byte{}) }
+	add := func(topic string) { track(topic, [16]byte{}, 0) }
 
 	for range 3 {
 		add("a")
@@ -44,5 +44,5 @@ func TestTopicsAreReportedOnceUntilTheyAreReset(t *testing.T) {
 }
 
 func TestTopicsNeedNoTracker(t *testing.T) {
-	(&Runtime{}).trackTopics("c", 1)("a", [16]byte{})
+	(&Runtime{}).trackTopics("c", 1)("a", [16]byte{}, 0)
 }

@@ -58,7 +58,7 @@ func (s *settings) noteMended(key indexTopic, m mapping) mapping {
 			continue
 		}
 		if isSnapshot {
-			warnings = append(warnings, recreatedWarning(topic))
+			warnings = append(warnings, recreatedWarning(topic), "topic "+topic+" has got more partitions") // that is the worker's
 		}
 		if !s.ReloadSkip {
 			warnings = append(warnings, droppedWarning(topic))

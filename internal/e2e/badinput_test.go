@@ -378,3 +378,18 @@ func TestKeysWithoutEffect(t *testing.T) {
 		}
 	}
 }
+
+func TestANameThatTheGroupCouldNotCarryIsRefused(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	in, out, longest := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out"), strings.Repeat("n", 199)
+	write(t, in, "line\n")
+
+	if a := post(t, s, strings.Repeat("n", 40_000), fileSource(in, "lines")); a.code != 400 || len(a.body) > 50_000 {
+		t.Errorf("got %d %.200s", a.code, a.body)
+	}
+
+	s.Create(t, longest+"1", fileSource(in, "lines"))
+	s.Create(t, longest+"2", fileSink(out, "lines"))
+	testenv.Eventually(t, time.Minute, "the longest names work", func() bool { return readFile(t, out) == "line\n" })
+}

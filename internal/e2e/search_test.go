@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -199,4 +202,27 @@ func TestSearchSinkReportsAnIndexThatWasDeletedWhileTheWorkerWasDown(t *testing.
 	s.Start(t)
 
 	awaitAnswer(t, s, "/connectors/out/status", "earlier documents are missing")
+}
+
+func TestSearchSinkWarnsOfATopicThatHasGotMorePartitions(t *testing.T) {
+	t.Parallel()
+	es, s := testenv.SharedElasticsearch(t), server(t, "elasticsearch")
+	row := func(key string) *kgo.Record {
+		return &kgo.Record{Topic: "grown", Key: []byte(key), Value: []byte("{}")}
+	}
+	produce(t, s, row("a"))
+	s.Create(t, "out", config{
+		"connector.class": "elasticsearch", "connection.url": es.URL, "topics": "grown", "tasks.max": "2",
+		"key.converter": stringConverter, "value.converter": jsonConverter, "value.converter.schemas.enable": "false",
+	})
+	awaitAnswer(t, s, "/connectors/out/topics", "grown")
+
+	if _, err := kadm.NewClient(client(t, s)).UpdatePartitions(t.Context(), 2, "grown"); err != nil {
+		t.Fatal(err)
+	}
+	moved := row("a")
+	moved.Partition = 1
+	produce(t, s, moved)
+
+	awaitAnswer(t, s, "/connectors/out/status", "has got more partitions")
 }

@@ -13,6 +13,7 @@ var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END
 // convertPEM returns PEM in its usual form, with a decrypted key. It leaves out blocks that are damaged.
 func (s Store) convertPEM(content []byte, p purpose) ([]byte, error) {
 	var out []byte
+	hasDecrypted := false
 	for _, match := range pemBlock.FindAllSubmatch(content, -1) {
 		kind, text := string(match[1]), match[2]
 		if p == forKey && bytes.Contains(text, []byte("Proc-Type: 4,ENCRYPTED")) {
@@ -24,6 +25,11 @@ func (s Store) convertPEM(content []byte, p purpose) ([]byte, error) {
 			continue
 		}
 		if p == forKey && kind == "ENCRYPTED PRIVATE KEY" {
+			if hasDecrypted { // only the first key is used, and each can take a second
+				continue
+			}
+			hasDecrypted = true
+
 			if block, err = decryptKey(block, s.keyPassword()); err != nil {
 				return nil, err
 			}

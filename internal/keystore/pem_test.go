@@ -35,3 +35,11 @@ func TestUnknownEncryptionOfKeyIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheFirstKeyIsDecrypted(t *testing.T) {
+	const damaged = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n"
+
+	_, err := Store{PEM: pemWithKey(t, "aes256") + damaged, KeyPassword: "keypass"}.ReadCertificate()
+
+	must(t, err)
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -38,6 +39,9 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		return offsets, ctx.Err()
 	}
 
+	if err := t.countPartitions(ctx, offsets); err != nil {
+		return offsets, err
+	}
 	corrected, err := t.checkCommittedOffsets(ctx, offsets) // for topics that were recreated, trimmed or restored
 	if err != nil {
 		if errors.As(err, new(*positionError)) {
@@ -143,4 +147,36 @@ func (t *Task) removePartitions(ctx context.Context, removed map[string][]int32,
 // hasEnded reports whether the plugin's stream or the task has ended, so that no answer will come.
 func (t *Task) hasEnded() bool {
 	return wait.IsClosed(t.stream.Done()) || wait.IsClosed(t.work.Done())
+}
+
+// countPartitions notes how many partitions the assigned topics have, where that matters. A topic that grows causes a rebalance.
+func (t *Task) countPartitions(ctx context.Context, assigned map[string]map[int32]kgo.Offset) error {
+	var topics []string
+	for topic := range assigned {
+		if t.cfg.OrdersByOffset(topic) {
+			topics = append(topics, topic)
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+
+	details, err := kadm.NewClient(t.client).ListTopics(ctx, topics...)
+	if err != nil {
+		return fmt.Errorf("counting the partitions of the sink's topics: %w", err)
+	}
+	for _, topic := range topics {
+		count := len(details[topic].Partitions)
+		for partition := range assigned[topic] { // the client may answer from its cache
+			count = max(count, int(partition)+1)
+		}
+		t.partitionCounts.Store(topic, count)
+	}
+	return nil
+}
+
+func (t *Task) partitionCount(topic string) int {
+	stored, _ := t.partitionCounts.Load(topic)
+	count, _ := stored.(int)
+	return count
 }

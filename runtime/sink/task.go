@@ -59,8 +59,10 @@ type Config struct {
 	// why the task has to stop.
 	DrainTimeout func(stopped context.Context) time.Duration
 
-	// OnTopicUsed is called with each topic that records come from, and its id if that is known. It must not block.
-	OnTopicUsed func(topic string, id [16]byte)
+	// OnTopicUsed is called with each topic that records come from, and its id if that is known. It gets the number of
+	// partitions for the topics for which OrdersByOffset is true, and otherwise 0. It must not block.
+	OnTopicUsed    func(topic string, id [16]byte, partitions int)
+	OrdersByOffset func(topic string) bool
 
 	Metrics *TaskMetrics
 	Log     *slog.Logger
@@ -95,6 +97,7 @@ type Task struct {
 
 	hasPartitions     chan struct{} // closed when the first partitions are assigned
 	hasPartitionsOnce sync.Once
+	partitionCounts   sync.Map // by topic; see countPartitions
 
 	// For the task's status:
 	waits            waiting.Reasons

@@ -1,6 +1,11 @@
 package herder
 
-import "context"
+import (
+	"context"
+
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/topics"
+)
 
 // ActiveTopics returns the topics that a connector has used since it was created, or since they were reset.
 func (h *Herder) ActiveTopics(connector string) []string {
@@ -16,8 +21,8 @@ func (h *Herder) ResetActiveTopics(ctx context.Context, connector string) error 
 }
 
 // TopicUsed notes that a task here uses a topic. It is part of [runtime.TopicTracker].
-func (h *Herder) TopicUsed(connector string, task int, topic, topicID string) {
-	h.statusWriter.putActiveTopic(connector, task, topic, topicID)
+func (h *Herder) TopicUsed(connector string, task int, topic runtime.UsedTopic) {
+	h.statusWriter.putActiveTopic(connector, task, topics.ActiveTopic(topic))
 }
 
 // TopicResets returns a number that changes when topics may have been forgotten. It is part of

@@ -196,8 +196,14 @@ type groupView struct {
 }
 
 func (v groupView) Configured() map[string]assign.Work {
+	// Earlier builds and Kafka Connect take longer names. No task can run with one, and a few would not fit into a rebalance.
+	const maxNameBytes = 256
+
 	work := map[string]assign.Work{}
 	v.Each(func(name string, config map[string]string, tasks int) {
+		if len(name) > maxNameBytes {
+			return
+		}
 		weight, _ := strconv.Atoi(config[runtime.TaskWeightKey]) // it was validated; without one it is 0
 		work[name] = assign.Work{Tasks: tasks, Weight: weight}
 	})

@@ -48,11 +48,10 @@ type statusWriter struct {
 type statusWrite struct {
 	kind      statusWriteKind
 	connector string
-	task      int    // or runtime.ConnectorUnit
-	topic     string // of writeActiveTopic
-	topicID   string // the same
-	warningID string // of writeWarning
-	beginning string // of deleteWarnings
+	task      int                // or runtime.ConnectorUnit
+	topic     topics.ActiveTopic // of writeActiveTopic
+	warningID string             // of writeWarning
+	beginning string             // of deleteWarnings
 }
 
 type statusWriteKind int
@@ -134,10 +133,10 @@ func (w *statusWriter) put(s runtime.Status) {
 }
 
 // putActiveTopic notes that a task uses a topic.
-func (w *statusWriter) putActiveTopic(connector string, task int, topic, topicID string) {
+func (w *statusWriter) putActiveTopic(connector string, task int, topic topics.ActiveTopic) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic, topicID: topicID}, nil)
+	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
 }
 
 // putWarning has a lasting warning written.
@@ -284,7 +283,7 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 
 	switch {
 	case write.kind == writeActiveTopic:
-		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic, write.topicID)
+		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
 	case write.kind == writeWarning:
 		return w.store.PutWarning(ctx, write.connector, write.task, status.Warning)
 	case write.kind == deleteWarnings:

@@ -28,7 +28,10 @@ type activeTopic struct {
 	Connector         string `json:"connector"`
 	Task              int    `json:"task"`              // the first task that used it
 	DiscoverTimestamp int64  `json:"discoverTimestamp"` // Unix ms
-	ID                string `json:"id,omitempty"`      // of the topic that a sink has read; Java's workers ignore it
+
+	// Java's workers ignore these:
+	ID         string `json:"id,omitempty"`
+	Partitions int    `json:"partitions,omitempty"`
 }
 
 func activeTopicKey(connector, topic string) []byte {
@@ -45,15 +48,33 @@ func (s *Statuses) ActiveTopics(connector string) []string {
 	return topics
 }
 
-// PutActiveTopic notes that a task uses a topic, unless that is known already. id may be empty.
-//
-// If the connector has read another topic of that name before, it also stores a lasting warning. Nothing else could tell, since
-// the offsets of a group are deleted with their topic.
-func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic, id string) (err error) {
+// ActiveTopic is a topic that a task uses. Its id and its number of partitions are zero unless a sink depends on them.
+type ActiveTopic struct {
+	Name       string
+	ID         string
+	Partitions int
+}
+
+// warningAfter returns what the target of a sink may lack if it has read a topic as it was before, or "". Nothing else could
+// tell: the offsets of a group are deleted with their topic, and no task sees the records of all partitions.
+func (t ActiveTopic) warningAfter(before ActiveTopic) string {
+	switch {
+	case before.ID != "" && t.ID != "" && t.ID != before.ID:
+		return "topic " + t.Name + " was deleted and created again. What the sink had not read of it by then is missing in its target"
+	case before.Partitions > 0 && t.Partitions > before.Partitions:
+		return "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
+			"one, so the target may have old values and deleted rows. Build it anew with penstock connector reload --from-snapshot"
+	}
+	return ""
+}
+
+// PutActiveTopic notes that a task uses a topic, unless that is known already. If the topic has changed in a way that harms
+// a sink, it also stores a lasting warning.
+func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic ActiveTopic) (err error) {
 	s.mu.Lock()
-	knownID, isKnown := s.activeTopics[connector][topic]
+	before, isKnown := s.activeTopics[connector][topic.Name]
 	s.mu.Unlock()
-	if isKnown && (id == "" || id == knownID) {
+	if isKnown && (topic.ID == "" || topic.ID == before.ID) && topic.Partitions <= before.Partitions {
 		return nil
 	}
 
@@ -62,21 +83,21 @@ func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task in
 			s.topicResets.Add(1) // so that the task reports the topic again
 		}
 	}()
-	if knownID != "" {
-		warning := "topic " + topic + " was deleted and created again. What the sink had not read of it by then is missing in its target"
+	if warning := topic.warningAfter(before); warning != "" {
 		if err := s.PutWarning(ctx, connector, task, warning); err != nil {
 			return err
 		}
 	}
 
 	value := encodeJSON(activeTopicValue{activeTopic{
-		Name:              topic,
+		Name:              topic.Name,
 		Connector:         connector,
 		Task:              task,
 		DiscoverTimestamp: time.Now().UnixMilli(),
-		ID:                id,
+		ID:                topic.ID,
+		Partitions:        topic.Partitions,
 	}})
-	return s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic), Value: value})
+	return s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic.Name), Value: value})
 }
 
 // ResetActiveTopics forgets the active topics of a connector.
@@ -126,7 +147,7 @@ func (s *Statuses) applyActiveTopic(key string, value []byte) {
 		return
 	}
 	if s.activeTopics[connector] == nil {
-		s.activeTopics[connector] = map[string]string{}
+		s.activeTopics[connector] = map[string]ActiveTopic{}
 	}
-	s.activeTopics[connector][topic] = v.Topic.ID
+	s.activeTopics[connector][topic] = ActiveTopic{Name: topic, ID: v.Topic.ID, Partitions: v.Topic.Partitions}
 }

@@ -73,8 +73,8 @@ type Statuses struct {
 	mu           sync.Mutex
 	connectors   map[string]Status
 	tasks        map[string]map[int]Status
-	activeTopics map[string]map[string]string  // their ids, by connector and name
-	warnings     map[string]map[string]Warning // by connector and id
+	activeTopics map[string]map[string]ActiveTopic // by connector and name
+	warnings     map[string]map[string]Warning     // by connector and id
 
 	topicResets atomic.Uint64
 }
@@ -87,7 +87,7 @@ func OpenStatuses(
 		log:          log,
 		connectors:   map[string]Status{},
 		tasks:        map[string]map[int]Status{},
-		activeTopics: map[string]map[string]string{},
+		activeTopics: map[string]map[string]ActiveTopic{},
 		warnings:     map[string]map[string]Warning{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)

@@ -65,7 +65,7 @@ func TestActiveTopicsAreKeptAsInKafkaConnect(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, topic := range []string{"t2", "t1", "t1"} {
-		if err := statuses.PutActiveTopic(ctx, "c", 3, topic, ""); err != nil {
+		if err := statuses.PutActiveTopic(ctx, "c", 3, ActiveTopic{Name: topic}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -91,7 +91,7 @@ func TestActiveTopicsAreKeptAsInKafkaConnect(t *testing.T) {
 	expect("c:connector-x")
 }
 
-func TestASinkIsWarnedOfATopicThatWasCreatedAgain(t *testing.T) {
+func TestASinkIsWarnedOfATopicThatWasCreatedAgainOrHasGrown(t *testing.T) {
 	ctx := testContext(t)
 	_, clients := kafkatest.NewCluster(t)
 	statuses, err := OpenStatuses(ctx, clients, topicSpec("status", 3), discardLog)
@@ -101,10 +101,10 @@ func TestASinkIsWarnedOfATopicThatWasCreatedAgain(t *testing.T) {
 	defer statuses.Close()
 
 	for _, step := range []struct {
-		id       string
-		warnings int
-	}{{"", 0}, {"first", 0}, {"", 0}, {"first", 0}, {"second", 1}} {
-		if err := statuses.PutActiveTopic(ctx, "c", 0, "orders", step.id); err != nil {
+		id                   string
+		partitions, warnings int
+	}{{"", 0, 0}, {"first", 0, 0}, {"", 0, 0}, {"first", 2, 0}, {"second", 3, 1}, {"second", 2, 1}, {"second", 4, 2}} {
+		if err := statuses.PutActiveTopic(ctx, "c", 0, ActiveTopic{"orders", step.id, step.partitions}); err != nil {
 			t.Fatal(err)
 		}
 		if got := statuses.Warnings("c"); len(got) != step.warnings {
