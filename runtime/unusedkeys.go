@@ -203,6 +203,10 @@ func idleTransformKey(name string, cfg map[string]string) (UnusedKey, bool) {
 			continue
 		}
 
+		const modeKey = "delete.tombstone.handling.mode"
+		if isOldKey := key == "delete.handling.mode" || key == "drop.tombstones"; isOldKey && cfg[prefix+modeKey] != "" {
+			return UnusedKey{Name: name, Text: name + " has no effect beside " + prefix + modeKey}, true
+		}
 		if missing := transform.MissingSetting(key, func(key string) string { return cfg[prefix+key] }); missing != "" {
 			return UnusedKey{Name: name, Text: name + " has no effect without " + prefix + missing}, true
 		}

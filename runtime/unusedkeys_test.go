@@ -117,6 +117,7 @@ func TestKeysOfATransformThatNeedAnotherKeyAreNamed(t *testing.T) {
 		{"ExtractNewRecordState", "add.fields.prefix=x", "", "without transforms.t.add.fields"},
 		{"ExtractNewRecordState", "add.fields.prefix=x", "add.fields=op", ""},
 		{"ExtractNewRecordState", "add.fields.prefix=__", "", ""},
+		{"ExtractNewRecordState", "drop.tombstones=false", "delete.tombstone.handling.mode=drop", "beside"},
 		{"UnwrapFromEnvelope", "drop.fields.from.key=true", "", "drop.fields.header.name"},
 		{"InsertField$Value", "static.value=x", "topic.field=t", "static.field"},
 		{"ByLogicalTableRouter", "key.field.name=shard", "", ""},

@@ -33,11 +33,14 @@ type indexNeed struct {
 	hasDocument bool               // a delete has none
 	isKeyed     bool               // its id comes from its key
 	schema      *connectapi.Schema // nil if there is none, or if it is ignored
+
+	ignored *connectapi.Schema // of the record, if schema.ignore leaves it out of the mapping
 }
 
 // schemaUse is all that decides which fields a need adds to the mapping of its index.
 type schemaUse struct {
 	fingerprint uint64 // 0 stands for no schema
+	ignored     uint64 // the fingerprint of indexNeed.ignored
 	topic       string // empty unless field.types names it
 	hasDocument bool
 }
@@ -50,6 +53,8 @@ type indexState struct {
 	noted    identity // the last one that the mapping was seen to note
 	round    int      // of the last check
 	loss     *loss    // what the index must note; nil if this task has seen none
+
+	integers map[string]bool // the paths of the integers in schemas that were ignored
 }
 
 // These limits bound a task's memory. What it has forgotten is looked up again.
@@ -94,7 +99,7 @@ func (x *indices) ensure(ctx context.Context, need indexNeed) error {
 		x.recheck(ctx, index, state)
 	}
 
-	use := schemaUse{fingerprint: need.schema.Fingerprint(), hasDocument: need.hasDocument}
+	use := schemaUse{fingerprint: need.schema.Fingerprint(), ignored: need.ignored.Fingerprint(), hasDocument: need.hasDocument}
 	if x.t.set.chosenTypes.names(need.topic) {
 		use.topic = need.topic
 	}
@@ -232,6 +237,7 @@ func (x *indices) followSchema(ctx context.Context, need indexNeed, chosen chose
 	x.t.unmatched.noteFields(served, need.topic, wanted)
 	x.t.unmatched.noteFields(served, need.topic, propertiesOf(current.newest))
 	x.warnOfOtherTypes(served, chosen, propertiesOf(current.newest))
+	x.warnOfCutFractions(need, chosen, propertiesOf(current.newest))
 	if x.t.set.writeOp == opCreate {
 		delete(wanted, timestampField) // the data stream maps it
 	}

@@ -47,7 +47,7 @@ func (s *settings) mendedIn(m mapping) []string {
 // noteMended returns the mapping for the successor of an index, to which a topic is written.
 func (s *settings) noteMended(key indexTopic, m mapping) mapping {
 	isSnapshot := s.Raw[snapshotSourceKey] != ""
-	warnings := append(s.mendedIn(m), lostDocumentsWarning(key.index), editedWarning(key.index))
+	warnings := append(s.mendedIn(m), lostDocumentsWarning(key.index), editedWarning(key.index), cutFractionsWarning(key.index))
 	if isSnapshot {
 		warnings = append(warnings, staleFieldsWarning(key.index), overtakingWarning(key.index))
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Elasticsearch never changes the type of a field, and it converts values without telling: a field of the type integer
@@ -44,6 +46,43 @@ func fits(n *node, field mapping, chosen string) bool {
 func cutsFractions(mapped string, n *node) bool {
 	hasFractions := n.kind == kindFloat32 || n.kind == kindFloat64 || n.kind == kindDecimal && n.scale > 0
 	return hasFractions && (slices.Contains(integerTypes, mapped) || mapped == "unsigned_long")
+}
+
+func cutFractionsWarning(served string) string { return "index " + served + " cuts off fractions" }
+
+// warnOfCutFractions warns if a schema that is ignored has fractions in a field which Elasticsearch has taken for an integer.
+func (x *indices) warnOfCutFractions(need indexNeed, chosen chosenTypes, properties map[string]any) {
+	if need.ignored == nil {
+		return
+	}
+	document, err := x.t.trans.node(need.ignored)
+	if err != nil { // its records have failed already
+		return
+	}
+
+	const maxIntegers = 1000 // an index has no more fields by default
+	state, served := x.stateOf(need.index), x.servedName(need.index)
+	if state.integers == nil {
+		state.integers = map[string]bool{}
+	}
+
+	walkFields(document, "", func(path string, n *node) {
+		mapped := chosen.of(served, path)
+		if field := findField(properties, path); field != nil {
+			mapped = typeOf(field)
+		} else if mapped == "" && state.integers[path] { // the documents that will map it are still under way
+			mapped = "long"
+		}
+		if n.kind == kindInt && len(state.integers) < maxIntegers {
+			state.integers[path] = true
+		}
+
+		if cutsFractions(mapped, n) && chosen.of(served, path) != mapped {
+			x.t.warnings.set("fractions in "+served, fmt.Sprintf("%s%s: its field %s is a %s, so searches and sums are wrong. "+
+				"Add %s:double to %s, and run `%s`", connectapi.LastingPrefix, cutFractionsWarning(served), path, mapped, path,
+				fieldTypesKey, x.t.set.reloadCommand()), "index", served)
+		}
+	})
 }
 
 // walkFields calls visit for all fields inside a node, at any depth. For an array it passes the node of the elements.

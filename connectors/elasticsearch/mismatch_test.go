@@ -239,3 +239,19 @@ func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
 		sink.awaitWarning(t, "in the place of values that the source has left out")
 	}
 }
+
+func TestFractionsInAGuessedIntegerAreWarnedOfAlthoughSchemasAreIgnored(t *testing.T) {
+	for _, isMappedBefore := range []bool{true, false} {
+		sink := newRun(t, index(t), realServer(t).URL, map[string]string{"schema.ignore": "true"})
+		sink.write(t, rowWith(t, "a", "price", connectapi.Int32Schema, int32(1)))
+		if isMappedBefore {
+			sink.flush(t)
+		}
+		sink.checkNoWarning(t)
+
+		sink.write(t, rowWith(t, "b", "price", connectapi.Float64Schema, 1.75))
+		sink.flush(t)
+
+		sink.awaitWarning(t, "Add price:double to field.types")
+	}
+}

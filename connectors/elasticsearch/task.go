@@ -246,6 +246,8 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	need := indexNeed{index: a.index, topic: r.Original.Topic, hasDocument: a.op != opDelete, isKeyed: !t.set.ignoresKey(r)}
 	if need.hasDocument && !t.set.ignoresSchema(r) {
 		need.schema = r.Value.Schema()
+	} else if need.hasDocument {
+		need.ignored = r.Value.Schema()
 	}
 	if err := t.index.ensure(ctx, need); err != nil {
 		return t.failIfRecordError(r, err)
