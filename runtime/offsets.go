@@ -91,7 +91,7 @@ func (r *Runtime) editSinkOffsets(ctx context.Context, edit OffsetsEdit) ([]offs
 // openGroup returns the consumer group of a sink. The caller has to close its client.
 func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.Group, error) {
 	overrides := kafka.Overrides(cfg, "consumer")
-	client, err := r.clients.ConsumerCluster("connector-offsets-"+connector, overrides)
+	client, err := r.clientsFor(cfg).ConsumerCluster("connector-offsets-"+connector, overrides)
 	if err != nil {
 		return nil, err
 	}

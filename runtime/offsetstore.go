@@ -77,7 +77,7 @@ type offsetStore struct {
 func (r *Runtime) openOffsetStore(
 	ctx context.Context, connector string, cfg map[string]string, account *budget.Account,
 ) (_ *offsetStore, err error) {
-	s := &offsetStore{shared: r.offsets, clients: r.clients, overrides: kafka.Overrides(cfg, "producer")}
+	s := &offsetStore{shared: r.offsets, clients: r.clientsFor(cfg), overrides: kafka.Overrides(cfg, "producer")}
 	cluster := r.clients.OfProducers(s.overrides)
 	s.isRemote = !slices.Equal(cluster.Bootstrap(), r.clients.Bootstrap())
 

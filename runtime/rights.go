@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
-// All connectors of a worker use its connections, so no broker can tell them apart. The runtime checks their rights itself.
+// All connectors of a worker use its connections, so a broker gives them its rights. The runtime checks theirs itself.
 
 // OwnerKey is the key of a stored configuration that says whose rights the connector has. Users can neither set nor see it.
 const OwnerKey = "penstock.owner"
@@ -32,6 +32,11 @@ func OwnerOf(cfg map[string]string) access.Identity {
 		return access.Identity{User: access.Anonymous}
 	}
 	return access.Identity{User: values.Get("user"), Roles: values["role"]}
+}
+
+// clientsFor returns what makes the Kafka clients of a connector. All that use a group or a transactional id need it.
+func (r *Runtime) clientsFor(cfg map[string]string) *kafka.Clients {
+	return r.clients.OwnedBy(OwnerOf(cfg).User)
 }
 
 // right is an operation on a resource.

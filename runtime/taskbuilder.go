@@ -122,23 +122,24 @@ func (b *taskBuilder) knownTopics() []string {
 
 func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	overrides := kafka.Overrides(b.connectorConfig, "producer")
-	limits, err := b.rt.clients.BatchLimits(overrides)
+	clients := b.rt.clientsFor(b.connectorConfig)
+	limits, err := clients.BatchLimits(overrides)
 	if err != nil {
 		return nil, err
 	}
 
-	isCompressionSet := b.rt.clients.ProducerSetting("compression.type", overrides) != ""
+	isCompressionSet := clients.ProducerSetting("compression.type", overrides) != ""
 	if convert.RepeatsSchemas(b.converters.value) && !isCompressionSet {
 		overrides["compression.type"] = "lz4" // finds the repeated schemas, for which the default, Snappy, is not thorough enough
 	}
-	producer, err := b.rt.clients.Producer(b.clientRole("connector-producer"), overrides, limits.Option())
+	producer, err := clients.Producer(b.clientRole("connector-producer"), overrides, limits.Option())
 	if err != nil {
 		return nil, err
 	}
 	b.onClose(producer.Close)
 
 	transactionalID := b.rt.taskIDPrefix(b.connector) + b.taskLabel()
-	transactional, err := b.rt.clients.TransactionalProducer(
+	transactional, err := clients.TransactionalProducer(
 		b.clientRole("connector-positions"), overrides, transactionalID, limits.Option())
 	if err != nil {
 		return nil, err
@@ -242,7 +243,7 @@ func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
 }
 
 func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
-	clients := b.rt.clients.ChargedTo(b.account)
+	clients := b.rt.clientsFor(b.connectorConfig).ChargedTo(b.account)
 	deadLetterQueue, err := sink.OpenDeadLetterQueue(ctx, b.connectorConfig, clients, b.connector, b.task.id)
 	if err != nil {
 		return nil, err

@@ -25,6 +25,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -41,6 +42,7 @@ type securedWorker struct {
 	store       *access.Store
 	admin, shop context.Context
 	stop        func()
+	dialer      kafka.Dialer // for the next start
 }
 
 func startSecuredWorker(t *testing.T) *securedWorker {
@@ -89,6 +91,7 @@ func (w *securedWorker) start(dataDir string, more map[string]string) {
 		Registry: prometheus.NewRegistry(),
 		Access:   w.store,
 		DataDir:  dataDir,
+		Dialer:   w.dialer,
 	})
 	w.check(err)
 

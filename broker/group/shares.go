@@ -7,6 +7,7 @@ import (
 
 // A group counts for the first user who joins it or commits to it after the broker's start. One user's groups may take half of
 // Config.MaxMemory, and those of all users seven eighths. The rest is for super users, and so for the workers.
+// What a worker does for a connector counts for the connector's owner.
 
 // userShares has how many bytes the groups of each user take. It is safe for concurrent use.
 type userShares struct {

@@ -328,10 +328,11 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 	return resp
 }
 
-// limitedUser returns the user for whose share of memory a group counts, or "" for a super user.
+// limitedUser returns the user for whom new groups and transactional ids count, or "" for a super user. A worker is a
+// super user, and names the owner of a connector in the ids of the connector's clients.
 func (s *session) limitedUser() string {
 	if s.IsSuper() {
-		return ""
+		return access.OwnerOfClientID(s.clientID)
 	}
 	return s.User
 }

@@ -64,7 +64,7 @@ func (s *Server) initProducerID(r *request) kmsg.Response {
 
 	id := *req.TransactionalID
 	err := s.authorizeTransactionalID(r, access.Write, id)
-	if err == nil && !r.session.IsSuper() {
+	if err == nil && r.session.limitedUser() != "" {
 		err = s.txns.CheckRoomForUser(id)
 	}
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/budget"
 )
 
@@ -58,6 +59,7 @@ type Clients struct {
 	records      *recordPool
 	decompressor kgo.Decompressor
 	account      *budget.Account // see ChargedTo
+	owner        string          // see OwnedBy
 }
 
 // New returns the clients of a worker, or an error if the configuration is wrong. It does not connect.
@@ -93,6 +95,14 @@ func withoutProtocols(addresses []string) []string {
 	return plain
 }
 
+// OwnedBy returns clients that work for the owner of a connector, who may be "". Their ids name the owner, so that the
+// bundled broker counts their consumer groups and transactional ids for that user.
+func (c *Clients) OwnedBy(user string) *Clients {
+	owned := *c
+	owned.owner = user
+	return &owned
+}
+
 // OfProducers returns clients for the cluster that producers with these overrides write to, with the same credentials.
 func (c *Clients) OfProducers(overrides map[string]string) *Clients {
 	return c.withCluster("producer.", overrides)
@@ -123,7 +133,10 @@ func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clien
 	if servers := SplitList(settings["bootstrap.servers"]); len(servers) > 0 {
 		cfg.Bootstrap, cfg.Dialer = servers, nil
 	}
-	return &Clients{cfg: cfg, log: c.log, records: c.records, decompressor: c.decompressor, account: c.account}
+
+	other := *c
+	other.cfg = cfg
+	return &other
 }
 
 // Internal returns a client for one of the worker's own topics. It chooses partitions by key as Java's clients do, so
@@ -336,7 +349,7 @@ func (c *Clients) newClient(role string, roleSettings map[string]string, opts ..
 	seed, dial := combineSeeds(withoutProtocols(bootstrap), dialer.DialContext)
 	all := []kgo.Opt{
 		kgo.SeedBrokers(seed...),
-		kgo.ClientID(id),
+		kgo.ClientID(access.ClientIDFor(c.owner, id)),
 		kgo.SoftwareNameAndVersion("penstock", "1"),
 		kgo.Dialer(dial),
 		kgo.BrokerMaxReadBytes(maxRequestBytes),

@@ -167,6 +167,10 @@ func (h *Herder) fenceTasksFrom(name string, highest int) {
 // the previous holder is being aborted, the coordinator asks to try again.
 func (h *Herder) fenceTask(ctx context.Context, connector string, task int) error {
 	transactionalID := fmt.Sprintf("%s-%s-%d", h.cfg.Group, connector, task)
+	if h.isUnusedID(ctx, transactionalID) {
+		return nil
+	}
+
 	for {
 		request := kmsg.NewPtrInitProducerIDRequest()
 		request.TransactionalID = &transactionalID
@@ -185,6 +189,19 @@ func (h *Herder) fenceTask(ctx context.Context, connector string, task int) erro
 			return fmt.Errorf("fencing the transactional id %s: %w", transactionalID, err)
 		}
 	}
+}
+
+// isUnusedID reports whether the broker says that nobody holds a transactional id. Fencing would create such an id, and
+// so let any user fill the room that the bundled broker keeps for workers.
+func (h *Herder) isUnusedID(ctx context.Context, transactionalID string) bool {
+	request := kmsg.NewPtrDescribeTransactionsRequest()
+	request.TransactionalIDs = []string{transactionalID}
+
+	response, err := request.RequestWith(ctx, h.cfg.FencerClient) // Kafka knows this request since 3.0
+	if err != nil || len(response.TransactionStates) != 1 {
+		return false
+	}
+	return response.TransactionStates[0].ErrorCode == kerr.TransactionalIDNotFound.Code
 }
 
 // FenceTasks fences the earlier tasks of a source connector at the request of another worker.
