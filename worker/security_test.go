@@ -403,3 +403,16 @@ func TestOnlyWhoMayAlterTheClusterNamesOtherBrokers(t *testing.T) {
 	}
 	w.check(w.patch(w.shop, "c", "topics", "shop.b"))
 }
+
+func TestAGroupNameThatTheBrokerWouldRefuseIsInvalid(t *testing.T) {
+	w := startSecuredWorker(t)
+	put := func(length int) error {
+		group := strings.Repeat("g", length)
+		return w.put(w.admin, "c", "file-sink", "topics", "shop.a", "consumer.override.group.id", group)
+	}
+
+	if err := put(1025); errs.KindOf(err) != errs.Invalid || !strings.Contains(err.Error(), "may have 1024") {
+		t.Errorf("a name that is too long: %v", err)
+	}
+	w.check(put(1024))
+}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -89,6 +90,9 @@ func IsIgnored(key string) bool {
 	return false
 }
 
+// maxGroupNameBytes is the length of the longest name of a consumer group that the bundled broker accepts.
+const maxGroupNameBytes = 1024
+
 // CheckSetting returns an error if a kind of client can't use the value of a setting.
 func CheckSetting(client, key, value string) error {
 	parsers := commonParsers
@@ -113,6 +117,10 @@ func CheckSetting(client, key, value string) error {
 		if _, err := strconv.ParseBool(strings.TrimSpace(value)); err != nil {
 			return errors.New("must be true or false")
 		}
+	}
+
+	if client == "consumer" && key == "group.id" && len(value) > maxGroupNameBytes {
+		return fmt.Errorf("has %d bytes, and the name of a group may have %d: shorten it", len(value), maxGroupNameBytes)
 	}
 
 	protocols := []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
