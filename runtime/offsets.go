@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -44,6 +45,7 @@ type OffsetsEdit struct {
 	Connector string
 	Config    map[string]string // may hold references
 	Request   offsets.Request
+	IsLimited bool // it comes from a user who is no super user
 
 	// Guard calls store while no task of the connector can run. Without a Guard, the edit is a dry run.
 	Guard func(store func(context.Context) error) error
@@ -134,16 +136,40 @@ func (r *Runtime) editSourceOffsets(
 	if result.Changes, err = source.Plan(ctx, edit.Request); err != nil {
 		return result, err
 	}
+	positions := offsets.Positions(result.Changes)
+	if err := r.checkRoom(ctx, edit, positions); err != nil {
+		return result, err
+	}
+
 	isDryRun := edit.Guard == nil
 	if result.IsConfirmed, err = source.Announce(ctx, result.Changes, isDryRun); err != nil || isDryRun {
 		return result, err
 	}
 
 	return result, edit.Guard(func(ctx context.Context) error {
+		if err := r.checkRoom(ctx, edit, positions); err != nil { // other edits may have been stored meanwhile
+			return err
+		}
+
 		firstTask := r.taskIDPrefix(edit.Connector) + "0"
-		if err := store.overwrite(ctx, edit.Connector, firstTask, offsets.Positions(result.Changes)); err != nil {
+		if err := store.overwrite(ctx, edit.Connector, firstTask, positions); err != nil {
 			return fmt.Errorf("writing the offsets of connector %s: %w", edit.Connector, err)
 		}
 		return nil
 	})
+}
+
+// checkRoom returns an error if an edit would add too much to the workers' offset topic, which every worker has in
+// memory. That topic also gets the edits of a connector that has its own.
+func (r *Runtime) checkRoom(ctx context.Context, edit OffsetsEdit, positions []connectapi.Position) error {
+	if !edit.IsLimited {
+		return nil
+	}
+
+	hasRoom, err := r.offsets.HasRoom(ctx, edit.Connector, positions)
+	if err != nil || hasRoom {
+		return err
+	}
+	return &connectapi.Error{Kind: connectapi.Config, Err: errors.New("the source offsets of all connectors would " +
+		"take too much memory with these new partitions or longer offsets: have a super user make this change")}
 }

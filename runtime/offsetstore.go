@@ -25,6 +25,9 @@ type OffsetTopic interface {
 	// Latest returns the last committed write to each partition of a connector.
 	Latest(ctx context.Context, connector string) ([]WrittenPosition, error)
 
+	// HasRoom reports whether a user who is no super user may store offsets.
+	HasRoom(ctx context.Context, connector string, positions []connectapi.Position) (bool, error)
+
 	Close()
 }
 

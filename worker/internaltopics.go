@@ -156,6 +156,14 @@ func (o sourceOffsets) Latest(ctx context.Context, connector string) ([]runtime.
 }
 
 func (o sourceOffsets) Records(connector string, positions []connectapi.Position) ([]*kgo.Record, error) {
+	return o.topic.Records(connector, asSourceOffsets(positions))
+}
+
+func (o sourceOffsets) HasRoom(ctx context.Context, connector string, positions []connectapi.Position) (bool, error) {
+	return o.topic.HasRoom(ctx, connector, asSourceOffsets(positions))
+}
+
+func asSourceOffsets(positions []connectapi.Position) []topics.SourceOffset {
 	offsets := make([]topics.SourceOffset, 0, len(positions))
 	for _, position := range positions {
 		offset := topics.SourceOffset{Partition: []byte(position.Partition)}
@@ -164,7 +172,7 @@ func (o sourceOffsets) Records(connector string, positions []connectapi.Position
 		}
 		offsets = append(offsets, offset)
 	}
-	return o.topic.Records(connector, offsets)
+	return offsets
 }
 
 // Write stores an offset that belongs to no task.

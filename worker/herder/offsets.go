@@ -1,6 +1,7 @@
 package herder
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,7 +42,12 @@ func (h *Herder) EditOffsets(
 	}
 
 	var edited runtime.EditedOffsets
-	edit := runtime.OffsetsEdit{Connector: name, Config: connector.Config, Request: request}
+	edit := runtime.OffsetsEdit{
+		Connector: name,
+		Config:    connector.Config,
+		Request:   request,
+		IsLimited: h.limitedCaller(ctx) != nil,
+	}
 	switch {
 	case options.DryRun:
 		edited, err = h.cfg.Runtime.EditOffsets(ctx, edit)
@@ -160,11 +166,28 @@ func (h *Herder) editStopped(ctx context.Context, edit runtime.OffsetsEdit) (edi
 		return edited, err
 	}
 
-	for _, change := range edited.Changes {
-		h.log.Info("offset changed by a user", "connector", edit.Connector,
-			"partition", string(change.Partition), "old", string(change.Old), "new", string(change.New))
-	}
+	h.log.Info("offsets changed by a user", "connector", edit.Connector,
+		"partitions", len(edited.Changes), "changes", summarizeChanges(edited.Changes))
 	return edited, nil
+}
+
+// summarizeChanges returns the first changes for the log, so that they can be taken back. It cuts off long ones.
+func summarizeChanges(changes []offsets.Change) string {
+	const enoughBytes = 32 << 10
+
+	var summary strings.Builder
+	for i, change := range changes {
+		if i > 0 {
+			summary.WriteString("; ")
+		}
+		if summary.Len() >= enoughBytes {
+			fmt.Fprintf(&summary, "and %d more", len(changes)-i)
+			break
+		}
+		fmt.Fprintf(&summary, "%.2000s from %.8000s to %.8000s",
+			change.Partition, cmp.Or(change.Old, "none"), cmp.Or(change.New, "none"))
+	}
+	return summary.String()
 }
 
 // awaitTasksEnded waits until a rebalance has shown that no member of the group runs a task of a stopped connector.

@@ -37,7 +37,7 @@ type Offsets struct {
 
 	mu         sync.Mutex
 	ignored    int // records that could not be read
-	size       int // of the view; it is only counted for an owner
+	size       int // of the view
 	isTooLarge bool
 	connectors map[string]map[string]storedOffset // by connector and normalized partition
 }
@@ -50,13 +50,14 @@ type storedOffset struct {
 	writtenAt    time.Time
 }
 
-// size returns about how much memory it takes in the view. The partition is there three times.
+// size returns about how much memory it takes in the view. The partition is there three times. All short offsets
+// count the same, so that one can replace another when the view is full.
 func (s storedOffset) size() int {
-	const overhead = 200
+	const overhead, shortOffset = 200, 256
 	if s.key == nil {
 		return 0
 	}
-	return 3*len(s.key) + len(s.Offset) + overhead
+	return 3*len(s.key) + max(len(s.Offset), shortOffset) + overhead
 }
 
 // OffsetsOwner is a connector that has an offset topic of its own. Users can write anything there.
@@ -67,6 +68,9 @@ type OffsetsOwner struct {
 
 // maxOwnOffsetBytes limits the view of such a topic. That is enough for some 100,000 source partitions.
 const maxOwnOffsetBytes = 64 << 20
+
+// roomForUsers is the size up to which users who are no super users may fill the view by changing offsets.
+const roomForUsers = 64 << 20
 
 // OpenOffsets opens the offset topic of the workers and reads it to its end.
 func OpenOffsets(
@@ -157,6 +161,59 @@ func (o *Offsets) Latest(ctx context.Context, connector string) ([]WrittenOffset
 	return out, nil
 }
 
+// HasRoom reports whether a user who is no super user may store offsets. Those that take no more memory than the ones
+// which they replace always have room. The deletion of an unknown partition takes memory, too.
+func (o *Offsets) HasRoom(ctx context.Context, connector string, offsets []SourceOffset) (bool, error) {
+	size, err := o.sizeWithTail(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	for _, offset := range offsets {
+		key, err := o.recordKey(connector, offset.Partition)
+		if err != nil {
+			return false, err
+		}
+		added := o.addedBy(&kgo.Record{Key: key, Value: offset.Offset})
+		if size += added; added > 0 && size > roomForUsers {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// sizeWithTail returns about how large the view is when it has all records that are committed now.
+func (o *Offsets) sizeWithTail(ctx context.Context) (int, error) {
+	if err := o.table.ReadToEnd(ctx); err != nil {
+		return 0, err
+	}
+	tail, err := o.table.Tail(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	size := 0
+	for _, r := range tail {
+		size += o.addedBy(r)
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return size + o.size, nil
+}
+
+// addedBy returns by how much a record would make the view grow, or 0.
+func (o *Offsets) addedBy(r *kgo.Record) int {
+	connector, partition, stored, err := decodeOffset(r)
+	if err != nil {
+		return 0 // the view ignores it
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return max(stored.size()-o.connectors[connector][partition].size(), 0)
+}
+
 // Records returns the records that store offsets of a connector.
 func (o *Offsets) Records(connector string, offsets []SourceOffset) ([]*kgo.Record, error) {
 	records := make([]*kgo.Record, 0, len(offsets))
@@ -213,9 +270,12 @@ func (o *Offsets) apply(r *kgo.Record) {
 		o.noteIgnored(r, err)
 		return
 	}
-	if o.owner != nil && !o.makeRoom(connector, partition, stored) {
+
+	growth := stored.size() - o.connectors[connector][partition].size()
+	if o.owner != nil && !o.makeRoom(connector, growth) {
 		return
 	}
+	o.size += growth
 	if o.connectors[connector] == nil {
 		o.connectors[connector] = map[string]storedOffset{}
 	}
@@ -234,16 +294,14 @@ func (o *Offsets) noteIgnored(r *kgo.Record, err error) {
 }
 
 // makeRoom reports whether an offset goes into the view of an owner, and charges it then.
-func (o *Offsets) makeRoom(connector, partition string, stored storedOffset) bool {
+func (o *Offsets) makeRoom(connector string, growth int) bool {
 	if connector != o.owner.Connector || o.isTooLarge {
 		return false
 	}
 
-	growth := stored.size() - o.connectors[connector][partition].size()
 	if o.isTooLarge = o.size+growth > maxOwnOffsetBytes; o.isTooLarge {
 		return false
 	}
-	o.size += growth
 	o.owner.Charge(growth)
 	return true
 }
