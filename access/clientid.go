@@ -14,7 +14,10 @@ func ClientIDFor(owner, id string) string {
 	if owner == "" {
 		return id
 	}
-	return ownerPrefix + url.QueryEscape(owner) + "/" + id
+
+	const maxBytes = 256 // that the client library takes
+	id = ownerPrefix + url.QueryEscape(owner) + "/" + id
+	return strings.ToValidUTF8(id[:min(len(id), maxBytes)], "")
 }
 
 // OwnerOfClientID returns the owner that ClientIDFor has put into an id, or "". Clients choose their ids, so only that
