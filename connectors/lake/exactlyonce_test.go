@@ -212,3 +212,19 @@ func TestAFileWithoutALabelCountsOnlyIfItHasTheSameBytes(t *testing.T) {
 		wantContents(t, dir, want...)
 	}
 }
+
+func TestNothingIsWrittenAfterARecordThatEndsTheTask(t *testing.T) {
+	dir := t.TempDir()
+	records := strs(0, 4)
+	records[1].value = "\xff"
+	h := newHarness(t, "location", dir, "format.class", "CsvFormat", "flush.size", "2", "errors.tolerance", "none")
+
+	h.write(records...)
+	durable := h.commit(true)
+
+	h.wantFailures("1: ")
+	wantContents(t, dir, "value\nv0\n")
+	if got := durable[connectapi.TopicPartition{Topic: "t"}]; got != 1 {
+		t.Errorf("the durable offset is %d", got)
+	}
+}

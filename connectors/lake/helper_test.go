@@ -55,7 +55,7 @@ type harness struct {
 // config is the configuration of keys and values over a local folder, with the defaults.
 func config(t testing.TB, kv ...string) Config {
 	t.Helper()
-	values := map[string]string{}
+	values := map[string]string{"errors.tolerance": "all"}
 	for i := 0; i < len(kv); i += 2 {
 		values[kv[i]] = kv[i+1]
 	}

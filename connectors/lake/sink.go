@@ -50,6 +50,10 @@ type task struct {
 
 	metrics  metrics
 	fatalErr error // writing a file has failed, and its rows are lost. All further calls return it.
+
+	// isFailing is set when a record has failed for which the worker ends the task. No later record is taken: its file would be
+	// published, but its offset not committed, and the next task may write other files.
+	isFailing bool
 }
 
 var (

@@ -3,6 +3,7 @@ package lake
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -41,6 +42,10 @@ func (t *task) writeBatch(ctx context.Context, records *connectapi.Records) erro
 	t.learnColumns(records)
 
 	for r := range records.All() {
+		if t.isFailing {
+			break
+		}
+
 		p := t.partitionOf(r)
 		if r.Original.Offset < p.next {
 			continue // an earlier attempt to write this batch has taken it
@@ -98,6 +103,9 @@ func (t *task) take(ctx context.Context, p *partition, r *connectapi.Record) err
 			return err
 		}
 	}
+	if t.isFailing {
+		return nil
+	}
 	p.next = r.Original.Offset + 1
 
 	if p.isEnding || t.isFull(p) {
@@ -119,6 +127,7 @@ func (t *task) prepare(p *partition, r *connectapi.Record) (row *row, recordTime
 func (t *task) fail(r *connectapi.Record, err error) {
 	t.metrics.add(r.Topic, counts{errors: 1})
 	r.Fail(connectapi.DataError(err))
+	t.isFailing = !strings.EqualFold(strings.TrimSpace(t.cfg.Raw["errors.tolerance"]), "all")
 }
 
 // pendingRecord is a record that is about to be written.
