@@ -10,14 +10,15 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // A document's external version is the offset of the record it came from, so that a record that comes again never replaces
 // a newer one. Offsets begin anew when a topic is deleted and created again, or restored from a backup. Then every new
-// record would look like an old one. So the histories of a topic (see connectapi.Origin) are numbered in the order in which
-// the index met them, and the number stands above the offset in the version. The first is 0: versions are plain offsets, as
+// record would look like an old one. So the histories of a topic (see connectapi.Origin) are numbered by their age (see
+// numberOfNew), and the number stands above the offset in the version. The first is 0: versions are plain offsets, as
 // those of Confluent's connector.
 //
 // The numbers stand where the documents are, in the index's mapping, under _meta:
@@ -105,14 +106,14 @@ func (t *task) noteHistory(ctx context.Context, key historyKey, least int64) (in
 		if known && noted >= least {
 			return noted, nil
 		}
-		n = max(least, nextHistory(notes[key.topic]))
+		n = max(least, numberOfNew(key.history, notes[key.topic]))
 		t.checkRecreated(key, notes[key.topic])
 
 		err = t.admin.putMapping(ctx, key.index, current, mapping{"_meta": withHistory(meta, notes, key, n)})
 		if err != nil {
 			return n, t.tolerateRefusal(key, err)
 		}
-		if n > 0 {
+		if n > 0 && n == nextHistory(notes[key.topic])-1 {
 			t.log.Info("the topic was created again, or restored: its records count as newer than all before in the index",
 				"topic", key.topic, "index", key.index, "history", key.history, "number", n)
 		}
@@ -197,7 +198,41 @@ func historiesIn(current indexMapping) (meta map[string]any, notes notedHistorie
 	return meta, notes
 }
 
-// nextHistory returns the number of a history that is new.
+// numberOfNew returns the number for a history that an index meets for the first time.
+//
+// A restored topic still has the records of its earlier histories, and those may be read later: in another partition, or in a
+// reload. So the first history that is met of such a topic leaves numbers free for them.
+func numberOfNew(history string, known map[string]int64) int64 {
+	const freeNumbers = 16
+
+	next := nextHistory(known)
+	above, isTopicKnown := next, false // the least number of a later history
+	for other, n := range known {
+		isTopicKnown = isTopicKnown || connectapi.IsSameTopic(history, other)
+		if connectapi.IsEarlierHistory(history, other) {
+			above = min(above, n)
+		}
+	}
+	if isRestored := strings.Contains(history, "/"); isRestored && !isTopicKnown {
+		return next + freeNumbers
+	}
+
+	below := int64(-1)
+	for _, n := range known {
+		if n < above {
+			below = max(below, n)
+		}
+	}
+	switch {
+	case above-below < 2: // it is the latest, or no number is free
+		return next
+	case !strings.Contains(history, "/"): // it is the first
+		return below + 1
+	}
+	return (below + above + 1) / 2
+}
+
+// nextHistory returns the number after those that are known.
 func nextHistory(known map[string]int64) int64 {
 	next := int64(0)
 	for _, n := range known {

@@ -108,3 +108,18 @@ func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
 
 	r.awaitWarning(t, "was restored from a backup")
 }
+
+func TestTheHistoriesOfARestoredTopicAreNumberedByTheirAge(t *testing.T) {
+	byAge := []string{"id", "id/1000001", "id/1000002"}
+
+	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}, {2, 0, 1}, {1, 0, 2}, {1, 2, 0}} {
+		known := map[string]int64{}
+		for _, i := range order {
+			known[byAge[i]] = numberOfNew(byAge[i], known)
+		}
+
+		if known[byAge[0]] != 0 || known[byAge[1]] <= 0 || known[byAge[2]] <= known[byAge[1]] {
+			t.Errorf("met in the order %v, they have the numbers %v", order, known)
+		}
+	}
+}

@@ -118,6 +118,7 @@ func (c *commit) nextProgress(t *tables.Table) (*progress, error) {
 
 	for tp, span := range c.buffer.spans {
 		c.checkGap(tp, next.of(tp), span)
+		c.checkEmpty(t, tp)
 		if c.buffer.key == nil {
 			c.task.status.checkRepeated(c.name, tp, next.of(tp), span)
 		} else {

@@ -3,12 +3,14 @@ package iceberg
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 )
 
 // A table's offsets end after the last record that has changed it. If the connector resumes at a later offset, the
@@ -89,5 +91,14 @@ func (w *writer) checkGap(tp connectapi.TopicPartition, stored position, span *s
 		t.status.warn("table %s has nothing from the offsets %d to %d of topic %s, partition %d. They were skipped, "+
 			"or the topic's retention removed them before they were read, or the table was restored from a backup. %s",
 			w.name, stored.Next, p.start-1, tp.Topic, tp.Partition, t.settings.howToFillAgain(w.name))
+	}
+}
+
+// checkEmpty warns if the first commit to a table that somebody else has created begins in the middle of its topic.
+func (w *writer) checkEmpty(table *tables.Table, tp connectapi.TopicPartition) {
+	t := w.task
+	p := t.partitions[tp]
+	if table.Head() == nil && !w.hasCreated && t.watchesGaps && !t.receipts.hasLost[w.name] && p != nil && p.start > 0 {
+		t.status.lacksEarlierRows(w.name, fmt.Sprintf("it was empty at offset %d of topic %s", p.start, tp.Topic))
 	}
 }

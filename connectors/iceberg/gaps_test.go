@@ -40,3 +40,15 @@ func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
 		})
 	}
 }
+
+func TestStatusWarnsOfAnEmptyTableThatTakesThePlaceOfAFullOne(t *testing.T) {
+	l := newLake(t, nil)
+	creator := l.start()
+	creator.write(fruit.insert(1, "one")) // it creates the table, and commits nothing
+	creator.crash()
+
+	task := l.resumeAt(8)
+	task.commit(fruit.insert(9, "nine").at(0, 8, 0))
+
+	task.wantWarning("lacks its earlier rows: it was empty at offset 8")
+}

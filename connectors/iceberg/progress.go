@@ -174,8 +174,8 @@ func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 func rollbackError(table string, lost *progress) error {
 	offsets, _ := json.Marshal(lost.Topics) // can't fail for this type
 	return configError("iceberg.tables.on-rollback", "table %s was rolled back or restored, and has lost the records up to %s. "+
-		"To go on, set iceberg.tables.on-rollback=continue. To get the lost records back, first stop the connector and "+
-		"reset its offsets; records that the table still has are left out", table, offsets)
+		"To get them back: stop the connector, reset its offsets, set iceberg.tables.on-rollback=continue, and resume; "+
+		"records that the table still has are left out. To go on without them, only set that key", table, offsets)
 }
 
 func parseProgress(t *tables.Table, name, text string) (*progress, error) {

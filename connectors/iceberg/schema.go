@@ -54,6 +54,7 @@ func (w *writer) create(ctx context.Context, e *event) error {
 		return err
 	}
 
+	w.hasCreated = true
 	w.task.status.created(w.name, e, w.task.partitions[e.partition()].start)
 	return nil
 }

@@ -35,6 +35,7 @@ type writer struct {
 	earlyDeletes     []earlyDelete
 	hasDeleteRecords bool // see event.marksDeletes; it is that of the last record that was no tombstone
 
+	hasCreated bool // this writer has created the table
 	lastUse    time.Time
 	statistics statistics
 }
