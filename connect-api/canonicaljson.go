@@ -48,7 +48,7 @@ func checkIsFlat(members map[string]any) error {
 		case nil, string, bool, json.Number:
 		case int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64, float32, float64:
 		default:
-			return fmt.Errorf("member %q of a partition or offset is a %T, not a string, number, boolean or null", name, value)
+			return fmt.Errorf("member %q of a partition or offset is not a string, number, boolean or null", name)
 		}
 	}
 	return nil

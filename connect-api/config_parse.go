@@ -35,7 +35,7 @@ func (k *ConfigKey) problem(value, reason string) error {
 
 // Parse returns a value in the Go type for the type of the key, or an error if the key does not allow it.
 func (k *ConfigKey) Parse(text string) (any, error) {
-	value, err := k.convert(strings.TrimSpace(text))
+	value, err := k.convert(TrimValue(text))
 	if err != nil {
 		return nil, err
 	}
@@ -224,4 +224,10 @@ func FormatConfig(value any) string {
 		return string(AppendFloatText(nil, v, 64))
 	}
 	return fmt.Sprint(value)
+}
+
+// TrimValue removes what Kafka Connect removes from both ends of a value: blanks and control characters up to U+0020, but no
+// other spaces of Unicode.
+func TrimValue(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return r <= ' ' })
 }

@@ -345,6 +345,8 @@ var fixedSettings = map[string]string{
 	"client.id":                     "clients are named after their connector and task",
 	"group.protocol":                "sinks use the classic protocol",
 	"retries":                       "records are sent again until delivery.timeout.ms has passed",
+	"max.block.ms":                  "a source waits for as long as its broker is away",
+	"retry.backoff.ms":              "the pauses between attempts grow by themselves",
 	"key.serializer":                "the converters make the bytes",
 	"value.serializer":              "the converters make the bytes",
 	"group.instance.id":             "each task has its own",

@@ -571,3 +571,22 @@ func TestATimeWithoutASchemaKeepsItsTypeForTheNextTransform(t *testing.T) {
 		}
 	}
 }
+
+func TestValuesAreTrimmedAsInJava(t *testing.T) {
+	chain, err := New(map[string]string{
+		"transforms":                "t",
+		"transforms.t.type":         "InsertField$Value",
+		"transforms.t.static.field": "\x1fs ",
+		"transforms.t.static.value": " \u00a0x\u3000\n",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	record := &Record{Value: connectapi.NewValue(nil, []byte("{}"))}
+
+	_, err = chain.Apply(record)
+
+	if got := string(record.Value.Encoded()); err != nil || got != "{\"s\":\"\u00a0x\u3000\"}" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

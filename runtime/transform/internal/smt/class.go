@@ -66,7 +66,7 @@ func normalize(definition *connectapi.ConfigDef, values map[string]string) (map[
 			continue
 		}
 
-		value = strings.TrimSpace(value)
+		value = connectapi.TrimValue(value)
 		index := slices.IndexFunc(key.Suggested, func(choice string) bool { return strings.EqualFold(choice, value) })
 		switch {
 		case index >= 0:
