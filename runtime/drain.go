@@ -53,9 +53,9 @@ const defaultStopGrace = 30 * time.Second
 
 // overdueAfter returns a channel that is closed if something has not ended in time after ctx has. Then it also calls report.
 func (r *Runtime) overdueAfter(ctx context.Context, ended <-chan struct{}, report func()) <-chan struct{} {
-	overdue := make(chan struct{})
+	overdue, limit := make(chan struct{}), r.cfg.DrainTimeout+cmp.Or(r.stopGrace, defaultStopGrace)
 	context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(r.cfg.DrainTimeout + cmp.Or(r.stopGrace, defaultStopGrace))
+		timer := time.NewTimer(limit)
 		defer timer.Stop()
 
 		select {
