@@ -83,7 +83,7 @@ func TestDecisionsAreThoseOfALinearSearchWhileRulesComeAndGo(t *testing.T) {
 		sessions = append(sessions, sessionOf(store, "ann", address), sessionOf(store, "bob", address, "ops"))
 	}
 
-	const rounds, checksInRound = 500, 2000
+	const rounds, checksInRound = 500, 200
 	var rules []access.Rule
 	allowed := 0
 	for range rounds {

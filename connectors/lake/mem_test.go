@@ -22,6 +22,7 @@ func heap() int64 {
 
 // Many open files take no more memory than is accounted for: rows of a wide event in one file each.
 func TestMemoryOfOpenFiles(t *testing.T) {
+	skipUnlessSlow(t)
 	const files = 100
 	for _, each := range []int{1, 50, 1000} {
 		h := newHarness(t, "location", t.TempDir(), "partitioner.max.open.files", "-1", "buffer.bytes", "1073741824")

@@ -37,6 +37,8 @@ func TestBrokerKilled(t *testing.T) {
 	s.Create(t, "out", fileSink(out, "lines"))
 	arrives("before any kill")
 	for k := range 2 {
+		// A task can't know the outcome of a commit that a kill interrupts. It fails then, and finds out when it starts again.
+		awaitAnswer(t, s.Penstock, "/connectors/in/offsets", fmt.Sprintf(`"position":%d`, len(readFile(t, in))))
 		s.KillBroker()
 		time.Sleep(3 * time.Second) // as long as a restart takes: the sink's consumer loses its group and cannot join it
 		s.StartBroker(t)
@@ -58,14 +60,16 @@ func TestBrokerRestartsUnderWorkers(t *testing.T) {
 	for _, away := range []time.Duration{0, session + 4*time.Second} {
 		h := follow(t, ws[0])
 		h.since()
+		killedAt := time.Now()
 		b.Kill()
 		time.Sleep(away)
 		b.Start(t)
+		isWithinSession := time.Since(killedAt) < session/2 // on a busy machine even a restart without a pause takes longer
 		for _, w := range ws {
 			testenv.Eventually(t, 60*time.Second, "the worker is in its group", w.Healthy)
 			want(t, w, 201, "PUT", fmt.Sprintf("/connectors/after-%s-%v/config", workerID(w), away), sinkOf(1, filepath.Join(w.Dir, "out")))
 		}
-		if away > session {
+		if !isWithinSession {
 			for _, w := range ws {
 				testenv.Eventually(t, 60*time.Second, "each task runs where it was", func() bool {
 					return fmt.Sprint(moved(t, w, "some", tasks, ws...)) == fmt.Sprint(home)
