@@ -73,6 +73,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run TestAClientKeepsItsThroughput ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestOneUserCannotErase ./rest
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSlowReadersHoldLittleMemory ./broker
 	cd connectors/iceberg && $(GO) test -race -timeout 30m -count 1 ./...
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 

@@ -34,7 +34,9 @@ func withBroker(t *testing.T, dataDir string, do func(*kgo.Client)) error {
 	b, err := broker.Open(broker.Config{
 		DataDir:   dataDir,
 		Listeners: []broker.Listener{{Name: "PLAINTEXT", Host: "127.0.0.1"}},
-		Settings:  map[string]string{"log.segment.bytes": "1048576"}, // the tools read all of a segment, also what is empty
+
+		// The tools read all of a segment, also what is empty.
+		Settings: map[string]string{"log.segment.bytes": "8388608", "message.max.bytes": "1048576"},
 	}, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		return err
