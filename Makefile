@@ -37,7 +37,7 @@ deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside t
 
 # The two suites wait more than they compute, so they run side by side. Everything is compiled before, since servers that
 # start while the compiler uses all cores can miss the time limits of tests.
-test: deps compile ## run all tests: unit tests with -race, suites against real servers (10 minutes on two cores)
+test: deps compile ## run all tests: unit tests with -race, suites against real servers (12 minutes on two cores)
 	@$(MAKE) --no-print-directory -j2 unit integration
 	@$(MAKE) --no-print-directory iceberg
 
