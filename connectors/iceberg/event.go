@@ -61,7 +61,8 @@ func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form := recordForm{key: key, value: value}
 
 	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after"), value.FieldIndex("source")}
-	if e.op >= 0 && value.Fields()[e.op].Schema.Type() == connectapi.TypeString && isStruct(value, "source") && hasRowOrOrigin(value) {
+	hasOperation := e.op >= 0 && value.Fields()[e.op].Schema.Type() == connectapi.TypeString
+	if hasOperation && isStruct(value, "source") && hasRowOrOrigin(value) {
 		form.envelope = &e
 		return form
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 // After partitions were added to a topic, a key has its older changes in one partition and its newer ones in another. The
-// same holds for two topics, as after a source has got another prefix. The times of the records then decide which change counts (I7). Within one partition only the offsets do.
+// same holds for two topics, as after a source has got another prefix.
+// The times of the records then decide which change counts (I7). Within one partition only the offsets do.
 
 // Why it can be unknown whether a table has the right rows:
 const (

@@ -180,7 +180,8 @@ func (t *task) deleteMovedRow(ctx context.Context, e *event, staysIn []string, n
 	return t.writeTo(ctx, left, &deletion, now)
 }
 
-const routeByEnvelope = "Route change events with an envelope that has the field before (iceberg.tables.route-field=after.FIELD), or by their topic"
+const routeByEnvelope = "Route change events with an envelope that has the field before " +
+	"(iceberg.tables.route-field=after.FIELD), or by their topic"
 
 // noteTombstone warns if a tombstone, which has no field to be routed by, is all that tells of a delete.
 func (t *task) noteTombstone(e *event) {

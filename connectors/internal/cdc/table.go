@@ -155,7 +155,8 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 
 	for _, i := range t.key {
 		if s.Raw["column.exclude.list"] != "" && !slices.Contains(t.value, i) {
-			t.Warnings = append(t.Warnings, t.name+"."+columns[i].Name+" is NOT left out of keys; choose another key with message.key.columns")
+			name := t.name + "." + columns[i].Name
+			t.Warnings = append(t.Warnings, name+" is NOT left out of keys; choose another key with message.key.columns")
 		}
 	}
 

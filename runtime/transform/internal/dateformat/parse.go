@@ -38,7 +38,9 @@ func (f *Format) Parse(text string) (int64, error) {
 
 // has reports whether the format has one of some letters.
 func (f *Format) has(letters string) bool {
-	return slices.ContainsFunc(f.elements, func(e element) bool { return !e.isLiteral() && strings.IndexByte(letters, e.letter) >= 0 })
+	return slices.ContainsFunc(f.elements, func(e element) bool {
+		return !e.isLiteral() && strings.IndexByte(letters, e.letter) >= 0
+	})
 }
 
 // parser reads a text from left to right. Its methods report whether they have found what they are named after.
