@@ -25,6 +25,7 @@ func (n *node) readRESTConfig() (err error) {
 			Methods: kafka.SplitList(strings.ToUpper(values["access.control.allow.methods"])),
 		},
 	}
+
 	if n.restConfig.CrossOrigin.Patterns, err = rest.OriginPatterns(n.restConfig.CrossOrigin.Origins); err != nil {
 		return err
 	}

@@ -65,6 +65,7 @@ func compile(s *connectapi.Schema, set *settings) (*node, error) {
 		text:     set.decimalsAsText,
 		isMapped: !set.SchemaIgnore,
 	}
+
 	var err error
 	switch n.kind {
 	case kindDecimal:

@@ -12,7 +12,7 @@ import (
 // still have a column that this one lacks, and keeps its rows when this one is truncated. So a table notes which of the
 // source's tables its events come from.
 
-// severalTables stands in the place of a name once events have come from more than one table.
+// severalTables is the value of the source-table property if events have come from more than one table.
 const severalTables = "*"
 
 var errMergedTruncation = errors.New("a table of the source was truncated, but the rows come from several, " +

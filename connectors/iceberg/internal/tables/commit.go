@@ -295,8 +295,8 @@ func (w *snapshotWriter) summary() *table.Summary {
 // OffsetsPrefix begins the names of the properties that say which records a table has.
 const OffsetsPrefix = "penstock.offsets."
 
-// inheritedProperties returns the offsets in the summary of the newest snapshot that has any. Each snapshot repeats them, so that
-// it tells what the table has after a rollback to it, even when all others have expired.
+// inheritedProperties returns the offsets in the summary of the newest snapshot that has any. Every new snapshot copies them.
+// So after a rollback the sink finds the offsets in the head, even if all other snapshots have expired.
 func (t *Table) inheritedProperties() iceberg.Properties {
 	inherited := iceberg.Properties{}
 	for s := t.Head(); s != nil && len(inherited) == 0; s = t.SnapshotByID(valueOf(s.ParentSnapshotID)) {

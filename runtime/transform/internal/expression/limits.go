@@ -30,7 +30,7 @@ const (
 
 	maxPatternInstructions = 2000 // of all regular expressions of an expression
 
-	// maxSearchSteps limits the length of a text times the size of what is searched in it. That takes about a second.
+	// maxSearchSteps limits the length of a text times the size of what is searched in it.
 	maxSearchSteps = 100_000_000
 
 	maxLoops            = 3
