@@ -58,6 +58,8 @@ func (x *indices) noteIdentity(ctx context.Context, index string, state *indexSt
 	if err != nil {
 		return err
 	}
+	x.t.warnOfLoss(lossIn(current.newest)) // another task may have noticed the restore first
+
 	meta, _ := current.newest["_meta"].(map[string]any)
 	noted, _ := ownMeta(meta)[identityNote].(string)
 	if identity(noted) == state.identity.ofIndex() {

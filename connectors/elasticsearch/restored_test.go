@@ -1,6 +1,7 @@
 package elasticsearch
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -38,6 +39,29 @@ func TestRestoredIndexIsNoticed(t *testing.T) {
 			}
 			resume(t, ix, 2, nil).awaitWarning(t, wasRestored)
 		})
+	}
+}
+
+// The note may arrive after a task has begun: it comes from another task, or from the last request of the task before.
+func TestRestoreThatAnotherTaskHasNotedIsShown(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	snapshot := "/_snapshot/" + ix + "/" + ix
+	do(t, es, "PUT", "/_snapshot/"+ix, `{"type":"fs","settings":{"location":"`+ix+`"}}`, 200)
+	first := resume(t, ix, 0, nil)
+	first.writeRow(t, 1)
+	first.checkNothingIsLost(t)
+	first.close()
+	do(t, es, "PUT", snapshot+"?wait_for_completion=true", `{"indices":"`+ix+`","include_global_state":false}`, 200)
+	do(t, es, "DELETE", "/"+ix, "", 200)
+	do(t, es, "POST", snapshot+"/_restore?wait_for_completion=true", "{}", 200)
+
+	for _, task := range []string{"that writes the note", "that finds the note"} {
+		r := newRun(t, ix, es.URL, map[string]string{"name": ix, "topics": ix})
+		r.index.expectIndexOf(ix)
+		r.checkWatched(ix)
+		if !strings.Contains(r.warning(), wasRestored) {
+			t.Errorf("the task %s warns %q", task, r.warning())
+		}
 	}
 }
 
