@@ -119,21 +119,33 @@ func TestGroupRebalancesWhenMembersJoinAndLeave(t *testing.T) {
 }
 
 func TestStaticMemberComesBackWithoutRebalance(t *testing.T) {
-	b := startBroker(t, t.TempDir(), nil)
-	createTopic(t, b, "static", 2)
-	first := joinGroup(t, b, "s", "static", kgo.InstanceID("a"))
-	second := joinGroup(t, b, "s", "static", kgo.InstanceID("b"))
-	waitFor(t, "each member has a partition", func() bool { return first.assigned() == 1 && second.assigned() == 1 })
-	before, _ := b.groups.Describe("s")
+	for _, restarted := range []string{"leader", "follower"} {
+		t.Run(restarted, func(t *testing.T) {
+			b := startBroker(t, t.TempDir(), nil)
+			createTopic(t, b, "static", 2)
 
-	second.client.Close() // a static member does not leave the group
-	replacement := joinGroup(t, b, "s", "static", kgo.InstanceID("b"))
-	waitFor(t, "its replacement has the partition", func() bool { return replacement.assigned() == 1 })
+			// A leader of franz-go that comes back asks for a rebalance if it would assign the partitions in another way now.
+			// The range balancer always assigns them in the same way.
+			join := func(instance string) *groupConsumer {
+				return joinGroup(t, b, "s", "static", kgo.InstanceID(instance), kgo.Balancers(kgo.RangeBalancer()))
+			}
+			leader := join("leader")
+			waitFor(t, "the first member has both partitions", func() bool { return leader.assigned() == 2 })
+			follower := join("follower")
+			waitFor(t, "each member has a partition", func() bool { return leader.assigned() == 1 && follower.assigned() == 1 })
+			before, _ := b.groups.Describe("s")
 
-	after, _ := b.groups.Describe("s")
-	if after.Generation != before.Generation || len(after.Members) != 2 {
-		t.Fatalf("the generation went from %d to %d, with %d members",
-			before.Generation, after.Generation, len(after.Members))
+			members := map[string]*groupConsumer{"leader": leader, "follower": follower}
+			members[restarted].client.Close() // a static member does not leave the group
+			replacement := join(restarted)
+			waitFor(t, "its replacement has the partition", func() bool { return replacement.assigned() == 1 })
+
+			after, _ := b.groups.Describe("s")
+			if after.Generation != before.Generation || len(after.Members) != 2 {
+				t.Fatalf("the generation went from %d to %d, with %d members",
+					before.Generation, after.Generation, len(after.Members))
+			}
+		})
 	}
 }
 
