@@ -155,6 +155,7 @@ func (x *indices) prepare(ctx context.Context, need indexNeed) error {
 	}
 	if err == nil {
 		x.checkSingleIndex(need, current)
+		err = x.checkNoGuessIsCopied(ctx, need, chosen, current.newest)
 	}
 	if err == nil && need.hasDocument {
 		err = x.followSchema(ctx, need, chosen, current)
@@ -189,6 +190,9 @@ func (x *indices) create(ctx context.Context, need indexNeed, chosen chosenTypes
 			return err
 		}
 		x.followSnapshot(need, chosen, definition.Mappings)
+		if err := x.checkNoGuessIsCopied(ctx, need, chosen, definition.Mappings); err != nil { // it leaves no index behind
+			return err
+		}
 	case set.resourceByTopic != nil:
 		return missingResourceError(index)
 	case set.writeOp == opCreate:
