@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/broker/batch"
 )
 
 func TestOnlyAFewResponsesOfAUserHoldALargeBatch(t *testing.T) {
@@ -43,4 +46,23 @@ func TestOnlyAFewResponsesOfAUserHoldALargeBatch(t *testing.T) {
 	if p := fetchResult(connect().mustRequest(req)); len(p.RecordBatches) < 3<<20 {
 		t.Errorf("after a slow client has left: error %d, %d bytes", p.ErrorCode, len(p.RecordBatches))
 	}
+}
+
+func TestALongProduceRequestDoesNotHoldUpTheStop(t *testing.T) {
+	b := startBroker(t, t.TempDir(), nil)
+	createTopic(t, b, "long", 1)
+	large := buildBatch(t, new(batch.Builder).Add(batch.Record{Value: make([]byte, 200<<10)}))
+	bomb := buildBatch(t, (&batch.Builder{Codec: batch.Zstd}).Add(batch.Record{Value: make([]byte, 16<<20)}))
+
+	// The first batch is appended when the second one has been checked. The others take many minutes.
+	req := newProduceRequest(9, 1, "long", large)
+	partitions := &req.Topics[0].Partitions
+	*partitions = append(*partitions, (*partitions)[0])
+	for range 20_000 {
+		*partitions = append(*partitions, kmsg.ProduceRequestTopicPartition{Records: bomb})
+	}
+	dial(t, b).send(req)
+	waitFor(t, "the request has begun", func() bool { return endOffset(b, "long") > 0 })
+
+	stopBroker(t, b)
 }

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
@@ -208,6 +209,26 @@ func TestCheck(t *testing.T) {
 				t.Fatalf("%v, want code %d", err, c.code)
 			}
 		})
+	}
+}
+
+func TestUsualBatchesDoNotWaitForALargeDecompression(t *testing.T) {
+	var large decompression
+	large.reserveMemory(maxZstdWindow)
+	defer large.close()
+
+	for _, codec := range []Codec{Gzip, Snappy, LZ4, Zstd} {
+		checked, b := make(chan error, 1), build(t, sample(codec))
+		go func() { checked <- b.Walk(func(Meta) error { return nil }) }()
+
+		select {
+		case err := <-checked:
+			if err != nil {
+				t.Errorf("%s: %v", codec, err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("a batch with %s waits", codec)
+		}
 	}
 }
 

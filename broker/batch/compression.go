@@ -25,11 +25,17 @@ const (
 	smallOutput = 1 << 20
 )
 
-// memory limits the memory of all decompressions together. Each reserves what it needs. One that needs more
-// than the whole budget runs alone.
-var memory = semaphore.NewWeighted(memoryBudget)
+// Two budgets limit the memory of all decompressions together. Each reserves what it needs, and one that needs more than
+// a whole budget has it alone. Large ones have a budget of their own, so that usual batches never wait behind them.
+var (
+	usualMemory = semaphore.NewWeighted(memoryBudget)
+	largeMemory = semaphore.NewWeighted(memoryBudget)
+)
 
-const memoryBudget = 128 << 20
+const (
+	memoryBudget   = 64 << 20
+	maxUsualMemory = 8 << 20 // for the largest blocks of LZ4
+)
 
 // Decompressors and buffers are expensive to make, so they are used again.
 var (
@@ -60,6 +66,7 @@ type decompression struct {
 
 	// What close gives back:
 	output         *[smallOutput]byte
+	budget         *semaphore.Weighted
 	reservedMemory int64
 	returnReader   func()
 }
@@ -71,16 +78,19 @@ func (d *decompression) close() {
 	if d.output != nil {
 		outputPool.Put(d.output)
 	}
-	if d.reservedMemory > 0 {
-		memory.Release(d.reservedMemory)
+	if d.budget != nil {
+		d.budget.Release(d.reservedMemory)
 	}
 	*d = decompression{}
 }
 
-// reserveMemory waits until there are size bytes in the budget for this decompression.
+// reserveMemory waits until there are size bytes in a budget for this decompression.
 func (d *decompression) reserveMemory(size int64) {
-	d.reservedMemory = min(size, memoryBudget)
-	_ = memory.Acquire(context.Background(), d.reservedMemory) // it only fails when its context ends
+	d.budget, d.reservedMemory = usualMemory, min(size, memoryBudget)
+	if size > maxUsualMemory {
+		d.budget = largeMemory
+	}
+	_ = d.budget.Acquire(context.Background(), d.reservedMemory) // it only fails when its context ends
 }
 
 // reader returns a reader of the records, also if they are in one piece.

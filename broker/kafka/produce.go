@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -81,7 +82,7 @@ func (s *Server) produce(r *request) response {
 		for j := range reqTopic.Partitions {
 			reqPartition, respPartition := &reqTopic.Partitions[j], &respTopic.Partitions[j]
 			*respPartition = newProducePartition(reqPartition.Partition)
-			if err != nil {
+			if err := cmp.Or(err, r.checkIsWanted()); err != nil {
 				p.refuse(respPartition, err)
 				continue
 			}

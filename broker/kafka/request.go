@@ -2,8 +2,10 @@ package kafka
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -24,6 +26,20 @@ type request struct {
 
 	changedPartitions int // how many the handler has created or deleted, for the quota
 }
+
+// graceTime is how long a handler goes on although its client is gone. A producer with acks=0 may leave as soon as it has
+// sent its records.
+const graceTime = 2 * time.Second
+
+// checkIsWanted returns an error if the rest of a long request should be left undone.
+func (r *request) checkIsWanted() error {
+	if r.ctx.Err() == nil || time.Since(r.startedAt) < graceTime {
+		return nil
+	}
+	return errAbandoned
+}
+
+var errAbandoned = fmt.Errorf("the connection ends, and the request has taken more than %s: %w", graceTime, kerr.RequestTimedOut)
 
 // response is what a handler returns.
 type response struct {
