@@ -93,7 +93,7 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	secretLists := removeSecretLists(resolved)
 
 	v := &Validation{Class: class, outages: map[string]int{}}
-	if err := r.validateKeys(v, resolved.Values); err != nil {
+	if err := r.validateKeys(ctx, v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
 	if resolveErr == nil { // the plugin needs every value
@@ -142,14 +142,14 @@ func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.
 // validateKeys checks the configuration against the keys that the framework, the transforms and the plugin define, and
 // against the worker's rules for overrides. The keys of converters and topic creation follow after those of the plugin,
 // see validateConvertersAndTopics.
-func (r *Runtime) validateKeys(v *Validation, cfg map[string]string) error {
+func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[string]string) error {
 	if err := v.addKeys(cfg, "", frameworkKeysFor(v.Class)); err != nil {
 		return err
 	}
 	if err := r.checkTransformMemory(cfg); err != nil {
 		v.addError("transforms", err.Error())
 	} else {
-		v.addTransforms(cfg)
+		v.addTransforms(ctx, cfg)
 	}
 	if err := v.addKeys(cfg, "", v.Class.Config.Keys()); err != nil {
 		return err
@@ -338,18 +338,17 @@ func valueText(key *connectapi.ConfigKey, value connectapi.ConfigValue, cfg map[
 }
 
 // addTransforms adds the keys of each transform and predicate, and what is wrong with them.
-func (v *Validation) addTransforms(cfg map[string]string) {
+func (v *Validation) addTransforms(ctx context.Context, cfg map[string]string) {
 	first := len(v.Items)
 	v.addAliases(cfg, "transforms", transformKeysFor)
 	v.addAliases(cfg, "predicates", predicateKeysFor)
 	for i := first; i < len(v.Items); i++ {
 		if !strings.HasSuffix(v.Items[i].Value.Name, ".negate") {
-			v.Items[i].Value.Errors = nil // transform.New reports these too, and one report is enough
+			v.Items[i].Value.Errors = nil // transform.Check reports these too, and one report is enough
 		}
 	}
 
-	_, err := transform.New(cfg)
-	for _, err := range splitErrors(err) {
+	for _, err := range splitErrors(transform.Check(ctx, cfg)) {
 		var problem *transform.Problem
 		if errors.As(err, &problem) {
 			v.addError(problem.Key, problem.Error())
@@ -361,7 +360,7 @@ func (v *Validation) addTransforms(cfg map[string]string) {
 
 // addAliases adds the keys of each alias in the list "transforms" or "predicates".
 func (v *Validation) addAliases(cfg map[string]string, list string, keysFor func(class, alias string) []connectapi.ConfigKey) {
-	const maxAliases = 100 // transform.New refuses more
+	const maxAliases = 100 // transform.Check refuses more
 	aliases := kafka.SplitList(cfg[list])
 	for _, alias := range aliases[:min(len(aliases), maxAliases)] {
 		prefix := list + "." + alias + "."

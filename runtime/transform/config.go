@@ -2,10 +2,12 @@ package transform
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/budget"
@@ -32,6 +34,24 @@ func New(cfg map[string]string) (*Chain, error) { return NewCharged(cfg, nil) }
 
 // NewCharged is like New, for a chain whose caches are charged to an account. See [MemorySize] for the rest.
 func NewCharged(cfg map[string]string, account *budget.Account) (*Chain, error) {
+	return readChain(context.Background(), cfg, account)
+}
+
+// maxCompileTime is how long [Check] takes before it gives up. Usual chains take milliseconds.
+const maxCompileTime = 10 * time.Second
+
+// Check returns the error of [New]. It also refuses a chain that takes long to make, as each of its tasks would have to. When
+// ctx ends, it leaves out the remaining transforms and predicates.
+func Check(ctx context.Context, cfg map[string]string) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, maxCompileTime, fmt.Errorf(
+		"those before it took more than %s to compile: use fewer, or simpler expressions", maxCompileTime))
+	defer cancel()
+
+	_, err := readChain(ctx, cfg, nil)
+	return err
+}
+
+func readChain(ctx context.Context, cfg map[string]string, account *budget.Account) (*Chain, error) {
 	r := &configReader{
 		cfg:        cfg,
 		account:    account,
@@ -39,11 +59,17 @@ func NewCharged(cfg map[string]string, account *budget.Account) (*Chain, error) 
 		matchers:   map[string]*smt.Cache[string, bool]{},
 	}
 	for _, alias := range r.aliases("predicates") {
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("predicate %s was not checked: %w", alias, context.Cause(ctx))
+		}
 		r.predicates[alias] = configure(r, predicates(), alias)
 	}
 
 	chain := &Chain{}
 	for _, alias := range r.aliases("transforms") {
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("transform %s was not checked: %w", alias, context.Cause(ctx))
+		}
 		s := step{alias: alias, transform: configure(r, transforms(), alias), watches: r.topicWatches(alias)}
 		s.predicate, s.isNegated = r.predicateOf(alias)
 		if t, isInterested := s.transform.(interface{ Bypassed(*Record) }); isInterested {

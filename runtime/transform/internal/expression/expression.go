@@ -115,7 +115,7 @@ func compile(language Language, text string, result *cel.Type) (*program, error)
 	if issues.Err() != nil {
 		return nil, firstIssue(issues)
 	}
-	if err := cmp.Or(checkCalls(parsed), checkPatterns(parsed), checkGrowth(parsed)); err != nil {
+	if err := cmp.Or(checkCalls(parsed), checkPatterns(parsed), checkNesting(parsed), checkGrowth(parsed)); err != nil {
 		return nil, err
 	}
 	replaceNulls(parsed)

@@ -33,6 +33,7 @@ const (
 	// maxSearchSteps limits the length of a text times the size of what is searched in it.
 	maxSearchSteps = 100_000_000
 
+	maxNesting          = 8 // of lists, maps and types
 	maxLoops            = 3
 	maxComputedElements = 16 // of all lists and maps of an expression with loops
 )
@@ -179,6 +180,24 @@ func checkPatterns(parsed *cel.Ast) (err error) {
 		}
 	}))
 	return err
+}
+
+// checkNesting refuses values whose types are nested deeply. The time for checking those grows with the cube of their depth.
+func checkNesting(parsed *cel.Ast) error {
+	if nesting(ast.NavigateAST(parsed.NativeRep())) > maxNesting {
+		return fmt.Errorf("lists, maps and calls of type may be nested %d deep at most", maxNesting)
+	}
+	return nil
+}
+
+func nesting(e ast.NavigableExpr) (depth int) {
+	for _, child := range e.Children() {
+		depth = max(depth, nesting(child))
+	}
+	if e.Kind() == ast.ListKind || e.Kind() == ast.MapKind || e.AsCall().FunctionName() == overloads.TypeConvertType {
+		depth++
+	}
+	return depth
 }
 
 // checkGrowth refuses expressions that could put a value into lists again and again. That costs little, but checking the

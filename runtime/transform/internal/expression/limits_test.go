@@ -7,6 +7,21 @@ import (
 	"cel.dev/cel-go/cel"
 )
 
+func TestDeeplyNestedValuesAreRefused(t *testing.T) {
+	for open, end := range map[string]string{"[": "]", "{1:": "}", "{": ":1}", "type(": ")", "[dyn(": ")]"} {
+		nested := func(depth int) string {
+			return strings.Repeat(open, depth) + "key" + strings.Repeat(end, depth) + " == value"
+		}
+
+		if _, err := Condition(CEL, nested(maxNesting)); err != nil {
+			t.Errorf("%s: %v", nested(maxNesting), err)
+		}
+		if _, err := Condition(CEL, nested(maxNesting+1)); err == nil || !strings.Contains(err.Error(), "may be nested") {
+			t.Errorf("%s: %v", nested(maxNesting+1), err)
+		}
+	}
+}
+
 // The programs have no limit of their cost here. That is only checked after a call, and its error would hide this one.
 func TestSearchesThatWouldTakeLongAreRefusedBeforeTheyBegin(t *testing.T) {
 	env, err := environment()
