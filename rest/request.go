@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -99,6 +101,9 @@ func decodeBody(c *gin.Context, v any) error {
 		return api.Errorf(http.StatusBadRequest, "the request has no body: send a JSON object")
 	}
 
+	if string(bytes.TrimSpace(body)) == "null" {
+		return api.Errorf(http.StatusBadRequest, "the request's body is null: send a JSON object")
+	}
 	if err := checkUTF8(body); err != nil {
 		return err
 	}
@@ -111,6 +116,24 @@ func decodeBody(c *gin.Context, v any) error {
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return api.Errorf(http.StatusBadRequest, "malformed JSON at %s: there is more after the object",
 			position(body, decoder.InputOffset()))
+	}
+	return checkMembersDiffer(body, v)
+}
+
+// checkMembersDiffer refuses two members that the decoder has taken for the same field of a struct, since it ignores case.
+func checkMembersDiffer(body []byte, v any) error {
+	var members map[string]json.RawMessage
+	if reflect.TypeOf(v).Elem().Kind() != reflect.Struct || json.Unmarshal(body, &members) != nil {
+		return nil
+	}
+
+	earlier := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		folded := strings.ToLower(strings.ToUpper(name))
+		if other, exists := earlier[folded]; exists {
+			return api.Errorf(http.StatusBadRequest, "the JSON has both %.100q and %.100q: remove one", other, name)
+		}
+		earlier[folded] = name
 	}
 	return nil
 }

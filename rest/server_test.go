@@ -44,6 +44,8 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"POST /connectors", "{\n\"name\":\"x\",\n\"config\":", 400, "malformed JSON at line 3, column 10"},
 		{"POST /connectors", `{"name":"x","config":{}}}`, 400, "malformed JSON"},
 		{"POST /connectors", ``, 400, "no body"},
+		{"POST /connectors", `{"name":"x","config":{},"Name":"y"}`, 400, `both \"Name\" and \"name\"`},
+		{"PATCH /connectors/new/config", ` null`, 400, "the request's body is null"},
 		{"POST /connectors", `{"name":"x","config":{},"later":1}`, 400, `unknown field`},
 		{"POST /connectors", `{"name":"x","config":{"k":{"nested":1}}}`, 400, `configuration key \"k\"`},
 		{"POST /connectors", `[]`, 400, `wrong shape: expected a JSON object with \"name\" and \"config\", found an array`},
@@ -66,7 +68,7 @@ func TestStatusesAndBodies(t *testing.T) {
 		{"GET " + existingPath + "/config", "", 200, `{"html":"<&>"}`},
 		{"PUT " + existingPath + "/config", `{"a":1}`, 200, `"a":"1"`},
 		{"PUT /connectors/other/config", `{"a":"1"}`, 201, `"name":"other"`},
-		{"PUT /connectors/other/config", `null`, 400, "flat JSON object"},
+		{"PUT /connectors/other/config", `null`, 400, "body is null"},
 		{"PUT /connectors/other/config", `"a"`, 400, "expected a JSON object of keys and values, found a string"},
 		{"PATCH " + existingPath + "/config", `{"deleted":null}`, 200, `"name":"a/b c"`},
 
