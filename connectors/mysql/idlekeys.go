@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -73,6 +74,9 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 
+	if tasks, _ := strconv.Atoi(strings.TrimSpace(s.Raw["tasks.max"])); tasks > 1 {
+		warn("tasks.max", "tasks.max=%d has no effect: one task reads the log, and snapshot.max.threads speeds up snapshots", tasks)
+	}
 	if s.SendsQueries && slices.ContainsFunc(slices.Collect(maps.Keys(s.Raw)), hidesColumns) {
 		warn("include.query", "statements are sent as they are, with the values of masked and excluded columns")
 	}

@@ -35,6 +35,7 @@ func TestKeysWithoutEffectAreFoundEvenWithoutAServer(t *testing.T) {
 		{"database.ssl.mode=disabled database.ssl.keystore=f", "database.ssl.mode=required"},
 		{"snapshot.mode=initial_only include.query=true", "snapshot.mode=initial"},
 		{"skipped.operations=u skip.messages.without.change=true", "skipped.operations=d"},
+		{"tasks.max=4", "tasks.max=1"},
 		{"read.only=true", "signal.data.collection=a.b"},
 		{"notification.enabled.channels=jmx", "notification.enabled.channels=log"},
 	} {

@@ -92,7 +92,8 @@ func (h idHeaders) header(version schemas.Version, suffix []byte) kgo.RecordHead
 }
 
 var errNoSchemaID = errors.New("it does not begin with the magic byte and the id of a schema. " +
-	"It may come from another converter, such as StringConverter, or JsonConverter with schemas.enable=false for plain JSON")
+	"It may come from another converter, such as StringConverter, or JsonConverter: with schemas.enable=true for JSON that " +
+	"begins with {\"schema\":, and with schemas.enable=false for plain JSON")
 
 // find returns the id of the schema, and the data without it.
 func (h idHeaders) find(record *kgo.Record, data []byte) (id schemaID, payload []byte, err error) {
