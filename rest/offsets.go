@@ -54,7 +54,10 @@ func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ respons
 
 func parseOffsetsRequest(body api.OffsetsRequest) (request offsets.Request, err error) {
 	hasOffsets := len(body.Offsets) > 0
+	request.Topic = body.Topic
 	switch {
+	case body.Topic != "" && body.To == "":
+		err = api.Errorf(http.StatusBadRequest, `"topic" is only for a request with "to"`)
 	case hasOffsets && body.To != "":
 		err = api.Errorf(http.StatusBadRequest, `the request has both "offsets" and "to": give only one`)
 	case hasOffsets:

@@ -995,6 +995,7 @@ components:
       properties:
         offsets: {type: [array, "null"], items: {$ref: "#/components/schemas/Position"}}
         to: {type: [string, "null"], description: "Instead of offsets: earliest, latest or a time", examples: [earliest]}
+        topic: {type: [string, "null"], description: "With to: the only topic of a sink whose offsets change"}
 
     OffsetsResult:
       type: object

@@ -46,11 +46,8 @@ func (w *writer) withRemedy(err error, t *tables.Table, e *event) error {
 
 // howToStartAgain returns the steps that fill a table from its source, and leave out what its topic has now.
 func (s *settings) howToStartAgain(table, topic string) string {
-	offsets := fmt.Sprintf("set the offsets to the end (penstock connector offsets set %s --to latest)", s.connector)
-	if strings.TrimSpace(s.Raw["topics"]) != topic { // the records of other topics must not be skipped
-		offsets = fmt.Sprintf("set only the offsets of topic %s to its end (edit what penstock connector offsets get %s -o json "+
-			"prints, and give it to offsets set -f)", topic, s.connector)
-	}
+	offsets := fmt.Sprintf("set the offsets of its topic to the end (penstock connector offsets set %s --to latest --topic %s)",
+		s.connector, topic)
 	return fmt.Sprintf("Stop the connector, drop the table (penstock lake drop %s %s), %s, resume, and have the source load "+
 		"the table again (penstock connector snapshot)", s.connector, table, offsets)
 }

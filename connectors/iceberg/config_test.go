@@ -237,7 +237,7 @@ func TestFlattenedEventWithAnotherTypeGetsARemedy(t *testing.T) {
 	changed := newSource(1, "id", integer, "name", integer)
 	task.commit(record{key: valueOf(fruit.key, 1), value: valueOf(fruit.row, 1, "kiwi")})
 
-	task.refuse(record{key: valueOf(changed.key, 2), value: valueOf(changed.row, 2, 7), offset: 1}, "drop the table", "set only the offsets of topic shop.fruit")
+	task.refuse(record{key: valueOf(changed.key, 2), value: valueOf(changed.row, 2, 7), offset: 1}, "drop the table", "--to latest --topic shop.fruit")
 }
 
 func TestWritePropertiesCountInPlaceOfTheTables(t *testing.T) {

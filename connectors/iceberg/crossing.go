@@ -50,8 +50,9 @@ func (w *writer) lastKeyOf(topic string) string {
 }
 
 // startAgain is the remedy if the topic does not tell the order of changes.
-const startAgain = "Stop the connector, drop the table (penstock lake drop), set the offsets to the end " +
-	"(penstock connector offsets set --to latest), resume, and have the source load the table again (penstock connector snapshot)"
+const startAgain = "Stop the connector, drop the table (penstock lake drop), set the offsets of its topics to the end " +
+	"(penstock connector offsets set --to latest --topic), resume, and have the source load the table again " +
+	"(penstock connector snapshot)"
 
 // noteTurningPoints adds those of the buffer to a table's progress. It returns an error if records of the buffer come too late.
 func (w *writer) noteTurningPoints(p *progress) error {

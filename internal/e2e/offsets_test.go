@@ -43,6 +43,24 @@ func awaitContent(t testing.TB, file, lines string) {
 	}
 }
 
+func TestOffsetsOfOneTopicAreMoved(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s, value("skipped", "a"), value("kept", "b"))
+	out := filepath.Join(s.Dir, "out")
+	s.Create(t, "out", fileSink(out, "skipped,kept"))
+	expect(t, s, "PUT /connectors/out/stop", 204)
+	const patch = "PATCH /connectors/out/offsets?stop=true "
+	expect(t, s, patch+`{"to":"earliest"}`, 200)
+
+	expect(t, s, patch+`{"to":"latest","topic":"other"}`, 400, "does not read a topic")
+	expect(t, s, patch+`{"topic":"skipped"}`, 400, "only for a request with")
+	expect(t, s, patch+`{"to":"latest","topic":"skipped"}`, 200, "1 record(s) are skipped")
+
+	expect(t, s, "GET /connectors/out/offsets", 200,
+		`"kafka_topic":"kept"},"offset":{"kafka_offset":0}`, `"kafka_topic":"skipped"},"offset":{"kafka_offset":1}`)
+}
+
 func TestOffsetsOfASinkAreMoved(t *testing.T) {
 	t.Parallel()
 	s := server(t, "file")

@@ -20,6 +20,9 @@ type OffsetsRequest struct {
 
 	// Not in Kafka Connect: Earliest, Latest or a time in RFC 3339, for all partitions.
 	To string `json:"to,omitempty"`
+
+	// Not in Kafka Connect: limits To to one topic of a sink.
+	Topic string `json:"topic,omitempty"`
 }
 
 // OffsetsOptions are the query parameters of the calls that change offsets. Kafka Connect has none.

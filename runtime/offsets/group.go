@@ -141,6 +141,12 @@ func (g *Group) offsetsFor(ctx context.Context, request Request, committed conne
 	if len(topics) == 0 {
 		return nil, refusef("none of the connector's topics exists")
 	}
+	if request.Topic != "" {
+		if !slices.Contains(topics, request.Topic) {
+			return nil, refusef("the connector does not read a topic %.250q", request.Topic)
+		}
+		topics = []string{request.Topic}
+	}
 
 	switch request.To {
 	case Earliest:

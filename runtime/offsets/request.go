@@ -24,6 +24,7 @@ type Request struct {
 	To        Target
 	Positions []connectapi.Position // an empty offset is deleted
 	Time      time.Time
+	Topic     string // of a sink: Earliest, Latest and AtTime only concern this one, unless it is empty
 }
 
 // Change is what happens to the offset of one partition. Old and New are empty if there is no offset.

@@ -37,6 +37,10 @@ func (s *Source) Plan(ctx context.Context, request Request) ([]Change, error) {
 }
 
 func (s *Source) positionsFor(ctx context.Context, request Request) ([]connectapi.Position, error) {
+	if request.Topic != "" {
+		return nil, refusef("only the offsets of a sink belong to a topic, and this connector is a source")
+	}
+
 	switch request.To {
 	case Given:
 		return request.Positions, nil

@@ -128,7 +128,7 @@ func (s *session) dropLakeTableCommand() *cobra.Command {
 		Long:  short + ".\n\n" + lakeNeeds + " The offsets of the connector stay as they are.\n\n" + fillAgain,
 		Example: "  penstock connector stop lake --wait 1m\n" +
 			"  penstock lake drop lake shop_inventory.customers\n" +
-			"  penstock connector offsets set lake --to latest\n" +
+			"  penstock connector offsets set lake --to latest --topic shop.inventory.customers\n" +
 			"  penstock connector resume lake\n" +
 			"  penstock connector snapshot shop inventory.customers",
 		Args:              cobra.ExactArgs(2),
@@ -228,7 +228,7 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 	return tables, nil
 }
 
-const fillAgain = "To fill the table with the rows that its source has now, set the offsets of the connector to the end " +
-	"(penstock connector offsets set --to latest; for a connector with several topics only when it has committed everything), " +
-	"resume it, and run penstock connector snapshot. Resetting the offsets instead fills it from the topic, which also brings " +
+const fillAgain = "To fill the table with the rows that its source has now, set the offsets of its topics to the end " +
+	"(penstock connector offsets set --to latest --topic; without --topic, the other tables lose what they have not got yet), " +
+	"resume the connector, and run penstock connector snapshot. Resetting the offsets instead fills it from the topic, which also brings " +
 	"back rows that the source has lost without events, as by TRUNCATE."

@@ -62,12 +62,14 @@ func (s *session) setOffsetsCommand() *cobra.Command {
 		"  penstock connector offsets set shop -f offsets.json"
 	to := command.Flags().String("to", "", "earliest, latest, "+timeForms)
 	file := command.Flags().StringP("file", "f", "", "file with offsets as get -o json prints them, or - for stdin")
+	topic := command.Flags().String("topic", "", "with --to: change only the offsets of this topic of a sink")
 	command.MarkFlagsOneRequired("to", "file")
+	command.MarkFlagsMutuallyExclusive("topic", "file")
 	command.MarkFlagsMutuallyExclusive("to", "file")
 	edit := s.addEditFlags(command)
 
 	return s.remote(command, func(ctx context.Context, args []string) (err error) {
-		edit.connector, edit.request = args[0], &api.OffsetsRequest{}
+		edit.connector, edit.request = args[0], &api.OffsetsRequest{Topic: *topic}
 		if *file != "" {
 			edit.request.Offsets, err = s.readOffsets(ctx, *file)
 		} else if edit.request.To, err = parseDestination(*to); err == nil {
