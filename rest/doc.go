@@ -2,8 +2,8 @@
 // /health and /metrics. It turns requests into calls of the [Worker] interface, and their results into JSON. Errors of a
 // worker have a kind (package worker/errs), which decides the HTTP status of the answer.
 //
-// Some calls must be answered by a certain worker: only the leader writes configurations, and only the owner
-// of a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while
+// Some calls must be answered by a certain worker: only the leader writes configurations, and only the worker
+// that runs a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while
 // the group is rebalancing. So users may call any worker at any time.
 //
 // Differences from Kafka Connect are there to help users, and stay compatible. Malformed JSON is answered

@@ -63,6 +63,8 @@ func (w *fakeWorker) CatchUp(context.Context) error {
 
 func (w *fakeWorker) Connectors() []string { return []string{existing, "no-status"} }
 
+func (w *fakeWorker) HasConfig(string, api.Config) bool { return false }
+
 func (w *fakeWorker) Info(name string) (api.ConnectorInfo, error) {
 	if name != existing && name != "no-status" {
 		return api.ConnectorInfo{}, errs.Errorf(errs.NotFound, "Connector %s not found", name)

@@ -45,7 +45,7 @@ func (s *Server) toLeader(ctx context.Context, _ *gin.Context) (workerURL string
 	return s.worker.Leader(ctx)
 }
 
-// toOwner is the route of restarts: they go to the owner of the connector or the task. A restart that
+// toOwner is the route of restarts: they go to the worker that runs the connector or the task. A restart that
 // concerns several of them goes to the leader.
 func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string, err error) {
 	id := api.TaskID{Connector: pathParam(c, "name"), Task: -1} // -1: the connector itself
@@ -66,9 +66,17 @@ func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string,
 	return s.worker.Owner(ctx, id)
 }
 
+// repetition says whether a call may be made again when its answer was lost, so that it may have had its effect.
+type repetition bool
+
+const (
+	repeatable repetition = true
+	onlyOnce   repetition = false
+)
+
 // forward returns a handler that lets the right worker answer each call. The route says which one that is. If it is this
 // worker, handle answers.
-func (s *Server) forward(to route, handle handler) handler {
+func (s *Server) forward(to route, repeats repetition, handle handler) handler {
 	return func(c *gin.Context) (response, error) {
 		body, err := readBody(c)
 		if err != nil {
@@ -79,6 +87,7 @@ func (s *Server) forward(to route, handle handler) handler {
 			c:          c,
 			body:       body,
 			to:         to,
+			repeats:    repeats,
 			handle:     handle,
 			isFromUser: c.Query(forwardParameter) == "",
 		}
@@ -94,11 +103,12 @@ func (s *Server) forward(to route, handle handler) handler {
 
 // forwardedCall is a call that only a certain worker can answer. It may be this one.
 type forwardedCall struct {
-	server *Server
-	c      *gin.Context
-	body   []byte
-	to     route
-	handle handler
+	server  *Server
+	c       *gin.Context
+	body    []byte
+	to      route
+	repeats repetition
+	handle  handler
 
 	// isFromUser is false if another worker has forwarded the call to this one. Then that worker makes
 	// further attempts.
@@ -109,8 +119,8 @@ type forwardedCall struct {
 	mayBeDone bool
 }
 
-// retryError is returned by an attempt if another one may succeed, for example when the rebalance is over. Another
-// attempt does no harm, even if this one had an effect.
+// retryError is returned by an attempt if another one may succeed, for example when the rebalance is over. Unless the
+// call is repeatable, the attempt has had no effect.
 type retryError struct{ error }
 
 // answerWorker makes a single attempt. If another one may succeed, the answer asks the calling worker to make it.
@@ -254,11 +264,11 @@ func (f *forwardedCall) newRequest(ctx context.Context, workerURL string) (*http
 
 // noAnswer returns the error for an attempt that got no answer, although the other worker may have got the call.
 //
-// The worker that the user called retries every call, and corrects the answer if the first attempt had taken effect (see
-// lostanswers.go). A worker that only passes the call on retries it only if it is idempotent.
+// The worker that the user called retries a repeatable call, and corrects the answer if the first attempt had taken effect
+// (see lostanswers.go). A worker that only passes the call on retries it only if it is idempotent.
 func (f *forwardedCall) noAnswer(ctx context.Context, err error, failure string) error {
-	hasTimeLeft := ctx.Err() == nil
-	if hasTimeLeft && (f.isFromUser || f.isIdempotent()) {
+	mayRepeat := f.repeats == repeatable && (f.isFromUser || f.isIdempotent())
+	if mayRepeat && ctx.Err() == nil {
 		f.mayBeDone = true
 		return retryError{fmt.Errorf("the answer was lost: %s: %w", failure, err)}
 	}

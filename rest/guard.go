@@ -38,8 +38,8 @@ type guardedCall struct {
 var errAccessUnknown = api.Errorf(http.StatusServiceUnavailable,
 	"Worker is still starting up: it has not read the users and rules yet; GET /health tells how far it is.")
 
-// guard returns the step that comes before the handler of each call. It is the only place where callers log in, where the rights
-// in the table are checked, and where changes are audited.
+// guard returns the step that comes before the handler of each call. It is the only place where callers log in and where the
+// rights in the table are checked. It also audits changes, except those of users and rules, which their store audits.
 func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		g := &guardedCall{server: s, endpoint: e, c: c, right: rightOf(c.Request.Method, c.FullPath())}

@@ -3,15 +3,13 @@ package rest
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"net/http"
-	"strings"
 
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// When a worker dies after a call was forwarded to it, nobody knows whether it has done what the call asks for. The call
-// is then sent to another worker. If the first worker had created or deleted the connector, the second one answers with
+// When a worker dies after a call was forwarded to it, nobody knows whether it has done what the call asks for. A repeatable
+// call is then sent to another worker. If the first worker had created or deleted the connector, the second one answers with
 // an error, because the connector exists already, or exists no longer. The user's call has succeeded, though. So the user
 // gets the answer that was lost instead of that error.
 
@@ -20,11 +18,11 @@ func (f *forwardedCall) isDueToLostAnswer(err *api.Error) bool {
 	if !f.mayBeDone {
 		return false
 	}
-	switch f.c.Request.Method {
-	case http.MethodPost:
+	switch f.c.Request.Method + " " + f.c.FullPath() {
+	case "POST /connectors":
 		return err.ErrorCode == http.StatusConflict
-	case http.MethodDelete:
-		return err.ErrorCode == http.StatusNotFound && !strings.HasSuffix(f.c.FullPath(), "/offsets")
+	case "DELETE /connectors/:name":
+		return err.ErrorCode == http.StatusNotFound
 	}
 	return false
 }
@@ -51,5 +49,5 @@ func (f *forwardedCall) findCreated(ctx context.Context) (info api.ConnectorInfo
 
 	name, config := request.Stored()
 	info, err := f.server.worker.Info(name)
-	return info, err == nil && maps.Equal(info.Config, config)
+	return info, err == nil && f.server.worker.HasConfig(name, config)
 }

@@ -8,10 +8,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
@@ -45,7 +47,13 @@ func (m *memberOfGroup) Info(name string) (api.ConnectorInfo, error) {
 	if !exists {
 		return api.ConnectorInfo{}, errs.Errorf(errs.NotFound, "Connector %s not found", name)
 	}
-	return api.ConnectorInfo{Name: name, Config: config, Tasks: []api.TaskID{}}, nil
+	return api.ConnectorInfo{Name: name, Config: providers.Mask(config, nil), Tasks: []api.TaskID{}}, nil
+}
+
+func (m *memberOfGroup) HasConfig(name string, config api.Config) bool {
+	m.group.mu.Lock()
+	defer m.group.mu.Unlock()
+	return maps.Equal(m.group.connectors[name], config)
 }
 
 func (m *memberOfGroup) Create(_ context.Context, request api.CreateRequest) (api.ConnectorInfo, error) {
@@ -75,9 +83,9 @@ func (m *memberOfGroup) Delete(_ context.Context, name string) error {
 // did what it was asked for. The user gets the answer that the leader would have given. The next leader is
 // the worker that the user calls, or another one.
 func TestTheAnswerOfALeaderThatDiedIsFound(t *testing.T) {
-	const create = `{"name":"x","config":{"a":"1"}}`
-	wanted := map[string]api.Config{"x": {"a": "1", "name": "x"}}
-	other := map[string]api.Config{"x": {"a": "2", "name": "x"}}
+	const create = `{"name":"x","config":{"a":"1","password":"mine"}}`
+	wanted := map[string]api.Config{"x": {"a": "1", "password": "mine", "name": "x"}}
+	other := map[string]api.Config{"x": {"a": "1", "password": "theirs", "name": "x"}}
 	none := map[string]api.Config{}
 
 	for name, test := range map[string]struct {
@@ -134,6 +142,28 @@ func TestTheAnswerOfALeaderThatDiedIsFound(t *testing.T) {
 					t.Error("the connector is still there")
 				}
 			})
+		}
+	}
+}
+
+func TestCallsThatMustNotHappenTwiceAreNotRepeated(t *testing.T) {
+	for _, c := range []struct{ method, path, body string }{
+		{"POST", "/dlq/replay", `{"all":true}`},
+		{"POST", "/reload", `{}`},
+		{"DELETE", "/reload", ""},
+	} {
+		var calls atomic.Int32
+		leaderURL := startWorker(t, func(w http.ResponseWriter, _ *http.Request) {
+			if calls.Add(1) == 1 {
+				panic(http.ErrAbortHandler)
+			}
+		})
+		follower := newHandler(t, &fakeWorker{isReady: true, leaderURL: leaderURL})
+
+		answer := call(follower, c.method, "/api/v1"+existingPath+c.path, c.body)
+
+		if calls.Load() != 1 || answer.Code != 500 || !strings.Contains(answer.Body.String(), "may still take effect") {
+			t.Errorf("%s %s was sent %d times, and answered with %d %s", c.method, c.path, calls.Load(), answer.Code, answer.Body)
 		}
 	}
 }

@@ -194,8 +194,9 @@ func (s *Server) routeAdmin(engine *gin.Engine) {
 }
 
 func (s *Server) routeConnectors(engine *gin.Engine) {
-	leader := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, handle)) }
-	owner := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toOwner, handle)) }
+	leader := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, repeatable, handle)) }
+	leaderOnce := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, onlyOnce, handle)) }
+	owner := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toOwner, repeatable, handle)) }
 
 	root := engine.Group("", s.requireReady)
 	root.GET("/", respond(func(*gin.Context) (response, error) { return success(s.worker.ServerInfo()), nil }))
@@ -227,11 +228,11 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 
 	ours.GET("/dlq", respond(s.listDeadLetters))
 	ours.GET("/dlq/records/:id", respond(s.getDeadLetter))
-	ours.POST("/dlq/replay", leader(s.replayDeadLetters))
+	ours.POST("/dlq/replay", leaderOnce(s.replayDeadLetters))
 	ours.DELETE("/warnings", leader(change(http.StatusNoContent, s.worker.AcknowledgeWarnings)))
-	ours.POST("/reload", leader(s.startReload))
+	ours.POST("/reload", leaderOnce(s.startReload))
 	ours.GET("/reload", leader(s.getReload))
-	ours.DELETE("/reload", leader(s.cancelReload))
+	ours.DELETE("/reload", leaderOnce(s.cancelReload))
 
 	connector.GET("/tasks", respond(s.getTasks))
 	connector.GET("/tasks-config", respond(s.getTaskConfigs))

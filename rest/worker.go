@@ -35,6 +35,7 @@ type Worker interface {
 
 	Connectors() []string
 	Info(name string) (api.ConnectorInfo, error)
+	HasConfig(name string, config api.Config) bool // also compares the secrets, which Info masks
 	Status(name string) (api.StateInfo, error)
 	Tasks(name string) ([]api.TaskInfo, error)
 	Offsets(ctx context.Context, name string) (api.OffsetsInfo, error)

@@ -226,6 +226,20 @@ func TestAUserOwnsOnlySoManyConnectorsAndTasks(t *testing.T) {
 	}
 }
 
+func TestConfigurationsAreComparedWithTheirSecrets(t *testing.T) {
+	w := startSecuredWorker(t)
+	config := api.Config{"name": "c", "connector.class": "file-sink", "file": w.path("c"), "topics": "shop.a", "db.password": "canary"}
+	_, err := w.Create(w.shop, api.CreateRequest{Name: "c", Config: maps.Clone(config)})
+	w.check(err)
+
+	for password, want := range map[string]bool{"canary": true, "other": false, "[hidden]": false} {
+		config["db.password"] = password
+		if w.HasConfig("c", config) != want {
+			t.Errorf("with the password %s, want %v", password, want)
+		}
+	}
+}
+
 func TestAKeptSecretCannotBeSentElsewhere(t *testing.T) {
 	w := startSecuredWorker(t)
 	w.check(w.put(w.admin, "c", "file-sink", "topics", "shop.a", "db.host", "db", "db.password", "canary"))

@@ -72,7 +72,7 @@ func parseInitialState(state *string) (*runtime.TargetState, error) {
 	case "STOPPED":
 		target = runtime.TargetStopped
 	default:
-		return nil, errs.Errorf(errs.Invalid, "initial_state %s must be RUNNING, PAUSED or STOPPED", *state)
+		return nil, errs.Errorf(errs.Invalid, "initial_state %q must be RUNNING, PAUSED or STOPPED", *state)
 	}
 	return &target, nil
 }

@@ -24,6 +24,12 @@ func (h *Herder) CatchUp(ctx context.Context) error { return h.cfg.Configs.ReadT
 // Connectors returns the names of all connectors, sorted.
 func (h *Herder) Connectors() []string { return h.cfg.Configs.Names() }
 
+// HasConfig reports whether a connector exists with exactly this configuration, whose secrets are not masked.
+func (h *Herder) HasConfig(name string, config api.Config) bool {
+	connector, exists := h.cfg.Configs.Get(name)
+	return exists && maps.Equal(h.plainConfig(name, connector.Config), config)
+}
+
 // Info returns the configuration of a connector and the ids of its tasks.
 func (h *Herder) Info(name string) (api.ConnectorInfo, error) {
 	connector, exists := h.cfg.Configs.Get(name)
