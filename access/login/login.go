@@ -63,7 +63,7 @@ const (
 )
 
 // hashing limits how many passwords are checked at a time, to half the CPUs. A wrong one keeps its turn for ten times as long
-// as its check took, so that guesses can't take more than a twentieth of the CPUs.
+// as its check took, but at most maxGuessPause longer. So guesses leave most of the CPUs to others.
 var hashing = semaphore.NewWeighted(int64(max(runtime.GOMAXPROCS(0)/2, 1)))
 
 // New returns an authenticator.

@@ -229,7 +229,7 @@ func (l *lane) judgeReply(c *chunk, pending []int, reply []byte) outcome {
 	if err == nil {
 		err = checkIDs(c, pending, items)
 	}
-	if err != nil { // some items may be applied, but their ids make it safe to send all again (I2)
+	if err != nil { // some items may be applied: those with an id are safe to send again (I2), and others are doubled
 		reason := fmt.Sprintf("the answer of Elasticsearch at %s makes no sense: %v", l.t.set.hosts(), err)
 		return outcome{verdict: again, reason: reason}
 	}

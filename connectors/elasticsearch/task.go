@@ -58,8 +58,8 @@ type task struct {
 	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
 	slowAfter  time.Duration // how long a request may take before the status shows it
 	watchPause time.Duration // between two rounds of watchIndices
-	quietTime  time.Duration // see the constant
-	mendedTime time.Duration // see the constant
+	quietTime  time.Duration // the constant of that name, which tests shorten
+	mendedTime time.Duration // likewise
 
 	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	hurry            atomic.Int32 // while it is above 0, lanes do not linger
@@ -81,7 +81,7 @@ type task struct {
 	waitOf map[int]string // what each lane waits for
 	asked  time.Time      // when the worker was last asked for a commit
 
-	anyFailed atomic.Bool       // a record has failed since then
+	anyFailed atomic.Bool       // a record has failed since then, and the worker has to be told
 	failer    connectapi.Record // a copy of any record, through which others are failed later
 }
 
@@ -272,7 +272,8 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		return err
 	}
 
-	t.lines = a.append(t.lines[:0], t.trans.document, int(min(t.set.InFlight, 5)))
+	retriesOnConflict := int(min(t.set.InFlight, 5))
+	t.lines = a.append(t.lines[:0], t.trans.document, retriesOnConflict)
 	if err := t.reserve(ctx, len(t.lines)); err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ func (s Schema) Size() int {
 }
 
 // HasDomainRules reports whether clients must change or check data by rules when they write and read it.
+// Encoding rules count too, and so do rules that can't be read.
 func (s Schema) HasDomainRules() bool {
 	var rules struct {
 		Domain   []json.RawMessage `json:"domainRules"`
