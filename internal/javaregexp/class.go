@@ -98,6 +98,7 @@ func (t *translator) bracketClass() string {
 
 	class := t.union()
 	for t.skip("&&") {
+		t.enter() // the translation is nested once more
 		t.isInIntersection = true
 		if t.isAt("]") || t.isAt("&") {
 			t.refuse("a && without a class after it")

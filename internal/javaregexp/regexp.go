@@ -13,7 +13,7 @@ const MatchTimeout = 5 * time.Second
 
 // BytesPerPatternByte is about the most memory that a compiled pattern takes for each of its bytes. One character of Java's,
 // such as $, can stand for many in the translation.
-const BytesPerPatternByte = 750
+const BytesPerPatternByte = 1300
 
 // Regexp is a compiled pattern. It is safe for concurrent use.
 type Regexp struct {

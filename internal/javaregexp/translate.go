@@ -26,6 +26,11 @@ const (
 	wordBoundary = `(?<=` + word + `)(?!` + word + `)|(?<!` + word + `)(?=` + word + `)`
 )
 
+// barrier matches the empty text. It stands at the end of each group and around each alternative, and keeps the optimizer of
+// regexp2 out of them: that takes exponential time for nested groups, and for alternatives with common beginnings. A group with
+// a name is numbered after all others.
+const barrier = `(?<barrier>)`
+
 // anchors contains the translations of what matches a place.
 var anchors = map[string]string{
 	`^`:  `\A`,
@@ -147,7 +152,10 @@ func (t *translator) alternatives() string {
 	}
 
 	t.mayBeEmpty = mayBeEmpty
-	return strings.Join(sequences, "|")
+	if len(sequences) == 1 {
+		return sequences[0] + barrier
+	}
+	return barrier + strings.Join(sequences, barrier+"|"+barrier) + barrier
 }
 
 func (t *translator) sequence() string {

@@ -18,6 +18,25 @@ var names = slices.Concat(
 	[]string{"", "a\n", "a\r\n", "a b"},
 )
 
+// Without barriers in the translation, these do not compile within minutes.
+func TestNestedAndOverlappingAlternativesCompile(t *testing.T) {
+	var overlapping []string
+	for i := range 100 {
+		overlapping = append(overlapping, strings.Repeat("a", i)+"b")
+	}
+	nested := func(open, end string) string { return strings.Repeat(open, 60) + "b" + strings.Repeat(end, 60) }
+
+	for _, pattern := range []string{strings.Join(overlapping, "|"), nested("(a", "|b)"), nested("(b|a", ")"), nested("(?>a", "|b)+")} {
+		compiled, err := Compile(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isMatch, err := compiled.Matches("aab"); !isMatch {
+			t.Errorf("%.20s does not match: %v", pattern, err)
+		}
+	}
+}
+
 // validPatterns must all be translated.
 var validPatterns = strings.Fields(`
 	shop\.orders(\_\d{1,2})? ^shop\.(?!tmp_).*$ .*(?<!_\d{1,2}) \Qa.b\E \Qa.b a\Q\E+ \Qab\E+ \Q\\E \\Q [\Qa-c\E]

@@ -18,6 +18,7 @@ func TestMemorySizeIsNotTooLow(t *testing.T) {
 	const filter = "io.debezium.transforms.Filter"
 	for name, keys := range map[string]map[string]string{
 		"pattern":               {"type": "RegexRouter", "regex": strings.Repeat("$", 300), "replacement": "x"},
+		"alternatives":          {"type": "RegexRouter", "regex": strings.Repeat("|", 300), "replacement": "x"},
 		"pattern in expression": {"type": filter, "condition": `topic.matches('^\\pL{14}$')`},
 		"expression":            {"type": filter, "condition": strings.Repeat("key<1||", 200) + "true"},
 		"fields":                {"type": "io.debezium.transforms.ExtractNewRecordState", "add.fields": strings.Repeat("op,", 5000) + "op"},
