@@ -29,8 +29,8 @@ type auditShares struct {
 	byUser map[string]*rate.Limiter
 }
 
-// take subtracts the size of an event from the share of its user, or returns an error if too little is left.
-func (a *auditShares) take(event audit.Event) error {
+// take subtracts the size of an event from the share of a user, or returns an error if too little is left.
+func (a *auditShares) take(who string, event audit.Event) error {
 	line, err := json.Marshal(event)
 	if err != nil {
 		return err
@@ -44,12 +44,12 @@ func (a *auditShares) take(event audit.Event) error {
 	if a.byUser == nil || len(a.byUser) > maxAuditShares {
 		a.byUser = map[string]*rate.Limiter{}
 	}
-	if a.byUser[event.Who] == nil {
-		a.byUser[event.Who] = rate.NewLimiter(auditBytesPerSecond, auditShareBytes)
+	if a.byUser[who] == nil {
+		a.byUser[who] = rate.NewLimiter(auditBytesPerSecond, auditShareBytes)
 	}
 
-	if !a.byUser[event.Who].AllowN(time.Now(), len(line)) {
-		return fmt.Errorf("%w: %s has made too many changes. Try again in %d seconds", ErrTooMuchToAudit, event.Who,
+	if !a.byUser[who].AllowN(time.Now(), len(line)) {
+		return fmt.Errorf("%w: %s has made too many changes. Try again in %d seconds", ErrTooMuchToAudit, who,
 			1+len(line)/auditBytesPerSecond)
 	}
 	return nil

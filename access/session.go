@@ -258,15 +258,27 @@ func (s *Session) Principal() string {
 // RecordChange writes an administrative change into the audit log. The caller makes the change afterwards, and only if there
 // is no error. before and after must not have secrets. While the store is open, nothing is recorded.
 func (s *Session) RecordChange(operation, resource string, before, after any) error {
+	return s.recordChange(s, audit.Event{Operation: operation, Resource: resource, Before: before, After: after})
+}
+
+// RecordChangeFor is RecordChange for a worker that acts for the owner of a connector. The line names the owner, and counts for
+// the owner's share of the log.
+func (s *Session) RecordChangeFor(owner, operation, resource string, before, after any) error {
+	payer := s.store.NewSession(s.Origin, Identity{User: owner})
+	why := "for a connector of " + payer.Principal()
+	return s.recordChange(payer, audit.Event{Operation: operation, Resource: resource, Why: why, Before: before, After: after})
+}
+
+func (s *Session) recordChange(payer *Session, change audit.Event) error {
 	if s.rights().isOpen {
 		return nil
 	}
 
 	event := s.event(audit.Change)
-	event.Operation, event.Resource, event.OK = operation, resource, true
-	event.Before, event.After = before, after
-	if !s.IsSuper() {
-		if err := s.store.auditShares.take(event); err != nil {
+	event.Operation, event.Resource, event.Why, event.OK = change.Operation, change.Resource, change.Why, true
+	event.Before, event.After = change.Before, change.After
+	if !payer.IsSuper() {
+		if err := s.store.auditShares.take(payer.Principal(), event); err != nil {
 			return err
 		}
 	}

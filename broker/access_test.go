@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -339,6 +341,39 @@ func TestChangesAndDenialsAreAudited(t *testing.T) {
 		`"before":{},"after":{"retention.ms":"5"}`,
 		`"who":"User:shop","mech":"SCRAM-SHA-256","req":"DeleteTopics","op":"delete","res":"topic:bank","ok":false`,
 		`"op":"delete","res":"topic:bank","ok":true,"before":{"bank":{"partitions":3`)
+}
+
+func TestWhatAWorkerChangesForAConnectorCountsForItsOwner(t *testing.T) {
+	b := startSecuredBroker(t, nil)
+	long := new(strings.Repeat("0", 32_000) + "16000000")
+	settings := map[string]*string{"retention.ms": long, "retention.bytes": long, "segment.ms": long, "flush.ms": long}
+	create := func(owner string, round int) error {
+		var names []string
+		for i := range 30 { // they take almost a quarter of a share
+			names = append(names, fmt.Sprintf("%s-%d-%d", owner, round, i))
+		}
+		worker := kadm.NewClient(b.client(t, "SASL_PLAINTEXT", as("admin"), kgo.ClientID(access.ClientIDFor(owner, "task"))))
+		for some := range slices.Chunk(names, 6) {
+			created, err := worker.CreateTopics(t.Context(), 1, 1, settings, some...)
+			if err := cmp.Or(err, created.Error()); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+
+	var refusal error
+	for round := 0; round < 6 && refusal == nil; round++ {
+		refusal = create("shop", round)
+	}
+
+	if refusal == nil {
+		t.Error("the connector has written more than the share of its owner")
+	}
+	if err := create("bank", 0); err != nil {
+		t.Errorf("the connector of another owner: %v", err)
+	}
+	b.awaitAudit(t, `"why":"for a connector of User:shop"`)
 }
 
 func TestAQuotaSlowsItsUserOnAllConnectionsAndNobodyElse(t *testing.T) {

@@ -189,7 +189,7 @@ func (d *DeadLetters) newProducer() (*kgo.Client, error) {
 	if d.isSink {
 		return d.rt.clients.ProducerForConsumers(role, kafka.Overrides(d.config.Values, "consumer"))
 	}
-	return d.rt.clients.Producer(role, kafka.Overrides(d.config.Values, "producer"))
+	return d.rt.clientsFor(d.config.Values).Producer(role, kafka.Overrides(d.config.Values, "producer"))
 }
 
 // restoreConsumed returns the record that a sink had consumed.

@@ -151,7 +151,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		return nil, err
 	}
 
-	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, b.rt.clients); err != nil {
+	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, b.rt.clientsFor(b.connectorConfig)); err != nil {
 		return nil, err
 	}
 	offsetStore, err := b.rt.openOffsetStore(ctx, b.connector, b.connectorConfig, b.account)
@@ -211,7 +211,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 
 	creator := kadm.NewClient(producer)
 	if overrides := kafka.Overrides(b.connectorConfig, "admin"); len(overrides) > 0 {
-		creator, err = b.rt.clients.Admin(b.clientRole("connector-adminclient"), overrides)
+		creator, err = b.rt.clientsFor(b.connectorConfig).Admin(b.clientRole("connector-adminclient"), overrides)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,14 @@ type session struct {
 	clientID string // the name that the client gives itself in its requests
 }
 
+// RecordChange writes a change into the audit log. One that a worker makes for a connector counts for its owner.
+func (s *session) RecordChange(operation, resource string, before, after any) error {
+	if owner := s.limitedUser(); s.IsSuper() && owner != "" {
+		return s.RecordChangeFor(owner, operation, resource, before, after)
+	}
+	return s.Session.RecordChange(operation, resource, before, after)
+}
+
 // isAllowed reports whether the sender of a request may do an operation on a resource. A denial goes into the audit log.
 // What the request's row in the table of rights does not have is never allowed.
 func (r *request) isAllowed(op access.Operation, t access.ResourceType, name string) bool {
