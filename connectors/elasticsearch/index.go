@@ -20,6 +20,8 @@ type indices struct {
 
 	last indexNeed // the last one that was met; most records have the same as the one before
 
+	pathBuffer [128]byte // for noteFractions
+
 	round      int // each index is checked for replacement once in a round
 	roundStart time.Time
 	writeStart time.Time // when the current Write was called
@@ -54,7 +56,8 @@ type indexState struct {
 	round    int      // of the last check
 	loss     *loss    // what the index must note; nil if this task has seen none
 
-	integers map[string]bool // the paths of the integers in schemas that were ignored
+	integers  map[string]bool // the paths of the integers in schemas that were ignored
+	fractions fractionFields  // of documents without a schema
 }
 
 // These limits bound a task's memory. What it has forgotten is looked up again.

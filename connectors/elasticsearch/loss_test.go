@@ -30,6 +30,15 @@ func (r *run) awaitWarning(t *testing.T, text string) {
 	testenv.Eventually(t, 30*time.Second, "the status warns: "+text, func() bool { return strings.Contains(r.warning(), text) })
 }
 
+// watchUntilWarned is awaitWarning for a task that does not watch its indices by itself.
+func (r *run) watchUntilWarned(t *testing.T, topic, text string) {
+	t.Helper()
+	testenv.Eventually(t, 30*time.Second, "the status warns: "+text, func() bool {
+		r.checkWatched(topic)
+		return strings.Contains(r.warning(), text)
+	})
+}
+
 // checkNothingIsLost does at once what a task does in the background, and expects no warning.
 func (r *run) checkNothingIsLost(t *testing.T) {
 	t.Helper()

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Elasticsearch never changes the type of a field, and it converts values without telling: a field of the type integer
@@ -45,10 +43,8 @@ func fits(n *node, field mapping, chosen string) bool {
 
 func cutsFractions(mapped string, n *node) bool {
 	hasFractions := n.kind == kindFloat32 || n.kind == kindFloat64 || n.kind == kindDecimal && n.scale > 0
-	return hasFractions && (slices.Contains(integerTypes, mapped) || mapped == "unsigned_long")
+	return hasFractions && isIntegerType(mapped)
 }
-
-func cutFractionsWarning(served string) string { return "index " + served + " cuts off fractions" }
 
 // warnOfCutFractions warns if a schema that is ignored has fractions in a field which Elasticsearch has taken for an integer.
 func (x *indices) warnOfCutFractions(need indexNeed, chosen chosenTypes, properties map[string]any) {
@@ -78,9 +74,7 @@ func (x *indices) warnOfCutFractions(need indexNeed, chosen chosenTypes, propert
 		}
 
 		if cutsFractions(mapped, n) && chosen.of(served, path) != mapped {
-			x.t.warnings.set("fractions in "+served, fmt.Sprintf("%s%s: its field %s is a %s, so searches and sums are wrong. "+
-				"Add %s:double to %s, and run `%s`", connectapi.LastingPrefix, cutFractionsWarning(served), path, mapped, path,
-				fieldTypesKey, x.t.set.reloadCommand()), "index", served)
+			x.warnOfCutField(served, path, mapped)
 		}
 	})
 }

@@ -75,6 +75,7 @@ func (x *indices) recheck(ctx context.Context, index string, state *indexState) 
 	}
 
 	clear(state.schemas)
+	clear(state.fractions)
 	x.last = indexNeed{}
 	x.t.past.forget(index)
 	x.t.keys.forget(index)

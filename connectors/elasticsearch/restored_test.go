@@ -1,7 +1,6 @@
 package elasticsearch
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -56,12 +55,10 @@ func TestRestoreThatAnotherTaskHasNotedIsShown(t *testing.T) {
 	do(t, es, "POST", snapshot+"/_restore?wait_for_completion=true", "{}", 200)
 
 	for _, task := range []string{"that writes the note", "that finds the note"} {
+		t.Log("the task", task)
 		r := newRun(t, ix, es.URL, map[string]string{"name": ix, "topics": ix})
 		r.index.expectIndexOf(ix)
-		r.checkWatched(ix)
-		if !strings.Contains(r.warning(), wasRestored) {
-			t.Errorf("the task %s warns %q", task, r.warning())
-		}
+		r.watchUntilWarned(t, ix, wasRestored)
 	}
 }
 

@@ -252,6 +252,9 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	if err := t.index.ensure(ctx, need); err != nil {
 		return t.failIfRecordError(r, err)
 	}
+	if need.hasDocument && need.schema == nil && need.ignored == nil {
+		t.index.noteFractions(ctx, need, t.trans.document)
+	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
 		t.checkPlaceholder(a.index)

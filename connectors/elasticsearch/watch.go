@@ -132,6 +132,7 @@ func (t *task) checkWatched(topic string) {
 	}
 
 	x.checkRestored(t.ctx, watched.name, state)
+	x.checkFractions(t.ctx, indexTopic{watched.name, topic}, state)
 
 	// This also mends a note that another task has overwritten: Elasticsearch replaces _meta as a whole.
 	x.noteLoss(t.ctx, watched.name, state)
