@@ -258,7 +258,12 @@ func (t *Task) produceRaw(work context.Context, row *connectapi.RawRow) error {
 		record.Timestamp = time.UnixMilli(row.Millis)
 	}
 
-	if err := t.cfg.Producer.ProduceSync(work, record).FirstErr(); err != nil {
+	err := t.cfg.Producer.ProduceSync(work, record).FirstErr()
+	switch {
+	case errors.Is(err, kerr.MessageTooLarge):
+		return fmt.Errorf("writing to topic %s: %w: raise producer.override.max.request.size, or max.message.bytes of the topic",
+			topic, err)
+	case err != nil:
 		return fmt.Errorf("writing to topic %s: %w", topic, err)
 	}
 	return nil
