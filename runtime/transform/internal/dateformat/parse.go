@@ -1,6 +1,7 @@
 package dateformat
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -48,20 +49,39 @@ type parser struct {
 	rest string
 
 	date
-	hour, minute, second, milli int
-	offsetMinutes               int
+	dayOfYear             int
+	hour, hourOfHalf      int // of the day, and of the morning or afternoon
+	minute, second, milli int
+	offsetMinutes         int
 
-	hasShortYear, isBeforeChrist bool
-	hasHourOfDay, isAfternoon    bool
+	hasShortYear, isBeforeChrist, isAfternoon, hasZone bool
+
+	letters []byte // of the elements that were read
+}
+
+// last returns the position of the last element with one of some letters, or -1.
+func (p *parser) last(letters string) int { return bytes.LastIndexAny(p.letters, letters) }
+
+// resolve decides between elements that name the day or the hour in different ways. As in Java, the last way counts.
+func (p *parser) resolve() {
+	if p.last("D") > p.last("d") {
+		p.month, p.day = time.January, p.dayOfYear
+	}
+
+	hasWholeHalfDay := p.last("hK") >= 0 && p.last("a") >= 0
+	if p.last("Hk") < 0 || hasWholeHalfDay && p.last("hKa") > p.last("Hk") {
+		p.hour = p.hourOfHalf
+		if p.isAfternoon {
+			p.hour += 12
+		}
+	}
 }
 
 func (p *parser) result() int64 {
 	if p.isBeforeChrist {
 		p.year = 1 - p.year
 	}
-	if p.isAfternoon && !p.hasHourOfDay {
-		p.hour += 12
-	}
+	p.resolve()
 
 	if p.hasShortYear { // it is within the hundred years that began 80 years ago
 		earliest := time.Now().AddDate(-80, 0, 0)
@@ -83,6 +103,7 @@ func (p *parser) element(e element, width int) bool {
 		return p.skip(string([]byte{e.letter}))
 	}
 
+	p.letters = append(p.letters, e.letter)
 	lengthBefore := len(p.rest)
 	p.rest = strings.TrimLeft(p.rest, " \t")
 	if e.isNumber() {
@@ -91,10 +112,8 @@ func (p *parser) element(e element, width int) bool {
 
 	var index int
 	switch e.letter {
-	case 'X':
-		return p.skip("Z") || p.offset(e.count)
-	case 'z', 'Z':
-		return p.zone()
+	case 'X', 'z', 'Z':
+		return p.zoneOrOffset(e)
 	case 'G':
 		index = p.indexOfName(eras)
 		p.isBeforeChrist = index == 0
@@ -126,14 +145,18 @@ func (p *parser) number(e element, width int) bool {
 	case 'M', 'L':
 		p.month = time.Month(n)
 	case 'D':
-		p.month, p.day = time.January, n
+		p.dayOfYear = n
 	case 'd':
 		p.day = n
 	case 'H', 'k', 'K', 'h':
 		if isZero := (e.letter == 'k' && n == 24) || (e.letter == 'h' && n == 12); isZero {
 			n = 0
 		}
-		p.hour, p.hasHourOfDay = n, e.letter == 'H' || e.letter == 'k'
+		if e.letter == 'H' || e.letter == 'k' {
+			p.hour = n
+		} else {
+			p.hourOfHalf = n
+		}
 	case 'm':
 		p.minute = n
 	case 's':
@@ -185,6 +208,19 @@ const (
 var zoneHours = map[string]int{
 	"UTC": 0, "CET": 1, "CEST": 2, "JST": 9,
 	"EST": -5, "EDT": -4, "CST": -6, "CDT": -5, "MST": -7, "MDT": -6, "PST": -8, "PDT": -7,
+}
+
+// zoneOrOffset does not take one that contradicts an earlier one.
+func (p *parser) zoneOrOffset(e element) (isFound bool) {
+	earlier, isFirst := p.offsetMinutes, !p.hasZone
+	p.offsetMinutes, p.hasZone = 0, true
+
+	if e.letter == 'X' {
+		isFound = p.skip("Z") || p.offset(e.count)
+	} else {
+		isFound = p.zone()
+	}
+	return isFound && (isFirst || p.offsetMinutes == earlier)
 }
 
 func (p *parser) zone() bool {
