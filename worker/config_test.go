@@ -129,17 +129,19 @@ func TestIgnoredKeysAreNamed(t *testing.T) {
 	got := IgnoredKeys(map[string]string{
 		"admin.listeners.https.ssl.keystore.location": "x",
 
-		"plugin.discovery":          "1",
-		"config.providers":          "file",
-		"session.timeout.ms":        "1",
-		"metrics.num.samples":       "2",
-		"metrical":                  "",
-		"plugin.path":               "x",
-		"config.storage.partitions": "3",
-		"config.storage.topic":      "t",
+		"plugin.discovery":            "1",
+		"config.providers":            "file",
+		"config.providers.file.class": "FileConfigProvider",
+		"config.providers.env.class":  "EnvVarConfigProvider",
+		"session.timeout.ms":          "1",
+		"metrics.num.samples":         "2",
+		"metrical":                    "",
+		"plugin.path":                 "x",
+		"config.storage.partitions":   "3",
+		"config.storage.topic":        "t",
 	})
 
-	want := []string{"config.storage.partitions ", "metrics.num.samples ", "plugin.discovery "}
+	want := []string{"config.providers.env.class ", "config.storage.partitions ", "metrics.num.samples ", "plugin.discovery "}
 	if len(got) != len(want) {
 		t.Fatalf("%q, want those of %q", got, want)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // ignoredKeys are keys of Kafka Connect that change nothing here, with the reason. Each also stands for all longer
@@ -51,10 +52,18 @@ func IgnoredKeys(properties map[string]string) []string {
 	for key := range properties {
 		if reason, ok := ignoredBecause(key); ok {
 			sentences = append(sentences, fmt.Sprintf("%s has no effect: %s", key, reason))
+		} else if isOfUnlistedProvider(key, properties) {
+			sentences = append(sentences, fmt.Sprintf("%s has no effect: its provider is not in the list %s", key, providers.KeyPrefix))
 		}
 	}
 	slices.Sort(sentences)
 	return sentences
+}
+
+func isOfUnlistedProvider(key string, properties map[string]string) bool {
+	const prefix = providers.KeyPrefix + "."
+	ownsKey := func(name string) bool { return strings.HasPrefix(key, prefix+name+".") }
+	return strings.HasPrefix(key, prefix) && !slices.ContainsFunc(kafka.SplitList(properties[providers.KeyPrefix]), ownsKey)
 }
 
 // ignoredBecause returns why a key has no effect. ok is false if it has one.

@@ -15,6 +15,7 @@ import (
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
 // checkTimeout limits how long one request of a validation may take.
@@ -291,29 +292,9 @@ func (s *settings) warnOfMissingDeletes() []connectapi.Finding {
 	if s.KeyIgnore || strings.TrimSpace(s.Raw["topic.key.ignore"]) != "" {
 		return warn("with key.ignore or topic.key.ignore a delete does not name the document of its row")
 	}
-	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
-		prefix := "transforms." + strings.TrimSpace(alias) + "."
-		if s.dropsDeletes(prefix) {
-			return warn("the transform " + strings.TrimSpace(alias) + " passes on no null value. Set " + prefix +
-				"delete.tombstone.handling.mode=tombstone")
-		}
+	if alias := idlekeys.DropperOfNulls(s.Raw); alias != "" {
+		return warn("the transform " + alias + " passes on no null value. Set transforms." + alias +
+			".delete.tombstone.handling.mode=tombstone")
 	}
 	return nil
-}
-
-// dropsDeletes reports whether a transform is an ExtractNewRecordState after which no delete has a null value.
-func (s *settings) dropsDeletes(prefix string) bool {
-	get := func(key string) string { return strings.ToLower(strings.TrimSpace(s.Raw[prefix+key])) }
-	oldMode, dropsTombstones := get("delete.handling.mode"), get("drop.tombstones")
-	isOldClass := strings.HasSuffix(get("type"), "unwrapfromenvelope")
-
-	switch mode := get("delete.tombstone.handling.mode"); {
-	case !isOldClass && !strings.HasSuffix(get("type"), "extractnewrecordstate"):
-		return false
-	case mode != "":
-		return mode == "drop" || mode == "rewrite"
-	case isOldClass || oldMode != "" || dropsTombstones != "":
-		return oldMode != "none" && dropsTombstones != "false"
-	}
-	return false
 }

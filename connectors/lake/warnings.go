@@ -112,7 +112,12 @@ func (c *Config) formatKeys(formats []*format) []dependentKey {
 
 	const schemas = "values with schemas, but value.converter.schemas.enable is false"
 	const withColumns = "format.class=ParquetFormat, AvroFormat or CsvFormat"
+	dropper := idlekeys.DropperOfNulls(c.Raw)
 	return []dependentKey{
+		{
+			"behavior.on.null.values", c.NullValues == "write", dropper == "",
+			"null values, but a transform drops them: set transforms." + dropper + ".delete.tombstone.handling.mode=tombstone",
+		},
 		{
 			"s3.compression.type", c.Compression != "none", isCompressed,
 			"format.class=JsonFormat, CsvFormat or ByteArrayFormat; the others have parquet.codec and avro.codec",

@@ -10,8 +10,11 @@ import (
 )
 
 func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
+	const unwrap = "behavior.on.null.values=write transforms=u transforms.u.type=ExtractNewRecordState"
 	for settings, want := range map[string][]string{
-		"": nil,
+		"":     nil,
+		unwrap: nil,
+		unwrap + " transforms.u.delete.handling.mode=rewrite":                             {"behavior.on.null.values"},
 		"path.format=YYYY partition.duration.ms=1":                                        {"partition.duration.ms", "path.format"},
 		"path.format=YYYY partition.duration.ms=1 partitioner.class=TimeBasedPartitioner": nil,
 		"path.format=YYYY partitioner.class=DailyPartitioner":                             {"path.format"},
@@ -69,7 +72,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	// The secrets and the other name of the role share the warning of the key that they go with.
 	const always = `
 		location s3.bucket.name aws.secret.access.key topics.dir buffer.bytes partitioner.max.open.files partitioner.class
-		behavior.on.null.values store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
+		store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
 		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type`
 	var dependent idlekeys.Condition
 	for _, key := range new(Config).dependentKeys([]*format{{}}) {
