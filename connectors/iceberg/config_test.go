@@ -182,6 +182,17 @@ func TestAcceptance(t *testing.T) {
 	})
 }
 
+func TestTablesThatCouldNotBeWrittenAreNotCreated(t *testing.T) {
+	const key = "iceberg.tables.auto-create-props.format-version"
+	for version, isRefused := range map[string]bool{"1": true, "2": false, "3": true} {
+		values := config{key: version, "topics": topic, "iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()}
+
+		if err := validate(t.Context(), decode(t, values)); (err != nil) != isRefused {
+			t.Errorf("version %s: %v", version, err)
+		}
+	}
+}
+
 func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 	for key, values := range map[string]config{
 		"iceberg.table.shop.fruits.partition-by":                {"iceberg.table.shop.fruits.partition-by": "name"},

@@ -24,6 +24,11 @@ func validate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+
+	const versionKey = "iceberg.tables.auto-create-props.format-version"
+	if version := strings.TrimSpace(s.Raw[versionKey]); version != "" && version != "2" && s.createsTables {
+		return connectapi.ConfigError(versionKey, errors.New("this sink only writes tables of version 2: remove the key"))
+	}
 	return errors.Join(s.checkAccess(ctx), s.warnOfIdleKeys(), s.warnOfIdleAccessKeys())
 }
 
