@@ -15,7 +15,7 @@ import (
 var (
 	// secretName matches the names of keys that hold secrets, and publicName those among them that only say something
 	// about a secret.
-	secretName = regexp.MustCompile(`(?i)password|passwd|passphrase|secret|token|credential|jaas|private|authorization|` +
+	secretName = regexp.MustCompile(`(?i)pas+wo?r?d|pas+wrod|pas+wort|[._-](?:pass|pwd)$|passphrase|secret|token|credential|jaas|private|authorization|` +
 		`user\.info|(?:api|access|account|keystore)[._-]?key`)
 	publicName = regexp.MustCompile(`(?i)\.(?:type|location|file|ms|credentials\.source|endpoint\.url|credentials\.client\.id)$`)
 

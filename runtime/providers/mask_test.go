@@ -26,6 +26,8 @@ var maskCases = []struct{ key, value, shown string }{
 
 	{"b.password", "${file:/a/b:c}", ""},
 	{"c.password", "", ""},
+	{"database.pasword", "canary", "[hidden]"},
+	{"database.pass", "canary", "[hidden]"},
 	{"e.url", "https://u:${file:/a/b:c}@host/", ""},
 	{"f.url", "https://host:8081/a?b=c", ""},
 	{"consumer.override.sasl.jaas.config", `M required username="u" password="${env:A}";`, ""},
