@@ -1,15 +1,39 @@
 package regexpsize
 
-import "regexp/syntax"
+import (
+	"regexp"
+	"regexp/syntax"
+)
 
-// Instructions estimates the size of a pattern without compiling it. An instruction takes about 40 bytes. The result is 0 for
-// a pattern that is not valid.
+// To ignore case, the parser visits each character of a range, which takes milliseconds for a wide one. So such a range counts
+// as many instructions, and a pattern with more than a few is not parsed at all.
+const (
+	wideRangeInstructions = 500
+	tooMany               = 1 << 24 // more instructions than any caller allows
+	maxParsedWideRanges   = 2
+)
+
+var (
+	ignoreCaseFlag = regexp.MustCompile(`\(\?[msU]*i`)
+	wideRangeEnd   = regexp.MustCompile(`-(?:\\x\{[[:xdigit:]]{4}|[\x{1000}-\x{10ffff}])`)
+)
+
+// Instructions estimates the size of a pattern without compiling it. An instruction takes about 40 bytes. A pattern that is
+// not valid has none.
 func Instructions(pattern string) int {
+	wideRanges := 0
+	if ignoreCaseFlag.MatchString(pattern) {
+		wideRanges = len(wideRangeEnd.FindAllStringIndex(pattern, -1))
+	}
+	if wideRanges > maxParsedWideRanges {
+		return tooMany
+	}
+
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return 0
+		return wideRanges * wideRangeInstructions
 	}
-	return count(parsed)
+	return wideRanges*wideRangeInstructions + count(parsed)
 }
 
 func count(re *syntax.Regexp) int {

@@ -167,7 +167,7 @@ func checkPatterns(parsed *cel.Ast) (err error) {
 	instructions := 0
 	ast.PostOrderVisit(parsed.NativeRep().Expr(), ast.NewExprVisitor(func(e ast.Expr) {
 		args := e.AsCall().Args()
-		if e.AsCall().FunctionName() != "matches" || len(args) == 0 {
+		if err != nil || e.AsCall().FunctionName() != "matches" || len(args) == 0 {
 			return
 		}
 
