@@ -172,12 +172,12 @@ func (t *Task) subscribeToMatches(ctx context.Context) {
 // be misspelled.
 func (t *Task) reportMissingTopics(ctx context.Context) {
 	for delay := missingTopicsDelay; wait.Sleep(ctx, delay); delay = discoveryInterval {
-		existing, err := kadm.NewClient(t.client).ListTopics(ctx)
+		existing, err := t.topicsToCompare(ctx)
 		if err != nil {
 			continue // a broker that is away shows elsewhere
 		}
 
-		warning := describeMissingTopics(t.cfg.TaskConfig, readable(existing.Names(), t.cfg.MayRead))
+		warning := describeMissingTopics(t.cfg.TaskConfig, readable(existing, t.cfg.MayRead))
 		if t.missingTopics.Swap(&warning) == nil && warning != "" {
 			t.cfg.Log.Warn(warning)
 		}
@@ -185,6 +185,20 @@ func (t *Task) reportMissingTopics(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// topicsToCompare returns the topics that the configuration names, if they all exist, and otherwise all topics. Listing all
+// takes much memory in a cluster with many partitions.
+func (t *Task) topicsToCompare(ctx context.Context) ([]string, error) {
+	admin := kadm.NewClient(t.client)
+	if named := kafka.SplitList(t.cfg.TaskConfig["topics"]); len(named) > 0 {
+		if found, err := admin.ListTopics(ctx, named...); err == nil && found.Error() == nil {
+			return found.Names(), nil
+		}
+	}
+
+	all, err := admin.ListTopics(ctx)
+	return all.Names(), err
 }
 
 // describeMissingTopics returns a warning if a sink's configuration names topics that do not exist, and otherwise "".
