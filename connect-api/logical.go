@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"strconv"
@@ -119,6 +120,17 @@ func AppendUnscaled(dst []byte, n *big.Int) []byte {
 	return append(dst, complement.Bytes()...)
 }
 
+// MaxUnscaledBytes limits the size of an encoded decimal. It is enough for the largest number that PostgreSQL has.
+const MaxUnscaledBytes = 64 << 10
+
+// CheckUnscaled returns an error if an encoded decimal is too large. Finding the digits of one of many megabytes takes minutes.
+func CheckUnscaled(b []byte) error {
+	if len(b) > MaxUnscaledBytes {
+		return fmt.Errorf("a decimal has %d bytes, and the limit is %d", len(b), MaxUnscaledBytes)
+	}
+	return nil
+}
+
 // ParseUnscaled returns the number that AppendUnscaled has appended. It returns 0 if there are no bytes.
 func ParseUnscaled(b []byte) *big.Int {
 	n := new(big.Int).SetBytes(b)
@@ -153,7 +165,7 @@ func Logical(s *Schema, value any) (any, error) {
 	case []byte:
 		if s.name == DecimalName {
 			scale, err := s.Scale()
-			return Decimal{ParseUnscaled(v), scale}, err
+			return Decimal{ParseUnscaled(v), scale}, cmp.Or(err, CheckUnscaled(v))
 		}
 	case int32:
 		switch s.name {

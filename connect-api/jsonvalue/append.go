@@ -1,6 +1,7 @@
 package jsonvalue
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"math"
@@ -256,7 +257,7 @@ func eachElement(s *connectapi.Schema, r *connectapi.Reader, do func(isFirst boo
 func (f Format) appendBytes(dst []byte, s *connectapi.Schema, v []byte) ([]byte, error) {
 	if f.NumericDecimals && s.Name() == connectapi.DecimalName {
 		scale, err := s.Scale()
-		if err != nil {
+		if err := cmp.Or(err, connectapi.CheckUnscaled(v)); err != nil {
 			return dst, err
 		}
 		if f.isLikeJackson() {

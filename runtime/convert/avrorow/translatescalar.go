@@ -83,7 +83,12 @@ func checkMeaning(from, to *avro.Schema, path string) error {
 func decimalTranslation(from, to *avro.Schema) translation {
 	precision, scale := intProperty(to, "precision"), intProperty(from, "scale")
 	return func(dst []byte, r *connectapi.Reader) ([]byte, error) {
-		unscaled := connectapi.ParseUnscaled(r.Bytes())
+		encoded := r.Bytes()
+		if err := connectapi.CheckUnscaled(encoded); err != nil {
+			return dst, err
+		}
+
+		unscaled := connectapi.ParseUnscaled(encoded)
 		if precision > 0 && len(new(big.Int).Abs(unscaled).String()) > precision {
 			decimal := connectapi.Decimal{Unscaled: unscaled, Scale: scale}
 			return dst, fit.OutOfRange(decimal, fmt.Sprintf("decimal(%d,%d)", precision, scale))

@@ -1,6 +1,7 @@
 package javatext
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"strconv"
@@ -25,7 +26,10 @@ func Append(dst []byte, v connectapi.Value) ([]byte, error) {
 		return v.AppendText(dst)
 	case s.Name() == connectapi.DecimalName:
 		scale, err := s.Scale()
-		return appendDecimal(dst, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(v.Encoded()), Scale: scale}), err
+		if err := cmp.Or(err, connectapi.CheckUnscaled(v.Encoded())); err != nil {
+			return dst, err
+		}
+		return appendDecimal(dst, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(v.Encoded()), Scale: scale}), nil
 	}
 	return base64.StdEncoding.AppendEncode(dst, v.Encoded()), nil
 }

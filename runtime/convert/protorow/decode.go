@@ -447,6 +447,9 @@ func logicalValue(dst []byte, v *value, content []byte) ([]byte, error) {
 		if numbers[3] < -maxScale || numbers[3] > maxScale {
 			return dst, fmt.Errorf("a decimal with %d digits after the point", numbers[3])
 		}
+		if err := connectapi.CheckUnscaled(unscaled); err != nil {
+			return dst, err
+		}
 		decimal := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: int(numbers[3])}
 		if v.schema.Type() == connectapi.TypeString {
 			return connectapi.AppendString(dst, decimal.String()), nil

@@ -172,7 +172,12 @@ func (t fieldType) fromTemporal(n int64) (protoreflect.Value, error) {
 }
 
 func (t fieldType) fromWholeDecimal(decimal protoreflect.Message) (protoreflect.Value, error) {
-	n := connectapi.ParseUnscaled(decimal.Get(decimal.Descriptor().Fields().ByName("value")).Bytes())
+	unscaled := decimal.Get(decimal.Descriptor().Fields().ByName("value")).Bytes()
+	if err := connectapi.CheckUnscaled(unscaled); err != nil {
+		return noValue, err
+	}
+
+	n := connectapi.ParseUnscaled(unscaled)
 	isUnsigned := t.Kind() == protoreflect.Uint64Kind || t.Kind() == protoreflect.Fixed64Kind
 	switch {
 	case n.IsInt64():

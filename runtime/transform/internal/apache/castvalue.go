@@ -1,6 +1,7 @@
 package apache
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -97,7 +98,7 @@ func castFloat(dst []byte, f float64, to connectapi.Type) []byte {
 
 func castDecimal(dst []byte, v connectapi.Value, to connectapi.Type) ([]byte, error) {
 	scale, err := v.Schema().Scale()
-	if err != nil {
+	if err := cmp.Or(err, connectapi.CheckUnscaled(v.Encoded())); err != nil {
 		return nil, err
 	}
 	decimal := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(v.Encoded()), Scale: scale}
