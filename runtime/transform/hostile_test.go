@@ -194,6 +194,15 @@ func TestNoRecordTakesMuchMemory(t *testing.T) {
 	}
 }
 
+// If the checks of keys looked at this one, they would take hours.
+func TestAKeyWithManyMembersPassesQuickly(t *testing.T) {
+	r := hostileRecords(1 << 20)["JSON members"]
+
+	if _, err := newChain(t, "InsertField$Key; static.field=b; static.value=c >> ReplaceField$Key; exclude=b").Apply(&r); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestWhatIsTooLargeIsAnErrorThatSaysSo(t *testing.T) {
 	const filter = "io.debezium.transforms.Filter; condition="
 	records := hostileRecords(3 << 20)

@@ -130,6 +130,13 @@ func (w *keyWatch) checkIfFirst(r *Record) {
 	if len(seen.schemas) >= maxWatchedSchemas || slices.Contains(seen.schemas, schema) {
 		return
 	}
+	hasHugeKey := isHugeKey(w.key) || isHugeKey(r.Key)
+	for _, s := range w.steps {
+		hasHugeKey = hasHugeKey || isHugeKey(s.key)
+	}
+	if hasHugeKey {
+		return
+	}
 	seen.schemas = append(seen.schemas, schema)
 
 	isIgnored := w.isIgnored != nil && (w.isIgnored(w.topic) || w.isIgnored(r.Topic))
@@ -137,6 +144,12 @@ func (w *keyWatch) checkIfFirst(r *Record) {
 		w.checkNarrowing(r.Key)
 		w.checkMerging(r)
 	}
+}
+
+// isHugeKey reports whether a key is larger than that of any table. The time of the checks grows with the square of its fields.
+func isHugeKey(key connectapi.Value) bool {
+	const maxBytes, maxFields = 64 << 10, 100
+	return len(key.Encoded()) > maxBytes || len(fieldNames(key)) > maxFields
 }
 
 // isChangeRecord reports whether a record is a row of a table or a change of one, so that its key identifies the row.
