@@ -66,7 +66,7 @@ func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string,
 	return s.worker.Owner(ctx, id)
 }
 
-// repetition says whether a call may be made again when its answer was lost, so that it may have had its effect.
+// repetition says whether a call may be sent again after its answer was lost. The first attempt may have had its effect.
 type repetition bool
 
 const (

@@ -53,8 +53,9 @@ func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ respons
 }
 
 func parseOffsetsRequest(body api.OffsetsRequest) (request offsets.Request, err error) {
-	hasOffsets := len(body.Offsets) > 0
 	request.Topic = body.Topic
+
+	hasOffsets := len(body.Offsets) > 0
 	switch {
 	case body.Topic != "" && body.To == "":
 		err = api.Errorf(http.StatusBadRequest, `"topic" is only for a request with "to"`)

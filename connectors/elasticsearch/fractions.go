@@ -12,8 +12,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Elasticsearch takes 2.75 for a field of integers, and indexes 2. It guesses such a field from a first value without a
-// fraction. Documents without a schema don't tell their types, so the task looks at their values.
+// This file warns when documents without a schema have fractions in a field of integers. Elasticsearch guesses such a
+// field from a first value without a fraction, and later indexes 2.75 as 2 without an error.
 
 const (
 	maxFractionFields = 1000 // an index has no more fields by default

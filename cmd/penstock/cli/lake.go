@@ -230,5 +230,5 @@ func runLakePlugin(ctx context.Context, plugin string, config map[string]string,
 
 const fillAgain = "To fill the table with the rows that its source has now, set the offsets of its topics to the end " +
 	"(penstock connector offsets set --to latest --topic; without --topic, the other tables lose what they have not got yet), " +
-	"resume the connector, and run penstock connector snapshot. Resetting the offsets instead fills it from the topic, which also brings " +
-	"back rows that the source has lost without events, as by TRUNCATE."
+	"resume the connector, and run penstock connector snapshot. Resetting the offsets instead fills it from the " +
+	"topic, which also brings back rows that the source has lost without events, as by TRUNCATE."
