@@ -100,7 +100,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours|TestMemoryOfOpenFiles' ./connectors/lake
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings|TestASinkWithAPattern|TestSinksUseTheAWS' ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings|TestSinksUseTheAWS' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -v -run TestUserAtAllLimits ./internal/e2e
 	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
 

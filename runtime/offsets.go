@@ -98,11 +98,14 @@ func (r *Runtime) openGroup(connector string, cfg map[string]string) (*offsets.G
 		return nil, err
 	}
 
-	admin, rights := kadm.NewClient(client), r.rightsOf(connector, cfg)
+	rights := r.rightsOf(connector, cfg)
+	listTopics := func(ctx context.Context) ([]string, error) {
+		return sink.ListTopics(ctx, r.clientsFor(cfg), cfg, rights.mayRead)
+	}
 	return &offsets.Group{
-		Admin:          admin,
+		Admin:          kadm.NewClient(client),
 		Name:           r.consumerGroup(connector, cfg),
-		ListTopics:     func(ctx context.Context) ([]string, error) { return sink.ListTopics(ctx, admin, cfg, rights.mayRead) },
+		ListTopics:     listTopics,
 		MayRead:        rights.mayRead,
 		InstancePrefix: r.taskIDPrefix(connector),
 		StartsAtEnd:    r.clients.ConsumerSetting("auto.offset.reset", overrides) == "latest",

@@ -196,15 +196,12 @@ func (c *connectorRights) requireForTask(connector, task map[string]string, isSi
 }
 
 // watch returns a context for a task, which ends with ctx or when the task lacks a right. Its cause then says which.
-//
-// While there are no users, a sink with topics.regex leaves it to its client to find topics. So it is also ended, with
-// errSubscriptionChanged, when the first user is created.
-func (c *connectorRights) watch(ctx context.Context, hasPattern bool) (_ context.Context, stop func()) {
+func (c *connectorRights) watch(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.onLoss = cancel
 
 	store := c.rt.cfg.Secrets.Access
-	changed, wasOpen := store.Changed(), store.IsOpen()
+	changed := store.Changed()
 	go func() {
 		for {
 			select {
@@ -216,8 +213,6 @@ func (c *connectorRights) watch(ctx context.Context, hasPattern bool) (_ context
 			changed = store.Changed()
 			if err := c.findLoss(); err != nil {
 				cancel(err)
-			} else if hasPattern && wasOpen && !store.IsOpen() {
-				cancel(errSubscriptionChanged)
 			}
 		}
 	}()

@@ -176,7 +176,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	r.logFilter.Add(taskConfig, t.class.Config)
 
 	rights := r.rt.rightsOf(r.name, t.spec.Connector)
-	ctx, stopWatching := rights.watch(ctx, taskConfig.Values["topics.regex"] != "")
+	ctx, stopWatching := rights.watch(ctx)
 	defer stopWatching()
 	if err := rights.requireForTask(connectorConfig.Values, taskConfig.Values, t.class.Sink); err != nil {
 		return fmt.Errorf("starting the task: %w", err)

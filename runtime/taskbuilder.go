@@ -266,8 +266,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		InstanceID:        b.rt.taskIDPrefix(b.connector) + b.taskLabel(),
 		SessionTimeout:    b.rt.cfg.SessionTimeout,
 
-		MayRead:       b.rights.mayRead,
-		OnlyForbidden: b.onlyForbiddenTopic(),
+		MayRead: b.rights.mayRead,
 
 		Transforms:      b.transforms,
 		KeyConverter:    b.converters.key,
@@ -288,14 +287,6 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		return nil, err
 	}
 	return task, nil
-}
-
-// onlyForbiddenTopic returns the one topic that no sink may read while there are no users, and "" once there are some.
-func (b *taskBuilder) onlyForbiddenTopic() string {
-	if store := b.rt.cfg.Secrets.Access; store.IsOpen() && b.connectorConfig[OwnerKey] == "" {
-		return store.Topic()
-	}
-	return ""
 }
 
 const consumerGroupKey = "consumer.override.group.id"

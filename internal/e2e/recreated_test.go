@@ -210,12 +210,8 @@ func TestRecordsAfterARestoredBackupReachTheLake(t *testing.T) {
 	awaitRows(map[string]int{"kept": 10, "lost": 20, "new": 5})
 }
 
-// The client forgets a deleted topic that a pattern has matched, if it has known the topic for 15 seconds. It then reads the
-// new one without any error.
+// A task drops a deleted topic that its pattern has matched, without failing. It then reads the new one from its start.
 func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
 	t.Parallel()
 	s := server(t, "lake")
 	const topic = "matched"
@@ -233,7 +229,6 @@ func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
 		"rotate.idle.ms": "100",
 	})
 	awaitRows(5)
-	time.Sleep(16 * time.Second) // nothing shows that the client's time has passed
 
 	admin := kadm.NewClient(client(t, s))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
@@ -243,6 +238,9 @@ func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
 		groups, err := admin.DescribeGroups(t.Context(), "connect-"+topic)
 		return err == nil && len(groups.AssignedPartitions()) == 0
 	})
+	if log := s.Log(); strings.Contains(log, "was deleted, and perhaps created again") {
+		t.Errorf("the task has failed:\n%s", log)
+	}
 	fill(t, s, topic, "new", 0, 8)
 
 	awaitRows(5 + 8)

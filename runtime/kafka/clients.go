@@ -58,6 +58,7 @@ type Clients struct {
 	log          *slog.Logger
 	records      *recordPool
 	decompressor kgo.Decompressor
+	topicLists   *topicLists
 	account      *budget.Account // see ChargedTo
 	owner        string          // see OwnedBy
 }
@@ -71,6 +72,7 @@ func New(cfg Config, log *slog.Logger) (*Clients, error) {
 
 	// The first client checks the configuration, and has the decompressor that ours wraps.
 	c := &Clients{cfg: cfg, log: log, records: &recordPool{}}
+	c.topicLists = &topicLists{byKey: map[listKey]*sharedList{}}
 	client, err := c.newClient("check", nil, kgo.WithPools(c.records))
 	if err != nil {
 		return nil, err
@@ -135,7 +137,7 @@ func (c *Clients) withCluster(prefix string, overrides map[string]string) *Clien
 	}
 
 	other := *c
-	other.cfg = cfg
+	other.cfg, other.topicLists = cfg, &topicLists{byKey: map[listKey]*sharedList{}}
 	return &other
 }
 
@@ -217,7 +219,7 @@ func (c *Clients) Consumer(role, group string, overrides map[string]string, opts
 		kgo.WithPools(c.records),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.MetadataMaxAge(5 * time.Second), // so that new topics are found soon; Kafka's default is 5 minutes
+		kgo.MetadataMaxAge(5 * time.Second), // so that new topics and partitions are found soon; Kafka's default is 5 minutes
 	}
 	fetchOption, fetchLimit := c.limitFetches(settings)
 	fromSettings = append(fromSettings, fetchOption)

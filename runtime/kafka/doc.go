@@ -12,4 +12,5 @@
 //	    much. So small batches can't make a worker run out of memory.
 //	I2  No error and no log line of this package has a password in it.
 //	I3  Clients from ChargedTo charge the records that they fetch, and their consumers wait for room (fetchmeter.go).
+//	I4  The memory for listing all topics does not grow with the number of tasks (topiclist.go).
 package kafka

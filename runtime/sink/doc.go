@@ -8,7 +8,7 @@
 //     the task at the end (stop.go).
 //   - eventLoop (events.go) takes what the plugin reports: durable offsets, records that failed, and answers.
 //   - commitLoop (commit.go) lets the plugin flush, and commits its durable offsets.
-//   - discoverTopics (task.go) looks for new topics until the task gets its first partitions.
+//   - discoverTopics (discovery.go) follows the topics that match topics.regex, or waits for named ones to appear.
 //   - measureLag (lag.go) measures how many records the group has yet to commit.
 //   - closeStreamWithin (stop.go) begins when reading ends, and cuts the task off if it takes too long to drain.
 //   - The consumer's own goroutine calls the functions in rebalance.go when partitions come and go.

@@ -59,7 +59,7 @@ func (t *Task) fetchLoop(ctx context.Context) error {
 			return nil
 		}
 
-		err = t.checkFetchErrors(fetches)
+		err = t.checkFetchErrors(ctx, fetches)
 		if err == nil {
 			err = t.sendRecords(ctx, batch, fetches)
 		}
@@ -96,8 +96,9 @@ func (t *Task) poll(ctx context.Context) (kgo.Fetches, error) {
 
 // checkFetchErrors returns the first error after which the task has to fail, since the client can't read on by itself.
 // After other errors it can. The first of those is logged, and then no more until fetches work again.
-func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
+func (t *Task) checkFetchErrors(ctx context.Context, fetches kgo.Fetches) error {
 	var fatal error
+	leaving := map[string]bool{} // deleted topics that followPattern will drop
 	fetches.EachError(func(topic string, partition int32, err error) {
 		isTransient := kafka.IsTransient(err)
 		switch {
@@ -105,6 +106,10 @@ func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
 			err = fmt.Errorf("consumer group %s: %w", t.cfg.Group, err)
 
 		case errors.Is(err, kerr.UnknownTopicID):
+			if leaving[topic] || fatal == nil && t.isDeletedMatch(ctx, topic) {
+				leaving[topic] = true
+				return
+			}
 			isTransient = false // the client never reads the new topic
 			err = recreatedError(topic, err)
 
@@ -122,6 +127,10 @@ func (t *Task) checkFetchErrors(fetches kgo.Fetches) error {
 			fatal = err
 		}
 	})
+
+	if len(leaving) > 0 {
+		wait.Sleep(ctx, fetchRetryPause) // their fetches fail at once
+	}
 	return fatal
 }
 

@@ -39,7 +39,7 @@ func TestTransientFetchErrorsAreLoggedOnceUntilFetchesWork(t *testing.T) {
 	}
 
 	for range 3 {
-		if err := task.checkFetchErrors(fetchError("", refused)); err != nil {
+		if err := task.checkFetchErrors(t.Context(), fetchError("", refused)); err != nil {
 			t.Fatalf("the task fails with %v", err)
 		}
 	}
@@ -50,7 +50,7 @@ func TestTransientFetchErrorsAreLoggedOnceUntilFetchesWork(t *testing.T) {
 	task.noteFetchSuccess()
 	checkLog("reading again", 1)
 
-	if err := task.checkFetchErrors(fetchError("lines", kerr.NotLeaderForPartition)); err != nil {
+	if err := task.checkFetchErrors(t.Context(), fetchError("lines", kerr.NotLeaderForPartition)); err != nil {
 		t.Errorf("the task fails with %v", err)
 	}
 	checkLog("level=WARN", 2)
@@ -68,7 +68,7 @@ func TestFetchErrorsThatNeedSomebodyToActFailTheTask(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var log bytes.Buffer
-			err := newTaskWithLog(&log).checkFetchErrors(fetchError(c.topic, c.err))
+			err := newTaskWithLog(&log).checkFetchErrors(t.Context(), fetchError(c.topic, c.err))
 			if err == nil || !strings.HasPrefix(err.Error(), c.prefix) {
 				t.Errorf("got %v, want an error that begins with %q", err, c.prefix)
 			}

@@ -53,6 +53,14 @@ func (p *partitions) remove(removed []connectapi.TopicPartition) {
 	}
 }
 
+// removeTopics forgets the partitions of the sorted topics.
+func (p *partitions) removeTopics(topics []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	maps.DeleteFunc(p.states, func(tp connectapi.TopicPartition, _ *partitionState) bool { return has(topics, tp.Topic) })
+}
+
 // onlyAssigned returns the offsets of partitions that the task has.
 func (p *partitions) onlyAssigned(offsets connectapi.Offsets) connectapi.Offsets {
 	p.mu.Lock()

@@ -43,9 +43,6 @@ type Config struct {
 	// MayRead reports whether the task may read a topic. topics.regex leaves the others out. Nil allows all.
 	MayRead func(topic string) bool
 
-	// OnlyForbidden is set if MayRead refuses this topic and no other. Then the client can find the topics by itself.
-	OnlyForbidden string
-
 	Transforms      *transform.Chain
 	KeyConverter    convert.Converter
 	ValueConverter  convert.Converter
@@ -97,7 +94,8 @@ type Task struct {
 
 	hasPartitions     chan struct{} // closed when the first partitions are assigned
 	hasPartitionsOnce sync.Once
-	partitionCounts   sync.Map // by topic; see countPartitions
+	partitionCounts   sync.Map    // by topic; see countPartitions
+	sawDeletedTopic   atomic.Bool // from fetchLoop to followPattern
 
 	// For the task's status:
 	waits            waiting.Reasons
@@ -106,7 +104,7 @@ type Task struct {
 	durableUpdates   atomic.Uint64          // grows when records become durable
 	lastRecordTime   atomic.Int64           // timestamp of the last record that was read, in Unix ms
 	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread, or may have been
-	missingTopics    atomic.Pointer[string] // the warning about them; nil until they were looked for
+	missingTopics    atomic.Pointer[string] // the warning about them
 
 	// Only fetchLoop uses these:
 	converter      *recordConverter
@@ -155,7 +153,9 @@ func (t *Task) newConsumer() (*kgo.Client, error) {
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), // see resume.go
 	}
 	opts = append(opts, t.sessionOptions()...)
-	opts = append(opts, t.subscription()...)
+	if patternOf(t.cfg.TaskConfig) == "" { // otherwise followPattern adds the topics
+		opts = append(opts, kgo.ConsumeTopics(kafka.SplitList(t.cfg.TaskConfig["topics"])...))
+	}
 
 	role := fmt.Sprintf("connector-consumer-%s-%d", t.cfg.Connector, t.cfg.Task)
 	return t.cfg.Clients.Consumer(role, t.cfg.Group, t.cfg.ConsumerOverrides, opts...)
@@ -201,7 +201,6 @@ func (t *Task) Run(ctx context.Context) error {
 	context.AfterFunc(t.work, stopReading)
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
-	goroutines.Go(func() { t.reportMissingTopics(reading) })
 	goroutines.Go(func() { t.watchCluster(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
 	goroutines.Go(func() {
