@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -225,6 +226,26 @@ func TestSnapshotWithdrawsTheWarningOfADroppedTable(t *testing.T) {
 	task.commit(read(6, "incremental"))
 
 	task.wantWarning(connectapi.MendedPrefix + earlierRowsWarning(tableName))
+	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
+		t.Errorf("the activity is still %q", task.worker.activity)
+	}
+}
+
+func TestWarningOfAnEmptiedColumnLastsUntilASnapshot(t *testing.T) {
+	event := func(offset int64, op, mark, size string) record {
+		r := jsonRecord(fmt.Sprintf(`{"op":%q,"after":{"id":1,"size":%s},"source":{"snapshot":%q,"ts_ms":%d}}`, op, size, mark, offset+1))
+		r.key = jsonRecord(`{"id":1}`).value
+		return r.at(0, offset, 0)
+	}
+	task := newLake(t, config{"iceberg.tables.on-type-change": "replace"}).start()
+	task.commit(event(0, "r", "first", "5"))
+
+	task.commit(event(1, "u", "false", `"large"`))
+	task.wantWarning(connectapi.LastingPrefix + olderRowsWarning(tableName) + ": column size was replaced by an empty one")
+	task.task.status.mendedAt = time.Time{} // the worker has seen what the first snapshot has withdrawn
+	task.commit(event(2, "r", "incremental", `"large"`))
+
+	task.wantWarning(connectapi.MendedPrefix + olderRowsWarning(tableName))
 	if strings.Contains(task.worker.activity, connectapi.LastingPrefix) {
 		t.Errorf("the activity is still %q", task.worker.activity)
 	}

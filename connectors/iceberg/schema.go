@@ -111,7 +111,9 @@ type alteration struct {
 	fields     []connectapi.Field // of the record, with the names of their columns
 	schema     *iceberg.Schema    // nil: it stays
 	properties map[string]string
-	doubts     []string
+
+	doubts        []string // see rows.Evolution
+	emptiesColumn bool
 }
 
 // onClash is what becomes of a column that can't take the type of its field.
@@ -179,7 +181,8 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 		return a, err
 	}
 
-	if a.doubts = evolution.Doubts; a.schema.Equals(t.Schema()) {
+	a.doubts, a.emptiesColumn = evolution.Doubts, evolution.EmptiesColumn
+	if a.schema.Equals(t.Schema()) {
 		a.schema = nil
 	}
 	if isFollowed && (a.schema != nil || w.source.Topic == "" || !slices.Equal(w.source.Columns, columns)) {

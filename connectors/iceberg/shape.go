@@ -137,7 +137,7 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 			}
 		default:
 			if alterErr = t.Alter(ctx, a.schema, a.properties); alterErr == nil {
-				w.task.status.altered(w.name, a)
+				w.task.status.altered(w.name, a, e)
 			} else if later, err := t.Reload(ctx); err != nil || later.MetadataLocation() == t.MetadataLocation() {
 				return nil, alterErr
 			}

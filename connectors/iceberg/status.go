@@ -239,27 +239,28 @@ func (s *status) lacksEarlierRows(table, reason string) {
 		"(penstock lake drop %[3]s %s), reset the offsets, and resume", earlierRowsWarning(table), reason, s.task.settings.connector, table)
 }
 
-// noteSnapshot withdraws the warning of lacksEarlierRows if an event shows that the source loads the table again. An earlier
-// task may have given that warning.
+// noteSnapshot withdraws the warnings that a snapshot mends, if an event shows that the source loads the table again. An earlier
+// task may have given them.
 func (s *status) noteSnapshot(table string, e *event) {
-	if !e.isRead || s.isLoaded[table] {
-		return
-	}
-
-	// A table that begins in the middle of another snapshot lacks its first rows.
-	mark, _ := textAt(e.envelope, snapshotMarkPath)
-	if mark != "incremental" && !strings.HasPrefix(mark, "first") {
+	if !e.isRead || s.isLoaded[table] || !mayBeginSnapshot(e) {
 		return
 	}
 
 	s.isLoaded[table] = true
-	s.mended = append(s.mended, earlierRowsWarning(table))
+	s.mended = append(s.mended, earlierRowsWarning(table), olderRowsWarning(table))
 	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
-		return strings.HasPrefix(warning, connectapi.LastingPrefix+earlierRowsWarning(table))
+		warning = strings.TrimPrefix(warning, connectapi.LastingPrefix)
+		return strings.HasPrefix(warning, earlierRowsWarning(table)) || strings.HasPrefix(warning, olderRowsWarning(table))
 	})
 	if len(s.warnings) == 0 {
 		s.warnedAt = time.Time{}
 	}
+}
+
+// mayBeginSnapshot reports whether an event can be the first one of a snapshot of its table.
+func mayBeginSnapshot(e *event) bool {
+	mark, _ := textAt(e.envelope, snapshotMarkPath)
+	return e.isRead && (mark == "incremental" || strings.HasPrefix(mark, "first"))
 }
 
 var snapshotMarkPath = []string{"source", "snapshot"}
@@ -268,7 +269,7 @@ var snapshotMarkPath = []string{"source", "snapshot"}
 func (s *status) setActivity(text string) {
 	const (
 		mendedTime = 5 * time.Second // the worker looks once a second
-		maxMended  = 25              // at a time
+		maxMended  = 50              // at a time
 	)
 	if s.mendedShown == 0 || time.Since(s.mendedAt) > mendedTime {
 		s.mended, s.mendedAt = s.mended[s.mendedShown:], time.Now()
@@ -317,15 +318,32 @@ func (s *status) checkRecreated(table string, tp connectapi.TopicPartition, stor
 	}
 }
 
-func (s *status) altered(table string, a alteration) {
+func olderRowsWarning(table string) string {
+	return "older rows of table " + table + " may differ from the source"
+}
+
+// altered notes that a table was altered for an event.
+func (s *status) altered(table string, a alteration, e *event) {
 	if a.schema != nil {
 		s.task.host.Log().Info("changed the schema of a table", "table", table, "schema", a.schema.String())
 	}
-	if len(a.doubts) > 0 {
-		// It does not last: the source either loads the table again, or has a lasting warning of its own.
-		s.show(fmt.Sprintf("in table %s, %s. Older rows may differ from the source until that loads the table again, "+
-			"as the MySQL source does by itself with reload.after.schema.change=true", table, strings.Join(a.doubts, "; ")))
+	if len(a.doubts) == 0 {
+		return
 	}
+
+	s.isLoaded[table] = false
+	if mayBeginSnapshot(e) {
+		return
+	}
+
+	// If the source's own rows have changed, it loads the table again or has a lasting warning. It knows nothing of a column
+	// that the sink has emptied.
+	warning := fmt.Sprintf("%s: %s. Have the source load the table again (penstock connector snapshot), unless it does so by itself",
+		olderRowsWarning(table), strings.Join(a.doubts, "; "))
+	if a.emptiesColumn {
+		warning = connectapi.LastingPrefix + warning
+	}
+	s.show(warning)
 }
 
 func (s *status) committed(w *writer, c *commit) {

@@ -42,6 +42,9 @@ type Evolution struct {
 
 	// Doubts describe the changes after which the rows in the table may differ from those in the source.
 	Doubts []string
+
+	// EmptiesColumn is set if a column was replaced by one of another type.
+	EmptiesColumn bool
 }
 
 // NewColumns returns the columns of a new table for records with these fields.
@@ -71,14 +74,16 @@ func Evolve(schema *iceberg.Schema, lastID int, fields []connectapi.Field, rules
 	if e.DropsColumns && e.Previous != nil {
 		e.sortLike(columns, fields)
 	}
-	return Evolution{Columns: columns, Doubts: e.doubts}, nil
+	return Evolution{Columns: columns, Doubts: e.doubts, EmptiesColumn: e.hasReplaced}, nil
 }
 
 type evolver struct {
 	Rules
 	lastID int
 	key    []int
-	doubts []string
+
+	doubts      []string
+	hasReplaced bool
 }
 
 func (e *evolver) nextID() int {
@@ -127,6 +132,7 @@ func (e *evolver) dropReplaced(columns []iceberg.NestedField, fields []connectap
 			return false
 		}
 
+		e.hasReplaced = true
 		e.doubt("column %s was replaced by an empty one, because its type has changed from %s to %s",
 			column.Name, column.Type, describe(fields[field].Schema))
 		return true
