@@ -37,6 +37,9 @@ func (h *fakeHost) AwaitFailures() error       { return nil }
 func (h *fakeHost) RequestCommit()             { h.commits.Add(1) }
 
 func (h *fakeHost) Report(_ string, metrics map[string]float64) {
+	if metrics == nil { // a wait, from another goroutine
+		return
+	}
 	if h.metrics == nil {
 		h.metrics = map[string]float64{}
 	}

@@ -37,6 +37,7 @@ type s3Store struct {
 	credentials *credentials.Credentials
 	location    location
 	encryption  encrypt.ServerSide // may be nil
+	stalls      *stallWatch
 }
 
 // objectName returns the name of the object for a path.

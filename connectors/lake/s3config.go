@@ -21,7 +21,8 @@ var cannedACLs = []string{
 
 func newS3Store(c *Config, l location) (*s3Store, error) {
 	creds, credsErr := c.credentials()
-	client, clientErr := newS3Client(c, l, creds)
+	stalls := &stallWatch{reportTime: stallReportTime, timeout: stallTimeout, report: func(string) {}}
+	client, clientErr := newS3Client(c, l, creds, stalls)
 	encryption, encryptionErr := c.serverSideEncryption()
 
 	var aclErr error
@@ -29,7 +30,7 @@ func newS3Store(c *Config, l location) (*s3Store, error) {
 		aclErr = keyErrorf("s3.acl.canned", "%q is none of %s", c.ACL, strings.Join(cannedACLs, ", "))
 	}
 
-	s := &s3Store{cfg: c, client: client, credentials: creds, location: l, encryption: encryption}
+	s := &s3Store{cfg: c, client: client, credentials: creds, location: l, encryption: encryption, stalls: stalls}
 	return s, errors.Join(credsErr, clientErr, encryptionErr, aclErr)
 }
 
@@ -46,7 +47,7 @@ func (c *Config) region() string {
 	return cmp.Or(c.Region, c.AivenRegion)
 }
 
-func newS3Client(c *Config, l location, creds *credentials.Credentials) (*minio.Client, error) {
+func newS3Client(c *Config, l location, creds *credentials.Credentials, stalls *stallWatch) (*minio.Client, error) {
 	host := "s3.amazonaws.com"
 	options := &minio.Options{Creds: creds, Secure: true, Region: c.region(), BucketLookup: minio.BucketLookupAuto}
 
@@ -61,6 +62,12 @@ func newS3Client(c *Config, l location, creds *credentials.Credentials) (*minio.
 			options.BucketLookup = minio.BucketLookupPath
 		}
 	}
+
+	transport, err := minio.DefaultTransport(options.Secure)
+	if err != nil {
+		return nil, keyErrorf(l.key, "making a client of %s: %w", host, err)
+	}
+	stalls.next, options.Transport = transport, stalls
 
 	client, err := minio.New(host, options)
 	if err != nil {

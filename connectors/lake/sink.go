@@ -67,6 +67,10 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 		return nil, err
 	}
 
+	if bucket, isS3 := s.store.(*s3Store); isS3 {
+		bucket.stalls.report = func(waitingFor string) { host.Report(waitingFor, nil) }
+	}
+
 	status := newStatus(host)
 	t := &task{
 		settings:   s,
