@@ -3,9 +3,10 @@ package audit
 import (
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Kind is a kind of event.
@@ -140,7 +141,8 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	if l == nil {
 		return
 	}
-	event.Resource, event.Why = shorten(event.Resource), shorten(event.Why)
+	const maxTextBytes = 400 // a client may have chosen these texts
+	event.Resource, event.Why = shorten.End(event.Resource, maxTextBytes), shorten.End(event.Why, maxTextBytes)
 	key := noteKey{event.Kind, event.Source, event.Who, event.Operation, event.Resource, event.Why, event.OK}
 
 	l.mu.Lock()
@@ -162,15 +164,6 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	if l.timer == nil {
 		l.timer = time.AfterFunc(noteInterval, l.writeDueNotes)
 	}
-}
-
-// shorten cuts a text that a client may have chosen.
-func shorten(text string) string {
-	const maxBytes = 400
-	if len(text) <= maxBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxBytes], "") + "…"
 }
 
 func (l *Log) writeDueNotes() {

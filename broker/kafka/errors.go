@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // noError is the error code of success.
@@ -99,6 +100,5 @@ func partitionErrorMessage(err error) *string {
 	if message == nil || len(*message) <= maxBytes {
 		return message
 	}
-	head, tail := (*message)[:maxBytes/2], (*message)[len(*message)-maxBytes/2:]
-	return new(strings.ToValidUTF8(head+"…"+tail, ""))
+	return new(shorten.Middle(*message, maxBytes, "…"))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-plugin"
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // errStartTimeout is the cause of a context whose StartTimeout is over.
@@ -62,10 +63,10 @@ func parseHandshake(line string) (net.Addr, *StartError) {
 	fields := strings.Split(line, "|")
 	coreVersion, err := strconv.Atoi(fields[0])
 	if err != nil || len(fields) < 4 {
-		return nil, &StartError{Reason: PrintedFirst, Printed: shorten(line, maxPrinted)}
+		return nil, &StartError{Reason: PrintedFirst, Printed: shorten.EndWithCount(line, maxPrinted)}
 	}
 
-	notSupported := &StartError{Reason: NotSupported, Printed: shorten(line, maxPrinted)}
+	notSupported := &StartError{Reason: NotSupported, Printed: shorten.EndWithCount(line, maxPrinted)}
 	if coreVersion != connectpb.CoreVersion {
 		return nil, notSupported
 	}
@@ -73,7 +74,7 @@ func parseHandshake(line string) (net.Addr, *StartError) {
 		return nil, &StartError{
 			Reason:        WrongVersion,
 			HostVersion:   connectpb.ProtocolVersion,
-			PluginVersion: shorten(version, maxPrinted),
+			PluginVersion: shorten.EndWithCount(version, maxPrinted),
 		}
 	}
 	if len(fields) < 5 || fields[4] != string(plugin.ProtocolGRPC) || fields[2] != "unix" {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -12,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Nothing that a plugin sends is trusted (I6). A number, size or id above its limit breaks the protocol: the
@@ -62,10 +62,10 @@ func checkDescriptions(m *connectpb.Descriptions) error {
 	}
 	for _, d := range m.Connectors {
 		if d.Name == "" || d.Kind == connectpb.Description_UNKNOWN {
-			return fmt.Errorf("connector %q has no name, or is neither source nor sink", shorten(d.Name, maxNameBytes))
+			return fmt.Errorf("connector %q has no name, or is neither source nor sink", shorten.EndWithCount(d.Name, maxNameBytes))
 		}
 		if err := checkDescription(d); err != nil {
-			return fmt.Errorf("connector %s: %w", shorten(d.Name, maxNameBytes), err)
+			return fmt.Errorf("connector %s: %w", shorten.EndWithCount(d.Name, maxNameBytes), err)
 		}
 	}
 	return nil
@@ -94,7 +94,7 @@ func checkDescription(d *connectpb.Description) error {
 	}
 	for _, name := range names {
 		if len(name) > maxNameBytes {
-			return fmt.Errorf("a name of %d bytes, where at most %d are allowed: %s", len(name), maxNameBytes, shorten(name, 40))
+			return fmt.Errorf("a name of %d bytes, where at most %d are allowed: %s", len(name), maxNameBytes, shorten.EndWithCount(name, 40))
 		}
 	}
 	return nil
@@ -155,16 +155,4 @@ func creditBytes(m *connectpb.Credit) (int, error) {
 		return 0, fmt.Errorf("it granted %d bytes of credit, where at most %d are allowed", m.GetBytes(), int64(maxCredit))
 	}
 	return int(m.GetBytes()), nil
-}
-
-// shorten cuts a text for people after maxBytes bytes, and appends a note that says how many were left out.
-func shorten(text string, maxBytes int) string {
-	if len(text) <= maxBytes {
-		return text
-	}
-	end := maxBytes
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return fmt.Sprintf("%s… (%d bytes left out)", text[:end], len(text)-end)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Report is what a task has reported about itself.
@@ -193,7 +194,7 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 		return s.protocolError(err)
 	}
 
-	activity := shorten(m.GetActivity(), connectpb.MaxActivityBytes)
+	activity := shorten.EndWithCount(m.GetActivity(), connectpb.MaxActivityBytes)
 	if wire.LastingLines(activity) != wire.LastingLines(s.Report().Activity) {
 		select {
 		case s.lasting <- activity:
@@ -203,7 +204,7 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 
 	s.report.Store(&Report{
 		At:         time.Now(),
-		WaitingFor: shorten(m.GetWaitingFor(), maxWaitingForBytes),
+		WaitingFor: shorten.EndWithCount(m.GetWaitingFor(), maxWaitingForBytes),
 		Activity:   activity,
 		Metrics:    m.GetMetrics(),
 	})

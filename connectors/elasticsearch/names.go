@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Elasticsearch's limits for names, in bytes.
@@ -39,7 +41,7 @@ func (s *settings) servedName(topic string) (string, error) {
 	name := cmp.Or(s.indexByTopic[topic], strings.ReplaceAll(s.IndexName, "${topic}", topic))
 	if s.writeOp == opCreate {
 		namespace := strings.ReplaceAll(s.StreamNamespace, "${topic}", topic)
-		name = s.StreamType + "-" + s.StreamDataset + "-" + truncate(namespace, maxStreamPart)
+		name = s.StreamType + "-" + s.StreamDataset + "-" + shorten.Cut(namespace, maxStreamPart)
 	}
 
 	name = indexNameOf(name)
@@ -60,7 +62,7 @@ func (s *settings) servedName(topic string) (string, error) {
 
 // indexNameOf returns a name without what Elasticsearch refuses in its case, its beginning and its length.
 func indexNameOf(name string) string {
-	return truncate(strings.TrimLeft(strings.ToLower(name), "-_+"), maxIndexName)
+	return shorten.Cut(strings.TrimLeft(strings.ToLower(name), "-_+"), maxIndexName)
 }
 
 func checkIndexName(name string) error {
@@ -69,14 +71,6 @@ func checkIndexName(name string) error {
 		return fmt.Errorf("Elasticsearch refuses the name %q for its %q", name, name[i]) //nolint:staticcheck // a name
 	}
 	return nil
-}
-
-// truncate cuts a text to at most so many bytes, but not within a character.
-func truncate(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit], "")
 }
 
 // parseTopicMap reads entries of the form topic:name.

@@ -45,7 +45,7 @@ var within = map[string][]string{
 
 // everywhere lists packages that every other may import.
 var everywhere = []string{
-	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/avroname", "internal/keystore",
+	"internal/wait", "internal/javaregexp", "internal/regexpsize", "internal/shorten", "internal/avroname", "internal/keystore",
 }
 
 // outside lists folders that belong to no layer and may import anything.

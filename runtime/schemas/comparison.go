@@ -3,6 +3,8 @@ package schemas
 import (
 	"fmt"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Comparison collects the reasons why a reader can't read what a writer has written. S is a schema or a part of one.
@@ -61,16 +63,9 @@ func (c *Comparison[S]) Add(kind, path, format string, args ...any) {
 	if len(c.problems) < maxProblems {
 		text := fmt.Sprintf(format, args...)
 		c.SpendOn(text)
-		problem := Problem{Kind: kind, Path: shortened(path, maxPathSize), Text: shortened(text, maxProblemSize)}
+		problem := Problem{Kind: kind, Path: shorten.End(path, maxPathSize), Text: shorten.End(text, maxProblemSize)}
 		c.problems = append(c.problems, problem)
 	}
-}
-
-func shortened(text string, size int) string {
-	if len(text) <= size {
-		return text
-	}
-	return strings.ToValidUTF8(text[:size], "") + "…"
 }
 
 // Compare adds the problems of a pair, unless that was done before.
@@ -83,7 +78,7 @@ func (c *Comparison[S]) Compare(reader, writer S, path string) {
 	c.steps++
 	c.checked[pair] = true
 	c.order = append(c.order, pair)
-	c.compare(c, reader, writer, shortened(path, maxPathSize))
+	c.compare(c, reader, writer, shorten.End(path, maxPathSize))
 }
 
 // CompareField is like Compare for the types of a field. Paths count fields, so the problems also get its name.
@@ -93,7 +88,7 @@ func (c *Comparison[S]) CompareField(name string, reader, writer S, path string)
 
 	for i := first; i < len(c.problems) && c.SpendOn(name, c.problems[i].Field); i++ {
 		p := &c.problems[i]
-		p.Field = shortened(strings.TrimSuffix(name+"."+p.Field, "."), maxPathSize)
+		p.Field = shorten.End(strings.TrimSuffix(name+"."+p.Field, "."), maxPathSize)
 	}
 }
 

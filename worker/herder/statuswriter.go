@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/topics"
@@ -118,7 +118,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		RestartAttempts: s.Attempts,
 		NextRestart:     s.NextRestart,
 		FailedRecord:    s.FailedRecord,
-		WaitingFor:      shorten(s.WaitingFor),
+		WaitingFor:      shortenForStatus(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
 		Activity:        s.Activity,
 		Warning:         s.Warning,
@@ -126,7 +126,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		Version:         s.Version,
 	}
 	if s.Trace != "" {
-		trace := shorten(s.Trace)
+		trace := shortenForStatus(s.Trace)
 		status.Trace = &trace
 	}
 	w.enqueueLocked(statusWrite{kind: writeState, connector: s.Connector, task: s.Task}, status)
@@ -200,15 +200,10 @@ func (w *statusWriter) enqueueLocked(write statusWrite, status *topics.Status) {
 // the previous state would stay.
 const maxTextLength = 64 << 10
 
-// shorten leaves out the middle of a text that is too long.
-func shorten(text string) string {
-	if len(text) <= maxTextLength {
-		return text
-	}
-	const half = maxTextLength / 2
-	begin := strings.ToValidUTF8(text[:half], "")
-	end := strings.ToValidUTF8(text[len(text)-half:], "")
-	return fmt.Sprintf("%s\n[… %d bytes are left out; see the worker's log …]\n%s", begin, len(text)-2*half, end)
+// shortenForStatus leaves out the middle of a text that is too long.
+func shortenForStatus(text string) string {
+	mark := fmt.Sprintf("\n[… %d bytes are left out; see the worker's log …]\n", len(text)-maxTextLength)
+	return shorten.Middle(text, maxTextLength, mark)
 }
 
 // run writes until close is called. Then it writes what is left, unless that fails.

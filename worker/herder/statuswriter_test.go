@@ -146,11 +146,11 @@ func (f writerFunc) Write(b []byte) (int, error) {
 }
 
 func TestLongTextsKeepTheirBeginAndTheirEnd(t *testing.T) {
-	if short := "why"; shorten(short) != short {
-		t.Errorf("a short text became %q", shorten(short))
+	if short := "why"; shortenForStatus(short) != short {
+		t.Errorf("a short text became %q", shortenForStatus(short))
 	}
 
-	got := shorten("begin " + strings.Repeat("é", 1<<20) + " end")
+	got := shortenForStatus("begin " + strings.Repeat("é", 1<<20) + " end")
 
 	if len(got) > maxTextLength+100 || !utf8.ValidString(got) {
 		t.Errorf("%d bytes are left, valid: %v", len(got), utf8.ValidString(got))

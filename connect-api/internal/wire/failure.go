@@ -2,17 +2,16 @@ package wire
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 const (
@@ -65,14 +64,7 @@ func DecodeError(m *connectpb.Failure) error {
 // cut returns a text with at most maxBytes bytes, and how many were left out. The result is valid UTF-8:
 // protobuf refuses other strings, and the reason of a failure would be lost.
 func cut(text string, maxBytes int) string {
-	if len(text) <= maxBytes {
-		return strings.ToValidUTF8(text, "\uFFFD")
-	}
-	end := maxBytes
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return fmt.Sprintf("%s… (%d bytes left out)", strings.ToValidUTF8(text[:end], "\uFFFD"), len(text)-end)
+	return strings.ToValidUTF8(shorten.EndWithCount(text, maxBytes), "\uFFFD")
 }
 
 // ToStatus returns a gRPC error that carries err, for the answer to a call.

@@ -12,6 +12,7 @@ import (
 
 	compiler "github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -71,7 +72,7 @@ func explain(err error) error {
 			text = used + ": " + text
 		}
 	} else {
-		text = shortened(err.Error())
+		text = shorten.Middle(err.Error(), maxMistakeSize, "…")
 	}
 	return errors.New(strings.NewReplacer(rootURL, "", baseURL, "").Replace(text))
 }
@@ -85,20 +86,12 @@ const (
 // appendMistakes appends the first mistakes, each with the place where it is.
 func appendMistakes(found []string, e *compiler.ValidationError) []string {
 	if len(e.Causes) == 0 && len(found) < maxMistakes {
-		return append(found, shortened(e.Error()))
+		return append(found, shorten.Middle(e.Error(), maxMistakeSize, "…"))
 	}
 	for _, cause := range e.Causes {
 		found = appendMistakes(found, cause)
 	}
 	return found
-}
-
-// shortened leaves out the middle of a long mistake. Its end says what is wrong.
-func shortened(text string) string {
-	if len(text) <= maxMistakeSize {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxMistakeSize/2]+"…"+text[len(text)-maxMistakeSize/2:], "")
 }
 
 // documents has the texts of a schema and of those that it uses, by their addresses.
