@@ -14,10 +14,10 @@ type extractor func(r *connectapi.Record) (time.Time, error)
 
 // timeLayouts are the forms of ISO 8601 that a field may have. A time without a zone is in UTC.
 var timeLayouts = []string{
-	time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02 15:04:05.999999999", time.DateOnly,
+	time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02 15:04:05.999999999",
 }
 
-func newExtractor(c *Config, now func() time.Time) (extractor, error) {
+func newExtractor(c *Config, zone *time.Location, now func() time.Time) (extractor, error) {
 	if c.isAiven() && c.NameClock == "event" {
 		return recordTime, nil
 	}
@@ -31,7 +31,8 @@ func newExtractor(c *Config, now func() time.Time) (extractor, error) {
 		if c.TimestampField == "" {
 			return nil, keyErrorf("timestamp.field", "is needed by the RecordField extractor")
 		}
-		return newFieldPath(c.TimestampField).time, nil
+		field := newFieldPath(c.TimestampField)
+		return func(r *connectapi.Record) (time.Time, error) { return field.time(r, zone) }, nil
 	}
 	return nil, keyErrorf("timestamp.extractor", "%q is none of Wallclock, Record and RecordField", c.Extractor)
 }
@@ -44,10 +45,10 @@ func recordTime(r *connectapi.Record) (time.Time, error) {
 }
 
 // time returns the time in a field of a record's value.
-func (p fieldPath) time(r *connectapi.Record) (t time.Time, err error) {
+func (p fieldPath) time(r *connectapi.Record, zone *time.Location) (t time.Time, err error) {
 	v, err := p.find(r.Value)
 	if err == nil {
-		t, err = timeOf(v)
+		t, err = timeOf(v, zone)
 	}
 	if err != nil {
 		return t, fmt.Errorf("timestamp.field %s: %w", p.name, err)
@@ -56,12 +57,13 @@ func (p fieldPath) time(r *connectapi.Record) (t time.Time, err error) {
 }
 
 // timeOf returns the time that a value stands for. A string has ISO 8601, or the milliseconds since 1970.
-func timeOf(v connectapi.Value) (time.Time, error) {
+// A date is the same in every zone, so it stands for the beginning of that day in the zone of the folders.
+func timeOf(v connectapi.Value, zone *time.Location) (time.Time, error) {
 	if v.IsNull() {
 		return time.Time{}, errors.New("is null")
 	}
 	if n, err := v.Int64(); err == nil {
-		return timeOfInteger(v.Schema(), n).UTC(), nil
+		return timeOfInteger(v.Schema(), n, zone).UTC(), nil
 	}
 
 	text, err := v.Text()
@@ -76,18 +78,31 @@ func timeOf(v connectapi.Value) (time.Time, error) {
 			return t, nil
 		}
 	}
+	if date, err := time.Parse(time.DateOnly, text); err == nil {
+		return startOfDay(date, zone), nil
+	}
 	return time.Time{}, fmt.Errorf("%.50q is no time in ISO 8601", text)
 }
 
+// startOfDay returns when a date begins in a zone.
+func startOfDay(date time.Time, zone *time.Location) time.Time {
+	year, month, day := date.Date()
+	start := time.Date(year, month, day, 0, 0, 0, 0, zone)
+	if start.Day() != day { // the clock has skipped midnight
+		_, start = start.ZoneBounds()
+	}
+	return start
+}
+
 // timeOfInteger returns the time of an integer. It counts milliseconds unless its schema, which may be nil, says otherwise.
-func timeOfInteger(s *connectapi.Schema, n int64) time.Time {
+func timeOfInteger(s *connectapi.Schema, n int64, zone *time.Location) time.Time {
 	if s == nil {
 		return time.UnixMilli(n)
 	}
 
 	switch s.Name() {
 	case connectapi.DateName, debeziumDate:
-		return time.Unix(n*secondsOfDay, 0)
+		return startOfDay(time.Unix(n*secondsOfDay, 0).UTC(), zone)
 	case debeziumMicroTimestamp:
 		return time.UnixMicro(n)
 	case debeziumNanoTimestamp:

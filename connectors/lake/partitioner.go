@@ -31,7 +31,7 @@ func newPartitioner(c *Config, now func() time.Time) (*partitioner, error) {
 	var zoneErr, extractorErr, folderErr error
 
 	p.zone, zoneErr = c.zone()
-	p.time, extractorErr = newExtractor(c, now)
+	p.time, extractorErr = newExtractor(c, p.zone, now)
 	folderErr = p.chooseFolders(c)
 	return p, errors.Join(zoneErr, extractorErr, folderErr)
 }

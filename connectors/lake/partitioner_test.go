@@ -145,6 +145,27 @@ func TestExtractors(t *testing.T) {
 	}
 }
 
+func TestDateIsFiledUnderItsOwnDayInEveryZone(t *testing.T) {
+	days := connectapi.NewSchema(connectapi.TypeInt32).Name(debeziumDate).MustBuild()
+	s := connectapi.NewStruct("v").Field("days", days).Field("text", connectapi.StringSchema).MustBuild()
+	v := connectapi.NewStructValue(s)
+	v.SetAt(0, int32(17839))
+	v.SetAt(1, "2018-11-04") // that day had no midnight in São Paulo
+
+	for _, zone := range []string{"America/New_York", "America/Sao_Paulo", "Pacific/Kiritimati", "-11:00"} {
+		for _, field := range []string{"days", "text"} {
+			dir := t.TempDir()
+			h := newHarness(t, "location", dir, "partitioner.class", "DailyPartitioner", "timezone", zone,
+				"timestamp.extractor", "RecordField", "timestamp.field", field)
+
+			h.write(rec{topic: "t", schema: s, value: v})
+			h.commit(true)
+
+			wantNames(t, dir, "t/year=2018/month=11/day=04/t+0+0000000000.parquet")
+		}
+	}
+}
+
 func TestSchemalessFields(t *testing.T) {
 	dir := t.TempDir()
 	h := newHarness(t, "location", dir, "partitioner.class", "field", "partition.field.name", "kind,n")
