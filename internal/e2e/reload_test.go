@@ -252,8 +252,21 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 	})
 	awaitHits(t, es, merged, "*", 3)
 	db.Exec(t, "TRUNCATE shards.t3")
-
 	const reload = "connector reload search --yes --from-snapshot shards --wait 2m"
+
+	// The snapshot of one source would lack the rows of another.
+	s.Create(t, "twin", mysqlSource(db, "twin", "shards", config{
+		"key.converter.schemas.enable":   "true",
+		"value.converter.schemas.enable": "true",
+		"transforms":                     "route",
+		"transforms.route.type":          "RegexRouter",
+		"transforms.route.regex":         `twin\.shards\.t2`,
+		"transforms.route.replacement":   merged,
+	}))
+	awaitAnswer(t, s, "/connectors/twin/topics", merged)
+	sh.expect(4, reload, "connector twin writes to topic "+merged+" too")
+	sh.expect(0, "connector delete twin --yes")
+
 	sh.expect(4, reload, "all of its tables", "may be an archive of deleted rows")
 	sh.expect(0, "connector reload search --cancel")
 	sh.expect(0, reload+" --force", "DONE")

@@ -225,4 +225,7 @@ func TestSearchSinkWarnsOfATopicThatHasGotMorePartitions(t *testing.T) {
 	produce(t, s, moved)
 
 	awaitAnswer(t, s, "/connectors/out/status", "has got more partitions")
+	sh := newShell(t, s.REST, s.Broker)
+	sh.expect(0, "connector acknowledge out")
+	sh.expect(4, "connector reload out --yes", "can bring back old values")
 }

@@ -22,7 +22,7 @@ func (h *Herder) ResetActiveTopics(ctx context.Context, connector string) error 
 
 // TopicUsed notes that a task here uses a topic. It is part of [runtime.TopicTracker].
 func (h *Herder) TopicUsed(connector string, task int, topic runtime.UsedTopic) {
-	h.statusWriter.putActiveTopic(connector, task, topics.ActiveTopic(topic))
+	h.statusWriter.putActiveTopic(connector, task, topics.ActiveTopic{Name: topic.Name, ID: topic.ID, Partitions: topic.Partitions})
 }
 
 // TopicResets returns a number that changes when topics may have been forgotten. It is part of

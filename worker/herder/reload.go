@@ -124,6 +124,11 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 	if err != nil {
 		return r, nil, err
 	}
+	if request.FromSnapshot == "" && !request.Force {
+		if err := h.checkKeysHaveNotMoved(name, chosen, bounds.Starts); err != nil {
+			return r, nil, err
+		}
+	}
 
 	r.config["topics"] = strings.Join(chosen, ",")
 	r.config[runtime.ReloadIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.NewString()[:6]
@@ -150,7 +155,53 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 	}
 
 	signal, err := h.snapshotSignal(ctx, r)
+	if err == nil && !request.Force {
+		err = h.checkIsOnlyWriter(ctx, r)
+	}
 	return r, signal, err
+}
+
+// checkKeysHaveNotMoved returns an error if a topic has got more partitions. The changes of a key are in two of them then, and
+// a reload would read those in any order.
+func (h *Herder) checkKeysHaveNotMoved(sink string, topics []string, partitions connectapi.Offsets) error {
+	counts := map[string]int{}
+	for tp := range partitions {
+		counts[tp.Topic]++
+	}
+
+	for _, topic := range topics {
+		if h.cfg.Statuses.HasGrown(sink, topic, counts[topic]) {
+			return errs.Errorf(errs.Invalid, "topic %s has got more partitions, so a reload from it can bring back old values and "+
+				"deleted rows. Reload from a snapshot of the source (from_snapshot), or accept that (force)", topic)
+		}
+	}
+	return nil
+}
+
+// checkIsOnlyWriter returns an error if another source writes to a topic of a reload. The snapshot would lack its rows.
+func (h *Herder) checkIsOnlyWriter(ctx context.Context, r reload) error {
+	caller, reloaded := h.limitedCaller(ctx), r.topics()
+
+	for _, name := range h.cfg.Configs.Names() {
+		other, _ := h.cfg.Configs.Get(name)
+		isSink := !isChangeSource(other.Config) && cmp.Or(other.Config["topics"], other.Config["topics.regex"]) != ""
+		if name == r.source() || isSink {
+			continue
+		}
+
+		for _, topic := range h.ActiveTopics(name) {
+			if _, isReloaded := slices.BinarySearch(reloaded, topic); !isReloaded {
+				continue
+			}
+			writer := "connector " + name
+			if caller != nil && !caller.IsAllowed(access.Describe, access.Connector, name) {
+				writer = "another connector"
+			}
+			return errs.Errorf(errs.Invalid, "%s writes to topic %s too, and a snapshot of %s would lack its rows. Reload from "+
+				"the topic instead. If those rows should go, reload with force", writer, topic, r.source())
+		}
+	}
+	return nil
 }
 
 // onlySourceOf returns the connector that writes the changes of a database to some topics. It returns an error if there are
@@ -163,8 +214,8 @@ func (h *Herder) onlySourceOf(ctx context.Context, topics []string) (string, err
 	case 1:
 		return sources[0], nil
 	default:
-		return "", errs.Errorf(errs.Invalid, "the topics are written by several sources: %.300s. Name the topics of one at a time",
-			strings.Join(sources, ", "))
+		return "", errs.Errorf(errs.Invalid, "the topics are written by several sources: %.300s. Name the topics of one at a "+
+			"time. A topic that several write can only be reloaded from itself", strings.Join(sources, ", "))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/offsets"
@@ -51,15 +52,15 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 			"`penstock lake drop --help`.")
 	}
 
-	source := h.changeSourceOf(ctx, reread)
+	sources := h.changeSourcesOf(ctx, reread)
 	switch {
-	case source == "":
+	case len(sources) == 0:
 		return warnings
 	case canReload:
-		return append(warnings, outdatedRecordsWarning(source)+snapshotReloadAdvice(sink, source))
+		return append(warnings, outdatedRecordsWarning(sources[0])+snapshotReloadAdvice(sink, sources))
 	}
-	return append(warnings, outdatedRecordsWarning(source)+fmt.Sprintf("For the tables as they are now, empty the target, "+
-		"set the offsets to latest, and run `penstock connector snapshot %s`.", source))
+	return append(warnings, outdatedRecordsWarning(sources[0])+fmt.Sprintf("For the tables as they are now, empty the target, "+
+		"set the offsets to latest, and run `penstock connector snapshot %s`.", strings.Join(sources, "` and `penstock connector snapshot ")))
 }
 
 // reloadWarnings returns the warnings for the start of a reload.
@@ -71,8 +72,8 @@ func (h *Herder) reloadWarnings(ctx context.Context, r reload) (warnings []strin
 	}
 
 	if r.source() == "" {
-		if source := h.changeSourceOf(ctx, r.topics()); source != "" {
-			warnings = append(warnings, outdatedRecordsWarning(source)+snapshotReloadAdvice(r.sink, source))
+		if sources := h.changeSourcesOf(ctx, r.topics()); len(sources) > 0 {
+			warnings = append(warnings, outdatedRecordsWarning(sources[0])+snapshotReloadAdvice(r.sink, sources))
 		}
 		return warnings
 	}
@@ -89,8 +90,11 @@ func outdatedRecordsWarning(source string) string {
 		"that were excluded, masked or dropped later. If there are any, they come back now. ", source)
 }
 
-func snapshotReloadAdvice(sink, source string) string {
-	return fmt.Sprintf("For the tables as they are now, run `penstock connector reload %s --from-snapshot %s`.", sink, source)
+func snapshotReloadAdvice(sink string, sources []string) string {
+	if len(sources) > 1 {
+		return "A topic that only one source writes can be reloaded from a snapshot instead."
+	}
+	return fmt.Sprintf("For the tables as they are now, run `penstock connector reload %s --from-snapshot %s`.", sink, sources[0])
 }
 
 // isChangeSource reports whether a connector writes the changes of a database. All of those have Debezium's key topic.prefix.

@@ -32,6 +32,7 @@ type activeTopic struct {
 	// Java's workers ignore these:
 	ID         string `json:"id,omitempty"`
 	Partitions int    `json:"partitions,omitempty"`
+	HasGrown   bool   `json:"hasGrown,omitempty"` // it had fewer partitions when the connector first read it
 }
 
 func activeTopicKey(connector, topic string) []byte {
@@ -53,13 +54,32 @@ type ActiveTopic struct {
 	Name       string
 	ID         string
 	Partitions int
+
+	hasGrown bool
+}
+
+// HasGrown reports whether a topic, which has so many partitions now, had fewer when a sink first read it. It is false for a
+// sink that does not depend on that.
+func (s *Statuses) HasGrown(connector, topic string, partitions int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return ActiveTopic{Partitions: partitions}.hasGrownSince(s.activeTopics[connector][topic])
+}
+
+func (t ActiveTopic) hasGrownSince(before ActiveTopic) bool {
+	return !t.replaces(before) && (before.hasGrown || before.Partitions > 0 && t.Partitions > before.Partitions)
+}
+
+// replaces reports whether a topic was created in the place of another one.
+func (t ActiveTopic) replaces(before ActiveTopic) bool {
+	return before.ID != "" && t.ID != "" && t.ID != before.ID
 }
 
 // warningAfter returns what the target of a sink may lack if it has read a topic as it was before, or "". Nothing else could
 // tell: the offsets of a group are deleted with their topic, and no task sees the records of all partitions.
 func (t ActiveTopic) warningAfter(before ActiveTopic) string {
 	switch {
-	case before.ID != "" && t.ID != "" && t.ID != before.ID:
+	case t.replaces(before):
 		return "topic " + t.Name + " was deleted and created again. What the sink had not read of it by then is missing in its target"
 	case before.Partitions > 0 && t.Partitions > before.Partitions:
 		return "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
@@ -96,6 +116,7 @@ func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task in
 		DiscoverTimestamp: time.Now().UnixMilli(),
 		ID:                topic.ID,
 		Partitions:        topic.Partitions,
+		HasGrown:          topic.hasGrownSince(before),
 	}})
 	return s.table.WriteApplied(ctx, table.Record{Key: activeTopicKey(connector, topic.Name), Value: value})
 }
@@ -149,5 +170,10 @@ func (s *Statuses) applyActiveTopic(key string, value []byte) {
 	if s.activeTopics[connector] == nil {
 		s.activeTopics[connector] = map[string]ActiveTopic{}
 	}
-	s.activeTopics[connector][topic] = ActiveTopic{Name: topic, ID: v.Topic.ID, Partitions: v.Topic.Partitions}
+	s.activeTopics[connector][topic] = ActiveTopic{
+		Name:       topic,
+		ID:         v.Topic.ID,
+		Partitions: v.Topic.Partitions,
+		hasGrown:   v.Topic.HasGrown,
+	}
 }

@@ -21,7 +21,7 @@ func (s *session) reloadCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&request.FromSnapshot, "from-snapshot", "",
 		"have this source load the tables again, instead of reading the topics from their start; auto finds the source")
-	flags.BoolVar(&request.Force, "force", false, "even if the new indices may lack documents of the old ones")
+	flags.BoolVar(&request.Force, "force", false, "even if the new indices may lack documents, or have outdated ones")
 	flags.BoolVar(&request.SkipBadRecords, "skip-bad-records", false,
 		"skip the records that the sink would skip or drop, instead of stopping at the first")
 	limit := flags.Duration("wait", 0, "wait up to this long for the reload to end")
