@@ -63,7 +63,7 @@ func TestVersionConflictsAreNeverSilent(t *testing.T) {
 // awaitIdle waits until all records are done, and reports the metrics.
 func (r *run) awaitIdle(t *testing.T) {
 	t.Helper()
-	testenv.Eventually(t, time.Minute, "all records are done", func() bool { _, isIdle, _ := r.track.state(); return isIdle })
+	testenv.Eventually(t, time.Minute, "all records are done", func() bool { _, isIdle, _ := r.tracker.state(); return isIdle })
 	r.report()
 }
 

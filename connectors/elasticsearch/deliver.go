@@ -142,14 +142,14 @@ func (l *lane) deliverInHalves(ctx context.Context, c *chunk, pending []int, out
 
 // withoutRevoked leaves out the items of partitions that another task has now.
 func (l *lane) withoutRevoked(c *chunk, pending []int) []int {
-	if !l.t.track.anyGone() {
+	if !l.t.tracker.anyGone() {
 		return pending
 	}
 
 	var kept []int
 	for _, i := range pending {
 		it := &c.items[i]
-		if l.t.track.isGone(connectapi.TopicPartition{Topic: it.origin.Topic, Partition: it.origin.Partition}, it.batch) {
+		if l.t.tracker.isGone(connectapi.TopicPartition{Topic: it.origin.Topic, Partition: it.origin.Partition}, it.batch) {
 			it.batch.done(1)
 		} else {
 			kept = append(kept, i)
@@ -181,7 +181,7 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 		}
 	}
 
-	if err := l.t.limit.acquire(ctx); err != nil {
+	if err := l.t.requestLimit.acquire(ctx); err != nil {
 		return outcome{}, err
 	}
 	stopWatching := l.t.watchAnswer(l.number, "sending documents")
@@ -205,7 +205,7 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 
 	isRejected := func(r itemReply) bool { return r.Status == http.StatusTooManyRequests }
 	isOverloaded := out.hasTimedOut || status == http.StatusTooManyRequests || slices.ContainsFunc(out.items, isRejected)
-	l.t.limit.release(isOverloaded)
+	l.t.requestLimit.release(isOverloaded)
 	return out, ctx.Err()
 }
 

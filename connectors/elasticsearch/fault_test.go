@@ -442,7 +442,7 @@ func TestStormOf429IsWaitedOut(t *testing.T) {
 			t.Errorf("document %d is %s", i%ids, got)
 		}
 	}
-	if allowed, failed := r.limit.current(), r.host.failures(); allowed != 8 || len(failed) > 0 {
+	if allowed, failed := r.requestLimit.current(), r.host.failures(); allowed != 8 || len(failed) > 0 {
 		t.Errorf("%d requests at once are allowed; failed: %v", allowed, failed)
 	}
 }
@@ -587,7 +587,7 @@ func TestRevokedRecordsAreNotSent(t *testing.T) {
 	if err := r.Revoked(t.Context(), []connectapi.TopicPartition{r.tp()}, true); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, time.Minute, "the record is dropped", func() bool { _, idle, _ := r.track.state(); return idle })
+	testenv.Eventually(t, time.Minute, "the record is dropped", func() bool { _, idle, _ := r.tracker.state(); return idle })
 	if o, err := r.Commit(t.Context(), false); err != nil || len(o) != 0 {
 		t.Fatalf("offsets %v, %v", o, err)
 	}

@@ -83,7 +83,7 @@ func (x *indices) checkFractions(ctx context.Context, key indexTopic, state *ind
 
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
-	current, err := x.t.quiet.readMapping(ctx, key.index)
+	current, err := x.t.quietAdmin.readMapping(ctx, key.index)
 	if err != nil { // documents don't depend on it
 		return
 	}

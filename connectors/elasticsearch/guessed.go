@@ -18,7 +18,7 @@ func (x *indices) checkNoGuessIsCopied(ctx context.Context, need indexNeed, chos
 	if x.t.set.ReloadID == "" || x.t.set.ReloadForce || need.schema == nil {
 		return nil
 	}
-	document, schemaErr := x.t.trans.node(need.schema) // followSchema reports that error
+	document, schemaErr := x.t.transcoder.node(need.schema) // followSchema reports that error
 	served := x.servedName(need.index)
 	_, old, err := x.t.admin.readServed(ctx, served)
 	if schemaErr != nil || err != nil || !mayBeGuessed(old.Mappings) {

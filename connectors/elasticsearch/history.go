@@ -80,7 +80,7 @@ func (h *histories) forget(index string) {
 	}
 
 	h.last = historyKey{}
-	h.t.latest.Clear()
+	h.t.latestHistories.Clear()
 }
 
 // historyAttempts is how often a note is written again that another task overwrote.
@@ -301,12 +301,12 @@ func (t *task) checkConflict(ctx context.Context, it *item, r *itemReply) error 
 	// So is one of an earlier history, if the index knows the later one.
 	key := historyKey{it.index, it.origin.Topic, it.origin.History}
 	byTopic := historyKey{index: it.index, topic: it.origin.Topic}
-	latest, known := t.latest.Load(byTopic)
+	latest, known := t.latestHistories.Load(byTopic)
 	if !known || latest.(int64) < there {
 		if latest, err = t.latestHistory(ctx, key); err != nil {
 			return err
 		}
-		t.latest.Store(byTopic, latest)
+		t.latestHistories.Store(byTopic, latest)
 	}
 	if there <= latest.(int64) {
 		return nil

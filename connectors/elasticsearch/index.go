@@ -216,7 +216,7 @@ func (x *indices) followSnapshot(need indexNeed, chosen chosenTypes, m mapping) 
 		return
 	}
 
-	if document, err := x.t.trans.node(need.schema); err == nil { // followSchema reports the error
+	if document, err := x.t.transcoder.node(need.schema); err == nil { // followSchema reports the error
 		retype(propertiesOf(m), document)
 		chosen.apply(x.servedName(need.index), "", propertiesOf(m))
 	}
@@ -234,7 +234,7 @@ func (x *indices) followSchema(ctx context.Context, need indexNeed, chosen chose
 	document, wanted := &node{kind: kindObject}, chosen.mappingsFor(served)
 	if need.schema != nil {
 		var err error
-		if document, err = x.t.trans.node(need.schema); err != nil {
+		if document, err = x.t.transcoder.node(need.schema); err != nil {
 			return &recordError{err.Error()}
 		}
 		wanted = mappingOf(document)

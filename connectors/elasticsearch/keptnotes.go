@@ -133,12 +133,12 @@ func (t *task) restoreNotes(ctx context.Context, index string) {
 	defer cancel()
 
 	start := time.Now()
-	current, err := t.quiet.readMapping(ctx, index)
-	if err == nil && t.kept.restored(index, current.newest) != nil {
+	current, err := t.quietAdmin.readMapping(ctx, index)
+	if err == nil && t.keptNotes.restored(index, current.newest) != nil {
 		err = t.putRestoredNotes(ctx, index)
 	}
 	if err == nil || ctx.Err() == nil { // a refusal stays
-		t.kept.forget(index, start.Add(-keepNotesTime))
+		t.keptNotes.forget(index, start.Add(-keepNotesTime))
 	}
 }
 
@@ -147,14 +147,14 @@ func (t *task) putRestoredNotes(ctx context.Context, index string) error {
 	defer t.writeMu.Unlock()
 
 	// An index that was replaced lacks the notes too. Then this forgets them.
-	t.index.recheck(ctx, index, t.index.stateOf(index))
+	t.indices.recheck(ctx, index, t.indices.stateOf(index))
 
-	current, err := t.quiet.readMapping(ctx, index)
-	meta := t.kept.restored(index, current.newest)
+	current, err := t.quietAdmin.readMapping(ctx, index)
+	meta := t.keptNotes.restored(index, current.newest)
 	if err != nil || meta == nil {
 		return err
 	}
-	return t.quiet.putMapping(ctx, index, current, mapping{"_meta": meta})
+	return t.quietAdmin.putMapping(ctx, index, current, mapping{"_meta": meta})
 }
 
 // restoreAllNotes is for a task that is about to stop. It takes little time even if the server is away.
@@ -162,7 +162,7 @@ func (t *task) restoreAllNotes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
 
-	for _, index := range t.kept.indices() {
+	for _, index := range t.keptNotes.indices() {
 		if ctx.Err() == nil {
 			t.restoreNotes(ctx, index)
 		}

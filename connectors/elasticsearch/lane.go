@@ -125,7 +125,7 @@ func (l *lane) next() (*chunk, time.Duration) {
 		return nil, 0
 	}
 	c := l.chunks[0]
-	if len(l.chunks) == 1 && !l.full(c, 1) && l.t.hurry.Load() == 0 {
+	if len(l.chunks) == 1 && !l.full(c, 1) && l.t.pushes.Load() == 0 {
 		if left := l.t.set.Linger - time.Since(c.since); left > 0 {
 			return nil, left
 		}

@@ -76,7 +76,7 @@ func (x *indices) noteLoss(ctx context.Context, index string, state *indexState)
 
 	ctx, cancel := context.WithTimeout(ctx, noteLossTimeout)
 	defer cancel()
-	err := x.t.quiet.putLoss(ctx, index, state.loss)
+	err := x.t.quietAdmin.putLoss(ctx, index, state.loss)
 
 	if refused, isRefused := errors.AsType[*statusError](err); isRefused && refused.status < http.StatusInternalServerError {
 		x.t.log.Warn("the loss can't be noted in the index, so a restart of the task hides it", "index", index, "error", err.Error())

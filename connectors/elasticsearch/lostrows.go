@@ -30,15 +30,15 @@ func (t *task) checkRows(r *connectapi.Record, a *action) {
 		t.rows[tp] = w
 	}
 
-	if !w.hasWarnedOfKey && len(t.trans.idFields) < len(t.trans.keyFields) {
+	if !w.hasWarnedOfKey && len(t.transcoder.idFields) < len(t.transcoder.keyFields) {
 		w.hasWarnedOfKey = true
 		t.warnOfPartialKey(tp.Topic, a.index)
 	}
-	if isSingleValue := len(t.trans.idFields) == 1 && t.trans.idFields[0].Name == ""; isSingleValue && !w.hasWarnedOfKey {
+	if isSingleValue := len(t.transcoder.idFields) == 1 && t.transcoder.idFields[0].Name == ""; isSingleValue && !w.hasWarnedOfKey {
 		w.hasWarnedOfKey = true
 		t.warnOfIdleKeyFields(tp.Topic)
 	}
-	if !w.isDeleteKnown && w.missesTombstone(a, t.trans.document) {
+	if !w.isDeleteKnown && w.missesTombstone(a, t.transcoder.document) {
 		t.warnings.set("marked rows of "+tp.Topic, fmt.Sprintf("%sindex %s keeps the deleted rows of topic %s, since they come with "+
 			"%s=true and no tombstone. Set delete.tombstone.handling.mode=tombstone in ExtractNewRecordState, and delete the "+
 			"documents that have this mark", connectapi.LastingPrefix, servedNameOf(a.index), tp.Topic, deletedField))
@@ -66,7 +66,7 @@ func (w *rowWatch) missesTombstone(a *action, document []byte) bool {
 
 func (t *task) warnOfPartialKey(topic, index string) {
 	var leftOut []string
-	for _, field := range t.trans.keyFields {
+	for _, field := range t.transcoder.keyFields {
 		if !slices.Contains(t.set.KeyFields, field.Name) {
 			leftOut = append(leftOut, field.Name)
 		}

@@ -100,11 +100,11 @@ func (t *task) dropMended(ctx context.Context, index string, beginnings []string
 	ctx, cancel := context.WithTimeout(ctx, noteLossTimeout)
 	defer cancel()
 
-	current, err := t.quiet.readMapping(ctx, index)
+	current, err := t.quietAdmin.readMapping(ctx, index)
 	if noted := t.set.mendedIn(current.newest); len(noted) > 0 {
 		left := slices.DeleteFunc(noted, func(beginning string) bool { return slices.Contains(beginnings, beginning) })
 		meta, _ := current.newest["_meta"].(map[string]any)
-		err = t.quiet.putMapping(ctx, index, current, mapping{"_meta": withNote(meta, mendedNote, mended{t.set.sinkName(), left})})
+		err = t.quietAdmin.putMapping(ctx, index, current, mapping{"_meta": withNote(meta, mendedNote, mended{t.set.sinkName(), left})})
 	}
 	if err != nil && t.ctx.Err() == nil {
 		t.log.Warn("the note of a reload can't be changed, so a restart may remove warnings about the index from the status",

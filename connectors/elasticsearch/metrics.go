@@ -126,7 +126,7 @@ func (t *task) report() {
 	records, bytes := t.budget.held()
 	values["buffered_records"] = float64(records)
 	values["buffered_bytes"] = float64(bytes)
-	values["requests_allowed"] = float64(t.limit.current())
+	values["requests_allowed"] = float64(t.requestLimit.current())
 	values["requests"] = float64(t.counters.requests.Load())
 	values["retries"] = float64(t.counters.retries.Load())
 	values["version_conflicts"] = float64(t.counters.conflicts.Load())

@@ -51,7 +51,7 @@ func (x *indices) warnOfCutFractions(need indexNeed, chosen chosenTypes, propert
 	if need.ignored == nil {
 		return
 	}
-	document, err := x.t.trans.node(need.ignored)
+	document, err := x.t.transcoder.node(need.ignored)
 	if err != nil { // its records have failed already
 		return
 	}

@@ -140,9 +140,9 @@ func (t *task) rememberTopics(key historyKey, notes notedHistories) {
 	slices.Sort(topics)
 
 	if topics = slices.Compact(topics); len(topics) > 1 {
-		t.shared.Store(key.index, strings.Join(topics, ", "))
+		t.sharedIndices.Store(key.index, strings.Join(topics, ", "))
 	} else {
-		t.shared.Delete(key.index)
+		t.sharedIndices.Delete(key.index)
 	}
 
 	if len(topics) > 1 && notes[key.topic] == nil {
@@ -154,7 +154,7 @@ func (t *task) rememberTopics(key historyKey, notes notedHistories) {
 // topic, so in an index that has had several, a record that is sent again looks like one that has lost to another topic.
 // Therefore it only warns of a record that can't have been sent before.
 func (t *task) explainConflict(it *item, r *itemReply) {
-	topics, isShared := t.shared.Load(it.index)
+	topics, isShared := t.sharedIndices.Load(it.index)
 	if !isShared {
 		t.checkEdited(it, r)
 		t.checkOvertaken(it, r)

@@ -20,7 +20,7 @@ var placeholderForms = [][]byte{
 // checkPlaceholder warns if the current document has the placeholder, which replaces the real value in its index.
 func (t *task) checkPlaceholder(index string) {
 	for _, form := range placeholderForms {
-		if bytes.Contains(t.trans.document, form) {
+		if bytes.Contains(t.transcoder.document, form) {
 			served := servedNameOf(index)
 			t.warnings.set("placeholder in "+served, fmt.Sprintf("%sindex %s has %s in the place of values that the source has left "+
 				"out. Have the database log whole rows (MySQL: binlog_row_image=FULL in all sessions), and run %s",

@@ -75,7 +75,7 @@ func TestMappingsOnARealServer(t *testing.T) {
 	if failed = r.host.failures(); len(failed) != 1 {
 		t.Fatalf("failed: %v", failed)
 	}
-	n, _ := r.trans.node(v.Schema())
+	n, _ := r.transcoder.node(v.Schema())
 	want := mappingOf(n)
 	have := fieldTypes(t, es, ix)
 	for name, w := range want {

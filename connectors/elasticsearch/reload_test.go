@@ -179,7 +179,7 @@ func TestReloadDoesNotPutAnIndexInPlaceThatWasDeletedMeanwhile(t *testing.T) {
 			}
 
 			do(t, es, "DELETE", "/"+ix+loader.set.reloadSuffix(), "", 200)
-			loader.index.lastWrite, loader.index.roundStart = lastCheck, lastCheck
+			loader.indices.lastWrite, loader.indices.roundStart = lastCheck, lastCheck
 			loader.write(t, second)
 			loader.flush(t)
 

@@ -77,9 +77,9 @@ func (x *indices) recheck(ctx context.Context, index string, state *indexState) 
 	clear(state.schemas)
 	clear(state.fractions)
 	x.last = indexNeed{}
-	x.t.past.forget(index)
-	x.t.keys.forget(index)
-	x.t.kept.forget(index, time.Now())
+	x.t.histories.forget(index)
+	x.t.keyChanges.forget(index)
+	x.t.keptNotes.forget(index, time.Now())
 
 	switch {
 	case current.isRestoredFrom(before):

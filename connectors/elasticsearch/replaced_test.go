@@ -19,7 +19,7 @@ func (r *run) writeRow(t *testing.T, n int8) {
 
 func (r *run) writeRowAfterPause(t *testing.T, n int8) {
 	t.Helper()
-	r.index.lastWrite = time.Now().Add(-recheckAfterPause)
+	r.indices.lastWrite = time.Now().Add(-recheckAfterPause)
 	r.writeRow(t, n)
 }
 
@@ -46,9 +46,9 @@ func TestIndexThatIsDeletedUnderLoadKeepsItsHistory(t *testing.T) {
 	future := time.Now().Add(time.Hour)
 
 	do(t, es, "DELETE", "/"+ix, "", 200)
-	r.index.lastWrite, r.index.roundStart = future, future
+	r.indices.lastWrite, r.indices.roundStart = future, future
 	r.writeRow(t, 2) // Elasticsearch creates the index
-	r.index.lastWrite, r.index.roundStart = future, time.Now().Add(-recheckInterval)
+	r.indices.lastWrite, r.indices.roundStart = future, time.Now().Add(-recheckInterval)
 	r.writeRow(t, 3)
 
 	contains(t, r.host.activity.String(), ix+" was replaced", "guessed")

@@ -54,7 +54,7 @@ func (x *indices) checkRestored(ctx context.Context, index string, state *indexS
 }
 
 func (x *indices) noteIdentity(ctx context.Context, index string, state *indexState) error {
-	current, err := x.t.quiet.readMapping(ctx, index)
+	current, err := x.t.quietAdmin.readMapping(ctx, index)
 	if err != nil {
 		return err
 	}
@@ -74,5 +74,5 @@ func (x *indices) noteIdentity(ctx context.Context, index string, state *indexSt
 		meta = withNote(meta, lossNote, state.loss)
 	}
 	meta = withNote(meta, identityNote, state.identity.ofIndex())
-	return x.t.quiet.putMapping(ctx, index, current, mapping{"_meta": meta})
+	return x.t.quietAdmin.putMapping(ctx, index, current, mapping{"_meta": meta})
 }

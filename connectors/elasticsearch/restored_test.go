@@ -57,7 +57,7 @@ func TestRestoreThatAnotherTaskHasNotedIsShown(t *testing.T) {
 	for _, task := range []string{"that writes the note", "that finds the note"} {
 		t.Log("the task", task)
 		r := newRun(t, ix, es.URL, map[string]string{"name": ix, "topics": ix})
-		r.index.expectIndexOf(ix)
+		r.indices.expectIndexOf(ix)
 		r.watchUntilWarned(t, ix, wasRestored)
 	}
 }

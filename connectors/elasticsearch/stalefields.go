@@ -100,11 +100,11 @@ func (t *task) checkStaleFields(ctx context.Context, r *connectapi.Record, index
 		seen.checkedForMaps = schema
 		t.checkMergedMaps(schema, indexTopic{index, tp.Topic})
 	}
-	if seen.isAsBefore(schema, t.trans.document) {
+	if seen.isAsBefore(schema, t.transcoder.document) {
 		return
 	}
 
-	before, names := seen.names, columnsOf(schema, t.trans.document)
+	before, names := seen.names, columnsOf(schema, t.transcoder.document)
 	seen.schema, seen.names = schema, names
 	if before != nil && maps.Equal(before, names) {
 		return
@@ -190,7 +190,7 @@ func (t *task) warnOfStaleFields(ctx context.Context, r *connectapi.Record, inde
 func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notedColumns) (earlier notedColumns, err error) {
 	ctx, cancel := context.WithTimeout(ctx, noteLossTimeout)
 	defer cancel()
-	current, err := t.quiet.readMapping(ctx, key.index)
+	current, err := t.quietAdmin.readMapping(ctx, key.index)
 	if err != nil {
 		return earlier, err
 	}
@@ -211,5 +211,5 @@ func (t *task) noteColumns(ctx context.Context, key indexTopic, columns notedCol
 	}
 
 	notes[key.topic] = columns
-	return earlier, t.quiet.putMapping(ctx, key.index, current, mapping{"_meta": withNote(meta, columnsNote, notes)})
+	return earlier, t.quietAdmin.putMapping(ctx, key.index, current, mapping{"_meta": withNote(meta, columnsNote, notes)})
 }

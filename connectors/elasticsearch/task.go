@@ -15,74 +15,95 @@ import (
 
 // task is a sink task. The SDK calls its methods from one goroutine, and each lane has a goroutine of its own.
 type task struct {
-	set    *settings
-	host   connectapi.SinkContext
-	log    *slog.Logger
-	client *client
-	admin  *admin
-	quiet  *admin // for requests that no document waits for; the status does not show them
+	set        *settings
+	host       connectapi.SinkContext
+	log        *slog.Logger
+	client     *client
+	admin      *admin
+	quietAdmin *admin // for requests that no document waits for; the status does not show them
+	keptNotes  *keptNotes
 
-	kept      *keptNotes
-	warnings  *warnings
-	startOnce sync.Once // for what begins with the first assignment
+	writeMu sync.Mutex
+	intake  // belongs to whoever holds writeMu: the goroutine of the SDK, or the one that watches idle indices
+	sending
+	orderChecks
+	reporting
+	timings
 
-	// These belong to whoever holds writeMu: the goroutine of the SDK, or the one that watches idle indices.
-	writeMu    sync.Mutex
-	trans      *transcoder
-	index      *indices
-	past       *histories
-	keys       *keyChanges
-	unmatched  *unmatchedEntries
-	origins    *originSample
-	assigned   map[connectapi.TopicPartition]bool
-	assignedAt time.Time                          // when the task last got partitions
-	resumed    map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
-	seed       maphash.Seed                       // for choosing a lane
-	lines      []byte                             // of the last record
-
-	columns map[connectapi.TopicPartition]*seenColumns
-	rows    map[connectapi.TopicPartition]*rowWatch
-
-	lanes  []*lane
-	track  *tracker
-	budget *budget
-	limit  *limiter
-	latest sync.Map // the highest number of a history that an index notes for a topic; by historyKey without history
-	shared sync.Map // the names of the topics of an index that has had several, as a string; by index
-
-	// newcomers has an indexTopic for each topic that the task has brought into an index of other topics since it
-	// last got partitions. No record of these was sent before.
-	newcomers sync.Map
-
-	longPause  time.Duration // the first pause if the server needs an operator
-	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
-	slowAfter  time.Duration // how long a request may take before the status shows it
-	watchPause time.Duration // between two rounds of watchIndices
-	quietTime  time.Duration // the constant of that name, which tests shorten
-	mendedTime time.Duration // likewise
-
-	bulkBytes        atomic.Int64 // bulk.size.bytes, or less if the server takes less
-	hurry            atomic.Int32 // while it is above 0, lanes do not linger
-	conflictLoggedAt atomic.Int64 // in Unix nanoseconds
-	conflicts        conflicts
-	counters         counters
-	indexCounts      *indexCounts
-	reportMu         sync.Mutex
-
-	ctx     context.Context
-	stop    context.CancelFunc
-	workers sync.WaitGroup
+	ctx       context.Context
+	stop      context.CancelFunc
+	workers   sync.WaitGroup
+	startOnce sync.Once // for the workers that begin with the first assignment
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when failure is set
 	failure  error
+}
 
-	waitMu sync.Mutex
-	waitOf map[int]string // what each lane waits for
-	asked  time.Time      // when the worker was last asked for a commit
+// intake is what a task needs to turn records into items for its lanes.
+type intake struct {
+	transcoder *transcoder
+	indices    *indices
+	histories  *histories
+	seed       maphash.Seed      // for choosing a lane
+	lines      []byte            // of the last record
+	anyRecord  connectapi.Record // an empty copy of the first record, through which others are failed later
 
-	anyFailed atomic.Bool       // a record has failed since then, and the worker has to be told
-	failer    connectapi.Record // a copy of any record, through which others are failed later
+	assigned   map[connectapi.TopicPartition]bool
+	assignedAt time.Time                          // when the task last got partitions
+	resumed    map[connectapi.TopicPartition]bool // began at a committed offset, and have had no document yet
+
+	// These only watch the records, and warn.
+	keyChanges *keyChanges
+	unmatched  *unmatchedEntries
+	origins    *originSample
+	columns    map[connectapi.TopicPartition]*seenColumns
+	rows       map[connectapi.TopicPartition]*rowWatch
+}
+
+// sending is what the lanes of a task share.
+type sending struct {
+	lanes        []*lane
+	tracker      *tracker
+	budget       *budget
+	requestLimit *limiter
+	bulkBytes    atomic.Int64 // bulk.size.bytes, or less if the server takes less
+	pushes       atomic.Int32 // while it is above 0, lanes do not linger; see push
+}
+
+// orderChecks is what tells a harmless version conflict from a record that was overtaken. It is safe for concurrent use.
+type orderChecks struct {
+	conflicts        conflicts
+	conflictLoggedAt atomic.Int64 // in Unix nanoseconds
+	latestHistories  sync.Map     // the highest number of a history that an index notes for a topic; by historyKey without history
+	sharedIndices    sync.Map     // the names of the topics of an index that has had several, as a string; by index
+
+	// newcomers has an indexTopic for each topic that the task has brought into an index of other topics since it
+	// last got partitions. No record of these was sent before.
+	newcomers sync.Map
+}
+
+// reporting is what a task tells the worker.
+type reporting struct {
+	warnings    *warnings
+	counters    counters
+	indexCounts *indexCounts
+	reportMu    sync.Mutex
+	anyFailed   atomic.Bool // a record has failed since commitAskedAt
+
+	waitMu        sync.Mutex
+	waitOf        map[int]string // what each lane waits for
+	commitAskedAt time.Time      // when the worker was last asked for a commit
+}
+
+// timings have the values of the constants of the same names. Tests shorten them.
+type timings struct {
+	longPause  time.Duration // the first pause if the server needs an operator
+	stuckAfter time.Duration // how long a Commit of all waits while nothing moves
+	slowAfter  time.Duration // how long a request may take before the status shows it
+	watchPause time.Duration // between two rounds of watchIndices
+	quietTime  time.Duration
+	mendedTime time.Duration
 }
 
 var (
@@ -101,46 +122,41 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	}
 
 	t := &task{
-		set:         set,
-		host:        host,
-		assignedAt:  time.Now(),
-		log:         host.Log(),
-		client:      client,
-		trans:       newTranscoder(set),
-		assigned:    map[connectapi.TopicPartition]bool{},
-		resumed:     map[connectapi.TopicPartition]bool{},
-		seed:        maphash.MakeSeed(),
-		track:       newTracker(),
-		budget:      newBudget(int(set.Buffered), int(set.BufferBytes)),
-		limit:       newLimiter(int(set.InFlight)),
-		indexCounts: newIndexCounts(),
-		longPause:   longPause,
-		stuckAfter:  stuckAfter,
-		slowAfter:   slowAfter,
-		watchPause:  watchPause,
-		quietTime:   quietTime,
-		mendedTime:  mendedTime,
-		origins:     new(originSample),
-		failed:      make(chan struct{}),
-		waitOf:      map[int]string{},
+		set:       set,
+		host:      host,
+		log:       host.Log(),
+		client:    client,
+		keptNotes: &keptNotes{byIndex: map[string]map[noteID]keptNote{}},
+		failed:    make(chan struct{}),
+		sending: sending{
+			tracker:      newTracker(),
+			budget:       newBudget(int(set.Buffered), int(set.BufferBytes)),
+			requestLimit: newLimiter(int(set.InFlight)),
+		},
+		reporting: reporting{
+			warnings:    &warnings{host: host, bySubject: map[string]string{}},
+			indexCounts: newIndexCounts(),
+			waitOf:      map[int]string{},
+		},
+		timings: timings{
+			longPause:  longPause,
+			stuckAfter: stuckAfter,
+			slowAfter:  slowAfter,
+			watchPause: watchPause,
+			quietTime:  quietTime,
+			mendedTime: mendedTime,
+		},
 	}
-	t.kept = &keptNotes{byIndex: map[string]map[noteID]keptNote{}}
 	t.admin = &admin{
-		kept:        t.kept,
+		kept:        t.keptNotes,
 		set:         set,
 		client:      client,
 		newPause:    t.pause,
 		reportWait:  func(why string) { t.waits(adminWaiter, why) },
 		watchAnswer: func(doing string) func() { return t.watchAnswer(adminWaiter, doing) },
 	}
-	t.quiet = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}, kept: t.kept}
-	t.index = &indices{t: t, states: map[string]*indexState{}, watched: map[string]watchedIndex{}}
-	t.past = &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}}
-	t.keys = &keyChanges{t: t, notes: map[indexTopic]keyNote{}}
-	t.warnings = &warnings{host: host, bySubject: map[string]string{}}
-	t.unmatched = newUnmatchedEntries(t)
-	t.columns = map[connectapi.TopicPartition]*seenColumns{}
-	t.rows = map[connectapi.TopicPartition]*rowWatch{}
+	t.quietAdmin = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}, kept: t.keptNotes}
+	t.intake = newIntake(t)
 	t.bulkBytes.Store(set.BulkBytes)
 
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
@@ -156,6 +172,23 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	return t, nil
 }
 
+func newIntake(t *task) intake {
+	return intake{
+		transcoder: newTranscoder(t.set),
+		indices:    &indices{t: t, states: map[string]*indexState{}, watched: map[string]watchedIndex{}},
+		histories:  &histories{t: t, numbers: map[historyKey]int64{}, lost: map[historyKey]int64{}},
+		seed:       maphash.MakeSeed(),
+		assigned:   map[connectapi.TopicPartition]bool{},
+		assignedAt: time.Now(),
+		resumed:    map[connectapi.TopicPartition]bool{},
+		keyChanges: &keyChanges{t: t, notes: map[indexTopic]keyNote{}},
+		unmatched:  newUnmatchedEntries(t),
+		origins:    new(originSample),
+		columns:    map[connectapi.TopicPartition]*seenColumns{},
+		rows:       map[connectapi.TopicPartition]*rowWatch{},
+	}
+}
+
 // Write queues records, which are durable when Commit says so. It waits while the task holds as much as it may (I5).
 func (t *task) Write(ctx context.Context, rs *connectapi.Records) error {
 	if err := t.err(); err != nil {
@@ -167,10 +200,10 @@ func (t *task) Write(ctx context.Context, rs *connectapi.Records) error {
 
 	t.writeMu.Lock()
 	defer t.writeMu.Unlock()
-	t.index.beginWrite()
-	defer t.index.endWrite()
+	t.indices.beginWrite()
+	defer t.indices.endWrite()
 
-	b := t.track.begin()
+	b := t.tracker.begin()
 	var tp connectapi.TopicPartition
 	next, isResumed := int64(-1), false
 	for r := range rs.All() {
@@ -205,13 +238,13 @@ func (t *task) Write(ctx context.Context, rs *connectapi.Records) error {
 
 // checkResumed checks that the index of a resumed partition is still there, if the record is written to one.
 func (t *task) checkResumed(ctx context.Context, r *connectapi.Record, tp connectapi.TopicPartition) error {
-	a, err := t.trans.action(r)
+	a, err := t.transcoder.action(r)
 	if err != nil {
 		return nil //nolint:nilerr // take deals with the record
 	}
 
 	delete(t.resumed, tp)
-	return t.index.checkResumed(ctx, a.index, r.Original)
+	return t.indices.checkResumed(ctx, a.index, r.Original)
 }
 
 // askEvery is the least time between two requests for a commit because of failed records.
@@ -220,9 +253,9 @@ const askEvery = 200 * time.Millisecond
 // tellFailures asks for a commit, so that the worker learns of failed records before the next interval.
 func (t *task) tellFailures() {
 	t.waitMu.Lock()
-	due := time.Since(t.asked) >= askEvery
+	due := time.Since(t.commitAskedAt) >= askEvery
 	if due {
-		t.asked = time.Now()
+		t.commitAskedAt = time.Now()
 		t.anyFailed.Store(false)
 	}
 	t.waitMu.Unlock()
@@ -233,7 +266,7 @@ func (t *task) tellFailures() {
 
 // take puts one record into its lane, or fails it. An error ends the task.
 func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
-	a, err := t.trans.action(r)
+	a, err := t.transcoder.action(r)
 	if err == errSkip {
 		return nil
 	}
@@ -249,11 +282,11 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	} else if need.hasDocument {
 		need.ignored = r.Value.Schema()
 	}
-	if err := t.index.ensure(ctx, need); err != nil {
+	if err := t.indices.ensure(ctx, need); err != nil {
 		return t.failIfRecordError(r, err)
 	}
 	if need.hasDocument && need.schema == nil && need.ignored == nil {
-		t.index.noteFractions(ctx, need, t.trans.document)
+		t.indices.noteFractions(ctx, need, t.transcoder.document)
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
@@ -271,18 +304,18 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		return err
 	}
 
-	if err := t.keys.check(ctx, indexTopic{a.index, r.Original.Topic}, t.trans.idFields); err != nil {
+	if err := t.keyChanges.check(ctx, indexTopic{a.index, r.Original.Topic}, t.transcoder.idFields); err != nil {
 		return err
 	}
 
 	retriesOnConflict := int(min(t.set.InFlight, 5))
-	t.lines = a.append(t.lines[:0], t.trans.document, retriesOnConflict)
+	t.lines = a.append(t.lines[:0], t.transcoder.document, retriesOnConflict)
 	if err := t.reserve(ctx, len(t.lines)); err != nil {
 		return err
 	}
-	if t.failer.Original.Topic == "" {
-		t.failer = *r
-		t.failer.Key, t.failer.Value, t.failer.Headers = connectapi.Value{}, connectapi.Value{}, connectapi.Headers{}
+	if t.anyRecord.Original.Topic == "" {
+		t.anyRecord = *r
+		t.anyRecord.Key, t.anyRecord.Value, t.anyRecord.Headers = connectapi.Value{}, connectapi.Value{}, connectapi.Headers{}
 	}
 
 	b.pending.Add(1)
@@ -291,14 +324,14 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		id:        a.id,
 		op:        a.op,
 		versioned: a.versionType != "",
-		isNew:     r.Time.After(t.assignedAt) && !r.Time.After(t.index.writeStart),
+		isNew:     r.Time.After(t.assignedAt) && !r.Time.After(t.indices.writeStart),
 		history:   a.history,
 		origin:    r.Original,
 		batch:     b,
 	}, t.lines)
 
 	if wasLargeRecord := cap(t.lines) > 1<<20 && len(t.lines) < 64<<10; wasLargeRecord {
-		t.lines, t.trans.document = nil, nil
+		t.lines, t.transcoder.document = nil, nil
 	}
 	return nil
 }
@@ -325,7 +358,7 @@ func (t *task) historyOf(ctx context.Context, r *connectapi.Record, a *action) (
 		return 0, nil
 	}
 
-	number, err := t.past.number(ctx, a.index, r.Original.Topic, r.Original.History)
+	number, err := t.histories.number(ctx, a.index, r.Original.Topic, r.Original.History)
 	if !isNeeded {
 		return 0, err
 	}
@@ -361,11 +394,11 @@ func (t *task) reserve(ctx context.Context, n int) error {
 
 // push makes lanes send what they have, until the function it returns is called.
 func (t *task) push() (end func()) {
-	t.hurry.Add(1)
+	t.pushes.Add(1)
 	for _, l := range t.lanes {
 		l.nudge()
 	}
-	return func() { t.hurry.Add(-1) }
+	return func() { t.pushes.Add(-1) }
 }
 
 const (
@@ -387,7 +420,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 	}
 	t.report()
 	t.unmatched.warn()
-	o, idle, moved := t.track.state()
+	o, idle, moved := t.tracker.state()
 	if !all {
 		return o, nil
 	}
@@ -401,7 +434,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 		case <-stuck.C:
 			if t.waiting() != "" {
 				stuck.Stop()
-				o, _, _ = t.track.state()
+				o, _, _ = t.tracker.state()
 				return o, t.err()
 			}
 		}
@@ -409,7 +442,7 @@ func (t *task) Commit(ctx context.Context, all bool) (connectapi.Offsets, error)
 		if err := cmp.Or(t.err(), ctx.Err()); err != nil {
 			return nil, err
 		}
-		o, idle, moved = t.track.state()
+		o, idle, moved = t.tracker.state()
 	}
 
 	t.restoreAllNotes(ctx)
@@ -431,7 +464,7 @@ func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connec
 		t.assigned[tp] = true
 		if offset > 0 {
 			t.resumed[tp] = true
-			t.index.expectIndexOf(tp.Topic)
+			t.indices.expectIndexOf(tp.Topic)
 		}
 	}
 
@@ -444,7 +477,7 @@ func (t *task) Assigned(_ context.Context, committed connectapi.Offsets) (connec
 
 // Revoked drops the queued records of partitions that another task has now.
 func (t *task) Revoked(_ context.Context, gone []connectapi.TopicPartition, _ bool) error {
-	t.track.revoke(gone)
+	t.tracker.revoke(gone)
 
 	t.writeMu.Lock()
 	defer t.writeMu.Unlock()
@@ -488,7 +521,7 @@ func (t *task) err() error {
 func (t *task) failItem(it *item, err error) {
 	t.indexCounts.addFailed(it)
 
-	r := t.failer
+	r := t.anyRecord
 	r.Original = it.origin
 	r.Topic, r.Partition, r.Offset = it.origin.Topic, it.origin.Partition, it.origin.Offset
 	r.Fail(connectapi.DataError(err))

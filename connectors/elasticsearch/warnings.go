@@ -97,7 +97,7 @@ func (t *task) recallWarnings() {
 	}
 
 	var byIndex map[string]indexDefinition
-	err := t.quiet.call(t.ctx, "reading the notes of indices", func() esapi.Request { return request }, &byIndex)
+	err := t.quietAdmin.call(t.ctx, "reading the notes of indices", func() esapi.Request { return request }, &byIndex)
 	if err != nil && t.ctx.Err() == nil {
 		t.log.Info("an earlier loss of an index or change of key fields is only shown after the next record", "error", err.Error())
 	}

@@ -86,7 +86,7 @@ func (t *task) watchIndices() {
 			}
 		}
 
-		for _, index := range t.kept.indices() {
+		for _, index := range t.keptNotes.indices() {
 			t.restoreNotes(t.ctx, index)
 			if sleep(t.ctx, watchStepPause) != nil {
 				return
@@ -109,8 +109,8 @@ func (t *task) watchedTopics() []string {
 	for tp := range t.assigned {
 		isAssigned[tp.Topic] = true
 	}
-	maps.DeleteFunc(t.index.watched, func(topic string, _ watchedIndex) bool { return !isAssigned[topic] })
-	return slices.Sorted(maps.Keys(t.index.watched))
+	maps.DeleteFunc(t.indices.watched, func(topic string, _ watchedIndex) bool { return !isAssigned[topic] })
+	return slices.Sorted(maps.Keys(t.indices.watched))
 }
 
 // checkWatched warns if the watched index of a topic is lost. It does not create the index.
@@ -118,7 +118,7 @@ func (t *task) checkWatched(topic string) {
 	t.writeMu.Lock()
 	defer t.writeMu.Unlock()
 
-	x := t.index
+	x := t.indices
 	watched := x.watched[topic]
 	state := x.stateOf(watched.name)
 	x.recheck(t.ctx, watched.name, state)
