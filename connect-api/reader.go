@@ -143,6 +143,16 @@ func (r *Reader) Bytes() []byte {
 	return r.next(int(n))
 }
 
+// Unscaled reads the bytes of a decimal. It fails for one that is too large; see [CheckUnscaled].
+func (r *Reader) Unscaled() []byte {
+	unscaled := r.Bytes()
+	if err := CheckUnscaled(unscaled); err != nil {
+		r.fail(err.Error())
+		return nil
+	}
+	return unscaled
+}
+
 // Text reads a string.
 func (r *Reader) Text() string {
 	return string(r.Bytes())

@@ -153,10 +153,10 @@ func (n *node) appendPresent(dst []byte, r *connectapi.Reader) []byte {
 		dst = base64.StdEncoding.AppendEncode(append(dst, '"'), r.Bytes())
 		return append(dst, '"')
 	case kindDecimal:
-		return n.appendDecimal(dst, r.Bytes(), n.scale)
+		return n.appendDecimal(dst, r.Unscaled(), n.scale)
 	case kindVariableDecimal:
 		scale := r.Int()
-		return n.appendDecimal(dst, r.Bytes(), int(max(min(scale, maxScale), -maxScale)))
+		return n.appendDecimal(dst, r.Unscaled(), int(max(min(scale, maxScale), -maxScale)))
 	case kindArray, kindObject, kindEntries:
 		return n.appendBlocks(dst, r)
 	case kindStruct:

@@ -1,6 +1,8 @@
 package elasticsearch
 
 import (
+	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -174,6 +176,16 @@ func TestMissingFields(t *testing.T) {
 		if string(got) != add {
 			t.Errorf("missing in %s: %s, want %s", have, got, add)
 		}
+	}
+}
+
+func TestDecimalOfMegabytesIsRefused(t *testing.T) {
+	reader := connectapi.NewReader(append(binary.AppendVarint(nil, 2<<20), bytes.Repeat([]byte{1}, 2<<20)...))
+
+	(&node{kind: kindDecimal}).append(nil, &reader)
+
+	if err := reader.Err(); err == nil || !strings.Contains(err.Error(), "a decimal has 2097152 bytes") {
+		t.Errorf("got %v", err)
 	}
 }
 

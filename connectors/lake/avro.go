@@ -259,7 +259,7 @@ func avroBytes(c *column, b []byte) (any, error) {
 	case zonedKind:
 		return c.zonedMicros(b)
 	case decimalTextKind:
-		return c.decimalText(b), nil
+		return c.decimalText(b)
 	}
 
 	unscaled := connectapi.ParseUnscaled(b)

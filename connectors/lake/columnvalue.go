@@ -44,7 +44,11 @@ func (c *column) utf8Error(text []byte) error {
 }
 
 func (c *column) precisionError(unscaled []byte) error {
-	return c.errorf("%.80s has more than the %d digits of its column", c.decimalText(unscaled), c.precision)
+	text, err := c.decimalText(unscaled)
+	if err != nil {
+		return err
+	}
+	return c.errorf("%.80s has more than the %d digits of its column", text, c.precision)
 }
 
 func isInt32(n int64) bool {
@@ -75,8 +79,11 @@ func (c *column) zonedMicros(text []byte) (int64, error) {
 }
 
 // decimalText returns the digits of an encoded decimal.
-func (c *column) decimalText(unscaled []byte) string {
-	return connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: c.scale}.String()
+func (c *column) decimalText(unscaled []byte) (string, error) {
+	if err := connectapi.CheckUnscaled(unscaled); err != nil {
+		return "", c.errorf("%v", err)
+	}
+	return connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: c.scale}.String(), nil
 }
 
 // checkEnd returns an error unless a reader has read exactly one whole value.

@@ -85,7 +85,8 @@ func appendCellText(dst []byte, c *column, v connectapi.Value) ([]byte, error) {
 	case bytesKind:
 		return base64.StdEncoding.AppendEncode(dst, v.Encoded()), nil
 	case decimal32Kind, decimal64Kind, decimal128Kind, decimalTextKind:
-		return append(dst, c.decimalText(v.Encoded())...), nil
+		text, err := c.decimalText(v.Encoded())
+		return append(dst, text...), err
 	case floatKind:
 		n, err := v.Float64()
 		return strconv.AppendFloat(dst, n, 'g', -1, 32), err

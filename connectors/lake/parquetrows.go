@@ -266,8 +266,12 @@ func (r *parquetRows) addBytes(c *column, b []byte, rep, def int) error {
 		r.put(c.firstLeaf, parquet.Int64Value(micros), rep, def)
 
 	case decimalTextKind:
+		text, err := c.decimalText(b)
+		if err != nil {
+			return err
+		}
 		start := len(r.arena)
-		r.arena = append(r.arena, c.decimalText(b)...)
+		r.arena = append(r.arena, text...)
 		r.put(c.firstLeaf, parquet.ByteArrayValue(r.arena[start:]), rep, def)
 
 	default:

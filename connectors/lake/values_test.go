@@ -52,6 +52,7 @@ func TestWrongValues(t *testing.T) {
 	dec := func(scale int, precision string) *connectapi.Schema {
 		return decimal(scale, precision).MustBuild()
 	}
+	megabytes := connectapi.Decimal{Unscaled: new(big.Int).Lsh(big.NewInt(1), 16<<20)}
 	huge := func(digits int64) connectapi.Decimal {
 		return connectapi.Decimal{Unscaled: new(big.Int).Exp(big.NewInt(10), big.NewInt(digits), nil), Scale: 0}
 	}
@@ -71,6 +72,8 @@ func TestWrongValues(t *testing.T) {
 		{"dec 20", dec(0, "20"), connectapi.Decimal{Unscaled: new(big.Int).Neg(huge(20).Unscaled)}, "column f.x: -100000000000000000000 has more than the 20 digits"},
 		{"dec 38", dec(0, "38"), huge(38), "has more than the 38 digits"},
 		{"dec 38 beyond 16 bytes", dec(0, "38"), huge(60), "has more than the 38 digits"},
+		{"dec 38 of megabytes", dec(0, "38"), megabytes, "column f.x: a decimal has 2097153 bytes"},
+		{"text of megabytes", dec(0, "100"), megabytes, "column f.x: a decimal has 2097153 bytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -211,6 +211,9 @@ func planDecimal(column iceberg.Type, s *connectapi.Schema) convertFunc {
 			}
 		}
 
+		if err := connectapi.CheckUnscaled(unscaled); err != nil {
+			return nil, err
+		}
 		d := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: scale}
 		if !isDecimal {
 			return append(dst, d.String()...), nil
