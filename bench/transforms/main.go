@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func measure(c chain, inputs map[string][][]byte) (times []float64, err error) {
 		for ; time.Since(start) < roundTime; count += len(values) {
 			for i := range values {
 				r.Topic, r.Key, r.Value = topic, keys[i], values[i]
-				if keep, err := transforms.Apply(r); !keep {
+				if keep, err := transforms.Apply(context.Background(), r); !keep {
 					return nil, cmp.Or(err, errors.New("a record was dropped"))
 				}
 			}

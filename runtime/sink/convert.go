@@ -109,7 +109,10 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 		record.Headers = append(record.Headers, connectapi.Header{Name: h.Key, Value: value})
 	}
 
-	keep, err := t.cfg.Transforms.Apply(record)
+	keep, err := t.cfg.Transforms.Apply(ctx, record)
+	if err != nil && ctx.Err() != nil {
+		return ctx.Err() // the next task gets the record again
+	}
 	if err != nil {
 		return t.handleUnconverted(policy.Transformation, r, err)
 	}

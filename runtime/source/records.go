@@ -100,11 +100,14 @@ type Pipeline struct {
 // maxHeaderBytes limits all headers of a record. A converter only limits each, and transforms can add thousands.
 const maxHeaderBytes = 64 << 20
 
-// apply transforms a row and fills a record from it. Its errors are of the type *rowError.
+// apply transforms a row and fills a record from it. Its errors are of the type *rowError, unless work has ended.
 func (p *Pipeline) apply(
 	work context.Context, in *transform.Record, record *kgo.Record, memory *recordMemory,
 ) (isKept bool, err error) {
-	keep, err := p.Transforms.Apply(in)
+	keep, err := p.Transforms.Apply(work, in)
+	if err != nil && work.Err() != nil {
+		return false, work.Err()
+	}
 	if err != nil {
 		return false, &rowError{policy.Transformation, err}
 	}

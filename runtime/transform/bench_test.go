@@ -18,7 +18,7 @@ func BenchmarkChains(b *testing.B) {
 			chain, input, r := newChain(b, c.setup), inputRecord(c.input), &Record{}
 			for b.Loop() {
 				*r = *input
-				if keep, err := chain.Apply(r); !keep {
+				if keep, err := chain.Apply(b.Context(), r); !keep {
 					b.Fatal(err)
 				}
 			}

@@ -161,7 +161,7 @@ func (c testCase) run(t testing.TB) (string, error) {
 	for i := range results {
 		r := *input
 		r.Headers = slices.Clone(r.Headers)
-		switch keep, err := chain.Apply(&r); {
+		switch keep, err := chain.Apply(t.Context(), &r); {
 		case err != nil:
 			return failed, err
 		case !keep:
@@ -249,7 +249,7 @@ func FuzzDamagedValues(f *testing.F) {
 		r.Value = connectapi.NewValue(r.Value.Schema(), data)
 		wasValid, original := r.Value.Check() == nil, bytes.Clone(data)
 
-		keep, _ := chain.Apply(r)
+		keep, _ := chain.Apply(t.Context(), r)
 
 		if err := errors.Join(r.Key.Check(), r.Value.Check()); keep && wasValid && err != nil {
 			t.Errorf("%s has made a malformed value: %v", c, err)

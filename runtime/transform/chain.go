@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -71,8 +72,9 @@ func (c *Chain) Warning() string {
 	return strings.Join(warnings, "\n")
 }
 
-// Apply changes a record. keep is false if a transform has dropped it.
-func (c *Chain) Apply(r *Record) (keep bool, err error) {
+// Apply changes a record. keep is false if a transform has dropped it. If ctx ends between two transforms, Apply returns its
+// error, which is not the record's fault: a long chain of slow patterns can take hours.
+func (c *Chain) Apply(ctx context.Context, r *Record) (keep bool, err error) {
 	if c.Empty() {
 		return true, nil
 	}
@@ -80,6 +82,10 @@ func (c *Chain) Apply(r *Record) (keep bool, err error) {
 	firstSize := sizeOf(r)
 	r.PlainTimes = r.PlainTimes[:0]
 	for i := range c.steps {
+		if i > 0 && ctx.Err() != nil {
+			return false, ctx.Err()
+		}
+
 		s := &c.steps[i]
 		c.keys.beforeStep(i, r)
 		for _, w := range s.watches {

@@ -21,7 +21,7 @@ func TestTombstonesArePredictedAsTheChainMakesThem(t *testing.T) {
 
 			chain, want := newChain(t, setup), false
 			for _, r := range records {
-				isKept, err := chain.Apply(r)
+				isKept, err := chain.Apply(t.Context(), r)
 				if err != nil {
 					t.Fatalf("%s: %v", setup, err)
 				}

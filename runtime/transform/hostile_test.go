@@ -2,7 +2,9 @@ package transform
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -183,7 +185,7 @@ func TestNoRecordTakesMuchMemory(t *testing.T) {
 
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				_, err := chain.Apply(&r)
+				_, err := chain.Apply(t.Context(), &r)
 				runtime.ReadMemStats(&after)
 
 				if allocated := after.TotalAlloc - before.TotalAlloc; allocated > maxAllocated {
@@ -198,7 +200,7 @@ func TestNoRecordTakesMuchMemory(t *testing.T) {
 func TestAKeyWithManyMembersPassesQuickly(t *testing.T) {
 	r := hostileRecords(1 << 20)["JSON members"]
 
-	if _, err := newChain(t, "InsertField$Key; static.field=b; static.value=c >> ReplaceField$Key; exclude=b").Apply(&r); err != nil {
+	if _, err := newChain(t, "InsertField$Key; static.field=b; static.value=c >> ReplaceField$Key; exclude=b").Apply(t.Context(), &r); err != nil {
 		t.Error(err)
 	}
 }
@@ -216,9 +218,22 @@ func TestWhatIsTooLargeIsAnErrorThatSaysSo(t *testing.T) {
 		{"ExtractField$Value; field=a", "JSON members", "true <nil>"},
 	} {
 		r := records[c.record]
-		if got := fmt.Sprint(newChain(t, c.setup).Apply(&r)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(newChain(t, c.setup).Apply(t.Context(), &r)); !strings.Contains(got, c.want) {
 			t.Errorf("%.80s <- %s: got %.200s, want %s", c.setup, c.record, got, c.want)
 		}
+	}
+}
+
+func TestChainEndsWithItsContext(t *testing.T) {
+	chain := newChain(t, "RegexRouter; regex=a; replacement=b >> RegexRouter; regex=b; replacement=c")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	r := &Record{Topic: "a"}
+
+	_, err := chain.Apply(ctx, r)
+
+	if !errors.Is(err, context.Canceled) || r.Topic == "c" {
+		t.Errorf("got topic %s and %v", r.Topic, err)
 	}
 }
 
@@ -228,7 +243,7 @@ func TestHeadersDoNotKeepTheValuesOfEarlierTransforms(t *testing.T) {
 	r := &Record{Topic: "t", Value: valueOf(nil, `{"a":"`+strings.Repeat("x", 1<<20)+`"}`)}
 	before := liveBytes()
 
-	_, err := chain.Apply(r)
+	_, err := chain.Apply(t.Context(), r)
 
 	if kept := liveBytes() - before; err != nil || kept > 3<<20 {
 		t.Errorf("the record keeps %d bytes more (%v)", kept, err)

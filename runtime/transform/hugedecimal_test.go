@@ -17,7 +17,7 @@ func TestTheDigitsOfAHugeDecimalAreNotComputed(t *testing.T) {
 	huge := connectapi.NewValue(connectapi.NewDecimal(2).MustBuild(), bytes.Repeat([]byte{0x55}, connectapi.MaxUnscaledBytes+1))
 
 	for _, setup := range []string{"Cast$Value; spec=string", "Cast$Value; spec=float64", "io.debezium.transforms.Filter; condition=value > 1"} {
-		if got := fmt.Sprint(newChain(t, setup).Apply(&Record{Topic: "t", Value: huge})); !strings.Contains(got, want) {
+		if got := fmt.Sprint(newChain(t, setup).Apply(t.Context(), &Record{Topic: "t", Value: huge})); !strings.Contains(got, want) {
 			t.Errorf("%s: %.200s", setup, got)
 		}
 	}

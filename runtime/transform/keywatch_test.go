@@ -30,7 +30,7 @@ func warningOfChain(t *testing.T, chain *Chain, form func(key string) (k, v conn
 	for _, row := range [][2]string{{"db.eu.users", `{"id":1,"line":1}`}, {"db.us.users", `{"id":2,"line":3}`}} {
 		r := &Record{Topic: row[0], Partition: connectapi.NoPartition}
 		r.Key, r.Value = form(row[1])
-		if _, err := chain.Apply(r); err != nil {
+		if _, err := chain.Apply(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}

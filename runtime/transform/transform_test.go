@@ -143,7 +143,7 @@ func TestAnAliasMustBeUnique(t *testing.T) {
 func TestAFailureIsADataErrorThatNamesTheTransform(t *testing.T) {
 	chain := newChain(t, "Flatten$Value >> ExtractField$Key; field=other")
 
-	_, err := chain.Apply(inputRecord("order"))
+	_, err := chain.Apply(t.Context(), inputRecord("order"))
 
 	if connectapi.KindOf(err) != connectapi.Data || !strings.Contains(err.Error(), "transform t1: there is no field other") {
 		t.Errorf("got %v", err)
@@ -156,7 +156,7 @@ func TestAWarningIsNotRepeatedForEachRecord(t *testing.T) {
 	chain.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
 
 	for range 3 {
-		chain.Apply(inputRecord("update"))
+		chain.Apply(t.Context(), inputRecord("update"))
 	}
 
 	if strings.Count(log.String(), "transform=t0") != 1 {
@@ -169,7 +169,7 @@ func TestDroppedTruncateIsLogged(t *testing.T) {
 	chain := newChain(t, "ExtractNewRecordState")
 	chain.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
 
-	keep, err := chain.Apply(inputRecord("truncate"))
+	keep, err := chain.Apply(t.Context(), inputRecord("truncate"))
 
 	if keep || err != nil || !strings.Contains(log.String(), "TRUNCATE") {
 		t.Errorf("keep is %v, the error %v, and the log %q", keep, err, &log)
@@ -188,7 +188,7 @@ func TestResultsDoNotDependOnEarlierRecords(t *testing.T) {
 		}
 		r := inputRecord(c.input)
 
-		keep, _ := chains[c.setup].Apply(r)
+		keep, _ := chains[c.setup].Apply(t.Context(), r)
 
 		if keep != (want != failed && want != dropped) || (keep && describeChange(inputRecord(c.input), r) != want) {
 			t.Errorf("%s has another result after other records", c)
@@ -200,8 +200,8 @@ func TestEqualPayloadsShareTheirSchema(t *testing.T) {
 	chain := newChain(t, "EventRouter; table.expand.json.payload=true")
 	first, second := inputRecord(`outbox={"a":1}`), inputRecord(`outbox={"a":2}`)
 
-	chain.Apply(first)
-	chain.Apply(second)
+	chain.Apply(t.Context(), first)
+	chain.Apply(t.Context(), second)
 
 	if first.Value.Schema() != second.Value.Schema() {
 		t.Error("the schemas are not the same pointer")
@@ -221,7 +221,7 @@ func TestAPayloadStaysAStringRatherThanLoseValues(t *testing.T) {
 	} {
 		chain, r := newChain(t, "EventRouter; table.expand.json.payload=true"), inputRecord("outbox="+payload)
 
-		_, err := chain.Apply(r)
+		_, err := chain.Apply(t.Context(), r)
 
 		if err != nil || isExpanded == (string(r.Value.Encoded()) == payload) || isExpanded != (chain.Warning() == "") {
 			t.Errorf("%s: the value is %q, the warning %q, and the error %v", payload, r.Value.Encoded(), chain.Warning(), err)
@@ -237,7 +237,7 @@ func TestCommonChainsDoNotAllocate(t *testing.T) {
 
 	allocations := testing.AllocsPerRun(100, func() {
 		*r = *input
-		if keep, err := chain.Apply(r); !keep {
+		if keep, err := chain.Apply(t.Context(), r); !keep {
 			t.Fatal(err)
 		}
 	})
@@ -273,7 +273,7 @@ func TestARecordCannotGrowWithoutLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, err = chain.Apply(&Record{Value: connectapi.NewValue(nil, []byte(`{"a":"`+strings.Repeat("x", 20_000)+`"}`))})
+	_, err = chain.Apply(t.Context(), &Record{Value: connectapi.NewValue(nil, []byte(`{"a":"`+strings.Repeat("x", 20_000)+`"}`))})
 
 	if err == nil || !strings.Contains(err.Error(), "has grown to") {
 		t.Errorf("got %v, want an error about the size", err)
@@ -319,7 +319,7 @@ func TestTransformsWarnOfSettingsThatGoWrongInSilence(t *testing.T) {
 		}
 		chain, err := New(cfg)
 		if err == nil {
-			_, err = chain.Apply(&c.record)
+			_, err = chain.Apply(t.Context(), &c.record)
 		}
 		if err != nil {
 			t.Fatalf("%s: %v", c.transform, err)
@@ -348,9 +348,9 @@ func TestUnwrapWarnsIfOldKeysLeaveNothingOfADelete(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		_, err = chain.Apply(&Record{Value: deleted})
+		_, err = chain.Apply(t.Context(), &Record{Value: deleted})
 		if c.hasTombstone {
-			_, _ = chain.Apply(&Record{})
+			_, _ = chain.Apply(t.Context(), &Record{})
 		}
 
 		if err != nil || strings.Contains(chain.Warning(), "keep deleted rows") != c.warns {
@@ -379,7 +379,7 @@ func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
 			}
 			chain.ExpectTopics(expected, nil)
 			for _, topic := range topics {
-				_, _ = chain.Apply(&Record{Topic: topic})
+				_, _ = chain.Apply(t.Context(), &Record{Topic: topic})
 			}
 			return chain.Warning()
 		}
@@ -426,7 +426,7 @@ func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {
 			}
 
 			for _, r := range c.records {
-				if _, err := chain.Apply(r); err != nil {
+				if _, err := chain.Apply(t.Context(), r); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -444,7 +444,7 @@ func TestUnwrapWarnsOfAddedFieldsThatNoEventHas(t *testing.T) {
 			for names, want := range map[string]string{"op,table": "", "op,tabel": key + " has had no effect for tabel:"} {
 				chain := newChain(t, "ExtractNewRecordState; "+key+"="+names)
 
-				if _, err := chain.Apply(inputRecord(input)); err != nil {
+				if _, err := chain.Apply(t.Context(), inputRecord(input)); err != nil {
 					t.Fatal(err)
 				}
 
@@ -461,7 +461,7 @@ func TestUnwrapWarnsIfItDropsTheTombstonesOfFlatRows(t *testing.T) {
 		chain := newChain(t, "ExtractNewRecordState")
 
 		for _, r := range []*Record{inputRecord(input), {Topic: "orders"}} {
-			if _, err := chain.Apply(r); err != nil {
+			if _, err := chain.Apply(t.Context(), r); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -486,7 +486,7 @@ func TestATombstoneInASourceGetsTheHeadersOfItsDelete(t *testing.T) {
 		tombstone := &Record{Topic: event.Topic, Key: event.Key, Origin: event.Origin}
 
 		for _, r := range []*Record{event, tombstone} {
-			if _, err := chain.Apply(r); err != nil {
+			if _, err := chain.Apply(t.Context(), r); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -514,7 +514,7 @@ func TestUnwrapWarnsOfRowsThatAreRewrittenAlready(t *testing.T) {
 	} {
 		chain := newChain(t, "ExtractNewRecordState; delete.tombstone.handling.mode="+c.mode)
 
-		if _, err := chain.Apply(&Record{Topic: "orders", Value: valueOf(nil, c.value)}); err != nil {
+		if _, err := chain.Apply(t.Context(), &Record{Topic: "orders", Value: valueOf(nil, c.value)}); err != nil {
 			t.Fatal(err)
 		}
 
@@ -537,7 +537,7 @@ func TestAMissingFieldInASchemaChangeAsksForAPredicate(t *testing.T) {
 	key := connectapi.NewStruct("io.debezium.connector.mysql.SchemaChangeKey").Field("databaseName", connectapi.StringSchema)
 	r := &Record{Topic: "shop", Key: valueOf(key.MustBuild(), `{"databaseName":"shop"}`)}
 
-	_, err := newChain(t, "ExtractField$Key; field=id").Apply(r)
+	_, err := newChain(t, "ExtractField$Key; field=id").Apply(t.Context(), r)
 
 	if err == nil || !strings.Contains(err.Error(), "TopicNameMatches") {
 		t.Errorf("got %v", err)
@@ -564,7 +564,7 @@ func TestATimeWithoutASchemaKeepsItsTypeForTheNextTransform(t *testing.T) {
 	} {
 		r := &Record{Topic: "t", Value: valueOf(nil, c[1])}
 
-		_, err := newChain(t, c[0]).Apply(r)
+		_, err := newChain(t, c[0]).Apply(t.Context(), r)
 
 		if got := string(r.Value.Encoded()); got != c[2] || err != nil {
 			t.Errorf("%s: got %s (%v), want %s", c[0], got, err, c[2])
@@ -584,7 +584,7 @@ func TestValuesAreTrimmedAsInJava(t *testing.T) {
 	}
 	record := &Record{Value: connectapi.NewValue(nil, []byte("{}"))}
 
-	_, err = chain.Apply(record)
+	_, err = chain.Apply(t.Context(), record)
 
 	if got := string(record.Value.Encoded()); err != nil || got != "{\"s\":\"\u00a0x\u3000\"}" {
 		t.Errorf("got %q, %v", got, err)
