@@ -141,6 +141,28 @@ func TestReaderShowsAvroThatCannotBeARow(t *testing.T) {
 	}
 }
 
+// The library would compute the power of ten of the scale, and compile the pattern into a global map.
+func TestReaderIgnoresLogicalTypesInAvroThatCannotBeARow(t *testing.T) {
+	const start = `{"type":"record","name":"L","fields":[{"name":"next","type":["null","L"]},{"name":"f",`
+
+	for name, field := range map[string]string{
+		"of the type":  `"type":{"type":"bytes","logicalType":"decimal","precision":2000000000,"scale":2000000000}`,
+		"of the field": `"type":"string","logicalType":"validated-string","pattern":"other"`,
+	} {
+		r := newRegistry(t)
+		schema := schemas.Schema{Type: schemas.Avro, Text: start + field + "}]}"}
+		if _, err := r.Register(t.Context(), "lists", schema, schemas.RegisterOptions{}); err != nil {
+			t.Fatal(err)
+		}
+
+		got := NewReader(r, slog.New(slog.DiscardHandler)).JSON(t.Context(), &kgo.Record{}, Value, []byte{0, 0, 0, 0, 1, 0, 2, 'x'})
+
+		if !strings.Contains(string(got), `"f":"x"`) {
+			t.Errorf("logical type %s: got %s", name, got)
+		}
+	}
+}
+
 func TestSchemasAreFoundInTheContextOfTheirTopic(t *testing.T) {
 	r := newRegistry(t)
 	for context, topic := range map[string]string{"": "stock", ":.other:": "pay"} { // both get the ids 1 and 2

@@ -50,7 +50,7 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) 
 	if err != nil {
 		return nil, err
 	}
-	removeDefaults(parsed, map[*avro.Schema]bool{})
+	keepOnlyTypes(parsed, map[*avro.Schema]bool{})
 	resolved, err := parsed.Format("resolved")
 	if err != nil {
 		return nil, err
@@ -59,20 +59,22 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) 
 	return &avroCodec{codec, parsed}, err
 }
 
-// removeDefaults removes the defaults of all fields. Reading does not need them, and the library would encode each, with all
-// the defaults within it: that can be gigabytes for a short schema.
-func removeDefaults(s *avro.Schema, seen map[*avro.Schema]bool) {
+// keepOnlyTypes removes what is not needed to read data, since the library is not made for the schemas of strangers. It would
+// encode each default with all defaults within it, compute the power of ten of any scale, and compile patterns into a global
+// map that has no lock.
+func keepOnlyTypes(s *avro.Schema, seen map[*avro.Schema]bool) {
 	if s == nil || seen[s] {
 		return
 	}
 	seen[s] = true
 
+	s.Properties = nil
 	for _, field := range s.Fields {
-		field.Default = nil
-		removeDefaults(field.Type, seen)
+		field.Default, field.Properties = nil, nil
+		keepOnlyTypes(field.Type, seen)
 	}
 	for _, branch := range s.Branches {
-		removeDefaults(branch, seen)
+		keepOnlyTypes(branch, seen)
 	}
-	removeDefaults(s.Elem, seen)
+	keepOnlyTypes(s.Elem, seen)
 }
