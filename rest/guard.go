@@ -138,9 +138,13 @@ func (g *guardedCall) readBody() (release func(), err error) {
 	if g.claim != nil && !g.claim.IsAbout(g.body) {
 		return release, g.refuseWorker(errs.Errorf(errs.Forbidden, "The body is not the one that the worker has signed"))
 	}
-	if reason, err := checkJSONLimits(g.body); err != nil {
-		s.countRefusal(reason)
-		return release, err
+
+	// Without a login, a body is only hashed until it is known to be signed by a worker. Parsing it takes much more memory.
+	if g.isLoggedIn || !s.needsLogin() {
+		if reason, err := checkJSONLimits(g.body); err != nil {
+			s.countRefusal(reason)
+			return release, err
+		}
 	}
 
 	g.rewind()

@@ -401,6 +401,17 @@ func TestKafkaConnectsSignedCallsNeedNoLogin(t *testing.T) {
 	}
 }
 
+func TestABodyWithoutLoginIsNotParsedBeforeItsSignatureIsChecked(t *testing.T) {
+	const body = `{"a":1,"a":2}`
+	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, sessionKey: peer.Default.NewKey(time.Now())})
+
+	for _, call := range []string{"POST /connectors/c/tasks", "PUT /connectors/c/fence"} {
+		request := requestAs("", call, body)
+		peer.Default.Sign(peer.Default.NewKey(time.Now()), request.Header, []byte(body))
+		expectAnswer(t, s, request, http.StatusForbidden, "")
+	}
+}
+
 func TestOnlyAWorkerThatAsksGetsTheCallersPassword(t *testing.T) {
 	for name, asks := range map[string]bool{"ours": false, "Kafka Connect's": true} {
 		t.Run(name, func(t *testing.T) {
