@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -77,7 +78,12 @@ func parseTopicGroups(cfg map[string]string) (topicGroups, error) {
 	}
 
 	var groups topicGroups
-	for _, name := range names {
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			key := topicCreationPrefix + "groups"
+			return nil, &topicKeyError{key, fmt.Errorf("Invalid value for configuration %s: Duplicate alias provided: %.100s", key, name)}
+		}
+
 		group, err := newTopicGroup(name, keysUnder(keys, name+"."), &defaultGroup.spec)
 		if err != nil {
 			return nil, err

@@ -98,6 +98,18 @@ func TestTopicGroupsAndTheirPatternsAreBounded(t *testing.T) {
 	}
 }
 
+func TestATopicGroupCannotBeNamedTwice(t *testing.T) {
+	_, err := parseTopicGroups(map[string]string{
+		"topic.creation.default.partitions":         "1",
+		"topic.creation.default.replication.factor": "1",
+		"topic.creation.groups":                     "a,b,a",
+	})
+
+	if err == nil || !strings.Contains(err.Error(), "Duplicate alias provided: a") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestATopicGroupThatIncludesNoTopicIsNamed(t *testing.T) {
 	groups, err := parseTopicGroups(configOf("topic.creation.default.partitions=1 topic.creation.default.replication.factor=1 " +
 		"topic.creation.groups=big topic.creation.big.include=db.people"))

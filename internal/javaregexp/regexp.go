@@ -40,7 +40,7 @@ func CompileIgnoringCase(pattern string) (*Regexp, error) {
 }
 
 func compile(pattern string, flags scope) (*Regexp, error) {
-	const maxBytes = 64 << 10 // a longer one can take seconds and gigabytes
+	const maxBytes, maxTranslatedBytes = 64 << 10, 1 << 20 // a longer one can take seconds and gigabytes
 	if len(pattern) > maxBytes {
 		return nil, errors.New("it is longer than 64 KiB")
 	}
@@ -52,6 +52,9 @@ func compile(pattern string, flags scope) (*Regexp, error) {
 	}
 	if t.err != nil {
 		return nil, t.err
+	}
+	if len(translated) > maxTranslatedBytes {
+		return nil, errors.New("it is too complex: split it, or make it shorter")
 	}
 
 	whole, err := regexp2.Compile(`\A(?:` + translated + `)\z`)
