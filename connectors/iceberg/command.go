@@ -65,7 +65,7 @@ func RunCommand(ctx context.Context, args []string, in io.Reader, out io.Writer)
 		t, err := catalog.Load(ctx, name, s.ofTable(name).branch)
 		if err == nil && command == "upkeep" {
 			var result upkeep.Result
-			if result, err = upkeep.Run(ctx, t, upkeep.Options{MaxBytes: math.MaxInt64, OrphanAge: s.OrphanAge}); err == nil {
+			if result, err = runUpkeep(ctx, t, s, upkeep.Options{MaxBytes: math.MaxInt64, OrphanAge: s.OrphanAge}); err == nil {
 				infos[i].Upkeep = result.String()
 				t, err = t.Reload(ctx)
 			}

@@ -102,10 +102,18 @@ func (h *housekeeper) keep(ctx context.Context, table, branch string) error {
 		options.OrphanAge = h.settings.OrphanAge
 	}
 
-	result, err := upkeep.Run(ctx, t, options)
+	result, err := runUpkeep(ctx, t, h.settings, options)
 	h.compactedBytes.Add(result.WrittenBytes)
 	if result != (upkeep.Result{}) {
 		h.log.Info("did the upkeep of a table", "table", table, "result", result.String())
 	}
 	return err
+}
+
+// runUpkeep does the upkeep of a table, unless it was rolled back. That would remove the snapshots which show the rollback.
+func runUpkeep(ctx context.Context, t *tables.Table, s *settings, options upkeep.Options) (upkeep.Result, error) {
+	if _, err := readOwnProgress(t, s); err != nil {
+		return upkeep.Result{}, err
+	}
+	return upkeep.Run(ctx, t, options)
 }

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"bytes"
 	"errors"
 	"fmt"
@@ -93,12 +94,15 @@ func (w *writer) keyIDs(schema *iceberg.Schema, e *event, fields []connectapi.Fi
 func identifiersOf(columns []iceberg.NestedField, key []int) []int {
 	for _, column := range columns {
 		_, isPrimitive := column.Type.(iceberg.PrimitiveType)
-		isFloat := column.Type == iceberg.PrimitiveTypes.Float32 || column.Type == iceberg.PrimitiveTypes.Float64
-		if slices.Contains(key, column.ID) && (!column.Required || !isPrimitive || isFloat) {
+		if slices.Contains(key, column.ID) && (!column.Required || !isPrimitive || isFloat(column.Type)) {
 			return nil
 		}
 	}
 	return key
+}
+
+func isFloat(t iceberg.Type) bool {
+	return t == iceberg.PrimitiveTypes.Float32 || t == iceberg.PrimitiveTypes.Float64
 }
 
 // keyOf returns the key of a record's row, or nil if it has none.
@@ -109,7 +113,7 @@ func (w *writer) keyOf(t *tables.Table, e *event, fields []connectapi.Field) (*r
 	}
 
 	if w.task.settings.DeleteMode == "equality" {
-		if err := checkEqualityDeletes(t.Spec(), ids); err != nil {
+		if err := cmp.Or(checkHasNoFloats(t.Schema(), ids), checkEqualityDeletes(t.Spec(), ids)); err != nil {
 			return nil, err
 		}
 	}
@@ -121,6 +125,16 @@ func (w *writer) keyOf(t *tables.Table, e *event, fields []connectapi.Field) (*r
 		}
 	}
 	return w.keys[name], nil
+}
+
+func checkHasNoFloats(schema *iceberg.Schema, key []int) error {
+	for _, id := range key {
+		if column, _ := schema.FindFieldByID(id); isFloat(column.Type) {
+			return fmt.Errorf("the key's column %s has the type %s, by which Iceberg allows no equality deletes. "+
+				"Use iceberg.tables.delete-mode=position", column.Name, column.Type)
+		}
+	}
+	return nil
 }
 
 // checkEqualityDeletes returns an error unless the columns of a key tell its partition.

@@ -157,7 +157,7 @@ func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 	// If the snapshot has expired as an ancestor, those of earlier commits are gone too, and the head is newer.
 	stored := t.SnapshotByID(p.Snapshot)
 	isHeadOlder := t.Head() != nil && t.Head().SequenceNumber < p.Sequence
-	if stored == nil && inAncestor == "" && !isHeadOlder {
+	if stored == nil && inAncestor == "" && !isHeadOlder && !t.HasBypassed(p.Snapshot, p.Sequence) {
 		return p, nil
 	}
 	// It may be an ancestor behind others that have expired, if a tag keeps it.

@@ -239,6 +239,25 @@ func TestStringColumnDoesNotBecomeBinary(t *testing.T) {
 	l.wantColumns("id int!, name string")
 }
 
+func TestColumnOfNumbersTakesTimesOnlyIfTheyAreStoredAsNumbers(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(newSource(1, "id", integer, "took", long).insert(1, 123456))
+	asTime := newSource(1, "id", integer, "took", named(connectapi.TypeInt64, "io.debezium.time.MicroTime")).update(1, 5).at(0, 1, 0)
+
+	task.refuse(asTime, "column took", "type long", "time-type=micros")
+	task.crash()
+	l.start(config{"iceberg.tables.time-type": "micros"}).commit(asTime)
+
+	l.wantRows("1|5")
+}
+
+func TestEqualityDeletesRefuseAKeyOfFloats(t *testing.T) {
+	task := newLake(t, config{"iceberg.tables.delete-mode": "equality"}).start()
+
+	task.refuse(newSource(1, "id", connectapi.Float64Schema).insert(1.5), "column id", "delete-mode=position")
+}
+
 func TestLateRecordsDoNotTakeTheSchemaBack(t *testing.T) {
 	l := newLake(t, nil)
 	before := newSource(1, "id", integer, "name", text, "kept", text, "dropped", text)

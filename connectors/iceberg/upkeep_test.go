@@ -233,6 +233,42 @@ func TestRollbackToACompactionIsNoticedAndCanBeMended(t *testing.T) {
 	}
 }
 
+func TestRollbackIsNoticedAfterOtherProgramsHaveCommittedAndExpiredSnapshots(t *testing.T) {
+	for name, isRolledBack := range map[string]bool{"rolled back": true, "not rolled back": false} {
+		t.Run(name, func(t *testing.T) {
+			l := newLake(t, config{"iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms": "0"})
+			task := l.start()
+			task.commit(numbers(0, 1)...)
+			first := l.table(tableName).HeadID()
+			task.commit(numbers(1, 2)...)
+			task.crash()
+			if isRolledBack {
+				tx := l.table(tableName).NewTransaction()
+				must(t, tx.RollbackToSnapshot(first))
+				must1(tx.Commit(t.Context()))
+
+				values := bytes.NewReader(must1(json.Marshal(l.config)))
+				wantError(t, RunCommand(t.Context(), []string{"upkeep"}, values, io.Discard), "was rolled back")
+			}
+
+			other := l.start(config{"name": "other"})
+			other.commit(numbers(10, 11)...)
+			other.commit(numbers(11, 12)...)
+			other.crash()
+			testenv.Eventually(t, time.Minute, "the other snapshots expire", func() bool {
+				must1(upkeep.ExpireSnapshots(t.Context(), l.table(tableName)))
+				return len(l.table(tableName).Metadata().Snapshots()) == 1
+			})
+
+			if isRolledBack {
+				l.start().failCommit("was rolled back", numbers(2, 3)...)
+			} else {
+				l.start().commit(numbers(2, 3)...)
+			}
+		})
+	}
+}
+
 // drop does the work of penstock lake drop.
 func (l *lake) drop(name string, more config) error {
 	values := maps.Clone(l.config)

@@ -26,10 +26,16 @@ func isText(column iceberg.Type, s *connectapi.Schema) bool {
 	return s.Type() == connectapi.TypeString && (!isLogical || logical.column != column)
 }
 
+func isTimeOfDay(s *connectapi.Schema) bool {
+	logical, isLogical := logicalTypeOf(s)
+	return isLogical && logical.column == types.Time
+}
+
 // TypedColumns returns the sorted ids of the columns that would parse strings, but get values of their own type from
-// these fields or are among those known. It returns a [ClashError] if a field has strings for a known one.
+// these fields or are among those known. It returns a [ClashError] if a field has strings for a known one, or times
+// for a column of numbers that is not meant for them.
 func (r Rules) TypedColumns(schema *iceberg.Schema, fields []connectapi.Field, known []int) ([]int, error) {
-	f := typedFinder{ignoreCase: r.IgnoreCase, ids: slices.Clone(known)}
+	f := typedFinder{Rules: r, ids: slices.Clone(known)}
 	err := f.visitStruct(schema.Fields(), fields)
 
 	slices.Sort(f.ids)
@@ -37,13 +43,13 @@ func (r Rules) TypedColumns(schema *iceberg.Schema, fields []connectapi.Field, k
 }
 
 type typedFinder struct {
-	ignoreCase bool
-	ids        []int
+	Rules
+	ids []int
 }
 
 func (f *typedFinder) visitStruct(columns []iceberg.NestedField, fields []connectapi.Field) error {
 	for _, field := range fields {
-		if i := indexOfName(columns, field.Name, f.ignoreCase); i >= 0 {
+		if i := indexOfName(columns, field.Name, f.IgnoreCase); i >= 0 {
 			if err := f.visit(columns[i], field.Schema); err != nil {
 				return err
 			}
@@ -63,6 +69,8 @@ func (f *typedFinder) visit(column iceberg.NestedField, s *connectapi.Schema) (e
 		if err = f.visit(children[0], s.Keys()); err == nil {
 			err = f.visit(children[1], s.Elem())
 		}
+	case column.Type == types.Int64 && isTimeOfDay(s) && !f.TimesAsMicros:
+		err = &ClashError{Column: column.Type, Field: "time, which is stored as a long only with iceberg.tables.time-type=micros"}
 	case !isParsed(column.Type):
 	case isText(column.Type, s):
 		if slices.Contains(f.ids, column.ID) {
