@@ -31,6 +31,8 @@ type action struct {
 	versionType string // empty if there is no version
 	version     int64
 	history     int64 // number of the record's history
+
+	changes []byte // what an update writes into an existing document, if that is less than its own
 }
 
 // setHistory makes a document of a later history newer than all before. If its id is made of the offset, it gets an id of
@@ -184,7 +186,11 @@ func (a *action) append(dst []byte, document []byte, retryOnConflict int) []byte
 	case opIndex, opCreate:
 		dst = append(dst, document...)
 	case opUpdate:
-		dst = append(append(dst, `{"doc":`...), document...)
+		changes := document
+		if a.changes != nil {
+			changes = a.changes
+		}
+		dst = append(append(dst, `{"doc":`...), changes...)
 		dst = append(append(dst, `,"upsert":`...), document...)
 		dst = append(dst, '}')
 	case opDelete:

@@ -171,7 +171,7 @@ type outcome struct {
 	isAllIndexed   bool // the whole chunk is written, and items is empty
 }
 
-// request sends items once. It returns an error only if ctx has ended.
+// request sends items once. It returns an error only if the task has ended.
 func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout time.Duration) (outcome, error) {
 	body := c.lines
 	if len(pending) < len(c.items) {
@@ -182,6 +182,9 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 	}
 
 	if err := l.t.requestLimit.acquire(ctx); err != nil {
+		return outcome{}, err
+	}
+	if err := l.t.checkNotFrozen(); err != nil {
 		return outcome{}, err
 	}
 	stopWatching := l.t.watchAnswer(l.number, "sending documents")
@@ -330,6 +333,9 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 	case done:
 		l.t.indexCounts.addWritten(*it)
 		l.t.conflicts.noteWritten(*it)
+		if it.isPartial && r.Status == http.StatusCreated { // there was no value to keep
+			l.t.warnOfPlaceholder(it.index)
+		}
 	case conflict:
 		l.t.noteConflict(it)
 		if it.versioned && l.t.set.versionsByOffset() {

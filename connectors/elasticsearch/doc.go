@@ -23,7 +23,8 @@
 // warns (overtaken.go).
 //
 // UPSERT takes no version, so its order rests on I2 alone. After a timeout, the first request may still be applied after
-// the second.
+// the second. So may a write after a later delete, once the server has forgotten the version of the deleted document. A task
+// whose process has stood still therefore sends nothing more (freeze.go).
 //
 // # Errors
 //

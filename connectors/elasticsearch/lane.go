@@ -17,6 +17,7 @@ type item struct {
 	versioned bool
 	isNew     bool  // no task can have sent it before
 	isRetried bool  // this task has sent it before
+	isPartial bool  // it is an update that leaves fields alone; see placeholder.go
 	history   int64 // number of the record's history
 	tries     int32
 	origin    connectapi.Origin

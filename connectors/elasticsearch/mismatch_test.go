@@ -4,7 +4,11 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -237,6 +241,46 @@ func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
 		sink.flush(t)
 
 		sink.awaitWarning(t, "in the place of values that the source has left out")
+	}
+}
+
+func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	sink := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
+	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, "long text"))
+
+	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, placeholder))
+	sink.flush(t)
+
+	if got := fmt.Sprint(documents(t, es, ix)["a"]); !strings.Contains(got, "long text") || len(sink.warnings.bySubject) > 0 {
+		t.Errorf("the document is %s, and the warnings are %v", got, sink.warnings.bySubject)
+	}
+
+	sink.write(t, rowWith(t, "new", "body", connectapi.StringSchema, placeholder))
+	sink.flush(t)
+	sink.awaitWarning(t, "in the place of values that the source has left out")
+}
+
+func TestPlaceholdersAreRemovedFromObjectsButNotFromArrays(t *testing.T) {
+	inFull := strings.NewReplacer("?", `"`+placeholder+`"`).Replace
+
+	got := appendWithoutPlaceholders(nil, gjson.Parse(inFull(`{"a":?,"b\"":{"c":?},"d":[?],"e":1.50,"f":?}`)))
+
+	if want := inFull(`{"b\"":{},"d":[?],"e":1.50}`); string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestTaskThatHasStoodStillSendsNothing(t *testing.T) {
+	es, ix := realServer(t), index(t)
+	sink := newRun(t, ix, es.URL, map[string]string{"linger.ms": "60000"})
+	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, "outdated"))
+
+	sink.lastPulse.Add(-time.Hour.Milliseconds())
+	_, err := sink.Commit(t.Context(), true)
+
+	if docs := documents(t, es, ix); err == nil || !strings.Contains(err.Error(), "has stood still") || len(docs) > 0 {
+		t.Errorf("the commit returns %v, and the index has %v", err, docs)
 	}
 }
 

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"slices"
+
+	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -17,14 +20,50 @@ var placeholderForms = [][]byte{
 	[]byte(`"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"`),
 }
 
-// checkPlaceholder warns if the current document has the placeholder, which replaces the real value in its index.
-func (t *task) checkPlaceholder(index string) {
-	for _, form := range placeholderForms {
-		if bytes.Contains(t.transcoder.document, form) {
-			served := servedNameOf(index)
-			t.warnings.set("placeholder in "+served, fmt.Sprintf("%sindex %s has %s in the place of values that the source has left "+
-				"out. Have the database log whole rows (MySQL: binlog_row_image=FULL in all sessions), and run %s",
-				connectapi.LastingPrefix, served, placeholder, t.set.snapshotReloadCommand()))
-		}
+func hasPlaceholder(document []byte) bool {
+	return slices.ContainsFunc(placeholderForms, func(form []byte) bool { return bytes.Contains(document, form) })
+}
+
+// keepLeftOutValues makes an update leave the fields alone for which the current document has the placeholder. Any other
+// action replaces the real value by it, and gets a warning.
+func (t *task) keepLeftOutValues(a *action) {
+	document := t.transcoder.document
+	if !hasPlaceholder(document) {
+		return
 	}
+
+	if a.op == opUpdate {
+		a.changes = appendWithoutPlaceholders(nil, gjson.ParseBytes(document))
+	}
+	if a.changes == nil || hasPlaceholder(a.changes) { // an array can only be replaced as a whole
+		t.warnOfPlaceholder(a.index)
+	}
+}
+
+// appendWithoutPlaceholders appends a JSON value without the members whose value is the placeholder.
+func appendWithoutPlaceholders(dst []byte, value gjson.Result) []byte {
+	if !value.IsObject() {
+		return append(dst, value.Raw...)
+	}
+
+	dst = append(dst, '{')
+	start := len(dst)
+	for name, member := range value.ForEach {
+		if slices.ContainsFunc(placeholderForms, func(form []byte) bool { return string(form) == member.Raw }) {
+			continue
+		}
+		if len(dst) > start {
+			dst = append(dst, ',')
+		}
+		dst = appendWithoutPlaceholders(append(append(dst, name.Raw...), ':'), member)
+	}
+	return append(dst, '}')
+}
+
+func (t *task) warnOfPlaceholder(index string) {
+	served := servedNameOf(index)
+	t.warnings.set("placeholder in "+served, fmt.Sprintf("%sindex %s has %s in the place of values that the source has left "+
+		"out. Have the database log whole rows (MySQL: binlog_row_image=FULL in all sessions), or set write.method=UPSERT, which "+
+		"keeps the values that a document has. Then run %s",
+		connectapi.LastingPrefix, served, placeholder, t.set.snapshotReloadCommand()))
 }

@@ -69,6 +69,7 @@ type sending struct {
 	requestLimit *limiter
 	bulkBytes    atomic.Int64 // bulk.size.bytes, or less if the server takes less
 	pushes       atomic.Int32 // while it is above 0, lanes do not linger; see push
+	lastPulse    atomic.Int64 // in Unix milliseconds; see freeze.go
 }
 
 // orderChecks is what tells a harmless version conflict from a record that was overtaken. It is safe for concurrent use.
@@ -158,6 +159,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	t.quietAdmin = &admin{set: set, client: client, newPause: t.pause, reportWait: func(string) {}, kept: t.keptNotes}
 	t.intake = newIntake(t)
 	t.bulkBytes.Store(set.BulkBytes)
+	t.lastPulse.Store(time.Now().UnixMilli())
 
 	t.ctx, t.stop = context.WithCancel(context.Background()) // ends with Close
 	for i := range int(set.InFlight) {
@@ -166,6 +168,7 @@ func open(cfg Config, host connectapi.SinkContext) (*task, error) {
 	for _, l := range t.lanes {
 		t.workers.Go(func() { l.run(t.ctx) })
 	}
+	t.workers.Go(t.keepPulse)
 	if set.ReloadID != "" {
 		t.workers.Go(t.commitOften)
 	}
@@ -290,7 +293,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
-		t.checkPlaceholder(a.index)
+		t.keepLeftOutValues(&a)
 		t.checkStaleFields(ctx, r, a.index)
 	}
 	t.checkRows(r, &a)
@@ -325,6 +328,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		op:        a.op,
 		versioned: a.versionType != "",
 		isNew:     r.Time.After(t.assignedAt) && !r.Time.After(t.indices.writeStart),
+		isPartial: a.changes != nil,
 		history:   a.history,
 		origin:    r.Original,
 		batch:     b,

@@ -1,0 +1,37 @@
+package elasticsearch
+
+import (
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// A process that was frozen, as in a suspended machine, does not know yet that another task has taken its partitions. Its
+// records may be outdated, and versions do not always stop them: Elasticsearch forgets that of a deleted document after
+// index.gc_deletes, which is one minute by default. So a task that has stood still sends nothing more.
+
+const (
+	pulseInterval = 5 * time.Second
+	maxFreeze     = 40 * time.Second
+)
+
+// keepPulse notes that the process runs, until the task ends.
+func (t *task) keepPulse() {
+	for sleep(t.ctx, pulseInterval) == nil && t.checkNotFrozen() == nil {
+		t.lastPulse.Store(time.Now().UnixMilli())
+	}
+}
+
+// checkNotFrozen fails the task if its process has stood still. It goes by the wall clock, since the other one stops with
+// a suspended machine.
+func (t *task) checkNotFrozen() error {
+	still := time.Since(time.UnixMilli(t.lastPulse.Load()))
+	if still < maxFreeze {
+		return nil
+	}
+
+	t.fail(connectapi.NotConnectedError(fmt.Errorf("the task has stood still for %v, or the clock has jumped. Another task "+
+		"may have written newer records meanwhile, so this one has to start again", still.Round(time.Second))))
+	return t.err()
+}
