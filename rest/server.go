@@ -14,7 +14,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
@@ -171,11 +170,6 @@ func (s *Server) newEngine() *gin.Engine {
 	engine.NoRoute(func(c *gin.Context) { abort(c, errNoSuchPath) })
 	engine.NoMethod(answerOtherMethod)
 	return engine
-}
-
-func (s *Server) routeMetrics(engine *gin.Engine) {
-	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
-	engine.GET("/metrics", gin.WrapH(promhttp.HandlerFor(s.cfg.Metrics, options)))
 }
 
 func (s *Server) routeMonitoring(engine *gin.Engine) {

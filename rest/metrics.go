@@ -1,0 +1,73 @@
+package rest
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/gin-gonic/gin"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
+	"golang.org/x/sync/singleflight"
+)
+
+// metricsPage answers GET /metrics. Gathering takes many times the memory of the answer, and scrapers may come without a
+// login. So one page is made at a time, and callers who want the same form of it share it.
+type metricsPage struct {
+	handler http.Handler
+	byForm  singleflight.Group
+	making  sync.Mutex
+}
+
+func (s *Server) routeMetrics(engine *gin.Engine) {
+	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
+	page := &metricsPage{handler: promhttp.HandlerFor(s.cfg.Metrics, options)}
+	engine.GET("/metrics", page.serve)
+}
+
+func (p *metricsPage) serve(c *gin.Context) {
+	format, encoding := string(expfmt.Negotiate(c.Request.Header)), "identity"
+	if strings.Contains(c.GetHeader("Accept-Encoding"), "gzip") {
+		encoding = "gzip"
+	}
+
+	select {
+	case <-c.Request.Context().Done():
+	case made := <-p.byForm.DoChan(format+encoding, func() (any, error) { return p.make(format, encoding), nil }):
+		page := made.Val.(*recordedAnswer)
+		release, fits := bodies.reserveFor(sessionOf(c), int64(page.body.Len()))
+		defer release()
+		if fits {
+			maps.Copy(c.Writer.Header(), page.header)
+		}
+		writeReserved(c, page.status, page.header.Get("Content-Type"), page.body.Bytes(), fits)
+	}
+}
+
+func (p *metricsPage) make(format, encoding string) *recordedAnswer {
+	p.making.Lock()
+	defer p.making.Unlock()
+
+	request, _ := http.NewRequestWithContext(context.Background(), http.MethodGet, "/metrics", nil) // these are valid
+	request.Header.Set("Accept", format)
+	request.Header.Set("Accept-Encoding", encoding)
+
+	answer := &recordedAnswer{header: http.Header{}, status: http.StatusOK}
+	p.handler.ServeHTTP(answer, request)
+	return answer
+}
+
+// recordedAnswer is an [http.ResponseWriter] that keeps what it gets.
+type recordedAnswer struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+func (a *recordedAnswer) Header() http.Header         { return a.header }
+func (a *recordedAnswer) WriteHeader(status int)      { a.status = status }
+func (a *recordedAnswer) Write(b []byte) (int, error) { return a.body.Write(b) }
