@@ -52,6 +52,26 @@ func (a *Account) add(use Use, bytes int64) {
 	}
 }
 
+// AddOrStop is like Add for memory that is not taken yet. If that does not fit, it stops this account instead of the largest one,
+// and returns the reason. what completes "there is no room for".
+func (a *Account) AddOrStop(use Use, bytes int, what string) error {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	switch {
+	case a.stopped != nil:
+	case b.used.total()+int64(bytes) <= b.limit:
+		a.add(use, int64(bytes))
+	default:
+		a.stopped = b.exceeded(fmt.Sprintf("there is no room for %s, which would take %s more", what, size(int64(bytes))))
+		a.stop(a.stopped)
+		b.count(actionStopped)
+		b.wake()
+	}
+	return a.stopped
+}
+
 // Err returns why the account was stopped, or nil if it was not.
 func (a *Account) Err() error {
 	if a == nil {

@@ -17,9 +17,6 @@ const (
 	// maxDecodedRatio is how many times its bytes a batch can take when it is decoded, unless it is compressed.
 	maxDecodedRatio = 32
 
-	// metadataRatio is a guess of how much more a client keeps for topics and partitions than their metadata is long.
-	metadataRatio = 20
-
 	// smallAnswer is the size up to which an answer to a fetch does not wait. Those of idle topics are below it.
 	smallAnswer = 1 << 10
 
@@ -62,14 +59,14 @@ type fetchMeter struct {
 	lastBroker int32         // whose answer came last
 	expected   int           // bytes that are reserved while answers are decoded
 	earlier    int           // bytes of earlier answers, whose records the caller may still use
-	metadata   int           // bytes that are charged for it
+	partitions map[int16]int // bytes that are charged for them, by the key of a request; see partitionanswers.go
 	isPolling  bool
 	isClosed   bool
 	idle       *time.Timer
 }
 
 func newFetchMeter(limit *fetchBudget, account *budget.Account) *fetchMeter {
-	return &fetchMeter{fetchBudget: limit, account: account, latest: map[int32]int{}}
+	return &fetchMeter{fetchBudget: limit, account: account, latest: map[int32]int{}, partitions: map[int16]int{}}
 }
 
 // OnNewClient is called by the client when it is made.
@@ -84,9 +81,6 @@ func (m *fetchMeter) OnNewClient(client *kgo.Client) {
 
 // OnBrokerRead is called by the client for each answer, before it is decoded.
 func (m *fetchMeter) OnBrokerRead(broker kgo.BrokerMetadata, key int16, bytes int, waited, took time.Duration, err error) {
-	if key == kmsg.Metadata.Int16() {
-		m.chargeMetadata(metadataRatio * bytes)
-	}
 	if key != kmsg.Fetch.Int16() {
 		return
 	}
@@ -160,19 +154,10 @@ func (m *fetchMeter) OnClientClosed(*kgo.Client) {
 
 	m.isClosed, m.isPolling = true, true // nothing is in use any more
 	m.idle.Stop()
-	m.account.Add(budget.Tasks, -m.metadata)
-	m.retireAll()
-}
-
-// chargeMetadata charges the largest metadata that the client has got.
-func (m *fetchMeter) chargeMetadata(bytes int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if bytes > m.metadata && !m.isClosed {
-		m.account.Add(budget.Tasks, bytes-m.metadata)
-		m.metadata = bytes
+	for _, bytes := range m.partitions {
+		m.account.Add(budget.Tasks, -bytes)
 	}
+	m.retireAll()
 }
 
 // chargeLast charges records to the answer that came last. If two are decoded at once that may be the other one, which

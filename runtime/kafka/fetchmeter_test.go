@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,6 +50,36 @@ func TestConsumerWaitsWhileAnotherOneOfItsOwnerHoldsTheRoom(t *testing.T) {
 				t.Errorf("the second consumer got %d records", n)
 			}
 		})
+	}
+}
+
+func TestAnswerWithMorePartitionsThanFitIsNotRead(t *testing.T) {
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "narrow"), kfake.SeedTopics(2000, "wide"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	clients, err := New(Config{Bootstrap: cluster.ListenAddrs()}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancelCause(t.Context())
+	account, _ := budget.New(budget.Config{Bytes: 1 << 20}, prometheus.NewRegistry()).OpenTask("eve", 0, stop)
+	defer account.Close()
+	admin, err := clients.ChargedTo(account).Admin("test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+
+	_, narrowErr := admin.ListTopics(ctx, "narrow")
+	topics, wideErr := admin.ListTopics(ctx, "wide")
+
+	if narrowErr != nil || wideErr == nil || len(topics) > 0 {
+		t.Errorf("the errors are %v and %v", narrowErr, wideErr)
+	}
+	if cause := context.Cause(ctx); cause == nil || !strings.Contains(cause.Error(), "no room for the partitions") {
+		t.Errorf("the task was stopped with %v", cause)
 	}
 }
 

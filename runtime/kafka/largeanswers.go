@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -69,16 +70,22 @@ type guardedConn struct {
 	net.Conn
 	meter     *fetchMeter
 	isFetched atomic.Bool // the client has a connection of its own for fetches
+	keys      sync.Map    // of the requests in partitionMemoryRatios that wait for an answer, by their correlation ids
 
-	size   [4]byte
-	unread []byte // of size
-	left   int    // bytes of the answer after its size
+	header [8]byte // the size of an answer, and the correlation id that counts to it
+	unread []byte  // of header
+	left   int     // bytes of the answer after its header
 }
 
-// Write sends a request. The client writes each as a whole.
+// Write sends a request. The client writes each as a whole: its size, key, version and correlation id come first.
 func (c *guardedConn) Write(request []byte) (int, error) {
-	if len(request) >= 6 && int16(binary.BigEndian.Uint16(request[4:])) == kmsg.Fetch.Int16() {
-		c.isFetched.Store(true)
+	if len(request) >= 12 {
+		key := int16(binary.BigEndian.Uint16(request[4:]))
+		if key == kmsg.Fetch.Int16() {
+			c.isFetched.Store(true)
+		} else if partitionMemoryRatios[key] > 0 {
+			c.keys.Store(binary.BigEndian.Uint32(request[8:]), key)
+		}
 	}
 	return c.Conn.Write(request)
 }
@@ -86,12 +93,8 @@ func (c *guardedConn) Write(request []byte) (int, error) {
 // Read fails at the beginning of an answer that is not admitted.
 func (c *guardedConn) Read(p []byte) (int, error) {
 	if len(c.unread) == 0 && c.left == 0 {
-		if _, err := io.ReadFull(c.Conn, c.size[:]); err != nil {
+		if err := c.beginAnswer(); err != nil {
 			return 0, err
-		}
-		c.unread, c.left = c.size[:], int(binary.BigEndian.Uint32(c.size[:]))
-		if bytes := len(c.size) + c.left; c.isFetched.Load() && c.meter.isLarge(bytes) && !c.meter.admit(bytes) {
-			return 0, errNoRoomForAnswer
 		}
 	}
 
@@ -103,4 +106,21 @@ func (c *guardedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p[:min(len(p), c.left)])
 	c.left -= n
 	return n, err
+}
+
+// beginAnswer reads the header of an answer, and returns an error if the rest must not be read.
+func (c *guardedConn) beginAnswer() error {
+	if _, err := io.ReadFull(c.Conn, c.header[:]); err != nil {
+		return err
+	}
+	bytes := 4 + int(binary.BigEndian.Uint32(c.header[:]))
+	c.unread, c.left = c.header[:], max(bytes-len(c.header), 0)
+
+	if key, hasPartitions := c.keys.LoadAndDelete(binary.BigEndian.Uint32(c.header[4:])); hasPartitions {
+		return c.meter.admitPartitions(key.(int16), bytes)
+	}
+	if c.isFetched.Load() && c.meter.isLarge(bytes) && !c.meter.admit(bytes) {
+		return errNoRoomForAnswer
+	}
+	return nil
 }
