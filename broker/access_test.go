@@ -376,6 +376,30 @@ func TestWhatAWorkerChangesForAConnectorCountsForItsOwner(t *testing.T) {
 	b.awaitAudit(t, `"why":"for a connector of User:shop"`)
 }
 
+func TestOnlySuperUsersAddPartitionsBeyondTheLimitForUsers(t *testing.T) {
+	b := startSecuredBroker(t, map[string]string{"max.partitions.for.users": "20"})
+	create := func(client *kgo.Client, name string, partitions int32) error {
+		_, err := kadm.NewClient(client).CreateTopic(t.Context(), partitions, 1, nil, name)
+		return err
+	}
+	shop := b.client(t, "SASL_PLAINTEXT", as("shop"))
+	connector := b.client(t, "SASL_PLAINTEXT", as("admin"), kgo.ClientID(access.ClientIDFor("shop", "task")))
+
+	if err := create(shop, "shop.few", 10); err != nil {
+		t.Fatal(err)
+	}
+	grown, err := kadm.NewClient(connector).UpdatePartitions(t.Context(), 30, "shop.few")
+
+	for _, err := range []error{create(shop, "shop.many", 15), create(connector, "shop.many", 15), cmp.Or(err, grown.Error())} {
+		if !errors.Is(err, kerr.PolicyViolation) {
+			t.Errorf("got %v", err)
+		}
+	}
+	if err := create(b.client(t, "SASL_PLAINTEXT", as("admin")), "many", 30); err != nil {
+		t.Errorf("a super user: %v", err)
+	}
+}
+
 func TestAQuotaSlowsItsUserOnAllConnectionsAndNobodyElse(t *testing.T) {
 	b := startSecuredBroker(t, nil)
 	if err := produceTo(t, b.client(t, "SASL_PLAINTEXT", as("shop")), "shop.orders"); err != nil {

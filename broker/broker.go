@@ -195,6 +195,7 @@ func storeOptions(cfg Config, values settings) store.Options {
 func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer prometheus.Registerer) {
 	b.topics = topic.New(b.store, topic.NewDefaults(values.given), log, registerer)
 	b.topics.LimitPartitions(values.number(maxPartitions))
+	b.topics.LimitPartitionsForUsers(values.number(maxPartitionsForUsers))
 
 	b.groups = group.New(b.store, group.Config{
 		MinSessionTimeout:     values.duration(minSessionTimeoutMs),

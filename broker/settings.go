@@ -31,6 +31,7 @@ const (
 	autoCreateTopics            = "auto.create.topics.enable"
 	numPartitions               = "num.partitions"
 	maxPartitions               = "max.partitions"
+	maxPartitionsForUsers       = "max.partitions.for.users"
 	defaultReplicationFactor    = "default.replication.factor"
 	clampReplicationFactor      = "replication.factor.clamp"
 	messageMaxBytes             = "message.max.bytes"
@@ -289,6 +290,14 @@ var brokerKeys = []Key{
 		min:     1,
 		max:     math.MaxInt32,
 		Doc:     "Most partitions of all topics together. Not a Kafka setting.",
+	},
+	{
+		Name:    maxPartitionsForUsers,
+		Type:    topic.Int,
+		Default: "100000",
+		min:     1,
+		max:     math.MaxInt32,
+		Doc:     "Number of partitions from which only super users, and connectors without an owner, can add more. Not a Kafka setting.",
 	},
 	{
 		Name:    nodeID,

@@ -204,7 +204,7 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 	}
 
 	r.turn.end()
-	results := s.topics.Create(r.ctx, specs, topic.Apply)
+	results := s.topics.Create(s.limitPartitions(r.ctx, r), specs, topic.Apply)
 	r.takeTurn() // without one, reserveResponse fails
 
 	created := 0

@@ -94,7 +94,15 @@ func (s *Server) createAudited(ctx context.Context, r *request, specs []topic.Sp
 			return slices.Repeat([]topic.CreateResult{{Err: err}}, len(specs))
 		}
 	}
-	return s.topics.Create(ctx, specs, mode)
+	return s.topics.Create(s.limitPartitions(ctx, r), specs, mode)
+}
+
+// limitPartitions returns the context for a change that adds partitions.
+func (s *Server) limitPartitions(ctx context.Context, r *request) context.Context {
+	if s.access.IsOpen() || r.session.limitedUser() == "" {
+		return ctx
+	}
+	return topic.ForUser(ctx)
 }
 
 // deleteAudited deletes topics, after it has written that into the audit log.
@@ -338,6 +346,7 @@ func (s *Server) growTopic(ctx context.Context, r *request, reqTopic *kmsg.Creat
 		}
 	}
 
+	ctx = s.limitPartitions(ctx, r)
 	err := s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.ValidateOnly)
 	if err != nil || req.ValidateOnly || t == nil {
 		return err

@@ -32,7 +32,7 @@ func (r *Registry) CreatePartitions(ctx context.Context, name string, count int3
 		return fmt.Errorf("growing topic %q: %d partitions, the limit is %d: %w",
 			name, count, MaxPartitions, kerr.InvalidPartitions)
 	}
-	if err := r.checkPartitionLimits(int64(count - t.Partitions())); err != nil {
+	if err := r.checkPartitionLimits(ctx, int64(count-t.Partitions())); err != nil {
 		return fmt.Errorf("growing topic %q: %w", name, err)
 	}
 	firstQueue := r.firstFreeQueueID()

@@ -53,7 +53,7 @@ func (r *Registry) Create(ctx context.Context, specs []Spec, mode Mode) []Create
 	for _, s := range specs {
 		added += int64(max(s.Partitions, 0))
 	}
-	limitErr := r.checkPartitionLimits(added)
+	limitErr := r.checkPartitionLimits(ctx, added)
 
 	nextQueueID := r.firstFreeQueueID()
 	requested := map[string]string{} // names of the topics that were accepted so far, by collision key

@@ -52,6 +52,7 @@ type Registry struct {
 	nameByCollisionKey map[string]string
 	partitions         int64 // of all topics
 	maxPartitions      int64
+	maxForUsers        int64
 	nextQueueID        uint64
 
 	// started is set when the store has replayed the log. Before that, the state machine fills the maps. Afterwards,
@@ -74,6 +75,7 @@ func New(s Store, defaults Defaults, log *slog.Logger, reg prometheus.Registerer
 		byID:               map[ID]*Topic{},
 		nameByCollisionKey: map[string]string{},
 		maxPartitions:      MaxPartitions,
+		maxForUsers:        MaxPartitions,
 		nextQueueID:        1,
 	}
 	registerMetrics(reg, r)
@@ -88,6 +90,14 @@ func (r *Registry) OnDelete(f func(*Topic)) { r.onDelete = f }
 // LimitPartitions bounds the partitions of all topics together (max.partitions). Call it before the first
 // change. Topics that exist already stay, even if they have more partitions than that.
 func (r *Registry) LimitPartitions(n int64) { r.maxPartitions = n }
+
+// LimitPartitionsForUsers is like LimitPartitions, for the changes whose context is from [ForUser].
+func (r *Registry) LimitPartitionsForUsers(n int64) { r.maxForUsers = n }
+
+type forUserKey struct{}
+
+// ForUser returns the context for a change by somebody who is no super user.
+func ForUser(ctx context.Context) context.Context { return context.WithValue(ctx, forUserKey{}, true) }
 
 // Start must be called when the store has replayed the log. It finishes deletions that a crash interrupted.
 func (r *Registry) Start() {
@@ -143,7 +153,7 @@ func (r *Registry) lockChanges(ctx context.Context) error {
 }
 
 // checkPartitionLimits returns an error if a request can't create that many partitions.
-func (r *Registry) checkPartitionLimits(added int64) error {
+func (r *Registry) checkPartitionLimits(ctx context.Context, added int64) error {
 	if added > MaxNewPartitions {
 		return fmt.Errorf("the request asks for %d new partitions, the limit is %d at once: %w",
 			added, MaxNewPartitions, kerr.PolicyViolation)
@@ -154,6 +164,10 @@ func (r *Registry) checkPartitionLimits(added int64) error {
 	if r.partitions+added > r.maxPartitions {
 		return fmt.Errorf("there are %d partitions and %d more would be above max.partitions=%d: %w",
 			r.partitions, added, r.maxPartitions, kerr.PolicyViolation)
+	}
+	if r.partitions+added > r.maxForUsers && ctx.Value(forUserKey{}) != nil {
+		return fmt.Errorf("with %d more partitions there would be more than max.partitions.for.users=%d, "+
+			"and only super users can add those: %w", added, r.maxForUsers, kerr.PolicyViolation)
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 package iceberg
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
