@@ -75,6 +75,9 @@ func (c *column) zonedMicros(text []byte) (int64, error) {
 	if err != nil {
 		return 0, c.errorf("%.50q is no time with a zone (ISO 8601)", text)
 	}
+	if t.Nanosecond()%1000 != 0 {
+		return 0, c.errorf("%.50q is finer than the microseconds of the column. To store it as a text, add the transform Cast", text)
+	}
 	return t.UnixMicro(), nil
 }
 
