@@ -250,6 +250,7 @@ func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
 	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, "long text"))
 
 	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, placeholder))
+	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, fmt.Sprintf("%x", placeholder)))
 	sink.flush(t)
 
 	if got := fmt.Sprint(documents(t, es, ix)["a"]); !strings.Contains(got, "long text") || len(sink.warnings.bySubject) > 0 {

@@ -3,6 +3,7 @@ package elasticsearch
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/hex"
 	"fmt"
 	"slices"
 
@@ -18,6 +19,7 @@ const placeholder = "__debezium_unavailable_value"
 var placeholderForms = [][]byte{
 	[]byte(`"` + placeholder + `"`),
 	[]byte(`"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"`),
+	[]byte(`"` + hex.EncodeToString([]byte(placeholder)) + `"`), // with binary.handling.mode=hex
 }
 
 func hasPlaceholder(document []byte) bool {

@@ -44,8 +44,9 @@ type entry struct {
 	offset int64
 	time   int64 // of the record, in milliseconds
 
-	isPartial  bool // the row has placeholders for values of the table's row
-	wasPartial bool // the record had placeholders
+	isPartial     bool // the row has placeholders for values of the table's row
+	wasPartial    bool // the record had placeholders
+	followsDelete bool // the table's row with this key is another one, whose values must not be taken
 }
 
 // span is the offsets of a topic partition that a buffer has.
@@ -122,9 +123,9 @@ func (b *buffer) append(e *event, row rows.Row) {
 }
 
 // put makes a copy of a row the last change to its key, unless the buffer has a newer one. A nil row deletes the key.
-func (b *buffer) put(e *event, key, row rows.Row, placeholder []byte) {
+func (b *buffer) put(e *event, key, row rows.Row, placeholders placeholders) {
 	changed := b.newEntry(e)
-	changed.row, changed.isPartial = bytes.Clone(row), hasPlaceholder(row, placeholder)
+	changed.row, changed.isPartial = bytes.Clone(row), placeholders.areIn(row)
 	changed.wasPartial = changed.isPartial
 
 	i, isThere := b.byKey[string(key)]
@@ -142,10 +143,10 @@ func (b *buffer) put(e *event, key, row rows.Row, placeholder []byte) {
 	}
 
 	if changed.isPartial && earlier.row != nil {
-		changed.row = fillIn(changed.row, earlier.row, placeholder)
-		changed.isPartial = hasPlaceholder(changed.row, placeholder)
+		changed.row = placeholders.fillIn(changed.row, earlier.row)
+		changed.isPartial = placeholders.areIn(changed.row)
 	}
-	changed.key = earlier.key
+	changed.key, changed.followsDelete = earlier.key, earlier.row == nil || earlier.followsDelete
 	b.size += int64(len(changed.row) - len(earlier.row))
 	*earlier = changed
 }
@@ -186,32 +187,4 @@ func (b *buffer) indexKeys() {
 			b.byKey[e.key] = i
 		}
 	}
-}
-
-// hasPlaceholder reports whether a column of a row stands for a value that the source has left out.
-func hasPlaceholder(row rows.Row, placeholder []byte) bool {
-	if len(placeholder) == 0 || !bytes.Contains(row, placeholder) {
-		return false
-	}
-
-	for len(row) > 0 {
-		var value []byte
-		if value, row = row.Next(); bytes.Equal(value, placeholder) {
-			return true
-		}
-	}
-	return false
-}
-
-// fillIn returns a row with the values of an older one in place of its placeholders.
-func fillIn(row, older rows.Row, placeholder []byte) (filled rows.Row) {
-	for len(row) > 0 {
-		var value, olderValue []byte
-		value, row = row.Next()
-		if olderValue, older = older.Next(); bytes.Equal(value, placeholder) {
-			value = olderValue
-		}
-		filled = filled.Append(value)
-	}
-	return filled
 }

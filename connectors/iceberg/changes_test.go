@@ -170,6 +170,30 @@ func TestColumnsThatTheSourceLeavesOutKeepTheirValues(t *testing.T) {
 	task.wantWarning("no earlier value")
 }
 
+func TestRowThatTakesTheKeyOfADeletedOneGetsNoneOfItsValues(t *testing.T) {
+	const missing = "__debezium_unavailable_value"
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"))...)
+
+	task.commit(numbered(2, fruit.delete(1, missing), fruit.delete(2, missing), fruit.insert(1, missing), fruit.update(1, missing))...)
+
+	l.wantRows("1|" + missing)
+	task.wantWarning("no earlier value")
+}
+
+func TestEncodedPlaceholdersKeepValuesToo(t *testing.T) {
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(numbered(0, fruit.insert(1, "kiwi"), fruit.insert(2, "plum"))...)
+
+	task.commit(numbered(2,
+		fruit.update(1, "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="),
+		fruit.update(2, "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"))...)
+
+	l.wantRows("1|kiwi", "2|plum")
+}
+
 func TestTruncationEmptiesTheTable(t *testing.T) {
 	l := newLake(t, nil)
 	task := l.start()

@@ -237,7 +237,7 @@ func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) (fil
 	err = c.findRows(ctx, t, func(key string, place keyindex.Place) {
 		byFile[place.File] = append(byFile[place.File], place.Position)
 
-		if e := &c.buffer.entries[c.buffer.byKey[key]]; e.isPartial {
+		if e := &c.buffer.entries[c.buffer.byKey[key]]; e.isPartial && !e.followsDelete {
 			if partial[place.File] == nil {
 				partial[place.File] = map[uint32]*entry{}
 			}
@@ -301,8 +301,8 @@ func (c *commit) fillIn(ctx context.Context, t *tables.Table, partial partialRow
 	for file, entries := range partial {
 		err := t.Read(ctx, file, c.buffer.layout, func(position uint32, older rows.Row) error {
 			if e := entries[position]; e != nil && e.isPartial {
-				e.row = fillIn(e.row, older, c.task.placeholder)
-				e.isPartial = hasPlaceholder(e.row, c.task.placeholder)
+				e.row = c.task.placeholders.fillIn(e.row, older)
+				e.isPartial = c.task.placeholders.areIn(e.row)
 				c.files = nil
 			}
 			return nil

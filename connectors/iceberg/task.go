@@ -50,15 +50,15 @@ const (
 
 // task writes the records of its partitions into their tables.
 type task struct {
-	settings    *settings
-	host        connectapi.SinkContext
-	catalog     *tables.Catalog
-	housekeeper *housekeeper
-	status      *status
-	receipts    *receipts
-	named       namedTables
-	placeholder []byte
-	watchesGaps bool // see gaps.go
+	settings     *settings
+	host         connectapi.SinkContext
+	catalog      *tables.Catalog
+	housekeeper  *housekeeper
+	status       *status
+	receipts     *receipts
+	named        namedTables
+	placeholders placeholders
+	watchesGaps  bool // see gaps.go
 
 	partitions    map[connectapi.TopicPartition]*partition
 	writers       map[string]*writer
@@ -102,18 +102,18 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 	}
 
 	t := &task{
-		settings:    s,
-		host:        host,
-		catalog:     catalog,
-		named:       newNamedTables(s),
-		placeholder: []byte(s.Placeholder),
-		watchesGaps: !s.mayLeaveOut(),
-		partitions:  map[connectapi.TopicPartition]*partition{},
-		writers:     map[string]*writer{},
-		events:      eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
-		keyInferer:  infer.Converter{KeepsNulls: true},
-		rowInferer:  infer.Converter{KeepsEmpty: true},
-		timer:       time.AfterFunc(math.MaxInt64, host.RequestCommit),
+		settings:     s,
+		host:         host,
+		catalog:      catalog,
+		named:        newNamedTables(s),
+		placeholders: placeholdersOf(s.Placeholder),
+		watchesGaps:  !s.mayLeaveOut(),
+		partitions:   map[connectapi.TopicPartition]*partition{},
+		writers:      map[string]*writer{},
+		events:       eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
+		keyInferer:   infer.Converter{KeepsNulls: true},
+		rowInferer:   infer.Converter{KeepsEmpty: true},
+		timer:        time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}
 	t.events.unwraps, t.events.unwrapsAll = findUnwrap(s.Raw)
 	if s.CDCField != "" {

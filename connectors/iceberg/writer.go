@@ -140,7 +140,7 @@ func (w *writer) add(s *shape, e *event) (err error) {
 		if err := w.checkKey(s, e); err != nil {
 			return err
 		}
-		if t.settings.DeleteMode == "equality" && hasPlaceholder(t.row, t.placeholder) {
+		if t.settings.DeleteMode == "equality" && t.placeholders.areIn(t.row) {
 			return errors.New("the source has left out a value, and the table's can only be kept with iceberg.tables.delete-mode=position")
 		}
 	}
@@ -182,7 +182,7 @@ func (w *writer) addToBuffer(s *shape, e *event) {
 		if old := w.changedKey(s, e); old != nil {
 			w.buffer.put(e, old, nil, nil)
 		}
-		w.buffer.put(e, t.key, t.row, t.placeholder)
+		w.buffer.put(e, t.key, t.row, t.placeholders)
 	}
 }
 

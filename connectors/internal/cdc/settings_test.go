@@ -41,6 +41,23 @@ func textTable(s *Settings, name string, names ...string) (*Table, error) {
 	return s.NewTable(selection, columns, connectapi.StringSchema)
 }
 
+func TestPlaceholderIsNeitherHashedNorTruncated(t *testing.T) {
+	s := mustSettings(t, "column.truncate.to.3.chars", "d.t.short", "column.mask.hash.MD5.with.salt.s", "d.t.hashed")
+	table, err := textTable(s, "t", "id", "short", "hashed")
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := &Row{Unavailable: []int{1, 2}}
+	for _, value := range []string{"1", "placeholder", "placeholder"} {
+		row.Data = connectapi.AppendBytes(row.Data, []byte(value))
+		row.Ends = append(row.Ends, len(row.Data))
+	}
+
+	if got := string(table.appendValue(nil, row)); strings.Count(got, "placeholder") != 2 {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestBadConfigurationsAreRefused(t *testing.T) {
 	for want, config := range map[string][]string{
 		"exclude each other":          {"table.include.list", "a", "table.exclude.list", "b"},

@@ -251,6 +251,9 @@ func (t *Table) appendValue(dst []byte, row *Row) []byte {
 		return append(dst, row.Data...)
 	}
 	for _, f := range t.fields {
+		if slices.Contains(row.Unavailable, f.column) {
+			f.mask = nil // sinks must recognize the placeholder, which shows nothing of the value
+		}
 		dst = f.append(dst, row.Value(f.column))
 	}
 	return dst
