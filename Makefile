@@ -10,12 +10,20 @@ IN_ICEBERG := cd connectors/iceberg && CGO_ENABLED=0 GOFLAGS=-trimpath
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
 # Unit tests of our packages run with the race detector; the suites in internal/e2e start real servers and run without.
 # Those wait more than they compute, so four run at a time.
-PACKAGES = $(shell $(GO) list ./... | grep -v /internal/e2e)
+PACKAGES = $(filter-out $(SEQUENTIAL_PACKAGES),$(shell $(GO) list ./... | grep -v /internal/e2e))
+
+# These mostly compute in one goroutine, or go through long lists of cases. The race detector makes them several times slower,
+# so only make chaos runs them with it.
+SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./deploy ./internal/javaregexp ./runtime/transform/... \
+	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) \
+	$(addprefix ./runtime/convert/,avrorow jsonrow protorow) $(addprefix ./runtime/schemas/,avro jsonschema protobuf))
+LONG_TESTS := ^(TestReports|TestAllWorkOfAComparisonCounts|TestLargeSchemasCanBeCompared)$$
+LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
 
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help build build-core build-iceberg demo-iceberg iceberg test compile lint unit integration chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help build build-core build-iceberg demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -37,9 +45,8 @@ deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside t
 
 # The two suites wait more than they compute, so they run side by side. Everything is compiled before, since servers that
 # start while the compiler uses all cores can miss the time limits of tests.
-test: deps compile ## run all tests: unit tests with -race, suites against real servers (12 minutes on two cores)
-	@$(MAKE) --no-print-directory -j2 unit integration
-	@$(MAKE) --no-print-directory iceberg
+test: deps compile ## run all tests: unit tests, most with -race, and suites against real servers (12 minutes on two cores)
+	@$(MAKE) --no-print-directory -j2 unit integration sequential iceberg
 
 compile: tools/bin/gotestsum ## compile what the tests need, which takes some minutes the first time
 	@echo "compiling; the first time this takes some minutes"
@@ -52,7 +59,11 @@ unit: export GORACE = atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432
 
 # go vet is part of make lint.
 unit: tools/bin/gotestsum ## unit tests with the race detector
-	CGO_ENABLED=1 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m $(PACKAGES)
+	CGO_ENABLED=1 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m -skip '$(LONG_TESTS)' $(PACKAGES)
+
+sequential: tools/bin/gotestsum ## the unit tests that run without the race detector
+	CGO_ENABLED=0 tools/bin/gotestsum --format pkgname -- -trimpath -vet=off -run '$(LONG_TESTS)' $(LONG_TEST_PACKAGES)
+	CGO_ENABLED=0 tools/bin/gotestsum --format pkgname -- -trimpath -vet=off $(SEQUENTIAL_PACKAGES)
 
 # They are built with the flags of the binaries that they start, so that each package is compiled only once.
 integration: tools/bin/gotestsum ## suites against real servers and killed processes
@@ -75,6 +86,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestOneUserCannotErase ./rest
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSlowReadersHoldLittleMemory ./broker
 	cd connectors/iceberg && $(GO) test -race -timeout 30m -count 1 ./...
+	$(GO) test -race -timeout 30m -count 1 $(SEQUENTIAL_PACKAGES) $(LONG_TEST_PACKAGES)
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 
 clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka

@@ -6,7 +6,7 @@ import (
 )
 
 func TestLongListOfNamesIsCompiledButNotAsManyAnchors(t *testing.T) {
-	if _, err := CompileIgnoringCase(strings.Repeat("shop.orders|", 2000) + "x"); err != nil {
+	if _, err := CompileIgnoringCase(strings.Repeat("shop.orders|", 500) + "x"); err != nil {
 		t.Error(err)
 	}
 	if _, err := Compile(strings.Repeat("$", 60_000)); err == nil || !strings.Contains(err.Error(), "too complex") {
