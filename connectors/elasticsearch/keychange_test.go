@@ -67,6 +67,10 @@ func TestChangedKeyFieldsAreShownUntilTheIndexIsRebuilt(t *testing.T) {
 		})
 	}
 
+	namesake := start("second", map[string]string{"topics": "", "topics.regex": "other.*"})
+	namesake.recallWarnings()
+	namesake.checkNoWarning(t)
+
 	reload := reloadConfig(es.URL, ix, "keys")
 	reload[snapshotSourceKey], reload["behavior.on.null.values"] = "source", "delete"
 	start("second", reload).writeWithKey(t, "id", "r")

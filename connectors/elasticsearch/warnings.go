@@ -10,6 +10,7 @@ import (
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
 // maxWarnings limits how many warnings a task keeps. Its status has no room for more.
@@ -84,7 +85,9 @@ func (w *warnings) report() {
 func (t *task) recallWarnings() {
 	request := esapi.IndicesGetMappingRequest{
 		IgnoreUnavailable: esapi.BoolPtr(true),
-		FilterPath:        []string{"**._meta.penstock." + keysNote, "**._meta.penstock." + lossNote, "**._meta.penstock." + mendedNote},
+	}
+	for _, note := range []string{keysNote, lossNote, mendedNote, "histories"} {
+		request.FilterPath = append(request.FilterPath, "**._meta.penstock."+note)
 	}
 	const maxNamed = 10 // their names must fit into a URL
 	known := t.set.knownIndices()
@@ -102,8 +105,15 @@ func (t *task) recallWarnings() {
 		t.log.Info("an earlier loss of an index or change of key fields is only shown after the next record", "error", err.Error())
 	}
 
-	mendedByIndex := map[string][]string{}
+	mendedByIndex, reads := map[string][]string{}, t.set.topicMatcher()
 	for index, definition := range byIndex {
+		// A connector of other workers may have the same name.
+		_, histories := historiesIn(indexMapping{byIndex: map[string]mapping{index: definition.Mappings}})
+		topics := slices.Collect(maps.Keys(histories))
+		if len(topics) > 0 && !slices.Contains(known, servedNameOf(index)) && !slices.ContainsFunc(topics, reads) {
+			continue
+		}
+
 		if beginnings := t.set.mendedIn(definition.Mappings); len(beginnings) > 0 {
 			mendedByIndex[servedNameOf(index)] = beginnings
 		}
@@ -119,5 +129,21 @@ func (t *task) recallWarnings() {
 
 	if len(mendedByIndex) > 0 {
 		t.reportMended(mendedByIndex)
+	}
+}
+
+// topicMatcher returns a function that reports whether the connector reads a topic. It is true if that can't be told.
+func (s *settings) topicMatcher() func(topic string) bool {
+	if listed := s.topics(); len(listed) > 0 {
+		return func(topic string) bool { return slices.Contains(listed, topic) }
+	}
+
+	pattern, err := javaregexp.Compile(strings.TrimSpace(s.Raw["topics.regex"]))
+	return func(topic string) bool {
+		if err != nil || pattern.String() == "" {
+			return true
+		}
+		isMatch, err := pattern.Matches(topic)
+		return isMatch || err != nil
 	}
 }
