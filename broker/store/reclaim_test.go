@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -311,6 +312,36 @@ func TestLargestBatchIsRelocated(t *testing.T) {
 	}
 	if got := values(t, s, 1, 0); !slices.Equal(got, []string{"0=" + value}) {
 		t.Errorf("read %d records, and not the large one alone", len(got))
+	}
+}
+
+// Each of these batches takes a file of the cold log for itself, and fills less than half of it.
+func TestColdLogIsNotMovedForEverIfThatGainsNothing(t *testing.T) {
+	o := memOptions(disk.NewMem(), vfs.NewMem())
+	o.Directory.MaxMessageBytes = 64 << 10
+	s := start(t, "/data", o)
+	open(t, s, forever, 1, 2)
+	for range 4 {
+		put(t, s, 1, newBatch(t, 1, strings.Repeat("v", 250<<10)))
+		fillSegment(t, s, 2)
+	}
+	if _, err := s.DeleteRecords(2, -1); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+
+	var ends []int64
+	for range 4 {
+		if err := s.maintenance.ReclaimSpace(ctx); err != nil {
+			t.Fatal(err)
+		}
+		ends = append(ends, s.dir.ColdLog.Durable())
+	}
+
+	t.Log(ends, s.dir.ColdLog.Segments())
+	if ends[3] != ends[2] || len(values(t, s, 1, 0)) != 4 {
+		t.Errorf("the cold log has ended at %v", ends)
 	}
 }
 

@@ -18,6 +18,8 @@ type reclaimer struct {
 	*common
 	relocator *relocator
 	snapshots *snapshotWriter
+
+	unusableColdShare float64 // what was dead in the cold log right after all of it was moved; see emptyCold
 }
 
 // A segment is emptied when the share of its bytes that are live is below one of these.
@@ -164,12 +166,24 @@ func (r *reclaimer) isWithoutRetention(s batches.Segment) (bool, error) {
 
 // emptyCold moves what lives in the oldest cold segment to the end of the cold log, for as long as too much of the cold
 // log is dead. Cold segments are emptied and deleted in order: see invariant 3 of the package.
+//
+// Large batches leave the ends of segments unused, which no moving helps. So nothing is moved twice in one call, and the share
+// that remains then is taken as the best possible one.
 func (r *reclaimer) emptyCold(ctx context.Context) error {
+	movedFrom := r.Dir.ColdLog.Durable()
 	for {
-		oldest, ok := r.coldSegmentToEmpty()
-		if !ok {
+		oldest, share := r.oldestColdSegment()
+		if share >= maxLiveToEmptyCold {
+			r.unusableColdShare = 0
+		}
+		if share >= maxLiveToEmptyCold*(1-r.unusableColdShare) {
 			return nil
 		}
+		if oldest.First >= movedFrom {
+			r.unusableColdShare = 1 - share
+			return nil
+		}
+
 		if err := r.relocator.emptySegment(ctx, oldest); err != nil {
 			return fmt.Errorf("emptying the cold log segment at %d: %w", oldest.First, err)
 		}
@@ -179,11 +193,16 @@ func (r *reclaimer) emptyCold(ctx context.Context) error {
 	}
 }
 
-func (r *reclaimer) coldSegmentToEmpty() (oldest batches.Segment, ok bool) {
+// oldestColdSegment returns the oldest full segment of the cold log in which something lives, and the live share of the full
+// segments from there on. That is 1 if there are none.
+func (r *reclaimer) oldestColdSegment() (oldest batches.Segment, share float64) {
 	live := r.Usage.Live()
 	segments := fullSegments(r.Dir.ColdLog, r.Dir.ColdLog.Durable())
 	for len(segments) > 0 && live[coldSegment(segments[0])] == 0 {
 		segments = segments[1:] // it can be deleted as it is
+	}
+	if len(segments) == 0 {
+		return batches.Segment{}, 1
 	}
 
 	var liveBytes, size int64
@@ -191,10 +210,7 @@ func (r *reclaimer) coldSegmentToEmpty() (oldest batches.Segment, ok bool) {
 		liveBytes += live[coldSegment(s)]
 		size += s.End - s.First
 	}
-	if len(segments) == 0 || float64(liveBytes) >= maxLiveToEmptyCold*float64(size) {
-		return batches.Segment{}, false
-	}
-	return coldSegment(segments[0]), true
+	return coldSegment(segments[0]), float64(liveBytes) / float64(size)
 }
 
 // deleteEmptySegments deletes the segments of both logs in which nothing lives. It goes on with the cold log if the main
