@@ -21,6 +21,8 @@ func (s *Server) listConnectors(c *gin.Context) (response, error) {
 		return success(names), nil
 	}
 
+	expand = slices.Compact(slices.Sorted(slices.Values(expand)))
+	expand = slices.DeleteFunc(expand, func(part string) bool { return part != "status" && part != "info" })
 	expanded := map[string]api.Expanded{}
 	for _, name := range names {
 		if e, exists := s.expand(name, expand); exists {

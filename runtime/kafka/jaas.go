@@ -11,7 +11,7 @@ import (
 // jaasToken matches the next token of sasl.jaas.config, as Kafka sets up Java's StreamTokenizer: blanks, a comment, a
 // quoted string, a word, or any other character. A single slash begins a comment, too. Unlike in Java, a word may begin
 // with a digit, a dot or a dash.
-var jaasToken = regexp.MustCompile(`(?s)[\x00- ]+|/\*.*?\*/|/[^\r\n]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` +
+var jaasToken = regexp.MustCompile(`(?s)[\x00- ]+|/\*.*?(?:\*/|$)|/[^\r\n]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` +
 	`[\w$.\x{A0}-\x{10FFFF}-]+|.`)
 
 // errLoginModule does not quote the setting (I2).

@@ -77,7 +77,7 @@ func (r *Resolved) secretValues(keys *connectapi.ConfigDef) (secrets []resolvedT
 		value := r.Values[key]
 		_, salt, _ := strings.Cut(key, saltMarker)
 		texts := append(EmbeddedSecrets(value), salt)
-		for _, groups := range secretPart.FindAllStringSubmatch(value, -1) {
+		for _, groups := range findSecretParts(value) {
 			texts = append(texts, strings.Join(groups[1:], ""))
 		}
 		if hasSecretName(key, keys) {

@@ -22,9 +22,10 @@ var (
 	// aliasPrefix matches the part of a key that the user has chosen, such as transforms.maskPassword.
 	aliasPrefix = regexp.MustCompile(`^(?:transforms|predicates|topic\.creation)\.[^.]+`)
 
-	// secretPart matches the user info of a URL, or a parameter such as password=x. One of its groups is the secret.
-	secretPart = regexp.MustCompile(`(?i)://(?:[^/:@\s]*:([^@\s]+)|([^/:@\s]+))@` +
-		`|(?:password|passwd|pwd|secret|token|\bsig|signature|(?:api|access|account|private)[_.-]?key)` +
+	// These match the user info of a URL, and a parameter such as password=x. One of their groups is the secret. As one
+	// pattern they would take quadratic time: for each parameter, the search for an @ would go to the end of the text.
+	userInfo        = regexp.MustCompile(`://(?:[^/:@\s]*:([^@\s]+)|([^/:@\s]+))@`)
+	secretParameter = regexp.MustCompile(`(?i)(?:password|passwd|pwd|secret|token|\bsig|signature|(?:api|access|account|private)[_.-]?key)` +
 		`(?:\s*=|"\s*:)\s*["']?([^\s;&,"']+)` +
 		`|authorization"?\s*[=:]\s*"?(?:\w+ )?([^\s;&,"]+)`)
 
@@ -47,10 +48,15 @@ func hasSecretName(key string, keys *connectapi.ConfigDef) bool {
 	return secretName.MatchString(key) && !publicName.MatchString(key)
 }
 
+// findSecretParts returns the submatches of all secrets that are a part of a value.
+func findSecretParts(value string) [][]string {
+	return append(userInfo.FindAllStringSubmatch(value, -1), secretParameter.FindAllStringSubmatch(value, -1)...)
+}
+
 // isSecret reports whether the text of a value, apart from its references, must not be shown.
 func isSecret(key, value string, keys *connectapi.ConfigDef) bool {
 	const placeholder = "\x00"
-	parts := secretPart.FindAllStringSubmatch(shownReference.ReplaceAllString(value, placeholder), -1)
+	parts := findSecretParts(shownReference.ReplaceAllString(value, placeholder))
 	for _, groups := range parts {
 		if strings.Trim(strings.Join(groups[1:], ""), placeholder) != "" {
 			return true

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -100,5 +101,19 @@ func TestASecretThatIsPartOfTheMaskDoesNotMultiplyAText(t *testing.T) {
 
 	if got := secrets.Hide("it is hidden"); got != "it is [hidden]" {
 		t.Errorf("got %.200q", got)
+	}
+}
+
+// With quadratic time, each of these takes minutes.
+func TestMaskingTakesLinearTime(t *testing.T) {
+	start := time.Now()
+	for _, piece := range []string{"://:pwd=x;", `pwd="x;token='`, "${a:${b", "authorization=a"} {
+		value := strings.Repeat(piece, 100_000/len(piece))
+		Mask(map[string]string{"x": value}, nil)
+		EmbeddedSecrets(value)
+	}
+
+	if took := time.Since(start); took > 45*time.Second {
+		t.Errorf("it took %v", took)
 	}
 }
