@@ -15,6 +15,16 @@ type Decision struct {
 	Matching  []Rule `json:"matching"`       // all rules that apply
 }
 
+// Denials returns the rules that deny the session an operation on some resources of a type.
+func (s *Session) Denials(op Operation, t ResourceType) []Rule {
+	if r := s.rights(); r.isSuper || r.isOpen {
+		return nil
+	}
+	return s.ownRules(func(r Rule) bool {
+		return r.IsDenial && r.Type == t && r.operations().has(op) && r.appliesFrom(s.Address)
+	})
+}
+
 // Explain returns what IsAllowed does, with the reason. It looks at each rule of the session.
 func (s *Session) Explain(op Operation, t ResourceType, name string) Decision {
 	d := Decision{IsAllowed: s.IsAllowed(op, t, name), Matching: []Rule{}}

@@ -67,7 +67,7 @@ func (r *Runner) configFindings(
 	ctx, cancel := context.WithTimeout(ctx, taskConfigsTimeout)
 	defer cancel()
 
-	resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
+	resolved, err := r.rt.secretsOf(r.name, config).Resolve(r.name, config, class.Config)
 	if err != nil {
 		return nil, false
 	}

@@ -98,7 +98,7 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 		ctx, cancel := context.WithTimeout(r.ctx, taskConfigsTimeout)
 		defer cancel()
 
-		resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
+		resolved, err := r.rt.secretsOf(r.name, config).Resolve(r.name, config, class.Config)
 		var tasks []map[string]string
 		if err == nil {
 			r.logFilter.Add(resolved, class.Config)
@@ -195,7 +195,7 @@ func (r *Runner) watch(
 	var followSecrets sync.Once
 	backoff := wait.Backoff{First: time.Second, Max: time.Minute}
 	for {
-		resolved, err := r.rt.cfg.Secrets.Resolve(r.name, config, class.Config)
+		resolved, err := r.rt.secretsOf(r.name, config).Resolve(r.name, config, class.Config)
 		if err == nil {
 			r.logFilter.Add(resolved, class.Config)
 			followSecrets.Do(func() { go r.restartOnNewSecret(ctx, resolved, func() { r.restartConnector() }) })

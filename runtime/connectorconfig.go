@@ -12,7 +12,7 @@ import (
 
 // resolve resolves the references in a connector's configuration, and checks that this worker allows the result.
 func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
-	resolved, err := r.cfg.Secrets.Resolve(cfg["name"], cfg, r.KeysOf(cfg))
+	resolved, err := r.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, r.KeysOf(cfg))
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,14 @@ func (r *Runtime) KeysOf(cfg map[string]string) *connectapi.ConfigDef {
 	return nil
 }
 
+// secretsOf returns the resolver for a connector with this configuration, and for its tasks.
+func (r *Runtime) secretsOf(connector string, cfg map[string]string) providers.Resolver {
+	if cfg[OwnerKey] == "" {
+		return r.cfg.Secrets
+	}
+	return r.cfg.Secrets.OwnedBy(r.rightsOf(connector, cfg).session)
+}
+
 // pluginLog returns the logger for a plugin process that is started for one call.
 func (r *Runtime) pluginLog(connector string, class *plugins.ConnectorClass, config *providers.Resolved) *slog.Logger {
 	var filter providers.LogFilter
@@ -41,7 +49,7 @@ func (r *Runner) restartOnNewSecret(ctx context.Context, config *providers.Resol
 
 	isFailing := false
 	for wait.Sleep(ctx, interval) {
-		hasChanged, err := r.rt.cfg.Secrets.HasChanged(r.name, config)
+		hasChanged, err := r.rt.secretsOf(r.name, config.Values).HasChanged(r.name, config)
 		if err != nil && !isFailing {
 			r.log.Warn("secrets can't be read again, so the connector goes on with those that it has", "error", err)
 		}

@@ -166,8 +166,9 @@ func (r *Runner) startTask(id int, spec TaskSpec) {
 
 // runTask opens the task and runs it to its end, in a goroutine of its own.
 func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
-	connectorConfig, connectorErr := r.rt.cfg.Secrets.Resolve(r.name, t.spec.Connector, t.class.Config)
-	taskConfig, taskErr := r.rt.cfg.Secrets.Resolve(r.name, t.spec.Task, t.class.Config)
+	secrets := r.rt.secretsOf(r.name, t.spec.Connector)
+	connectorConfig, connectorErr := secrets.Resolve(r.name, t.spec.Connector, t.class.Config)
+	taskConfig, taskErr := secrets.Resolve(r.name, t.spec.Task, t.class.Config)
 	if err := errors.Join(connectorErr, taskErr); err != nil {
 		return fmt.Errorf("starting the task: %w", err)
 	}

@@ -89,7 +89,7 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, err
 	}
 
-	resolved, resolveErr := r.cfg.Secrets.Resolve(cfg["name"], cfg, class.Config)
+	resolved, resolveErr := r.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
 	v := &Validation{Class: class, outages: map[string]int{}}

@@ -381,6 +381,18 @@ func TestANewSecretRestartsTheConnector(t *testing.T) {
 	})
 }
 
+func TestAnOwnerWhoHasLostTheRightGetsNoNewSecret(t *testing.T) {
+	w := startSecuredWorker(t)
+	w.check(os.WriteFile(w.path("secrets/shop/file"), []byte(w.path("first")), 0o600))
+	w.check(w.put(w.shop, "sink", "file-sink", "topics", "shop.a", "file", "${dir:"+w.path("secrets/shop")+":file}"))
+	w.awaitTask("sink", api.Running, "")
+
+	w.deny(access.Secret, "dir:"+w.path("secrets/shop"))
+	w.check(w.RestartTask(t.Context(), api.TaskID{Connector: "sink"}))
+
+	w.awaitTask("sink", api.Failed, "secrets/shop")
+}
+
 func TestAWorkerWithoutTheKeyLosesNothing(t *testing.T) {
 	w := startSecuredWorker(t)
 	w.check(w.put(w.admin, "c", "file-sink", "topics", "shop.a", "db.password", "canary"))

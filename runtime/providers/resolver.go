@@ -21,6 +21,14 @@ type Resolver struct {
 
 	// PrivatePaths are files and folders that no connector's reference may read, whatever its provider allows.
 	PrivatePaths []string
+
+	owner *access.Session // nil: the connector has none
+}
+
+// OwnedBy returns a resolver that reads only the secrets that a session may read at the time.
+func (r Resolver) OwnedBy(owner *access.Session) Resolver {
+	r.owner = owner
+	return r
 }
 
 // Resolve is like [Providers.Resolve] for the configuration of a connector or of one of its tasks. It also opens sealed
@@ -90,7 +98,27 @@ func (r Resolver) read(ref Reference) (string, error) {
 	if file != "" && IsInside(file, r.PrivatePaths) {
 		return "", fmt.Errorf("%s belongs to the server's own data, which connectors can't read", file)
 	}
+	if err := r.checkOwner(ref, file); err != nil {
+		return "", err
+	}
 	return provider.get(ref.Path, ref.Key)
+}
+
+// checkOwner returns an error unless the connector's owner may read a secret. file is empty if it is in none.
+func (r Resolver) checkOwner(ref Reference, file string) error {
+	if r.owner == nil {
+		return nil
+	}
+	if err := r.owner.Require(access.Read, access.Secret, ref.Secret()); err != nil || file == "" {
+		return err
+	}
+
+	for _, rule := range r.owner.Denials(access.Read, access.Secret) {
+		if isDeniedFile(file, rule) {
+			return fmt.Errorf("the rule %s denies the file that %s leads to: %w", rule.ID(), file, access.ErrDenied)
+		}
+	}
+	return nil
 }
 
 // Restore makes the task configurations that a plugin has derived from a connector's fit to be stored: it puts the
