@@ -27,6 +27,10 @@ const (
 
 	// ReloadLacksDeletesKey is set if that source's deletes do not reach the sink as tombstones. A sink may read it.
 	ReloadLacksDeletesKey = "reload.lacks.deletes"
+
+	// reloadRestoredKey is set for the swap if a topic was restored from a backup. Its records do not show that until there
+	// is a new one.
+	reloadRestoredKey = "reload.topic.restored"
 )
 
 // IsWorkersReloadKey reports whether a key of a loader is one that the worker sets and reads.
@@ -154,6 +158,14 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 	if err != nil {
 		return err
 	}
+	bounds, err := r.SinkBounds(ctx, loader, cfg)
+	if err != nil {
+		return err
+	}
+	if bounds.IsRestored {
+		resolved.Values[reloadRestoredKey] = "true"
+	}
+
 	process, err := r.startPlugin(ctx, class, OwnerOf(cfg).User, r.pluginLog(loader, class, resolved))
 	if err != nil {
 		return err

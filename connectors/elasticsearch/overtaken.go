@@ -76,6 +76,9 @@ func (t *task) checkOrigin(r *connectapi.Record, a *action) error {
 
 	switch {
 	case isNewer == isWritten || now.millis == before.millis:
+	case t.set.Raw[snapshotSourceKey] != "":
+		return connectapi.DataError(fmt.Errorf("keys have moved to other partitions during the reload of index %s. "+
+			"Cancel it, and start it again", servedNameOf(a.index)))
 	case t.set.ReloadID != "":
 		return connectapi.DataError(fmt.Errorf("a reload from the topic does not help: %s", t.describeOvertaking(a.index)))
 	default:

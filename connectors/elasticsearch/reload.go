@@ -29,6 +29,9 @@ const snapshotSourceKey = "reload.snapshot.of"
 // lacksDeletesKey is set by the worker if the deletes of that source do not reach the sink.
 const lacksDeletesKey = "reload.lacks.deletes"
 
+// restoredKey is set by the worker for the swap if a topic was restored from a backup, which no record may show yet.
+const restoredKey = "reload.topic.restored"
+
 // reloadSuffix returns what follows the served name in the name of a new index, or "" outside of a reload.
 func (s *settings) reloadSuffix() string {
 	if s.ReloadID == "" {
@@ -341,7 +344,7 @@ func (a *admin) checkComplete(ctx context.Context, oldIndex, newIndex string) er
 	// It has the notes of the old index, and its own.
 	_, notes := historiesIn(indexMapping{byIndex: map[string]mapping{newIndex: definition.Mappings}})
 	for topic, histories := range notes {
-		if len(histories) > 1 {
+		if len(histories) > 1 || a.set.Raw[restoredKey] != "" {
 			return fmt.Errorf("the new index %s has only %d of the %d documents of %s, and topic %s was created again or "+
 				"restored, so it may lack records. Cancel the reload, and start it again from a snapshot, or with force",
 				newIndex, newCount, oldCount, oldIndex, topic)

@@ -1,8 +1,11 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -282,6 +285,34 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 	sh.expect(4, "connector reload search --yes --from-snapshot shards --wait 2m")
 	awaitAnswer(t, s, "/api/v1/connectors/search/reload", "shards.t4 is given up")
 	awaitHits(t, es, merged, "*", 3)
+}
+
+func TestReloadRightAfterARestoreKeepsTheLargerIndex(t *testing.T) {
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("set PENSTOCK_SLOW=1 to run it")
+	}
+	t.Parallel()
+	const topic = "restored"
+	es, s := testenv.SharedElasticsearch(t), server(t, "elasticsearch")
+	data, backup := filepath.Join(s.Dir, "data"), filepath.Join(s.Dir, "backup")
+	row := func() *kgo.Record { return &kgo.Record{Topic: topic, Value: []byte("{}")} }
+	produce(t, s, row(), row())
+	s.Create(t, "search", plainSearchSink(es, topic))
+	awaitHits(t, es, topic, "*", 2)
+	if err := errors.Join(s.Stop(), exec.Command("cp", "-a", data, backup).Run()); err != nil {
+		t.Fatal(err)
+	}
+	s.Start(t)
+	produce(t, s, row())
+	awaitHits(t, es, topic, "*", 3)
+
+	if err := errors.Join(s.Stop(), os.RemoveAll(data), os.Rename(backup, data)); err != nil {
+		t.Fatal(err)
+	}
+	s.Start(t)
+
+	newShell(t, s.REST, s.Broker).expect(4, "connector reload search --yes --wait 2m", "created again or restored")
+	awaitHits(t, es, topic, "*", 3)
 }
 
 func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {

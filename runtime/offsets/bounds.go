@@ -3,13 +3,18 @@ package offsets
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 // Bounds are the offsets of a sink's group, and those at which the partitions of its topics begin and end.
 type Bounds struct {
 	Starts, Ends connectapi.Offsets
 	Committed    connectapi.Offsets
+
+	IsRestored bool // a topic was restored from a backup at some time
 }
 
 // Bounds returns where the group stands in the topics that exist.
@@ -25,7 +30,14 @@ func (g *Group) Bounds(ctx context.Context) (bounds Bounds, err error) {
 	if bounds.Starts, err = listed(g.Admin.ListStartOffsets(ctx, topics...)); err != nil {
 		return bounds, err
 	}
-	bounds.Ends, err = listed(g.Admin.ListEndOffsets(ctx, topics...))
+	if bounds.Ends, err = listed(g.Admin.ListEndOffsets(ctx, topics...)); err != nil {
+		return bounds, err
+	}
+
+	details, err := g.Admin.ListTopics(ctx, topics...)
+	details.EachPartition(func(p kadm.PartitionDetail) {
+		bounds.IsRestored = bounds.IsRestored || kafka.RestoreEpoch(p.LeaderEpoch) > 0
+	})
 	return bounds, err
 }
 

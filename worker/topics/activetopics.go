@@ -83,7 +83,8 @@ func (t ActiveTopic) warningAfter(before ActiveTopic) string {
 		return "topic " + t.Name + " was deleted and created again. What the sink had not read of it by then is missing in its target"
 	case before.Partitions > 0 && t.Partitions > before.Partitions:
 		return "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
-			"one, so the target may have old values and deleted rows. Build it anew with penstock connector reload --from-snapshot"
+			"one, so the target may have old values and deleted rows. Restart the topic's source, so that it uses the new " +
+			"partitions, and build the target anew with penstock connector reload --from-snapshot"
 	}
 	return ""
 }

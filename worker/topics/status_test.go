@@ -104,11 +104,15 @@ func TestASinkIsWarnedOfATopicThatWasCreatedAgainOrHasGrown(t *testing.T) {
 		id                   string
 		partitions, warnings int
 	}{{"", 0, 0}, {"first", 0, 0}, {"", 0, 0}, {"first", 2, 0}, {"second", 3, 1}, {"second", 2, 1}, {"second", 4, 2}} {
-		if err := statuses.PutActiveTopic(ctx, "c", 0, ActiveTopic{"orders", step.id, step.partitions}); err != nil {
+		topic := ActiveTopic{Name: "orders", ID: step.id, Partitions: step.partitions}
+		if err := statuses.PutActiveTopic(ctx, "c", 0, topic); err != nil {
 			t.Fatal(err)
 		}
 		if got := statuses.Warnings("c"); len(got) != step.warnings {
 			t.Fatalf("after the id %q the warnings are %v", step.id, got)
+		}
+		if got := statuses.HasGrown("c", "orders", step.partitions); got != (step.partitions == 4) {
+			t.Errorf("with the id %q and %d partitions it has grown: %v", step.id, step.partitions, got)
 		}
 	}
 }

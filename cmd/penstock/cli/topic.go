@@ -200,7 +200,8 @@ func (s *session) alterTopicCommand() *cobra.Command {
 		deed := "alter " + strings.Join(names, ", ") + " at " + s.target.Brokers
 		if *partitions > 0 {
 			s.notef("warning: more partitions move keys. A new record can overtake an old one with the same key, and an " +
-				"Elasticsearch sink then needs penstock connector reload --from-snapshot")
+				"Elasticsearch sink then needs penstock connector reload --from-snapshot. Restart the topic's source before " +
+				"that, since it notices new partitions only after minutes")
 		}
 		if err := s.confirm(ctx, deed); err != nil {
 			return err
