@@ -30,7 +30,8 @@ func (s *Server) routeMetrics(engine *gin.Engine) {
 }
 
 func (p *metricsPage) serve(c *gin.Context) {
-	format, encoding := string(expfmt.Negotiate(c.Request.Header)), "identity"
+	format := string(expfmt.NegotiateAccept(c.Request.Header, expfmt.DefaultAcceptedFormats()...))
+	encoding := "identity"
 	if strings.Contains(c.GetHeader("Accept-Encoding"), "gzip") {
 		encoding = "gzip"
 	}
