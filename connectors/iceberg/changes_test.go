@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/iceberg-go"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
@@ -180,6 +182,44 @@ func TestRowThatTakesTheKeyOfADeletedOneGetsNoneOfItsValues(t *testing.T) {
 
 	l.wantRows("1|" + missing)
 	task.wantWarning("no earlier value")
+}
+
+func TestDeleteMayBeSpelledOutInTheCDCField(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.cdc-field": "type", "iceberg.tables.default-id-columns": "id"})
+	var records []record
+	for id, op := range []string{"D", "delete", "DELETE", "insert"} {
+		for _, op := range []string{"insert", op} {
+			records = append(records, jsonRecord(fmt.Sprintf(`{"id":%d,"type":%q}`, id, op)))
+		}
+	}
+
+	l.start().commit(numbered(0, records...)...)
+
+	l.wantRows("3|insert")
+}
+
+func TestColumnThatAnotherProgramHasRenamedGivesAWarning(t *testing.T) {
+	l := newLake(t, nil)
+	l.start().commit(fruit.insert(1, "kiwi"))
+	table := l.table(tableName)
+	columns := table.Schema().Fields()
+	columns[1].Name = "title"
+	must(t, table.Alter(t.Context(), iceberg.NewSchemaWithIdentifiers(1, table.Schema().IdentifierFieldIDs, columns...), nil))
+
+	task := l.start()
+	task.commit(fruit.insert(2, "plum").at(0, 1, 0))
+
+	task.wantWarning(connectapi.LastingPrefix + olderRowsWarning(tableName) + ": column name was missing")
+}
+
+func TestSnapshotOfRowsThatAreRoutedByAFieldGivesAWarning(t *testing.T) {
+	task := newLake(t, config{"iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "after.region"}).start()
+	r := jsonRecord(`{"op":"r","after":{"id":1,"region":"a.eu"},"source":{"snapshot":"incremental"}}`)
+	r.key = jsonRecord(`{"id":1}`).value
+
+	task.commit(r)
+
+	task.wantWarning("also stays in its old table")
 }
 
 func TestEncodedPlaceholdersKeepValuesToo(t *testing.T) {

@@ -146,7 +146,7 @@ func (r *eventReader) operationOfRow(value connectapi.Value) (operation, error) 
 		if err != nil {
 			return nothing, fmt.Errorf("reading iceberg.tables.cdc-field: %w", err)
 		}
-		isDelete = strings.EqualFold(op, "d")
+		isDelete = strings.EqualFold(op, "d") || strings.EqualFold(op, "delete") || strings.EqualFold(op, "deleted")
 	} else if r.last.deleteMark != "" {
 		mark, err := textAt(value, []string{r.last.deleteMark})
 		if err != nil {

@@ -47,6 +47,7 @@ type progress struct {
 
 	Journal journal.Link `json:"journal,omitzero"`
 
+	isRolledBack   bool     // the table had more, and iceberg.tables.on-rollback is continue
 	topicsOfOthers []string // from which other connectors have written into the table
 }
 
@@ -168,14 +169,18 @@ func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 	if s.OnRollback == "fail" {
 		return nil, rollbackError(t.Name, p)
 	}
-	return parseProgress(t, name, inAncestor)
+	if p, err = parseProgress(t, name, inAncestor); err == nil {
+		p.isRolledBack = true
+	}
+	return p, err
 }
 
 func rollbackError(table string, lost *progress) error {
 	offsets, _ := json.Marshal(lost.Topics) // can't fail for this type
 	return configError("iceberg.tables.on-rollback", "table %s was rolled back or restored, and has lost the records up to %s. "+
 		"To get them back: stop the connector, reset its offsets, set iceberg.tables.on-rollback=continue, and resume; "+
-		"records that the table still has are left out. To go on without them, only set that key", table, offsets)
+		"records that the table still has are left out. To go on without them, only set that key. "+
+		"Remove it once the table has had a commit", table, offsets)
 }
 
 func parseProgress(t *tables.Table, name, text string) (*progress, error) {

@@ -162,6 +162,8 @@ func (t *task) writeByField(ctx context.Context, e *event, value connectapi.Valu
 		t.noteBlindUpsert(e, field)
 	} else if isInRow && e.lacksBefore() {
 		t.noteBlindUpsert(e, field[1:])
+	} else if isInRow && e.isRead && !t.hasSeenRoutedSnapshot {
+		t.noteRoutedSnapshot(e, field[1:])
 	}
 	return t.writeTo(ctx, names, e, now)
 }
@@ -207,6 +209,19 @@ func (t *task) noteBlindUpsert(e *event, field []string) {
 	if _, err := e.key.Field(field...); err != nil || e.key.IsNull() {
 		t.status.show(fmt.Sprintf("a row whose field %s changes will also stay in its old table, because the records do not "+
 			"say what the field was before. If it can change: %s", t.settings.RouteField, routeByEnvelope))
+	}
+}
+
+// noteRoutedSnapshot warns if a table is loaded again, unless the field that names a row's table is part of its key.
+func (t *task) noteRoutedSnapshot(e *event, field []string) {
+	if mark, _ := textAt(e.envelope, snapshotMarkPath); mark != "incremental" {
+		return
+	}
+	t.hasSeenRoutedSnapshot = true
+
+	if _, err := e.key.Field(field...); err != nil || e.key.IsNull() {
+		t.status.show(fmt.Sprintf("the source loads topic %s again. A row whose field %s has changed without an event also stays "+
+			"in its old table. If changes were skipped: %s", e.origin.Topic, t.settings.RouteField, startAgain))
 	}
 }
 

@@ -78,6 +78,7 @@ const (
 	partialKey
 	changingIDColumn
 	doubtfulOrder
+	rolledBack
 )
 
 type tableWarning struct {

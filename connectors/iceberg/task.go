@@ -73,8 +73,8 @@ type task struct {
 	// that has one would leave the failed one out after the restart.
 	isFailing bool
 
-	hasWarnedOfTombstones, hasSeenBlindUpsert bool // see route.go
-	recentKeys                                recentKeys
+	hasWarnedOfTombstones, hasSeenBlindUpsert, hasSeenRoutedSnapshot bool // see route.go
+	recentKeys                                                       recentKeys
 
 	// These are used again for each record:
 	events                 eventReader

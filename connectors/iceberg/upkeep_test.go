@@ -227,7 +227,9 @@ func TestRollbackToACompactionIsNoticedAndCanBeMended(t *testing.T) {
 	keepOnlyHead()
 
 	l.start().failCommit("was rolled back", numbers(9, 10)...)
-	l.start(config{"iceberg.tables.on-rollback": "continue"}).commit(numbers(0, 10)...) // after a reset of the offsets
+	task = l.start(config{"iceberg.tables.on-rollback": "continue"})
+	task.commit(numbers(0, 10)...) // after a reset of the offsets
+	task.wantWarning("was rolled back")
 	if got := l.table(tableName).Total("total-records"); got != 10 {
 		t.Fatalf("the table has %d rows", got)
 	}

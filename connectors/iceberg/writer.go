@@ -222,6 +222,10 @@ func (w *writer) follow(t *tables.Table) error {
 	if err := w.dropCommitted(stored); err != nil {
 		return err
 	}
+	if stored.isRolledBack {
+		w.task.status.showOnce(w.name, rolledBack, "table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks "+
+			"the records that it has lost, unless the offsets were reset", w.name)
+	}
 	w.uuid, w.progress = t.Metadata().TableUUID(), stored
 	w.hasGaps = t.Properties()[w.gapsProperty()] != ""
 

@@ -43,7 +43,7 @@ type Evolution struct {
 	// Doubts describe the changes after which the rows in the table may differ from those in the source.
 	Doubts []string
 
-	// EmptiesColumn is set if a column was replaced by one of another type.
+	// EmptiesColumn is set if a column was replaced by one of another type, or was missing and is added again.
 	EmptiesColumn bool
 }
 
@@ -74,7 +74,7 @@ func Evolve(schema *iceberg.Schema, lastID int, fields []connectapi.Field, rules
 	if e.DropsColumns && e.Previous != nil {
 		e.sortLike(columns, fields)
 	}
-	return Evolution{Columns: columns, Doubts: e.doubts, EmptiesColumn: e.hasReplaced}, nil
+	return Evolution{Columns: columns, Doubts: e.doubts, EmptiesColumn: e.hasReplaced || e.hasAddedAgain}, nil
 }
 
 type evolver struct {
@@ -82,8 +82,9 @@ type evolver struct {
 	lastID int
 	key    []int
 
-	doubts      []string
-	hasReplaced bool
+	doubts        []string
+	hasReplaced   bool
+	hasAddedAgain bool
 }
 
 func (e *evolver) nextID() int {
@@ -195,6 +196,10 @@ func (e *evolver) noteFilledColumns(added []iceberg.NestedField, fields []connec
 		s := fields[e.indexOfField(fields, column.Name)].Schema
 		if !slices.Contains(e.Previous, column.Name) && (s.HasDefault() || !s.Optional() || hasLostColumn) {
 			e.doubt("column %s was added, and is null in older rows", column.Name)
+		}
+		if slices.Contains(e.Previous, column.Name) && !e.hasReplaced {
+			e.hasAddedAgain = true
+			e.doubt("column %s was missing, as after another program has renamed or dropped it, and was added again", column.Name)
 		}
 	}
 }
