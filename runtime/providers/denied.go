@@ -19,6 +19,12 @@ func isDeniedFile(file string, rule access.Rule) bool {
 		return false
 	}
 
+	// The kernel follows fewer links than realPath does, with which the file is read.
+	file, err := realPath(file)
+	if err != nil {
+		return false // it can't be read either
+	}
+
 	named := append(pathsWithPrefix(path+"/"), path) // a file, or the files of a folder
 	if rule.IsPrefix {
 		if named = pathsWithPrefix(path); IsInside(file, named) {
@@ -30,7 +36,7 @@ func isDeniedFile(file string, rule access.Rule) bool {
 	}
 
 	info, err := os.Stat(file)
-	return err == nil && slices.ContainsFunc(named, func(path string) bool {
+	return err != nil || slices.ContainsFunc(named, func(path string) bool {
 		other, err := os.Stat(path)
 		return err == nil && os.SameFile(info, other)
 	})

@@ -3,6 +3,7 @@ package providers
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/access"
@@ -11,7 +12,7 @@ import (
 func TestDenialHoldsForEveryPathOfAFile(t *testing.T) {
 	dir := t.TempDir() // laid out like a volume of Kubernetes
 	if err := errors.Join(
-		os.Mkdir(dir+"/..2026", 0o700),
+		os.Mkdir(dir+"/..2026", 0o700), os.Symlink(".", dir+"/self"),
 		os.WriteFile(dir+"/..2026/bank", nil, 0o600), os.WriteFile(dir+"/..2026/shop", nil, 0o600),
 		os.Symlink("..2026", dir+"/..data"), os.Symlink("..data/bank", dir+"/bank"), os.Symlink("..data/shop", dir+"/shop"),
 	); err != nil {
@@ -28,7 +29,7 @@ func TestDenialHoldsForEveryPathOfAFile(t *testing.T) {
 		{access.Rule{Name: "dir:" + dir}, true},
 		{access.Rule{Name: "dir:" + dir, IsPrefix: true}, true},
 	} {
-		for _, path := range []string{dir + "/bank", dir + "/..data/bank", dir + "/..2026/bank", "bank"} {
+		for _, path := range []string{dir + "/bank", dir + "/..data/bank", dir + "/..2026/bank", "bank", strings.Repeat("self/", 60) + "bank"} {
 			if !isDeniedFile(path, c.rule) {
 				t.Errorf("%v does not deny %s", c.rule, path)
 			}

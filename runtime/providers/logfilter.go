@@ -20,6 +20,9 @@ const (
 
 	// maxEarlierSecrets limits how many secrets of earlier configurations a filter knows. Tasks may still use them.
 	maxEarlierSecrets = 256
+
+	// maxLoggedReference limits how much a line can grow by showing references in the place of values.
+	maxLoggedReference = 120
 )
 
 // embeddedSecret matches a password in a URL, a connection string, a JAAS configuration, JSON or an HTTP header. One of
@@ -60,6 +63,9 @@ func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 	var pairs []string
 	longestFirst := func(a, b resolvedText) int { return len(b.text) - len(a.text) }
 	for _, t := range slices.SortedStableFunc(slices.Values(f.secrets), longestFirst) {
+		if len(t.reference) > maxLoggedReference {
+			t.reference = connectapi.Hidden
+		}
 		quoted := strconv.Quote(t.text)
 		pairs = append(pairs, t.text, t.reference, quoted[1:len(quoted)-1], t.reference)
 	}

@@ -117,3 +117,16 @@ func TestMaskingTakesLinearTime(t *testing.T) {
 		t.Errorf("it took %v", took)
 	}
 }
+
+func TestHidingDoesNotMultiplyAText(t *testing.T) {
+	resolved, text := &Resolved{}, strings.Repeat("secret", 10_000)
+	resolved.noteValue("key", "${file:"+strings.Repeat("/a", 400)+":key}", "secret")
+	var filter LogFilter
+	filter.Add(resolved, nil)
+
+	for _, hidden := range []string{resolved.Hide(text), filter.Hide(text)} {
+		if len(hidden) > 2*len(text) || strings.Contains(hidden, "secret") {
+			t.Errorf("got %d bytes: %.50s", len(hidden), hidden)
+		}
+	}
+}

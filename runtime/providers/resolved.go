@@ -99,6 +99,14 @@ func (r *Resolved) HideBeside(shown, text string) string {
 			}
 		}
 	}
+
+	const maxGrowth = 16 << 10 // a user can choose a short value, a long reference, and a text that repeats the value
+	growth := 0
+	for i, t := range found {
+		if growth += strings.Count(text, t.text) * len(t.reference); growth > maxGrowth {
+			found[i].reference = connectapi.Hidden
+		}
+	}
 	return replaceTexts(text, found, minHiddenLength)
 }
 

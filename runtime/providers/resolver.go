@@ -82,6 +82,11 @@ func (r Resolver) resolve(
 
 // read returns the value of a reference, if connectors may read it.
 func (r Resolver) read(ref Reference) (string, error) {
+	const maxBytes = 1000 // a reference is repeated in the place of its value
+	if len(ref.Path)+len(ref.Key) > maxBytes {
+		return "", fmt.Errorf("its path and its key have more than %d bytes", maxBytes)
+	}
+
 	provider := r.Providers.byName[ref.Provider]
 	if limit := provider.missingLimit(); limit != "" && !r.Access.IsOpen() {
 		return "", fmt.Errorf("there are users, so connectors may use only providers that are limited: "+
