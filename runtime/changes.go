@@ -206,7 +206,8 @@ func (c Change) explainForSource(effect connectapi.Effect, class *plugins.Connec
 			"The old topics stay until you delete them", sinks, sendAgain)
 	case connectapi.AffectsValues:
 		return fmt.Sprintf("Earlier ones keep their form in the topics and in %s, which may refuse the new one. "+
-			"To have one form, %s; if types have changed, also %s", sinks, sendAgain, rebuild)
+			"To have one form, %s; if types have changed, also %s. Do that too if the change applies to a column of a key: "+
+			"rows would be there twice otherwise", sinks, sendAgain, rebuild)
 	}
 	return fmt.Sprintf("What is left out now stays in the topics and in %s, and what was left out before is not made up for. "+
 		"To send the present rows, %s", sinks, sendAgain)

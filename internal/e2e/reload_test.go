@@ -271,6 +271,7 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 	sh.expect(0, "connector delete twin --yes")
 
 	sh.expect(4, reload, "all of its tables", "may be an archive of deleted rows")
+	sh.expect(4, "connector offsets reset shards --yes", "depends on a snapshot")
 	sh.expect(0, "connector reload search --cancel")
 	sh.expect(0, reload+" --force", "DONE")
 	awaitHits(t, es, merged, "*", 2)

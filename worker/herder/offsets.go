@@ -41,6 +41,11 @@ func (h *Herder) EditOffsets(
 		return api.OffsetsResult{}, err
 	}
 
+	if !options.DryRun && h.isSourceOfReload(name) {
+		return api.OffsetsResult{}, errs.Errorf(errs.Invalid, "the reload of a sink depends on a snapshot of connector %s, which "+
+			"other offsets would end: wait for that reload, or cancel it", name)
+	}
+
 	var edited runtime.EditedOffsets
 	edit := runtime.OffsetsEdit{
 		Connector: name,

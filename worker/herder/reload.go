@@ -73,6 +73,18 @@ func (h *Herder) findReload(sink string) (_ reload, exists bool) {
 	return reload{sink, loader.Config}, exists && loader.Config[runtime.ReloadOfKey] == sink
 }
 
+// isSourceOfReload reports whether a reload from a snapshot of a connector is under way.
+func (h *Herder) isSourceOfReload(source string) bool {
+	return slices.ContainsFunc(h.cfg.Configs.Names(), func(name string) bool {
+		sink, mayBeLoader := strings.CutSuffix(name, loaderOf(""))
+		if !mayBeLoader {
+			return false
+		}
+		r, exists := h.findReload(sink)
+		return exists && r.source() == source
+	})
+}
+
 // StartReload begins a reload of a sink. Only the leader can do that.
 func (h *Herder) StartReload(ctx context.Context, name string, request api.ReloadRequest) (api.ReloadInfo, error) {
 	if err := h.reloads.changing.Lock(ctx, name); err != nil {
