@@ -65,7 +65,7 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 		return resolved.HideInError(err)
 	}
 
-	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer"))
+	cluster := r.clientsFor(resolved.Values).OfProducers(kafka.Overrides(resolved.Values, "producer"))
 	queue, err := deadletter.Open(ctx, cluster, connector, topic, r.cfg.ReplayNotes)
 	if err != nil {
 		return resolved.HideInError(err)
@@ -114,14 +114,14 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		Restore:      d.restoreConsumed,
 		CheckTopic:   d.checkTarget,
 		CheckCompare: d.checkCompare,
-		Cluster:      d.rt.clients.OfConsumers(kafka.Overrides(cfg, "consumer")),
+		Cluster:      d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer")),
 	}
 	if !d.isSink {
 		pipeline, err := d.rt.newPipeline(cfg, d.rights)
 		if err != nil {
 			return nil, err
 		}
-		target.Restore, target.Cluster = pipeline.Restore, d.rt.clients.OfProducers(kafka.Overrides(cfg, "producer"))
+		target.Restore, target.Cluster = pipeline.Restore, d.rt.clientsFor(cfg).OfProducers(kafka.Overrides(cfg, "producer"))
 	}
 
 	producer, err := d.newProducer()
@@ -187,7 +187,7 @@ func (r *Runtime) newPipeline(cfg map[string]string, rights *connectorRights) (s
 func (d *DeadLetters) newProducer() (*kgo.Client, error) {
 	const role = "dead-letter-replay"
 	if d.isSink {
-		return d.rt.clients.ProducerForConsumers(role, kafka.Overrides(d.config.Values, "consumer"))
+		return d.rt.clientsFor(d.config.Values).ProducerForConsumers(role, kafka.Overrides(d.config.Values, "consumer"))
 	}
 	return d.rt.clientsFor(d.config.Values).Producer(role, kafka.Overrides(d.config.Values, "producer"))
 }

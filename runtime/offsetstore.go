@@ -81,7 +81,7 @@ func (r *Runtime) openOffsetStore(
 	ctx context.Context, connector string, cfg map[string]string, account *budget.Account,
 ) (_ *offsetStore, err error) {
 	s := &offsetStore{shared: r.offsets, clients: r.clientsFor(cfg), overrides: kafka.Overrides(cfg, "producer")}
-	cluster := r.clients.OfProducers(s.overrides)
+	cluster := s.clients.OfProducers(s.overrides)
 	s.isRemote = !slices.Equal(cluster.Bootstrap(), r.clients.Bootstrap())
 
 	topic := cmp.Or(strings.TrimSpace(cfg[offsetTopicKey]), r.cfg.OffsetTopic)

@@ -112,7 +112,7 @@ func (r *Runtime) withGroup(connector string, cfg map[string]string, use func(*o
 	}
 	defer group.Admin.Close()
 
-	return resolved.HideInError(use(group, r.clients.OfConsumers(kafka.Overrides(resolved.Values, "consumer"))))
+	return resolved.HideInError(use(group, r.clientsFor(cfg).OfConsumers(kafka.Overrides(resolved.Values, "consumer"))))
 }
 
 // SinkBounds returns where a sink stands in its topics.

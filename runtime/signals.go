@@ -42,7 +42,7 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 		return resolved.HideInError(err)
 	}
 
-	cluster := r.clients.OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
+	cluster := r.clientsFor(cfg).OfProducers(kafka.Overrides(resolved.Values, "producer")) // tasks read topics from there
 	return resolved.HideInError(produceSignal(ctx, cluster, &kgo.Record{Topic: topic, Key: []byte(prefix), Value: value}))
 }
 

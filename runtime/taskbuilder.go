@@ -221,7 +221,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 	return &sourceTopics{
 		groups:   groups,
 		rights:   b.rights,
-		clients:  b.rt.clients.ChargedTo(b.account).OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
+		clients:  b.rt.clientsFor(b.connectorConfig).ChargedTo(b.account).OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
 		producer: producer,
 		creator:  creator,
 	}, nil

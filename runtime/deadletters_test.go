@@ -1,0 +1,28 @@
+package runtime
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+// The broker counts the topics that a client creates for the user whom its id names.
+func TestReplayWorksForTheOwnerOfItsConnector(t *testing.T) {
+	r := newTestRuntime(t)
+	config := &providers.Resolved{Values: map[string]string{OwnerKey: FormatOwner(access.Identity{User: "shop"})}}
+
+	for _, isSink := range []bool{true, false} {
+		producer, err := (&DeadLetters{rt: r.Runtime, config: config, isSink: isSink}).newProducer()
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if id, _ := producer.OptValue(kgo.ClientID).(string); access.OwnerOfClientID(id) != "shop" {
+			t.Errorf("the id of the producer is %q", id)
+		}
+		producer.Close()
+	}
+}
