@@ -43,6 +43,6 @@ func (t *Table) readMetadata(path string) (table.Metadata, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	return table.ParseMetadata(file)
 }
