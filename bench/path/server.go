@@ -39,6 +39,8 @@ func startServer(plugins ...string) (*server, error) {
 	s.client = &api.Client{Base: "http://" + rest}
 	s.command = exec.Command(filepath.Join(bin, "penstock"), "server", "--data-dir", filepath.Join(s.dir, "data"),
 		"--broker-listen", s.broker, "--rest-listen", rest, "--log-level", "error")
+	// Measurements end with a stop. On a slow machine, Iceberg's last commit takes longer than the default allows.
+	s.command.Env = append(os.Environ(), "PENSTOCK_TASK_SHUTDOWN_GRACEFUL_TIMEOUT_MS=60000")
 	s.command.Stderr = os.Stderr
 	if err := s.command.Start(); err != nil {
 		return nil, err
