@@ -34,7 +34,8 @@ func OwnerOf(cfg map[string]string) access.Identity {
 	return access.Identity{User: values.Get("user"), Roles: values["role"]}
 }
 
-// clientsFor returns what makes the Kafka clients of a connector. Their groups, transactional ids and new topics count for its owner.
+// clientsFor returns what makes the Kafka clients of a connector. Their groups, transactional ids and new topics
+// count for its owner.
 func (r *Runtime) clientsFor(cfg map[string]string) *kafka.Clients {
 	return r.clients.OwnedBy(OwnerOf(cfg).User)
 }

@@ -339,7 +339,6 @@ func TestColdLogIsNotMovedForEverIfThatGainsNothing(t *testing.T) {
 		ends = append(ends, s.dir.ColdLog.Durable())
 	}
 
-	t.Log(ends, s.dir.ColdLog.Segments())
 	if ends[3] != ends[2] || len(values(t, s, 1, 0)) != 4 {
 		t.Errorf("the cold log has ended at %v", ends)
 	}

@@ -28,9 +28,10 @@ func (m *fetchMeter) admitPartitions(key int16, answerBytes int) error {
 	}
 
 	// A small answer is never refused, since a task that was stopped still needs some to commit.
+	const what = "the partitions of this task's topics and consumer group"
 	if added := bytes - m.partitions[key]; answerBytes <= smallAnswer {
 		m.account.Add(budget.Tasks, added)
-	} else if err := m.account.AddOrStop(budget.Tasks, added, "the partitions of this task's topics and consumer group"); err != nil {
+	} else if err := m.account.AddOrStop(budget.Tasks, added, what); err != nil {
 		return err
 	}
 	m.partitions[key] = bytes

@@ -130,7 +130,8 @@ func (l *TopicList) Since(ctx context.Context, since time.Time) (*Listing, error
 	return listing, nil
 }
 
-// refresh returns an error only if ctx ends. Other failures are in the listing, so that those who wait for it don't all try again.
+// refresh returns a new listing. It returns an error only if ctx ends. Other failures are in the listing, so that
+// those who wait for it don't all try again.
 func (l *TopicList) refresh(ctx context.Context, since time.Time) (*Listing, error) {
 	shared := l.shared
 	if err := shared.listing.Lock(ctx); err != nil {

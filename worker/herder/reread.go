@@ -59,8 +59,10 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 	case canReload:
 		return append(warnings, outdatedRecordsWarning(sources[0])+snapshotReloadAdvice(sink, sources))
 	}
+
+	snapshots := "`penstock connector snapshot " + strings.Join(sources, "` and `penstock connector snapshot ") + "`"
 	return append(warnings, outdatedRecordsWarning(sources[0])+fmt.Sprintf("For the tables as they are now, empty the target, "+
-		"set the offsets to latest, and run `penstock connector snapshot %s`.", strings.Join(sources, "` and `penstock connector snapshot ")))
+		"set the offsets to latest, and run %s.", snapshots))
 }
 
 // reloadWarnings returns the warnings for the start of a reload.
