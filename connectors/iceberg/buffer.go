@@ -114,11 +114,20 @@ func (b *buffer) newEntry(e *event) entry {
 	return added
 }
 
+// addEntry doubles the room for entries when it is used up. Go lets a large slice grow by a quarter, which copies each
+// entry four times.
+func (b *buffer) addEntry(e entry) {
+	if len(b.entries) == cap(b.entries) {
+		b.entries = slices.Grow(b.entries, len(b.entries))
+	}
+	b.entries = append(b.entries, e)
+}
+
 // append adds a copy of a row that has no key.
 func (b *buffer) append(e *event, row rows.Row) {
 	added := b.newEntry(e)
 	added.row = bytes.Clone(row)
-	b.entries = append(b.entries, added)
+	b.addEntry(added)
 	b.size += int64(len(row) + entryOverhead)
 }
 
@@ -132,7 +141,7 @@ func (b *buffer) put(e *event, key, row rows.Row, placeholders placeholders) {
 	if !isThere {
 		changed.key = string(key)
 		b.byKey[changed.key] = len(b.entries)
-		b.entries = append(b.entries, changed)
+		b.addEntry(changed)
 		b.size += int64(len(row) + len(key) + entryOverhead + keyOverhead)
 		return
 	}

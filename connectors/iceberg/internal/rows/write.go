@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -56,6 +57,8 @@ func Write(out io.Writer, l *Layout, codec compress.Compression, rows iter.Seq2[
 	if err != nil {
 		return nil, err
 	}
+	defer w.encoding.Wait() //nolint:errcheck // after another error, the file must only not be written any more
+
 	for row, err := range rows {
 		if err == nil {
 			err = w.add(row)
@@ -68,15 +71,20 @@ func Write(out io.Writer, l *Layout, codec compress.Compression, rows iter.Seq2[
 	if err := w.flush(); err != nil {
 		return nil, err
 	}
+	if err := w.encoding.Wait(); err != nil {
+		return nil, err
+	}
 	if err := file.Close(); err != nil {
 		return nil, err
 	}
 	return file.FileMetadata()
 }
 
-// batchWriter collects rows in Arrow arrays, and passes those to a file.
+// batchWriter collects rows in Arrow arrays, and passes those to a file. It collects the next rows while another goroutine
+// encodes the last ones.
 type batchWriter struct {
 	file       *pqarrow.FileWriter
+	encoding   errgroup.Group // at most one goroutine
 	builder    *array.RecordBuilder
 	columns    []buildFunc
 	rows       int // in the builder
@@ -105,19 +113,28 @@ func (w *batchWriter) flush() error {
 	if w.rows == 0 {
 		return nil
 	}
+	if err := w.encoding.Wait(); err != nil {
+		return err
+	}
 	if w.groupBytes >= rowGroupBytes {
-		w.file.NewBufferedRowGroup()
+		if err := w.file.NewBufferedRowGroupChecked(); err != nil {
+			return err
+		}
 		w.groupBytes = 0
 	}
 
 	batch := w.builder.NewRecordBatch()
-	defer batch.Release()
+	w.encoding.Go(func() error {
+		defer batch.Release()
+		return w.file.WriteBuffered(batch)
+	})
+
 	if w.rows == batchRows {
 		w.builder.Reserve(batchRows)
 	}
 	w.groupBytes += w.bytes
 	w.rows, w.bytes = 0, 0
-	return w.file.WriteBuffered(batch)
+	return nil
 }
 
 // buildFunc adds a value to an Arrow array. Nil is null.
