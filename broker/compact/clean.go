@@ -9,6 +9,13 @@ import (
 // maxDecompressed is the largest size to which a batch may be decompressed. A larger batch is left alone.
 const maxDecompressed = 128 << 20
 
+// A producer can choose data that its own compressor makes a hundred times smaller than ours does. Such a batch is left
+// alone, since it would fill the disk, or fit into no frame.
+const (
+	maxGrowth    = 4
+	harmlessSize = 2 << 20
+)
+
 // minMarkerRetention is the shortest time in ms that a transaction marker stays. A reader that has begun may
 // still hold records of its transaction.
 const minMarkerRetention = 60_000
@@ -86,12 +93,18 @@ func (p *Pass) Clean(b batch.Batch, isAborted bool) (Outcome, batch.Batch, error
 			newHorizon = p.horizonAfter(p.DeleteRetentionMs)
 			horizon = newHorizon
 		}
+	}
+
+	outcome, cleaned := Same, batch.Batch(nil)
+	if len(kept) < count || newHorizon != 0 {
+		if outcome, cleaned, err = rewrite(b, kept, newHorizon); outcome == Same {
+			return Same, nil, nil // the batch has not got its horizon, so there is nothing to come back for
+		}
+	}
+	if keepsTombstones {
 		p.noteHorizon(horizon)
 	}
-	if len(kept) == count && newHorizon == 0 {
-		return Same, nil, nil
-	}
-	return rewrite(b, kept, newHorizon)
+	return outcome, cleaned, err
 }
 
 // cleanMarker keeps a transaction marker until its time is over.
@@ -154,5 +167,8 @@ func rewrite(b batch.Batch, records []batch.Raw, horizon int64) (Outcome, batch.
 		w.Keep(r)
 	}
 	out, err := w.Batch()
+	if len(out) > max(maxGrowth*len(b), harmlessSize) {
+		return Same, nil, nil
+	}
 	return Changed, out, err
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -292,4 +294,25 @@ func FuzzClean(f *testing.F) {
 			t.Fatalf("what is left can't be read: %v", err)
 		}
 	})
+}
+
+// Zstd can refer to data that is many megabytes back, which our compressor doesn't.
+func TestBatchThatWouldGrowMuchStays(t *testing.T) {
+	value := make([]byte, 3<<19)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	var records []rec
+	for i := range 10 {
+		records = append(records, rec{fmt.Sprint(i), string(value)})
+	}
+	plain := build(t, &batch.Builder{}, 0, append(records, rec{"gone", "-"})...)
+	encoder, _ := zstd.NewWriter(nil, zstd.WithWindowSize(8<<20), zstd.WithEncoderLevel(zstd.SpeedBetterCompression))
+	b := batch.Batch(encoder.EncodeAll(plain[batch.HeaderSize:], slices.Clone(plain[:batch.HeaderSize])))
+	b[22] |= byte(batch.Zstd) // the low byte of the attributes
+
+	p := &Pass{Keys: NewKeys(1 << 20), Now: 1000, DeleteRetentionMs: 1}
+	outcome, cleaned, err := p.Clean(b, false)
+
+	if outcome != Same || err != nil || p.Horizon != 0 {
+		t.Fatalf("%d bytes became %d, with the horizon %d: %v", len(b), len(cleaned), p.Horizon, err)
+	}
 }

@@ -1,5 +1,6 @@
 // Package compact decides which records of a compacted queue stay: the last one of each key, those without a key,
-// tombstones and transaction markers for a while, and all records of batches that it can't decode.
+// tombstones and transaction markers for a while, and all records of batches that it can't decode, or
+// can't compress nearly as well as their producer.
 //
 // It only turns batches into batches. The store reads them, chooses the range, and writes the result. A
 // compaction first learns the keys of all batches in the range (Keys.Learn), and then cleans them one by one

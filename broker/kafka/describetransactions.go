@@ -34,9 +34,9 @@ func (s *Server) describeProducers(r *request) kmsg.Response {
 			var producers []store.ProducerState
 			_, q, err := s.findPartition(r, access.Read, reqTopic.Topic, partition)
 			if err == nil {
-				producers, err = s.store.Producers(q)
+				producers, err = s.store.Producers(q, func() bool { return r.reserveResponse(producerBytes) })
 			}
-			if !r.reserveResponse(partitionErrorBytes + int64(len(producers))*producerBytes) {
+			if !r.reserveResponse(partitionErrorBytes) {
 				return resp // it is not sent
 			}
 

@@ -53,8 +53,9 @@ type API interface {
 	// the new log start.
 	DeleteRecords(q queue.ID, before int64) (logStart int64, err error)
 
-	// Producers returns the idempotent producers that a queue knows, in the order of their ids.
-	Producers(q queue.ID) ([]ProducerState, error)
+	// Producers returns the idempotent producers that a queue knows, in the order of their ids. Clients can
+	// invent any number of them, so it asks hasRoom, unless that is nil, before it reads each one.
+	Producers(q queue.ID, hasRoom func() bool) ([]ProducerState, error)
 	// ExpireProducers forgets, in all queues, the idempotent producers that have appended nothing since a
 	// time in Unix ms and have no open transaction. It returns how many they were.
 	ExpireProducers(ctx context.Context, before int64) (int, error)

@@ -48,14 +48,14 @@ func TestIdleProducersExpire(t *testing.T) {
 				s = start(t, "/data", o)
 			}
 
-			left, err := s.Producers(1)
+			left, err := s.Producers(1, nil)
 			if err != nil || len(left) != 2 || left[0].ID != inTransaction || left[1].ID != active {
 				t.Fatalf("the producers of queue 1 are %+v: %v", left, err)
 			}
 			if left[0].TransactionStart != 1 {
 				t.Errorf("the open transaction begins at offset %d, want 1", left[0].TransactionStart)
 			}
-			if left, err := s.Producers(2); err != nil || len(left) != 0 {
+			if left, err := s.Producers(2, nil); err != nil || len(left) != 0 {
 				t.Fatalf("queue 2 has %d producers: %v", len(left), err)
 			}
 

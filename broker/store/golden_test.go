@@ -169,7 +169,7 @@ func describeQueue(t *testing.T, out io.Writer, s *Store, q queue.ID) {
 		fmt.Fprintf(out, "committed: %v\n", slices.Sorted(maps.Keys(committed)))
 	}
 
-	producers, err := s.Producers(q)
+	producers, err := s.Producers(q, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

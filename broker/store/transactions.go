@@ -46,7 +46,7 @@ func (r *reading) abortedTransactions(q queue.ID, from, to int64) (aborted []Abo
 }
 
 // Producers returns the idempotent producers of a queue, see [API].
-func (s *Store) Producers(q queue.ID) (producers []ProducerState, err error) {
+func (s *Store) Producers(q queue.ID, hasRoom func() bool) (producers []ProducerState, err error) {
 	if _, _, ok := s.queues.Get(q); !ok {
 		return nil, ErrNoQueue
 	}
@@ -56,7 +56,7 @@ func (s *Store) Producers(q queue.ID) (producers []ProducerState, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
+	for ok := it.First(); ok && (hasRoom == nil || hasRoom()); ok = it.Next() {
 		value, err := it.ValueAndErr()
 		if err != nil {
 			return nil, err

@@ -218,7 +218,7 @@ func TestTransactionsInAQueue(t *testing.T) {
 			if got := values(t, s, 1, 0); len(got) != 13 {
 				t.Errorf("a reader of uncommitted records gets %d, want 13", len(got))
 			}
-			producers, err := s.Producers(1)
+			producers, err := s.Producers(1, nil)
 			if err != nil || len(producers) != 3 {
 				t.Fatalf("the producers are %+v: %v", producers, err)
 			}
@@ -227,6 +227,9 @@ func TestTransactionsInAQueue(t *testing.T) {
 			}
 			if p := producers[2]; p.LastSequence != -1 {
 				t.Errorf("the producer that wrote nothing is %+v", p)
+			}
+			if producers, _ := s.Producers(1, func() bool { return false }); len(producers) > 0 {
+				t.Errorf("%d producers were read without room for them", len(producers))
 			}
 		})
 	}

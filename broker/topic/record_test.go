@@ -118,6 +118,7 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		"message.timestamp.type":    "createtime",
 		"segment.bytes":             "99999999999",
 		"unknown":                   "1",
+		"retention.bytes":           strings.Repeat("0", 100),
 	} {
 		if CheckSetting(name, value) == nil {
 			t.Errorf("%s=%s was accepted", name, value)

@@ -51,14 +51,21 @@ func CheckSetting(name, value string) error {
 	return key.Check(value)
 }
 
-// maxSettingLength bounds the value of a setting, which stays in memory for as long as the topic exists.
-const maxSettingLength = 32 << 10
+// These bound the value of a setting, which stays in memory for as long as the topic exists.
+const (
+	maxListLength  = 32 << 10
+	maxOtherLength = 64 // a number may begin with any number of zeros
+)
 
 // Check returns an error that wraps kerr.InvalidConfig if the setting can't have the value.
 func (k *Key) Check(value string) error {
-	if len(value) > maxSettingLength {
+	limit := maxOtherLength
+	if k.Type == List {
+		limit = maxListLength
+	}
+	if len(value) > limit {
 		return fmt.Errorf("setting %s has a value of %d bytes, the limit is %d: %w",
-			k.Name, len(value), maxSettingLength, kerr.InvalidConfig)
+			k.Name, len(value), limit, kerr.InvalidConfig)
 	}
 	if !k.accepts(value) {
 		return fmt.Errorf("setting %s=%.250q: want %s: %w", k.Name, value, k.want(), kerr.InvalidConfig)

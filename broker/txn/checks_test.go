@@ -152,14 +152,14 @@ func TestIdleProducersExpire(t *testing.T) {
 	)
 
 	testenv.Eventually(t, 30*time.Second, "one of the producers expires", func() bool {
-		producers, err := b.store.Producers(1)
+		producers, err := b.store.Producers(1, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(producers) == 1
 	})
 
-	producers, err := b.store.Producers(1)
+	producers, err := b.store.Producers(1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
