@@ -13,3 +13,14 @@ func TestLongListOfNamesIsCompiledButNotAsManyAnchors(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestCountsThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
+	for _, pattern := range []string{"a{2000000000}", "a{99999999999999999999}", strings.Repeat("a{9000}", 3)} {
+		if _, err := CompileIgnoringCase(pattern); err == nil {
+			t.Errorf("%s was compiled", pattern)
+		}
+	}
+	if _, err := Compile("^(.{4000}).{0,2000000000}"); err != nil {
+		t.Error(err)
+	}
+}

@@ -75,6 +75,8 @@ type translator struct {
 
 	mayBeEmpty bool // the part that was read last can match without taking a character
 
+	rounds int // the sum of the minimums of all quantifiers so far
+
 	groupCount int       // of the translation so far
 	captures   []capture // of the pattern so far
 }
@@ -255,6 +257,9 @@ func (t *translator) group(kind string) string {
 	return "((?" + kind + content + "))"
 }
 
+// maxRounds limits the counts of a pattern, since regexp2 makes a text of n bytes for (?i)a{n}.
+const maxRounds = 20_000
+
 // repetition reads the quantifier of an atom, if it has one.
 func (t *translator) repetition(atom string) string {
 	match := t.scan(quantifierSyntax)
@@ -271,6 +276,9 @@ func (t *translator) repetition(atom string) string {
 	minimum, _ := strconv.Atoi(match[2]) // 0 without braces
 	if minimum > 1 && t.mayBeEmpty {     // Java ends a repetition after an empty round, and regexp2 does not
 		t.refuse(count + " after something that can be empty")
+	}
+	if t.rounds += min(minimum, maxRounds+1); t.rounds > maxRounds {
+		t.fail(fmt.Errorf("its counts in braces add up to more than %d: use * or +", maxRounds))
 	}
 	isOptional := minimum == 0 && count != "+"
 	t.mayBeEmpty = t.mayBeEmpty || isOptional

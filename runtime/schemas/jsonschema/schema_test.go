@@ -216,3 +216,12 @@ func TestNumbersWithVeryManyDigitsAreRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestManyValuesDeepInASchemaAreRefusedBeforeItIsCompiled(t *testing.T) {
+	list := `{"allOf":[1` + strings.Repeat(",1", 14_000) + `]}`
+	text := strings.Repeat(`{"if":`, 190) + list + strings.Repeat("}", 190)
+
+	if _, err := Parse(text, nil); err == nil || !strings.Contains(err.Error(), "too many values") {
+		t.Errorf("got %.200v", err)
+	}
+}

@@ -17,6 +17,9 @@ const (
 	maxExponent = 400    // of a number; the largest float64 has 308
 	maxDigits   = 400    // of a number; the time to read and to divide numbers grows faster than they do
 
+	// Any value can be a mistake, for which the compiler takes about 200 bytes for each level above it.
+	maxLevels = 300_000
+
 	maxIDs         = 1000
 	maxUnusualRefs = 500 // the compiler searches the whole document again for each
 
@@ -28,6 +31,7 @@ type sizeChecker struct {
 	objects      int
 	booleans     int // true and false can be schemas, too
 	pathsSize    int // bytes of the paths of all values; the compiler stores one with each subschema and error
+	levels       int // the sum of the depths of all values but objects
 	instructions int // of all patterns that may be compiled
 	ids          int
 	unusualRefs  map[string]bool
@@ -40,6 +44,11 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 	}
 	if c.pathsSize += pathSize; c.pathsSize > schemas.MaxNamesSize {
 		return errors.New("its names are too long for how deep it is nested")
+	}
+	if _, isObject := value.(map[string]any); !isObject {
+		if c.levels += depth; c.levels > maxLevels {
+			return errors.New("it has too many values for how deep it is nested")
+		}
 	}
 
 	switch v := value.(type) {
