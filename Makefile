@@ -3,7 +3,8 @@ SHELL := /bin/bash
 GO ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null)
-PLUGINS := file mysql elasticsearch lake
+PLUGINS := file mysql elasticsearch lake java
+JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
 # The Iceberg plugin is a module of its own, which takes minutes to compile. With these flags, its build, its tests and
 # its lint share one compilation.
 IN_ICEBERG := cd connectors/iceberg && CGO_ENABLED=0 GOFLAGS=-trimpath
@@ -23,12 +24,19 @@ LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help build build-core build-iceberg demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help build build-core build-iceberg java-libraries java-host demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: build-core build-iceberg ## build bin/penstock, bin/penstock-acceptance and bin/plugins/*
+build: build-core build-iceberg java-libraries ## build bin/penstock, bin/penstock-acceptance and bin/plugins/*
+
+java-libraries: ## download the jars of Kafka that Java connectors need; that needs no Java
+	@mkdir -p bin/plugins/java
+	@connectors/java/fetch-libraries.sh $(JAVA_LIBRARIES) || echo "Java connectors will not run until make java-libraries succeeds"
+
+java-host: java-libraries ## compile the Java half of the Java host after a change of it; that needs a JDK
+	connectors/java/build-host.sh $(JAVA_LIBRARIES)
 
 build-iceberg: ## only the Iceberg plugin, which takes some minutes the first time
 	@echo "building plugin iceberg"
@@ -146,7 +154,7 @@ demo-iceberg: build ## the demo with Iceberg tables, which DuckDB compares with 
 	@tools/deps.sh demo-iceberg
 	@DEMO_ICEBERG=1 $(GO) run ./examples/demo
 
-run: build-core ## start the server and stay
+run: build-core java-libraries ## start the server and stay
 	bin/penstock server
 
 proto: ## generate the plugin protocol's code

@@ -93,7 +93,7 @@ func OneTask[Config any](_ context.Context, cfg Config, _ int) ([]Config, error)
 	return []Config{cfg}, nil
 }
 
-// SourceTask reads records. It may also be an [Acker]. Read and Close are never called at the same time.
+// SourceTask reads records. It may also be an [Acker] and a [Tracker]. Read and Close are never called at the same time.
 type SourceTask interface {
 	// Read waits for data, adds rows and positions to b, and returns. It should return soon after there is some data,
 	// and at once when ctx ends. Rows that were added before an error are still sent.
@@ -112,6 +112,23 @@ type Acker interface {
 	// Ack is called with positions whose rows are durable: for each source partition the last such position, and all
 	// that were added with [Batch.AckOnly]. It may run at the same time as Read.
 	Ack(ctx context.Context, durable []Position) error
+}
+
+// Tracker is a [SourceTask] that wants to know where each of its rows was written, for example to translate offsets.
+type Tracker interface {
+	// Produced is called with one element for each row that the task has added, in their order, when the broker has
+	// acknowledged them, or when their transaction has ended. That is before [Acker.Ack] is called for the positions that follow
+	// them. It may run at the same time as Read and Ack. An error is logged.
+	Produced(ctx context.Context, rows []ProducedRow) error
+}
+
+// ProducedRow says where a row was written. Topic is empty if a transform has dropped the row, if it has failed, or if its route
+// is raw.
+type ProducedRow struct {
+	Topic     string
+	Partition int32
+	Offset    int64
+	Millis    int64
 }
 
 // SinkTask writes records. It may also be a [Committer] and an [Assigner]. Its methods are never called at
@@ -197,6 +214,10 @@ type SinkContext interface {
 
 	// RequestCommit asks the worker to call Commit soon, before the commit interval is over.
 	RequestCommit()
+
+	// Seek asks for the records of assigned partitions from other offsets. It is for a task that is both an [Assigner] and a
+	// [Committer]: the worker calls Assigned with the new offsets, and the task ignores the records of these partitions until then.
+	Seek(to Offsets)
 
 	// AwaitFailures returns when the worker has dealt with all records that have failed so far: they are logged, or in the
 	// dead letter queue. If it ends the task for one of them instead, AwaitFailures returns an error. A sink that stores

@@ -22,7 +22,12 @@ func (r *Row) Header(name string, s *Schema, value any) {
 		}
 		return
 	}
-	r.headers = appendHeader(r.headers, name, r.batch.catalog.Schema(s), v.data)
+	r.EncodedHeader(name, v)
+}
+
+// EncodedHeader adds a header whose value is encoded already.
+func (r *Row) EncodedHeader(name string, v Value) {
+	r.headers = appendHeader(r.headers, name, r.batch.catalog.Schema(v.schema), v.data)
 	r.headerCount++
 }
 

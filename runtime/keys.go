@@ -221,6 +221,12 @@ func versionKeys() []connectapi.ConfigKey {
 		Order:   2,
 		Display: "Connector version",
 		Doc:     "Version of the plugin, or a range such as [1.2,2.0). The newest one that fits is used.",
+	}, {
+		Name:    plugins.PluginKey,
+		Order:   2,
+		Display: "Java or native",
+		OneOf:   []string{plugins.JavaPlugin, plugins.NativePlugin},
+		Doc:     "Whether a Java class runs from its jar, or as the connector of Penstock that replaces it. By default ours is preferred.",
 	}}
 	for _, converter := range converterKeys() {
 		keys = append(keys, connectapi.ConfigKey{
@@ -281,7 +287,7 @@ func checkConverter(value any) error {
 		return nil
 	}
 	if _, ok := convert.Resolve(class); !ok {
-		return fmt.Errorf("Class %s could not be found; Java plugins are not loaded, and these are built in: %s",
+		return fmt.Errorf("Class %s could not be found; converters in Java can't be used, and these are built in: %s",
 			class, strings.Join(convert.Classes(), ", "))
 	}
 	return nil

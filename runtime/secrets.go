@@ -18,7 +18,7 @@ func (r *Runtime) KeysOf(cfg map[string]string) *connectapi.ConfigDef {
 	if class := r.plugins.Select(plugins.SelectorOf(cfg)); class != nil {
 		return class.Config
 	}
-	if class := r.plugins.Lookup(cfg[connectorClassKey]); class != nil { // another version
+	if class := r.plugins.Select(plugins.SelectorOf(cfg).AnyVersion()); class != nil {
 		return class.Config
 	}
 	return nil

@@ -289,6 +289,9 @@ func (s configSections) check(name string, class *plugins.ConnectorClass) (key U
 		return UnusedKey{}, false
 	}
 
+	if class.IsJava && name == "consumer.override.max.poll.records" { // the Java host reads it
+		return UnusedKey{}, false
+	}
 	if section.hasConnectorKeys() {
 		if key, ok := unlistedAliasKey(name); ok {
 			return key, true

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -96,7 +99,11 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	if err := r.validateKeys(ctx, v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}
-	if resolveErr == nil { // the plugin needs every value
+	if name := cfg["name"]; !utf8.ValidString(name) || strings.IndexFunc(name, unicode.IsControl) >= 0 {
+		if len(v.item("name").Value.Errors) == 0 { // the key's own check sees only the trimmed name
+			v.addError("name", fmt.Sprintf("the name %q must be UTF-8 without control characters", name))
+		}
+	} else if resolveErr == nil { // the plugin needs every value
 		if err := r.rightsOf(cfg["name"], cfg).checkDeadLetterQueue(resolved.Values); err != nil {
 			v.addError(policy.DeadLetterTopicKey, err.Error())
 		}
@@ -108,7 +115,8 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 		return nil, resolved.HideInError(err)
 	}
 
-	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(cfg[connectorClassKey])
+	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(plugins.SelectorOf(cfg))
+	r.warnOfUnusedJar(v, cfg)
 	if wanted := plugins.SelectorOf(cfg); r.plugins.Select(wanted) == nil {
 		if _, err := r.plugins.Find(ctx, wanted); err != nil {
 			v.addError(plugins.VersionKey, err.Error())
@@ -123,6 +131,22 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	return v, nil
 }
 
+// warnOfUnusedJar warns if a Java class is installed, but one of our own connectors runs in its place.
+func (r *Runtime) warnOfUnusedJar(v *Validation, cfg map[string]string) {
+	wanted := plugins.SelectorOf(cfg)
+	if v.Class.IsJava || wanted.Plugin != "" {
+		return
+	}
+
+	wanted.Plugin = plugins.JavaPlugin
+	if jar := r.plugins.Select(wanted); jar != nil {
+		item := v.item(plugins.PluginKey)
+		item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf(
+			"Penstock's own connector %s runs in place of the Java class in %s: set %s to %s for the jar, or to %s to keep it so",
+			v.Class.Name, filepath.Base(jar.Path), plugins.PluginKey, plugins.JavaPlugin, plugins.NativePlugin))
+	}
+}
+
 // ClassOf returns the class that validates a configuration: the newest version, if the one that it asks for is missing.
 func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.ConnectorClass, error) {
 	if cfg[connectorClassKey] == "" {
@@ -134,7 +158,7 @@ func (r *Runtime) ClassOf(ctx context.Context, cfg map[string]string) (*plugins.
 
 	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
 	if _, hasUnknownVersion := errors.AsType[*plugins.UnknownVersionError](err); hasUnknownVersion {
-		return r.plugins.Find(ctx, plugins.Selector{Class: cfg[connectorClassKey]})
+		return r.plugins.Find(ctx, plugins.SelectorOf(cfg).AnyVersion())
 	}
 	return class, err
 }
@@ -362,7 +386,10 @@ func (v *Validation) addTransforms(ctx context.Context, cfg map[string]string) {
 func (v *Validation) addAliases(cfg map[string]string, list string, keysFor func(class, alias string) []connectapi.ConfigKey) {
 	const maxAliases = 100 // transform.Check refuses more
 	aliases := kafka.SplitList(cfg[list])
-	for _, alias := range aliases[:min(len(aliases), maxAliases)] {
+	for i, alias := range aliases[:min(len(aliases), maxAliases)] {
+		if slices.Contains(aliases[:i], alias) { // which transform.Check refuses, too
+			continue
+		}
 		prefix := list + "." + alias + "."
 		keys := keysFor(cfg[prefix+"type"], alias)
 		_ = v.addKeys(keysUnder(cfg, prefix), prefix, keys) // it can't fail, since the definitions are this program's own

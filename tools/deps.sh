@@ -98,6 +98,7 @@ fi
 for flavor in mysql mariadb; do
   bash "$here/internal/testenv/parts/debezium/fetch.sh" "$cache" $flavor > /dev/null
 done
+"$here/connectors/java/fetch-libraries.sh" "$cache/java-libraries"
 # What the tests need of Python: pyarrow reads what the lake connector wrote; the others are Kafka clients and their codecs.
 python=(pyarrow==26.0.1 "confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0 python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
 python+=("pyiceberg[sql-sqlite]==0.12.0" "${duckdb[@]}") # they read what the Iceberg connector wrote

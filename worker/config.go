@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -22,6 +23,7 @@ type Config struct {
 	Group             string
 	PluginPath        []string
 	PluginEnvironment []string
+	Java              plugins.JavaConfig
 
 	ConfigTopic kafka.TopicSpec
 	OffsetTopic kafka.TopicSpec
@@ -94,6 +96,12 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		Group:             values.Group,
 		PluginPath:        values.PluginPath,
 		PluginEnvironment: values.PluginEnvironment,
+		Java: plugins.JavaConfig{
+			Path:    values.JavaPluginPath,
+			Home:    values.JavaHome,
+			Heap:    values.JavaHeap,
+			Options: strings.Fields(values.JavaOptions),
+		},
 
 		ConfigTopic: storageTopic("config.storage", properties, kafka.TopicSpec{
 			Name:        values.ConfigTopic,

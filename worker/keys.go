@@ -72,6 +72,19 @@ type configValues struct {
 	// The worker's environment variables that plugins get, too. A name may end with *. Keys adds the default.
 	PluginEnvironment []string `connect:"plugin.environment"`
 
+	// Folders with connectors of Kafka Connect, each a jar or a folder of jars; default: the folder java in plugin.path, and
+	// the folders of plugin.path that have jars.
+	JavaPluginPath []string `connect:"java.plugin.path,default="`
+
+	// The Java runtime for these connectors, 17 or later; default: JAVA_HOME, or else java in PATH.
+	JavaHome string `connect:"java.home,default="`
+
+	// The largest heap of a Java connector that does not set its own.
+	JavaHeap string `connect:"java.heap,default=256m"`
+
+	// More arguments for the Java of each connector, separated by blanks.
+	JavaOptions string `connect:"java.opts,default="`
+
 	// Addresses of the REST interface, as host:port or https://host:port. Other workers are told the first one.
 	Listeners string `connect:"listeners,default=127.0.0.1:8083"`
 

@@ -129,6 +129,7 @@ func New(cfg Config, opts Options) (*Worker, error) {
 		return nil, err
 	}
 	w.plugins.Inherit(cfg.PluginEnvironment)
+	w.plugins.SetJava(cfg.Java)
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)

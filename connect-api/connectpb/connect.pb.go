@@ -2331,6 +2331,7 @@ type Open struct {
 	Shared          *Shared                `protobuf:"bytes,8,opt,name=shared,proto3" json:"shared,omitempty"`                                               // sink; absent: all rows come in batches
 	RetryMaxDelayMs int64                  `protobuf:"varint,9,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"` // the longest pause between two attempts; 0: a minute
 	ConfirmsFailed  bool                   `protobuf:"varint,10,opt,name=confirms_failed,json=confirmsFailed,proto3" json:"confirms_failed,omitempty"`       // sink: the host answers confirm_failed
+	ExactlyOnce     bool                   `protobuf:"varint,11,opt,name=exactly_once,json=exactlyOnce,proto3" json:"exactly_once,omitempty"`                // source: the host writes in transactions, so `produced` comes only after their commits
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2431,6 +2432,13 @@ func (x *Open) GetRetryMaxDelayMs() int64 {
 func (x *Open) GetConfirmsFailed() bool {
 	if x != nil {
 		return x.ConfirmsFailed
+	}
+	return false
+}
+
+func (x *Open) GetExactlyOnce() bool {
+	if x != nil {
+		return x.ExactlyOnce
 	}
 	return false
 }
@@ -2696,6 +2704,83 @@ func (x *Ack) GetBatch() uint64 {
 	return 0
 }
 
+// Produced says where rows were written. It has one element in each of the last four lists for each row.
+type Produced struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topics        []string               `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
+	Topic         []uint32               `protobuf:"varint,2,rep,packed,name=topic,proto3" json:"topic,omitempty"` // counts from 1 in topics; 0: the row was dropped, has failed, or was of a raw route
+	Partition     []int32                `protobuf:"varint,3,rep,packed,name=partition,proto3" json:"partition,omitempty"`
+	Offset        []int64                `protobuf:"varint,4,rep,packed,name=offset,proto3" json:"offset,omitempty"`
+	Timestamp     []int64                `protobuf:"varint,5,rep,packed,name=timestamp,proto3" json:"timestamp,omitempty"` // in milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Produced) Reset() {
+	*x = Produced{}
+	mi := &file_connect_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Produced) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Produced) ProtoMessage() {}
+
+func (x *Produced) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Produced.ProtoReflect.Descriptor instead.
+func (*Produced) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Produced) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *Produced) GetTopic() []uint32 {
+	if x != nil {
+		return x.Topic
+	}
+	return nil
+}
+
+func (x *Produced) GetPartition() []int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return nil
+}
+
+func (x *Produced) GetOffset() []int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return nil
+}
+
+func (x *Produced) GetTimestamp() []int64 {
+	if x != nil {
+		return x.Timestamp
+	}
+	return nil
+}
+
 type ToSource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Msg:
@@ -2707,6 +2792,7 @@ type ToSource struct {
 	//	*ToSource_TopicRecords
 	//	*ToSource_Schema
 	//	*ToSource_Route
+	//	*ToSource_Produced
 	Msg           isToSource_Msg `protobuf_oneof:"msg"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2714,7 +2800,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2812,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2825,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -2812,6 +2898,15 @@ func (x *ToSource) GetRoute() *Route {
 	return nil
 }
 
+func (x *ToSource) GetProduced() *Produced {
+	if x != nil {
+		if x, ok := x.Msg.(*ToSource_Produced); ok {
+			return x.Produced
+		}
+	}
+	return nil
+}
+
 type isToSource_Msg interface {
 	isToSource_Msg()
 }
@@ -2844,6 +2939,10 @@ type ToSource_Route struct {
 	Route *Route `protobuf:"bytes,7,opt,name=route,proto3,oneof"` // of topic records
 }
 
+type ToSource_Produced struct {
+	Produced *Produced `protobuf:"bytes,8,opt,name=produced,proto3,oneof"`
+}
+
 func (*ToSource_Open) isToSource_Msg() {}
 
 func (*ToSource_Credit) isToSource_Msg() {}
@@ -2858,6 +2957,8 @@ func (*ToSource_Schema) isToSource_Msg() {}
 
 func (*ToSource_Route) isToSource_Msg() {}
 
+func (*ToSource_Produced) isToSource_Msg() {}
+
 type FromSource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Msg:
@@ -2871,6 +2972,7 @@ type FromSource struct {
 	//	*FromSource_Closed
 	//	*FromSource_ReadTopic
 	//	*FromSource_Credit
+	//	*FromSource_WantsProduced
 	Msg           isFromSource_Msg `protobuf_oneof:"msg"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2878,7 +2980,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2890,7 +2992,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2903,7 +3005,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -2994,6 +3096,15 @@ func (x *FromSource) GetCredit() *Credit {
 	return nil
 }
 
+func (x *FromSource) GetWantsProduced() *Done {
+	if x != nil {
+		if x, ok := x.Msg.(*FromSource_WantsProduced); ok {
+			return x.WantsProduced
+		}
+	}
+	return nil
+}
+
 type isFromSource_Msg interface {
 	isFromSource_Msg()
 }
@@ -3034,6 +3145,10 @@ type FromSource_Credit struct {
 	Credit *Credit `protobuf:"bytes,9,opt,name=credit,proto3,oneof"` // for topic records
 }
 
+type FromSource_WantsProduced struct {
+	WantsProduced *Done `protobuf:"bytes,10,opt,name=wants_produced,json=wantsProduced,proto3,oneof"` // before opened: asks for `produced`
+}
+
 func (*FromSource_Opened) isFromSource_Msg() {}
 
 func (*FromSource_Schema) isFromSource_Msg() {}
@@ -3051,6 +3166,8 @@ func (*FromSource_Closed) isFromSource_Msg() {}
 func (*FromSource_ReadTopic) isFromSource_Msg() {}
 
 func (*FromSource_Credit) isFromSource_Msg() {}
+
+func (*FromSource_WantsProduced) isFromSource_Msg() {}
 
 type ToSink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3073,7 +3190,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3202,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3215,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3286,7 +3403,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3298,7 +3415,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3311,7 +3428,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3529,7 +3646,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3541,7 +3658,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3554,7 +3671,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -3574,7 +3691,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3586,7 +3703,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3599,7 +3716,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -3857,7 +3974,7 @@ const file_connect_proto_rawDesc = "" +
 	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xb3\x03\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xd6\x03\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -3869,7 +3986,8 @@ const file_connect_proto_rawDesc = "" +
 	"\x06shared\x18\b \x01(\v2\x1b.penstock.connect.v1.SharedR\x06shared\x12+\n" +
 	"\x12retry_max_delay_ms\x18\t \x01(\x03R\x0fretryMaxDelayMs\x12'\n" +
 	"\x0fconfirms_failed\x18\n" +
-	" \x01(\bR\x0econfirmsFailed\"a\n" +
+	" \x01(\bR\x0econfirmsFailed\x12!\n" +
+	"\fexactly_once\x18\v \x01(\bR\vexactlyOnce\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
@@ -3884,7 +4002,13 @@ const file_connect_proto_rawDesc = "" +
 	"\x05Flush\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\"!\n" +
 	"\x03Ack\x12\x14\n" +
-	"\x05batch\x18\x01 \x01(\x04R\x05batchJ\x04\b\x02\x10\x03\"\x8d\x03\n" +
+	"\x05batch\x18\x01 \x01(\x04R\x05batchJ\x04\b\x02\x10\x03\"\x8c\x01\n" +
+	"\bProduced\x12\x16\n" +
+	"\x06topics\x18\x01 \x03(\tR\x06topics\x12\x14\n" +
+	"\x05topic\x18\x02 \x03(\rR\x05topic\x12\x1c\n" +
+	"\tpartition\x18\x03 \x03(\x05R\tpartition\x12\x16\n" +
+	"\x06offset\x18\x04 \x03(\x03R\x06offset\x12\x1c\n" +
+	"\ttimestamp\x18\x05 \x03(\x03R\ttimestamp\"\xca\x03\n" +
 	"\bToSource\x12/\n" +
 	"\x04open\x18\x01 \x01(\v2\x19.penstock.connect.v1.OpenH\x00R\x04open\x125\n" +
 	"\x06credit\x18\x02 \x01(\v2\x1b.penstock.connect.v1.CreditH\x00R\x06credit\x12,\n" +
@@ -3892,8 +4016,9 @@ const file_connect_proto_rawDesc = "" +
 	"\x04stop\x18\x04 \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x04stop\x12H\n" +
 	"\rtopic_records\x18\x05 \x01(\v2!.penstock.connect.v1.TopicRecordsH\x00R\ftopicRecords\x125\n" +
 	"\x06schema\x18\x06 \x01(\v2\x1b.penstock.connect.v1.SchemaH\x00R\x06schema\x122\n" +
-	"\x05route\x18\a \x01(\v2\x1a.penstock.connect.v1.RouteH\x00R\x05routeB\x05\n" +
-	"\x03msg\"\x85\x04\n" +
+	"\x05route\x18\a \x01(\v2\x1a.penstock.connect.v1.RouteH\x00R\x05route\x12;\n" +
+	"\bproduced\x18\b \x01(\v2\x1d.penstock.connect.v1.ProducedH\x00R\bproducedB\x05\n" +
+	"\x03msg\"\xc9\x04\n" +
 	"\n" +
 	"FromSource\x123\n" +
 	"\x06opened\x18\x01 \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x06opened\x125\n" +
@@ -3905,7 +4030,9 @@ const file_connect_proto_rawDesc = "" +
 	"\x06closed\x18\a \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\x06closed\x12?\n" +
 	"\n" +
 	"read_topic\x18\b \x01(\v2\x1e.penstock.connect.v1.ReadTopicH\x00R\treadTopic\x125\n" +
-	"\x06credit\x18\t \x01(\v2\x1b.penstock.connect.v1.CreditH\x00R\x06creditB\x05\n" +
+	"\x06credit\x18\t \x01(\v2\x1b.penstock.connect.v1.CreditH\x00R\x06credit\x12B\n" +
+	"\x0ewants_produced\x18\n" +
+	" \x01(\v2\x19.penstock.connect.v1.DoneH\x00R\rwantsProducedB\x05\n" +
 	"\x03msg\"\xb0\x04\n" +
 	"\x06ToSink\x12/\n" +
 	"\x04open\x18\x01 \x01(\v2\x19.penstock.connect.v1.OpenH\x00R\x04open\x126\n" +
@@ -3966,7 +4093,7 @@ func file_connect_proto_rawDescGZIP() []byte {
 }
 
 var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),   // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),        // 1: penstock.connect.v1.Metric.Kind
@@ -4008,15 +4135,16 @@ var file_connect_proto_goTypes = []any{
 	(*Done)(nil),            // 37: penstock.connect.v1.Done
 	(*Flush)(nil),           // 38: penstock.connect.v1.Flush
 	(*Ack)(nil),             // 39: penstock.connect.v1.Ack
-	(*ToSource)(nil),        // 40: penstock.connect.v1.ToSource
-	(*FromSource)(nil),      // 41: penstock.connect.v1.FromSource
-	(*ToSink)(nil),          // 42: penstock.connect.v1.ToSink
-	(*FromSink)(nil),        // 43: penstock.connect.v1.FromSink
-	(*Offsets)(nil),         // 44: penstock.connect.v1.Offsets
-	(*Failed)(nil),          // 45: penstock.connect.v1.Failed
-	nil,                     // 46: penstock.connect.v1.Config.ValuesEntry
-	nil,                     // 47: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                     // 48: penstock.connect.v1.Report.MetricsEntry
+	(*Produced)(nil),        // 40: penstock.connect.v1.Produced
+	(*ToSource)(nil),        // 41: penstock.connect.v1.ToSource
+	(*FromSource)(nil),      // 42: penstock.connect.v1.FromSource
+	(*ToSink)(nil),          // 43: penstock.connect.v1.ToSink
+	(*FromSink)(nil),        // 44: penstock.connect.v1.FromSink
+	(*Offsets)(nil),         // 45: penstock.connect.v1.Offsets
+	(*Failed)(nil),          // 46: penstock.connect.v1.Failed
+	nil,                     // 47: penstock.connect.v1.Config.ValuesEntry
+	nil,                     // 48: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                     // 49: penstock.connect.v1.Report.MetricsEntry
 }
 var file_connect_proto_depIdxs = []int32{
 	9,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
@@ -4027,7 +4155,7 @@ var file_connect_proto_depIdxs = []int32{
 	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	46, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	47, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
 	15, // 9: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
 	13, // 10: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
 	13, // 11: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
@@ -4041,12 +4169,12 @@ var file_connect_proto_depIdxs = []int32{
 	23, // 19: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
 	23, // 20: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
 	23, // 21: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	47, // 22: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	48, // 22: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
 	28, // 23: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
 	29, // 24: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
 	5,  // 25: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
 	6,  // 26: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	48, // 27: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	49, // 27: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
 	13, // 28: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
 	28, // 29: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
 	31, // 30: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
@@ -4059,62 +4187,64 @@ var file_connect_proto_depIdxs = []int32{
 	36, // 37: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
 	23, // 38: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
 	26, // 39: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	37, // 40: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	23, // 41: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	26, // 42: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	27, // 43: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	32, // 44: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	33, // 45: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	37, // 46: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	35, // 47: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	30, // 48: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	34, // 49: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	44, // 50: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	44, // 51: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	44, // 52: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	23, // 53: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	26, // 54: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	27, // 55: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	38, // 56: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	37, // 57: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	37, // 58: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	37, // 59: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	30, // 60: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	44, // 61: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	45, // 62: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	44, // 63: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	37, // 64: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	32, // 65: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	33, // 66: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	37, // 67: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	44, // 68: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	44, // 69: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	37, // 70: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	37, // 71: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	29, // 72: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	29, // 73: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	32, // 74: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	7,  // 75: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	13, // 76: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	16, // 77: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	13, // 78: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	19, // 79: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	21, // 80: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	40, // 81: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	42, // 82: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 83: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 84: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 85: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 86: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 87: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	22, // 88: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	41, // 89: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	43, // 90: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	83, // [83:91] is the sub-list for method output_type
-	75, // [75:83] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	40, // 40: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	37, // 41: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	23, // 42: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	26, // 43: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	27, // 44: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	32, // 45: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	33, // 46: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	37, // 47: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	35, // 48: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	30, // 49: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	37, // 50: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	34, // 51: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	45, // 52: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	45, // 53: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	45, // 54: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	23, // 55: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	26, // 56: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	27, // 57: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	38, // 58: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	37, // 59: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	37, // 60: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	37, // 61: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	30, // 62: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	45, // 63: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	46, // 64: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	45, // 65: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	37, // 66: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	32, // 67: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	33, // 68: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	37, // 69: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	45, // 70: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	45, // 71: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	37, // 72: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	37, // 73: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	29, // 74: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	29, // 75: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	32, // 76: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	7,  // 77: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	13, // 78: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	16, // 79: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	13, // 80: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	19, // 81: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	21, // 82: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	41, // 83: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	43, // 84: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	8,  // 85: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	14, // 86: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	17, // 87: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	18, // 88: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	20, // 89: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	22, // 90: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	42, // 91: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	44, // 92: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	85, // [85:93] is the sub-list for method output_type
+	77, // [77:85] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -4126,7 +4256,7 @@ func file_connect_proto_init() {
 	file_connect_proto_msgTypes[16].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[21].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[33].OneofWrappers = []any{
+	file_connect_proto_msgTypes[34].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -4134,8 +4264,9 @@ func file_connect_proto_init() {
 		(*ToSource_TopicRecords)(nil),
 		(*ToSource_Schema)(nil),
 		(*ToSource_Route)(nil),
+		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[34].OneofWrappers = []any{
+	file_connect_proto_msgTypes[35].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -4145,8 +4276,9 @@ func file_connect_proto_init() {
 		(*FromSource_Closed)(nil),
 		(*FromSource_ReadTopic)(nil),
 		(*FromSource_Credit)(nil),
+		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[35].OneofWrappers = []any{
+	file_connect_proto_msgTypes[36].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -4158,7 +4290,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[36].OneofWrappers = []any{
+	file_connect_proto_msgTypes[37].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -4179,7 +4311,7 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,8 @@ type SourceOptions struct {
 	Task      int
 	Config    map[string]string
 	Committed []connectapi.Position // where the task resumes
+
+	ExactlyOnce bool // the caller writes in transactions
 
 	MaxBatchBytes     int           // size at which the plugin completes a batch; 0: 1 MiB
 	Credit            int           // bytes of rows that may be on their way and in memory (I4); 0: 4 MiB
@@ -48,6 +51,7 @@ type Source struct {
 	acks            ackSender
 	topicReads      topicReads
 	stopOnce        sync.Once
+	wantsProduced   atomic.Bool
 	announcedMemory atomic.Int64 // of announcements, for MemorySize
 
 	directory     *connectapi.Directory // of routes and schemas
@@ -77,6 +81,7 @@ func (p *Process) OpenSource(ctx context.Context, opts SourceOptions) (*Source, 
 			MaxMessageBytes: uint64(p.opts.MaxMessageBytes),
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
+			ExactlyOnce:     opts.ExactlyOnce,
 		}}})
 	if err != nil {
 		return nil, err
@@ -133,6 +138,8 @@ func (s *Source) handle(f *connectpb.Frame) error {
 	switch m := f.Msg.(*connectpb.FromSource).Msg.(type) {
 	case *connectpb.FromSource_Opened:
 		s.setOpened()
+	case *connectpb.FromSource_WantsProduced:
+		s.wantsProduced.Store(true)
 	case *connectpb.FromSource_Schema:
 		return s.protocolError(s.announcements.AddSchema(m.Schema))
 	case *connectpb.FromSource_Route:
@@ -227,6 +234,22 @@ func receiveNext[T any](ctx context.Context, received <-chan T, s *taskStream) (
 	default:
 		return next, s.err
 	}
+}
+
+// WantsProduced reports whether the plugin wants to know where its rows were written.
+func (s *Source) WantsProduced() bool { return s.wantsProduced.Load() }
+
+// SendProduced tells the plugin where its next rows were written. The caller passes each row once and in order, before it
+// acknowledges the row's batch.
+func (s *Source) SendProduced(rows []connectapi.ProducedRow) error {
+	const maxRows = 2048 // so that a message stays below 1 MiB even if each row has another topic
+	for part := range slices.Chunk(rows, maxRows) {
+		message := &connectpb.ToSource_Produced{Produced: wire.EncodeProduced(part)}
+		if err := s.send(&connectpb.ToSource{Msg: message}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Stop asks the plugin to stop reading. The caller goes on with Recv and Ack until Recv returns io.EOF.

@@ -126,6 +126,11 @@ func (t *sinkTask) RequestCommit() {
 	_ = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_RequestCommit{RequestCommit: &connectpb.Done{}}})
 }
 
+// Seek asks the worker for records from other offsets.
+func (t *sinkTask) Seek(to connectapi.Offsets) {
+	_ = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Seek{Seek: wire.EncodeOffsets(to)}})
+}
+
 // AwaitFailures sends the failed records, and waits until the worker confirms them. A worker that ends the task for one
 // of them ends the stream instead.
 func (t *sinkTask) AwaitFailures() error {

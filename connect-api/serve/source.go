@@ -31,6 +31,7 @@ type sourceTask struct {
 	maxMessageBytes int
 	queue           sendQueue
 	acks            ackTracker
+	produced        producedRows
 	topicReads      topicReads
 
 	stopOnce      sync.Once
@@ -82,6 +83,7 @@ func newSourceTask(maxBatchBytes, maxMessageBytes int) *sourceTask {
 	}
 	t.queue.init(maxBatchBytes)
 	t.acks.init()
+	t.produced.reported = wait.NewSignal()
 	t.topicReads.init(t)
 	return t
 }
@@ -90,6 +92,7 @@ func (t *sourceTask) run() error {
 	if err := t.openTask(); err != nil {
 		return t.sendFailure(err)
 	}
+	t.askForProduced()
 	if err := t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_Opened{Opened: &connectpb.Done{}}}); err != nil {
 		t.closeTask(t.task.Close)
 		return err
@@ -178,6 +181,8 @@ func (t *sourceTask) receiveLoop() {
 			t.queue.addCredit(int(m.Credit.Bytes))
 		case *connectpb.ToSource_Ack:
 			t.acks.setDurable(m.Ack.Batch)
+		case *connectpb.ToSource_Produced:
+			t.handleProduced(m.Produced)
 		case *connectpb.ToSource_Stop:
 			t.stopOnce.Do(func() { close(t.stopRequested) })
 		case *connectpb.ToSource_TopicRecords:
@@ -200,10 +205,11 @@ func (t *sourceTask) readLoop(ctx context.Context) {
 	retrier := t.newRetrier()
 	idlePause := wait.Backoff{First: time.Millisecond, Max: 100 * time.Millisecond}
 
-	for ctx.Err() == nil {
+	for t.waitForProduced(ctx) {
 		startedAt := time.Now()
 		err := retrier.callRead(read)
 		wasEmpty, hasRows := isEmpty(batch), batch.Len() > 0
+		t.produced.awaited.Add(int64(batch.Len()))
 
 		if !isPanic(err) { // a panic may leave a position without its rows
 			if sizeErr := t.checkRowSizes(batch); sizeErr != nil {

@@ -70,6 +70,8 @@ func (h *testHost) Report(waiting string, values map[string]float64) {
 	maps.Copy(h.values, values)
 }
 
+func (h *testHost) Seek(connectapi.Offsets) {}
+
 func (h *testHost) AwaitFailures() error { return nil }
 
 func (h *testHost) RequestCommit() { h.mu.Lock(); h.asked++; h.mu.Unlock() }

@@ -163,6 +163,7 @@ type worker struct {
 func (w *worker) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
 func (w *worker) Report(string, map[string]float64) {}
 func (w *worker) ReportActivity(text string)        { w.activity = text }
+func (w *worker) Seek(connectapi.Offsets)           {}
 func (w *worker) AwaitFailures() error              { return nil }
 func (w *worker) RequestCommit()                    {}
 

@@ -33,6 +33,7 @@ type fakeHost struct {
 
 func (h *fakeHost) Log() *slog.Logger          { return slog.New(slog.DiscardHandler) }
 func (h *fakeHost) ReportActivity(text string) { h.activity = text }
+func (h *fakeHost) Seek(connectapi.Offsets)    {}
 func (h *fakeHost) AwaitFailures() error       { return nil }
 func (h *fakeHost) RequestCommit()             { h.commits.Add(1) }
 

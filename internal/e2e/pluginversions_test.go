@@ -99,7 +99,7 @@ func TestPropertiesOfKafkaConnectStartAWorkerWithTheBundledConnectors(t *testing
 	awaitAnswer(t, &testenv.Penstock{REST: "http://" + address}, "/connector-plugins", "FileStreamSinkConnector")
 	_ = worker.Process.Signal(os.Interrupt)
 	_ = worker.Wait()
-	if !strings.Contains(log.String(), "Java archives") {
+	if !strings.Contains(log.String(), "connect-file.jar") {
 		t.Errorf("the log does not mention the jar:\n%s", &log)
 	}
 }

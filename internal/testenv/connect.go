@@ -30,22 +30,9 @@ func NewJavaConnect(t testing.TB, broker string) *JavaConnect {
 	t.Helper()
 	NeedServers(t)
 
-	lib := kafkaLib(t)
 	c := &JavaConnect{Dir: t.TempDir(), broker: broker, port: FreePort()}
 	c.REST = "http://127.0.0.1:" + strconv.Itoa(c.port)
-
-	plugin := filepath.Join(c.Dir, "plugins", "file")
-	if err := os.MkdirAll(plugin, 0o755); err != nil {
-		t.Fatal(err)
-	}
-
-	jars, err := filepath.Glob(filepath.Join(lib, "connect-file-*.jar"))
-	if err != nil || len(jars) != 1 {
-		t.Fatalf("looking for the FileStream connectors in %s: %v, %v", lib, jars, err)
-	}
-	if err := os.Symlink(jars[0], filepath.Join(plugin, filepath.Base(jars[0]))); err != nil {
-		t.Fatal(err)
-	}
+	InstallJars(t, filepath.Join(c.Dir, "plugins", "file"), KafkaJars(t, "connect-file")...)
 
 	t.Cleanup(func() {
 		if c.process != nil {

@@ -6,12 +6,14 @@
 // runs. Several files may have the same class in different versions (version.go). A checksum file beside a plugin is
 // verified at every start.
 //
+// Each jar or folder of jars in java.plugin.path counts as a plugin, too. The Java host describes and runs it (java.go).
+//
 // The package owns the folder for the plugins' sockets, and the table of Java class names. It does not watch over the
 // processes that it starts: the caller stops them, and starts them again if they die.
 //
 // Invariants
 //
-//	I1  Every plugin is started by the same function, Registry.start.
+//	I1  Every plugin is started by the same function, Registry.Start.
 //	I2  A file that is no plugin, or is broken, does not hide others. Its error is in the answer to whoever looks for
 //	    a class that it might have.
 //	I3  In a folder with Java archives, only files named penstock-connector-* are started. Such a folder was meant for

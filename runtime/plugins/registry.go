@@ -18,7 +18,8 @@ import (
 
 // ConnectorClass is one of the connector classes that a plugin implements.
 type ConnectorClass struct {
-	Path string // of the plugin
+	Path   string // of the plugin
+	IsJava bool   // it is a connector of Kafka Connect, and Path is a jar or a folder of jars
 	host.Description
 }
 
@@ -43,6 +44,10 @@ func (c *ConnectorClass) Names() []string {
 
 // isNamed reports whether a user may mean this class by a name.
 func (c *ConnectorClass) isNamed(name string) bool {
+	if c.IsJava {
+		return isClassName(name, c.Name)
+	}
+
 	isAlias := func(alias string) bool { return isClassName(name, alias) }
 	return c.Name == name || c.Name == ownName(name) || slices.ContainsFunc(c.Aliases, isAlias)
 }
@@ -50,13 +55,16 @@ func (c *ConnectorClass) isNamed(name string) bool {
 // Registry knows the plugins in some folders. It is safe for concurrent use.
 type Registry struct {
 	dirs    []string
+	java    JavaConfig
 	sockets string // folder
 	log     *slog.Logger
 
-	ctx              context.Context // ends with Close
-	cancel           context.CancelFunc
-	describing       sync.WaitGroup
-	describingPermit chan struct{} // bounds how many files are described at the same time
+	ctx                  context.Context // ends with Close
+	cancel               context.CancelFunc
+	describing           sync.WaitGroup
+	describingPermit     chan struct{} // bounds how many files are described at the same time
+	describingJavaPermit chan struct{}
+	scanning             sync.Mutex // held by a scan, so that an older one can't undo a newer one
 
 	mu             sync.Mutex
 	isClosed       bool
@@ -80,15 +88,16 @@ func New(dirs []string, log *slog.Logger) (*Registry, error) {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Registry{
-		dirs:             dirs,
-		sockets:          sockets,
-		log:              log,
-		ctx:              ctx,
-		cancel:           cancel,
-		describingPermit: make(chan struct{}, maxDescribing),
-		files:            map[string]*pluginFile{},
-		beingDescribed:   map[string]bool{},
-		described:        make(chan struct{}),
+		dirs:                 dirs,
+		sockets:              sockets,
+		log:                  log,
+		ctx:                  ctx,
+		cancel:               cancel,
+		describingPermit:     make(chan struct{}, maxDescribing),
+		describingJavaPermit: make(chan struct{}, maxDescribingJava),
+		files:                map[string]*pluginFile{},
+		beingDescribed:       map[string]bool{},
+		described:            make(chan struct{}),
 	}, nil
 }
 
@@ -129,20 +138,24 @@ func (r *Registry) All() []*ConnectorClass {
 func (r *Registry) Lookup(name string) *ConnectorClass { return r.Select(Selector{Class: name}) }
 
 // Select returns a connector class by our own name, an alias that the plugin declares, or the name of a Java class. It
-// returns nil if none is known, and does not scan the folders.
-func (r *Registry) Select(wanted Selector) *ConnectorClass {
+// returns nil if none is known, and does not scan the folders. If both a jar and one of our own connectors fit, ours is chosen.
+func (r *Registry) Select(wanted Selector) (java *ConnectorClass) {
 	for _, c := range r.All() {
-		if c.isNamed(wanted.Class) && wanted.allows(c.Version) {
+		if !c.isNamed(wanted.Class) || !wanted.allowsPlugin(c) || !wanted.allows(c.Version) {
+			continue
+		}
+		if !c.IsJava {
 			return c
 		}
+		java = cmp.Or(java, c)
 	}
-	return nil
+	return java
 }
 
-// Versions returns the installed versions of a class, the newest first.
-func (r *Registry) Versions(name string) (versions []string) {
+// Versions returns the installed versions of the selector's class, the newest first, whether it allows them or not.
+func (r *Registry) Versions(wanted Selector) (versions []string) {
 	for _, c := range r.All() {
-		if c.isNamed(name) {
+		if c.isNamed(wanted.Class) && wanted.allowsPlugin(c) {
 			versions = append(versions, c.Version)
 		}
 	}
@@ -154,14 +167,15 @@ func (r *Registry) Find(ctx context.Context, wanted Selector) (*ConnectorClass, 
 	r.scan()
 	r.waitForDescriptions(ctx, func() bool {
 		class := r.Select(wanted)
-		return class != nil && !r.isDescribingVersionOf(class.Path)
+		// Any file that is still being described may have a class that is preferred to one of Java.
+		return class != nil && !class.IsJava && !r.isDescribingVersionOf(class.Path)
 	})
 	if class := r.Select(wanted); class != nil {
 		return class, nil
 	}
 
 	name := wanted.Class
-	if versions := r.Versions(name); len(versions) > 0 {
+	if versions := r.Versions(wanted); len(versions) > 0 {
 		return nil, &UnknownVersionError{Selector: wanted, Installed: versions}
 	}
 
@@ -175,7 +189,7 @@ func (r *Registry) Find(ctx context.Context, wanted Selector) (*ConnectorClass, 
 		_, editsToB := connectapi.Nearest(name, []string{b})
 		return editsToA - editsToB
 	})
-	return nil, &UnknownClassError{Class: name, Known: known, Dirs: r.dirs, Problems: r.Problems()}
+	return nil, &UnknownClassError{Class: name, Known: known, Dirs: r.dirs, JavaDirs: r.javaDirs(), Problems: r.Problems()}
 }
 
 // Problem is a file that can't be used as a plugin, and why.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,11 +20,12 @@ import (
 const (
 	scanInterval = time.Second
 
-	// maxDescribing is how many files are described at the same time.
-	maxDescribing = 4
+	// So many files are described at the same time. Java plugins take much longer, and must not delay the others.
+	maxDescribing     = 4
+	maxDescribingJava = 2
 )
 
-// pluginFile is an executable file in one of the folders, as it was when it was last described.
+// pluginFile is an executable file in one of the folders, or a Java plugin, as it was when it was last described.
 type pluginFile struct {
 	state   fileState
 	classes []*ConnectorClass
@@ -41,7 +43,10 @@ type fileState struct {
 	size                  int64
 	mode                  fs.FileMode
 	modTime, checksumTime int64 // Unix ns
+	jars                  int   // of a Java plugin, whose size and modTime are the sums of theirs
 }
+
+func (s fileState) isJava() bool { return s.jars > 0 }
 
 // mustDescribeAgain reports whether a file that has not changed must be described once more.
 func (f *pluginFile) mustDescribeAgain() bool {
@@ -50,8 +55,6 @@ func (f *pluginFile) mustDescribeAgain() bool {
 
 // Run scans the folders until ctx ends.
 func (r *Registry) Run(ctx context.Context) {
-	r.warnOfJavaPlugins()
-
 	tick := time.NewTicker(scanInterval)
 	defer tick.Stop()
 
@@ -100,36 +103,48 @@ func (r *Registry) waitForDescriptions(ctx context.Context, isFound func() bool)
 // scan starts to describe the files that are new, have changed, or are due for another attempt. It does not wait for
 // the answers, so a file that hangs delays no other.
 func (r *Registry) scan() {
+	r.scanning.Lock()
+	defer r.scanning.Unlock()
+	executables, javaPlugins := r.executables(), r.javaPlugins()
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, states := range []map[string]fileState{executables, javaPlugins} {
+		for _, path := range slices.Sorted(maps.Keys(states)) {
+			r.describeIfNeeded(path, states[path])
+		}
+	}
 
-	exists := map[string]bool{}
+	for path := range r.files {
+		if _, isThere := executables[path]; !isThere && !javaPlugins[path].isJava() {
+			delete(r.files, path)
+			r.log.Info("plugin removed", "path", path)
+		}
+	}
+}
+
+// executables returns the state of each file that may be a plugin, by its path.
+func (r *Registry) executables() map[string]fileState {
+	states := map[string]fileState{}
 	for _, dir := range r.dirs {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			continue // the folder may be created later, and UnknownClassError names it
 		}
+
 		isOfJava := sync.OnceValue(func() bool { return hasJavaArchives(dir) })
 		for _, entry := range entries {
 			path := filepath.Join(dir, entry.Name())
 			info, err := os.Stat(path)
-			if err != nil || !mayBePlugin(info) {
+			if err != nil || !mayBePlugin(info) || entry.Name() == javaHostName {
 				continue
 			}
-			if !strings.HasPrefix(entry.Name(), filePrefix) && isOfJava() {
-				continue // I3
+			if strings.HasPrefix(entry.Name(), filePrefix) || !isOfJava() { // I3
+				states[path] = fileState{info.Size(), info.Mode(), info.ModTime().UnixNano(), checksumTime(path), 0}
 			}
-			exists[path] = true
-			r.describeIfNeeded(path, info)
 		}
 	}
-
-	for path := range r.files {
-		if !exists[path] {
-			delete(r.files, path)
-			r.log.Info("plugin removed", "path", path)
-		}
-	}
+	return states
 }
 
 // filePrefix begins the usual name of a plugin.
@@ -139,30 +154,10 @@ const filePrefix = "penstock-connector-"
 // volumes every file has it.
 func mayBePlugin(info fs.FileInfo) bool {
 	isOtherFile := slices.Contains([]string{".jar", ".yaml", checksumSuffix}, filepath.Ext(info.Name()))
-	return info.Mode().IsRegular() && !isOtherFile && (isExecutable(info) || strings.HasPrefix(info.Name(), filePrefix))
+	return info.Mode().IsRegular() && !isOtherFile && (isExecutable(info.Mode()) || strings.HasPrefix(info.Name(), filePrefix))
 }
 
-func isExecutable(info fs.FileInfo) bool { return info.Mode()&0o111 != 0 }
-
-// warnOfJavaPlugins names the folders that hold plugins of Kafka Connect.
-func (r *Registry) warnOfJavaPlugins() {
-	for _, dir := range r.dirs {
-		if hasJavaArchives(dir) {
-			r.log.Warn("plugin.path has Java archives, which are not loaded; "+
-				"GET /connector-plugins lists the Java classes that have a replacement; "+
-				"in this folder only files named "+filePrefix+"* are taken for plugins", "path", dir)
-		}
-	}
-}
-
-// hasJavaArchives reports whether an element of plugin.path is a jar, or has jars where Kafka Connect's plugins do.
-func hasJavaArchives(dir string) bool {
-	hasJars := func(pattern string) bool {
-		jars, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
-		return len(jars) > 0
-	}
-	return filepath.Ext(dir) == ".jar" || slices.ContainsFunc([]string{"*.jar", "*/*.jar", "*/lib/*.jar"}, hasJars)
-}
+func isExecutable(mode fs.FileMode) bool { return mode&0o111 != 0 }
 
 var versionInFileName = regexp.MustCompile(`[-_.@]v?[0-9].*$`)
 
@@ -182,9 +177,8 @@ func (r *Registry) isDescribingVersionOf(path string) bool {
 }
 
 // describeIfNeeded describes a file in a goroutine of its own. The caller holds the lock.
-func (r *Registry) describeIfNeeded(path string, info fs.FileInfo) {
+func (r *Registry) describeIfNeeded(path string, state fileState) {
 	known := r.files[path]
-	state := fileState{info.Size(), info.Mode(), info.ModTime().UnixNano(), checksumTime(path)}
 	isNew := known == nil || known.state != state
 	_, isBeingDescribed := r.beingDescribed[path]
 	if r.isClosed || isBeingDescribed || !isNew && !known.mustDescribeAgain() {
@@ -193,16 +187,20 @@ func (r *Registry) describeIfNeeded(path string, info fs.FileInfo) {
 
 	r.beingDescribed[path] = isNew
 	r.describing.Go(func() {
+		permit := r.describingPermit
+		if state.isJava() {
+			permit = r.describingJavaPermit
+		}
 		select {
-		case r.describingPermit <- struct{}{}:
-			defer func() { <-r.describingPermit }()
+		case permit <- struct{}{}:
+			defer func() { <-permit }()
 		case <-r.ctx.Done():
 			return
 		}
 
 		described := &pluginFile{state: state, err: errors.New("the file is not executable: run chmod +x on it")}
-		if isExecutable(info) {
-			described.classes, described.err = r.describe(r.ctx, path)
+		if isExecutable(state.mode) || state.isJava() {
+			described.classes, described.err = r.describe(r.ctx, ConnectorClass{Path: path, IsJava: state.isJava()})
 		}
 		if r.ctx.Err() == nil {
 			r.publish(path, described, known)
@@ -210,9 +208,9 @@ func (r *Registry) describeIfNeeded(path string, info fs.FileInfo) {
 	})
 }
 
-// describe starts a plugin, asks which connector classes it has, and stops it.
-func (r *Registry) describe(ctx context.Context, path string) ([]*ConnectorClass, error) {
-	process, err := r.start(ctx, path, r.log.With("plugin", filepath.Base(path)))
+// describe starts a plugin, asks which connector classes it has, and stops it. The argument has no description yet.
+func (r *Registry) describe(ctx context.Context, plugin ConnectorClass) ([]*ConnectorClass, error) {
+	process, err := r.Start(ctx, &plugin, r.log.With("plugin", filepath.Base(plugin.Path)))
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +222,7 @@ func (r *Registry) describe(ctx context.Context, path string) ([]*ConnectorClass
 	}
 	classes := make([]*ConnectorClass, 0, len(descriptions.Connectors))
 	for _, d := range descriptions.Connectors {
-		classes = append(classes, &ConnectorClass{Path: path, Description: d})
+		classes = append(classes, &ConnectorClass{Path: plugin.Path, IsJava: plugin.IsJava, Description: d})
 	}
 	return classes, nil
 }

@@ -52,17 +52,36 @@ func (r *Registry) Inherit(names []string) {
 	r.inherited = inherited
 }
 
-// Start starts a process of the plugin that has a connector class. The caller stops it.
-func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
-	return r.start(ctx, c.Path, log)
+// command is an executable with its arguments.
+type command struct {
+	path string
+	args []string
 }
 
-// start is the only place that starts plugins (I1). Limits for their processes, or a sandbox, would belong here.
-func (r *Registry) start(ctx context.Context, path string, log *slog.Logger) (*host.Process, error) {
-	if err := verifyChecksum(path); err != nil {
+func (r *Registry) commandOf(c *ConnectorClass) (command, error) {
+	if !c.IsJava {
+		return command{path: c.Path}, nil
+	}
+
+	java, err := r.javaCommand(c.Path)
+	if c.Name != "" { // otherwise the host finds and describes all classes
+		java.args = append(java.args, "--"+c.Type(), c.Name)
+	}
+	return java, err
+}
+
+// Start starts a process of the plugin that has a connector class. The caller stops it.
+//
+// It is the only place that starts plugins (I1). Limits for their processes, or a sandbox, would belong here.
+func (r *Registry) Start(ctx context.Context, c *ConnectorClass, log *slog.Logger) (*host.Process, error) {
+	command, err := r.commandOf(c)
+	if err != nil {
 		return nil, err
 	}
-	settings, err := readLaunchSettings(path + ".yaml")
+	if err := verifyChecksum(command.path); err != nil {
+		return nil, err
+	}
+	settings, err := readLaunchSettings(command.path + ".yaml")
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +94,8 @@ func (r *Registry) start(ctx context.Context, path string, log *slog.Logger) (*h
 	}
 
 	return host.Start(ctx, host.Options{
-		Path:       path,
-		Args:       settings.Args,
+		Path:       command.path,
+		Args:       append(command.args, settings.Args...),
 		Env:        env,
 		Dir:        r.sockets,
 		Log:        log,

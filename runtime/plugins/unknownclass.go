@@ -3,6 +3,7 @@ package plugins
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -14,14 +15,15 @@ type UnknownClassError struct {
 	Class    string
 	Known    []string // names of connectors, the most similar ones first
 	Dirs     []string
+	JavaDirs []string
 	Problems []Problem
 }
 
 func (e *UnknownClassError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Failed to find any class that implements Connector and which name matches %s.", e.Class)
-	if isJavaName := strings.Contains(e.Class, "."); isJavaName {
-		b.WriteString(" Java plugins are not loaded: connector.class must name a connector that is written for Penstock.")
+	if isJavaName := strings.Contains(e.Class, "."); isJavaName && len(e.JavaDirs) > 0 {
+		fmt.Fprintf(&b, " To run a Java connector, copy the folder with its jars into %s.", e.JavaDirs[len(e.JavaDirs)-1])
 	}
 	if len(e.Known) > 0 {
 		fmt.Fprintf(&b, " Available connectors are: %s.", strings.Join(e.Known, ", "))
@@ -52,5 +54,11 @@ func (p Problem) mayHave(class string) bool {
 	file := strings.ToLower(strings.TrimPrefix(filepath.Base(p.Path), filePrefix))
 	isFileNamedAfterClass := strings.Contains(file, strings.ToLower(ownName(class)))
 	isClassNamedAfterFile := len(file) > 2 && strings.Contains(strings.ToLower(class), file)
-	return isFileNamedAfterClass || isClassNamedAfterFile
+
+	// Folders of Java plugins have names such as debezium-connector-postgres.
+	hasWordOfFile := strings.Contains(class, ".") && slices.ContainsFunc(strings.Split(file, "-"), func(word string) bool {
+		isUsual := len(word) < 3 || slices.Contains([]string{"kafka", "connect", "connector", "source", "sink"}, word)
+		return !isUsual && strings.Contains(strings.ToLower(class), word)
+	})
+	return isFileNamedAfterClass || isClassNamedAfterFile || hasWordOfFile
 }

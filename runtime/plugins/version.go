@@ -12,15 +12,36 @@ import (
 // VersionKey is the key by which a connector chooses among the installed versions of its class (KIP-891).
 const VersionKey = "connector.plugin.version"
 
+// PluginKey is the key by which a connector chooses between a Java class and our own connector that replaces it.
+const PluginKey = "penstock.plugin"
+
+// The values of PluginKey.
+const (
+	JavaPlugin   = "java"
+	NativePlugin = "native"
+)
+
 // Selector names a connector class, and the versions of it that may be used. The newest of those is chosen.
 type Selector struct {
 	Class    string
 	Versions string // empty: all; else a version, or ranges as in Maven, such as [1.2,2.0)
+	Plugin   string // JavaPlugin or NativePlugin; anything else: both
 }
 
 // SelectorOf returns the selector in a connector's configuration.
 func SelectorOf(cfg map[string]string) Selector {
-	return Selector{Class: cfg["connector.class"], Versions: cfg[VersionKey]}
+	plugin := strings.ToLower(strings.TrimSpace(cfg[PluginKey]))
+	return Selector{Class: cfg["connector.class"], Versions: cfg[VersionKey], Plugin: plugin}
+}
+
+// AnyVersion returns the selector without its versions.
+func (s Selector) AnyVersion() Selector {
+	s.Versions = ""
+	return s
+}
+
+func (s Selector) allowsPlugin(c *ConnectorClass) bool {
+	return c.IsJava && s.Plugin != NativePlugin || !c.IsJava && s.Plugin != JavaPlugin
 }
 
 // versionRange is an interval of versions. An empty bound is no limit.

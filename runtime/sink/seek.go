@@ -10,8 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// A plugin can ask to get the records of partitions from other offsets. The protocol has that for plugins in other
-// languages; the SDK for Go does not use it.
+// A plugin can ask to get the records of partitions from other offsets.
 
 // maxPendingSeekBytes limits the offsets that wait. They wait for long while the plugin takes no records.
 const maxPendingSeekBytes = 64 << 20

@@ -80,6 +80,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 
 	defer t.endTurn()
 	memory := &recordMemory{rowsLeft: batch.Count}
+	produced := t.produced.add(batch)
 	submitted := t.submitted.add(batch.ID, batch.Marks, func() {
 		batch.Release()
 		memory.release()
@@ -121,7 +122,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 		}
 
 		submitted.addRecord()
-		pacer.produce(work, record, onProduced)
+		pacer.produce(work, record, t.notingPlace(produced, i, onProduced))
 	}
 	if err := rows.Err(); err != nil {
 		return err
@@ -153,6 +154,7 @@ func (t *Task) commitLoop(ctx, work context.Context, produceEnded <-chan struct{
 		case <-produceEnded:
 			produceEnded, isStopping = nil, true
 		case <-t.submitted.hasCommittable:
+			t.reportProduced(t.submitted.lastAcknowledgedBatch())
 			isDue = isStopping || time.Since(lastCommit) >= t.cfg.CommitInterval
 		}
 
@@ -206,6 +208,7 @@ func (t *Task) commit(work context.Context) (hasCommitted bool, err error) {
 // acknowledgeToPlugin tells the plugin that all batches up to one are durable. 0 stands for none.
 func (t *Task) acknowledgeToPlugin(lastBatch uint64) {
 	if lastBatch > 0 {
+		t.reportProduced(lastBatch)
 		_ = t.stream.Ack(lastBatch) // if the stream is broken, Recv returns why
 	}
 }

@@ -232,13 +232,20 @@ func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceB
 	}
 
 	memory := &recordMemory{rowsLeft: batch.Count} // left to the garbage collector
+	produced := l.produced.add(batch)
+	onProduced := func(record *kgo.Record, err error) { l.handleProduced(work, record, err) }
 	rows := batch.Rows()
 	var row connectapi.RawRow
 	for i := 0; rows.Next(&row); i++ {
 		if err := applyMarks(i); err != nil {
 			return err
 		}
-		if err := l.produceRow(work, &row, rowPlace{batch.Marks, i}, memory); err != nil {
+
+		record, err := l.prepareRow(work, &row, rowPlace{batch.Marks, i}, memory)
+		if err == nil && record != nil {
+			err = l.produceRecord(work, record, l.notingPlace(produced, i, onProduced))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -277,38 +284,38 @@ func (l *exactlyOnceLoop) applyMark(work context.Context, mark connectapi.Mark) 
 	return nil // the first record begins a transaction, whether the plugin marked that or not
 }
 
-// produceRow converts a row, and produces its record.
-func (l *exactlyOnceLoop) produceRow(work context.Context, row *connectapi.RawRow, place rowPlace, memory *recordMemory) error {
+// prepareRow returns the record for a row, or nil if there is none. It produces a raw row itself.
+func (l *exactlyOnceLoop) prepareRow(
+	work context.Context, row *connectapi.RawRow, place rowPlace, memory *recordMemory,
+) (*kgo.Record, error) {
 	l.cfg.Metrics.polled.Inc()
 	if row.Route.Raw {
-		return l.produceRaw(work, row) // outside of the transaction: it must last even if that is aborted
+		return nil, l.produceRaw(work, row) // outside of the transaction: it must last even if that is aborted
 	}
-
-	record, err := l.prepareRecord(work, row, place, memory, time.Now)
-	if err != nil || record == nil {
-		return err
-	}
-	return l.produceRecord(work, record)
+	return l.prepareRecord(work, row, place, memory, time.Now)
 }
 
 // produceRecord produces a record into the transaction, which it begins if none is open.
-func (l *exactlyOnceLoop) produceRecord(work context.Context, record *kgo.Record) error {
+func (l *exactlyOnceLoop) produceRecord(work context.Context, record *kgo.Record, onProduced promise) error {
 	if err := l.begin(); err != nil {
 		return err
 	}
 	l.isCovered = false
 	l.topics[record.Topic] = true
-	l.cfg.TransactionalProducer.Produce(work, record, func(record *kgo.Record, err error) {
-		switch {
-		case err == nil:
-			l.countAcknowledged(record)
-			record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
-		case errors.Is(err, kgo.ErrAborting): // abortTransaction has dropped it before it was sent
-		case work.Err() == nil:
-			l.fail(explainFencing(produceError(record, err)))
-		}
-	})
+	l.cfg.TransactionalProducer.Produce(work, record, onProduced)
 	return nil
+}
+
+// handleProduced is called by the producer with the outcome for a record.
+func (l *exactlyOnceLoop) handleProduced(work context.Context, record *kgo.Record, err error) {
+	switch {
+	case err == nil:
+		l.countAcknowledged(record)
+		record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
+	case errors.Is(err, kgo.ErrAborting): // abortTransaction has dropped it before it was sent
+	case work.Err() == nil:
+		l.fail(explainFencing(produceError(record, err)))
+	}
 }
 
 // begin begins a transaction unless one is open.
@@ -344,6 +351,11 @@ func (l *exactlyOnceLoop) commitsAfterInterval() bool {
 
 // commitAtBoundary commits after a batch if the boundary is there.
 func (l *exactlyOnceLoop) commitAtBoundary(work context.Context) error {
+	if !l.isOpen && l.offsets.isEmpty() { // the batch has ended with a commit, or has nothing to commit
+		l.acknowledgeToPlugin(l.lastBatch)
+		return nil
+	}
+
 	isUncovered := l.isOpen && !l.isCovered
 	if isUncovered && time.Since(l.begunAt) > maxUncoveredTime {
 		l.cfg.Log.Warn("the source gives no position (a snapshot?): what it wrote so far is committed, "+

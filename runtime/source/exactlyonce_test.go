@@ -24,7 +24,7 @@ func TestAbortOfRecordsThatWereNotSentYetIsNoFailure(t *testing.T) {
 	l := &exactlyOnceLoop{Task: task, boundary: BoundaryConnector, topics: map[string]bool{}}
 
 	err = errors.Join(
-		l.produceRecord(t.Context(), &kgo.Record{Topic: "t"}),
+		l.produceRecord(t.Context(), &kgo.Record{Topic: "t"}, func(r *kgo.Record, err error) { l.handleProduced(t.Context(), r, err) }),
 		l.applyMark(t.Context(), connectapi.Mark{Transaction: connectapi.AbortMark}))
 
 	if err := errors.Join(err, context.Cause(task.failed)); err != nil {

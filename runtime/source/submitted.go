@@ -146,6 +146,14 @@ func (s *submittedBatches) takeCommittable() committable {
 	return c
 }
 
+// lastAcknowledgedBatch returns the id of the batch up to which all are acknowledged, or 0.
+func (s *submittedBatches) lastAcknowledgedBatch() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	return s.lastAcknowledged
+}
+
 // putBack returns source offsets that could not be committed. Newer offsets of the same partitions win. The task
 // is about to end then, but without them one more commit would acknowledge their batches to the plugin (I2).
 func (s *submittedBatches) putBack(c committable) {

@@ -83,6 +83,7 @@ type Task struct {
 	cfg       Config
 	stream    *host.Source
 	submitted *submittedBatches
+	produced  *producedBatches // nil: the plugin does not want to know
 
 	failed              context.Context // ends with the first failure of a record or a commit, which is its cause
 	fail                context.CancelCauseFunc
@@ -135,11 +136,15 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 		Credit:    cfg.Account.BufferSize(credit),
 		ReadTopic: t.readTopic,
 
+		ExactlyOnce:   cfg.ExactlyOnce != nil,
 		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
 		RetryMaxDelay: cfg.ErrorPolicy.Retry.MaxDelay,
 	})
 	if err != nil {
 		return nil, err
+	}
+	if t.stream.WantsProduced() {
+		t.produced = &producedBatches{}
 	}
 	t.measureMemory()
 	return t, nil

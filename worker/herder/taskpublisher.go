@@ -56,7 +56,9 @@ func (h *Herder) tasksGenerated(name string, from map[string]string, tasks []map
 func storedTaskConfig(connector, task map[string]string) map[string]string {
 	stored := map[string]string{}
 	maps.Copy(stored, task)
-	stored["task.class"] = plugins.TaskClass(connector["connector.class"])
+	if stored["task.class"] == "" { // the Java host names it itself
+		stored["task.class"] = plugins.TaskClass(connector["connector.class"])
+	}
 	for _, key := range []string{"topics", "topics.regex"} {
 		if value, ok := connector[key]; ok {
 			stored[key] = value

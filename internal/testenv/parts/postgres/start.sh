@@ -14,4 +14,4 @@ cd "$data"
 export LC_ALL=C
 echo secret > password
 "${as[@]}" "$bin/initdb" -D data -U postgres -A scram-sha-256 --pwfile password --no-sync -E UTF8 > init.log
-exec "${as[@]}" "$bin/postgres" -D data -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories="$data" -c fsync=off
+exec "${as[@]}" "$bin/postgres" -D data -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories="$data" -c fsync=off -c wal_level=logical

@@ -1,0 +1,22 @@
+// Package java is the plugin that runs connectors of Kafka Connect, unchanged, in a Java virtual machine (JVM).
+//
+// The worker finds the folders with jars, and starts this plugin for one of them (package runtime/plugins). Without a class in
+// its arguments, the plugin finds the connectors in the jars (classes.go), and describes them (describe.go). With a class,
+// it runs that connector (connector.go) and its tasks (source.go, sink.go).
+//
+// The plugin has two halves. This one is an ordinary user of the connector API, which deals with credit, retries and
+// acknowledgements. The other one, in the folder host, implements Kafka Connect's contexts, and converts between its records
+// and rows. It is compiled into host.jar, which is committed and embedded, so building Penstock needs no JDK. After a
+// change of it, run make java-host. The halves exchange the messages of docs/formats/java-host.md (machine.go).
+//
+// A JVM starts when a call needs it, with the heap that the configuration asks for. The connector and its tasks on this
+// worker share it, and it ends with the last of them (machines.go).
+//
+// # Invariants
+//
+//	I1  If a JVM ends, all its calls fail with the reason. The worker starts the tasks again, and they get a new JVM.
+//	I2  A connector or task that does not stop ends its JVM, so that it can't go on beside its successor.
+//	I3  A task's commitRecord is called once for each record, in order, after the broker has acknowledged it. Its commit is
+//	    called after the offsets are stored, and its offset reader returns these by then.
+//	I4  A sink's offsets are committed only as far as its preCommit says.
+package java

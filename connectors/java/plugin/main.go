@@ -1,0 +1,20 @@
+// Command plugin is the connector plugin penstock-connector-java.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/java"
+)
+
+func main() {
+	connectors, err := java.Connectors(context.Background(), os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	serve.Main(connectors...)
+}
