@@ -62,7 +62,9 @@ if [ "$what" = tests ]; then
   need node nodejs
   need npm npm
 fi
-[ "$what" != postgres ] || ls /usr/lib/postgresql/*/bin/initdb > /dev/null 2>&1 || packages+=(postgresql)
+if [ "$what" = tests ] || [ "$what" = postgres ]; then
+  ls /usr/lib/postgresql/*/bin/initdb > /dev/null 2>&1 || packages+=(postgresql)
+fi
 if [ "$what" != demo ]; then
   need python3 python3
   python3 -c 'import ensurepip' > /dev/null 2>&1 || packages+=(python3-venv)

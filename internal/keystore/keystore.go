@@ -88,7 +88,7 @@ func (s Store) readAsPEM(p purpose) (_ []byte, err error) {
 		return s.convertPEM([]byte(s.PEM), p)
 	}
 
-	content, err := readSmallFile(strings.TrimPrefix(s.Path, "file:"))
+	content, err := ReadFile(strings.TrimPrefix(s.Path, "file:"))
 	switch {
 	case err != nil:
 		return nil, err
@@ -100,7 +100,8 @@ func (s Store) readAsPEM(p purpose) (_ []byte, err error) {
 	return s.convertPKCS12(content)
 }
 
-func readSmallFile(path string) ([]byte, error) {
+// ReadFile returns the content of a small regular file. Use it for files that a configuration names.
+func ReadFile(path string) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a named pipe must not wait
 	if err != nil {
 		return nil, err

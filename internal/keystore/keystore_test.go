@@ -39,7 +39,7 @@ func TestOnlySmallRegularFilesAreRead(t *testing.T) {
 	must(t, os.WriteFile("large", make([]byte, maxStoreBytes+1), 0o600))
 
 	for _, path := range []string{"pipe", "large", "missing", ".", "/dev/zero"} {
-		if _, err := readSmallFile(path); err == nil {
+		if _, err := ReadFile(path); err == nil {
 			t.Errorf("%s was read", path)
 		}
 	}

@@ -1,0 +1,109 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// connectTimeout is how long connecting may take, unless the URL says otherwise.
+const connectTimeout = 8 * time.Second
+
+// DB is a database. It connects when it is first used, and again after a connection has broken.
+type DB struct {
+	*sql.DB
+	Dialect Dialect
+	Zone    *time.Location // of columns with a date and a time, but no zone
+
+	url *jdbcURL
+}
+
+// login is whom to log in as.
+type login struct {
+	user, password string
+}
+
+// Open returns the database of a configuration, without connecting to it. All its errors are a connectapi.ConfigError.
+func Open(cfg Config) (*DB, error) {
+	u, err := parseURL(cfg.URL)
+	if err != nil {
+		return nil, connectapi.ConfigError(URLKey, err)
+	}
+	for name, value := range cfg.properties() {
+		u.set(name, value)
+	}
+
+	db := &DB{Dialect: u.dialect, url: u}
+	db.Zone, err = cfg.zone()
+	if err := errors.Join(err, cfg.checkDialect(u.dialect)); err != nil {
+		return nil, err
+	}
+
+	as := login{cmp.Or(u.take("user", "userName"), cfg.User), cmp.Or(u.take("password"), string(cfg.Password))}
+	switch u.dialect {
+	case PostgreSQL:
+		db.DB, err = openPostgreSQL(u, as)
+	case MySQL, MariaDB:
+		db.DB, err = openMySQL(u, as)
+	case SQLite:
+		db.DB, err = openSQLite(u)
+	case SQLServer:
+		db.DB, err = openSQLServer(u, as)
+	case Oracle:
+		db.DB, err = openOracle(u, as)
+	}
+	if err != nil {
+		return nil, connectapi.ConfigError(URLKey, err)
+	}
+	return db, nil
+}
+
+// String names the database for a user, as in "PostgreSQL at db:5432".
+func (db *DB) String() string {
+	if db.Dialect == SQLite {
+		return "SQLite at " + db.url.database
+	}
+	return fmt.Sprintf("%s at %s", db.Dialect, strings.Join(db.url.hosts, ","))
+}
+
+// Database returns the name of the database in the URL, which may be empty. For SQLite it is the path of the file.
+func (db *DB) Database() string {
+	return db.url.database
+}
+
+// Warnings returns a connectapi.ConfigWarning for properties that have no effect, and for a dialect that is not proven.
+func (db *DB) Warnings() error {
+	var warnings []error
+	if names := db.url.unused(); len(names) > 0 {
+		text := "these properties of the Java driver have no effect: " + strings.Join(names, ", ")
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: URLKey, Text: text})
+	}
+	if !db.Dialect.IsProven() {
+		text := fmt.Sprintf("the connector was never tested against a server of %s; check its results", db.Dialect)
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: URLKey, Text: text})
+	}
+	return errors.Join(warnings...)
+}
+
+// Check connects. If that fails, it returns a connectapi.ConfigError at the key that is most likely wrong.
+func (db *DB) Check(ctx context.Context) error {
+	err := db.PingContext(ctx)
+	if err == nil {
+		return nil
+	}
+
+	switch Classify(err) {
+	case LoginRefused:
+		err = fmt.Errorf("logging in to %s: %w; check connection.user and connection.password", db, err)
+		return connectapi.ConfigError("connection.password", err)
+	case Away:
+		err = connectapi.NotConnectedError(err)
+	}
+	return connectapi.ConfigError(URLKey, fmt.Errorf("connecting to %s: %w", db, err))
+}

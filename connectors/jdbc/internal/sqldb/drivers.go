@@ -1,0 +1,191 @@
+package sqldb
+
+import (
+	"cmp"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+	mssql "github.com/microsoft/go-mssqldb"
+	"github.com/microsoft/go-mssqldb/msdsn"
+	_ "modernc.org/sqlite" // registers the driver sqlite
+)
+
+const applicationName = "penstock"
+
+func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
+	security, err := postgreSQLSecurity(u)
+	if err != nil {
+		return nil, err
+	}
+
+	// pgx makes a list of attempts from these. The empty values keep it from using the files of the worker's user.
+	settings := url.Values{
+		"sslmode":     {[...]string{"disable", "prefer", "require"}[min(security.mode, tlsRequired)]},
+		"sslrootcert": {""},
+		"sslcert":     {""},
+		"sslkey":      {""},
+		"passfile":    {os.DevNull},
+	}
+	switch u.take("targetServerType") {
+	case "primary", "master":
+		settings.Set("target_session_attrs", "read-write")
+	case "secondary", "slave":
+		settings.Set("target_session_attrs", "standby")
+	case "preferSecondary", "preferSlave":
+		settings.Set("target_session_attrs", "prefer-standby")
+	}
+	cfg, err := pgx.ParseConfig("postgres://" + strings.Join(u.hosts, ",") + "/?" + settings.Encode())
+	if err != nil {
+		return nil, err
+	}
+
+	if cfg.TLSConfig != nil {
+		cfg.TLSConfig = security.configFor(cfg.Host)
+	}
+	for _, attempt := range cfg.Fallbacks {
+		if attempt.TLSConfig != nil {
+			attempt.TLSConfig = security.configFor(attempt.Host)
+		}
+	}
+
+	cfg.User, cfg.Password, cfg.Database = cmp.Or(as.user, cfg.User), as.password, u.database
+	cfg.ConnectTimeout = u.takeTimeout("connectTimeout", time.Second)
+	cfg.RuntimeParams = map[string]string{
+		"application_name": cmp.Or(u.take("ApplicationName"), applicationName),
+		"client_encoding":  "UTF8",
+		"DateStyle":        "ISO",
+		"TimeZone":         "UTC",
+	}
+	for name, property := range map[string]string{"search_path": "currentSchema", "options": "options"} {
+		if value := u.take(property); value != "" {
+			cfg.RuntimeParams[name] = value
+		}
+	}
+	if u.take("prepareThreshold") == "0" { // for pools that can't keep prepared statements
+		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	}
+	u.take("stringtype", "reWriteBatchedInserts", "tcpKeepAlive") // what they ask for is always done
+	return stdlib.OpenDB(*cfg), nil
+}
+
+func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
+	if len(u.hosts) > 1 {
+		return nil, fmt.Errorf("a URL of %s may have only one server; name the primary, or a proxy", u.dialect)
+	}
+	security, err := mySQLSecurity(u)
+	if err != nil {
+		return nil, err
+	}
+
+	cfg := mysql.NewConfig()
+	cfg.User, cfg.Passwd, cfg.DBName = as.user, as.password, u.database
+	cfg.Net, cfg.Addr = "tcp", u.hosts[0]
+	cfg.Timeout = u.takeTimeout("connectTimeout", time.Millisecond)
+	cfg.MaxAllowedPacket = 0 // ask the server
+	cfg.ClientFoundRows = true
+	cfg.Logger = &mysql.NopLogger{} // it logs errors that it also returns
+	if security.mode != tlsDisabled {
+		host, _, _ := net.SplitHostPort(cfg.Addr)
+		cfg.TLS, cfg.AllowFallbackToPlaintext = security.configFor(host), security.mode == tlsPreferred
+	}
+
+	cfg.Params = map[string]string{}
+	for assignment := range strings.SplitSeq(u.take("sessionVariables"), ",") {
+		if name, value, ok := strings.Cut(assignment, "="); ok {
+			cfg.Params[strings.ToLower(strings.TrimSpace(name))] = value
+		}
+	}
+	cfg.Params["time_zone"] = "'+00:00'"
+	mode := cmp.Or(cfg.Params["sql_mode"], "@@sql_mode")
+	cfg.Params["sql_mode"] = "CONCAT_WS(',', NULLIF(" + mode + ", ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')"
+
+	// What these ask for is always done.
+	u.take("allowPublicKeyRetrieval", "rewriteBatchedStatements", "useUnicode", "characterEncoding", "autoReconnect")
+
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(connector), nil
+}
+
+func openSQLite(u *jdbcURL) (*sql.DB, error) {
+	if !filepath.IsAbs(u.database) {
+		return nil, fmt.Errorf("the path %s must be absolute, as in jdbc:sqlite:/var/lib/shop.db", u.database)
+	}
+
+	// A transaction takes the lock for writing at its start, since only then SQLite waits for it.
+	settings := url.Values{"_txlock": {"immediate"}, "_pragma": {"busy_timeout(5000)"}}
+	for _, pragma := range []string{"journal_mode", "synchronous", "foreign_keys"} {
+		value := strings.ToLower(u.take(pragma))
+		if strings.Trim(value, "abcdefghijklmnopqrstuvwxyz0123456789") != "" {
+			return nil, fmt.Errorf("the property %s must be a word or a number", pragma)
+		}
+		if value != "" {
+			settings.Add("_pragma", pragma+"("+value+")")
+		}
+	}
+
+	file := url.URL{Scheme: "file", Path: filepath.Clean(u.database), RawQuery: settings.Encode()}
+	return sql.Open("sqlite", file.String())
+}
+
+func openSQLServer(u *jdbcURL, as login) (*sql.DB, error) {
+	if u.takeBool("integratedSecurity") || !slices.Contains([]string{"", "SqlPassword"}, u.take("authentication")) {
+		return nil, errors.New("only a login with connection.user and connection.password is supported")
+	}
+	security, err := sqlServerSecurity(u)
+	if err != nil {
+		return nil, err
+	}
+
+	host, _, _ := net.SplitHostPort(u.hosts[0])
+	address := url.URL{Scheme: "sqlserver", Host: u.hosts[0]}
+	if instance := u.take("instanceName"); instance != "" {
+		address.Host, address.Path = host, instance
+	}
+	address.RawQuery = url.Values{
+		"database":     {u.database},
+		"encrypt":      {cmp.Or(strings.ToLower(u.take("encrypt")), "true")},
+		"app name":     {cmp.Or(u.take("applicationName"), applicationName)},
+		"dial timeout": {strconv.Itoa(int(u.takeTimeout("loginTimeout", time.Second).Seconds()))},
+	}.Encode()
+	cfg, err := msdsn.Parse(address.String())
+	if err != nil {
+		return nil, err
+	}
+
+	cfg.User, cfg.Password = as.user, as.password
+	if cfg.TLSConfig != nil {
+		own := security.configFor(cmp.Or(u.take("hostNameInCertificate"), host))
+		own.DynamicRecordSizingDisabled, own.NextProtos = true, cfg.TLSConfig.NextProtos // as the driver needs them
+		cfg.TLSConfig, cfg.HostInCertificateProvided = own, true
+	}
+	return sql.OpenDB(mssql.NewConnectorConfig(cfg)), nil
+}
+
+// openOracle uses the driver github.com/sijms/go-ora/v2, if the plugin was built with it.
+func openOracle(u *jdbcURL, as login) (*sql.DB, error) {
+	if !slices.Contains(sql.Drivers(), "oracle") {
+		return nil, errors.New("this plugin has no driver for Oracle; " +
+			"run the Java connector in the Java host, or build the plugin with the driver, see docs/connectors/jdbc-sink.md")
+	}
+
+	address := url.URL{Scheme: "oracle", User: url.UserPassword(as.user, as.password), Host: u.hosts[0], Path: "/" + u.database}
+	if sid := u.take("SID"); sid != "" {
+		address.RawQuery = url.Values{"SID": {sid}}.Encode()
+	}
+	return sql.Open("oracle", address.String())
+}

@@ -1,0 +1,202 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Table is what the database says about a table or a view.
+type Table struct {
+	Name    TableName // as it was asked for
+	Columns []Column
+	Key     []string // the columns of the primary key, in its order
+
+	IsView          bool
+	HasTransactions bool // false for MyISAM and the like
+}
+
+// Column is a column of a table.
+type Column struct {
+	Name string
+
+	// Declaration is the type as the database prints it, such as "numeric(10,2)". Type is that in lower case and without
+	// its arguments, such as "numeric", "timestamp with time zone", "int unsigned" or "text[]". For a domain of
+	// PostgreSQL both are those of its base type.
+	Declaration, Type string
+
+	// Size and Scale are the first and the second argument of the type, or -1. Size is a length, or a number of digits.
+	Size, Scale int
+
+	IsNullable      bool
+	HasDefault      bool
+	IsAutoIncrement bool
+	IsGenerated     bool // its value is computed, and can't be written
+}
+
+// Querier is a [sql.DB], a [sql.Conn] or a [sql.Tx].
+type Querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+// Column returns the column with a name, or nil. If no column has exactly that name, the case does not matter.
+func (t *Table) Column(name string) *Column {
+	i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
+	if i < 0 {
+		i = slices.IndexFunc(t.Columns, func(c Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	if i < 0 {
+		return nil
+	}
+	return &t.Columns[i]
+}
+
+// Describe returns a table, or nil if it does not exist. It asks through q, which is db itself or one of its connections.
+func (db *DB) Describe(ctx context.Context, q Querier, name TableName) (*Table, error) {
+	query, args := db.Dialect.describeQuery(name)
+	table, err := readTable(ctx, q, query, args)
+	if err != nil {
+		return nil, fmt.Errorf("reading the columns of table %s: %w", name, err)
+	}
+
+	if len(table.Columns) == 0 {
+		return nil, nil
+	}
+	table.Name = name
+	return table, nil
+}
+
+func readTable(ctx context.Context, q Querier, query string, args []any) (*Table, error) {
+	rows, err := q.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+
+	table := &Table{}
+	placeInKey := map[string]int{}
+	for rows.Next() {
+		var c Column
+		var place int
+		err := rows.Scan(&c.Name, &c.Declaration, &c.IsNullable, &c.HasDefault, &c.IsAutoIncrement, &c.IsGenerated,
+			&place, &table.IsView, &table.HasTransactions)
+		if err != nil {
+			return nil, err
+		}
+
+		c.Type, c.Size, c.Scale = ParseType(c.Declaration)
+		table.Columns = append(table.Columns, c)
+		if place > 0 {
+			table.Key, placeInKey[c.Name] = append(table.Key, c.Name), place
+		}
+	}
+
+	slices.SortFunc(table.Key, func(a, b string) int { return cmp.Compare(placeInKey[a], placeInKey[b]) })
+	return table, rows.Err()
+}
+
+var typeArguments = regexp.MustCompile(`(?s)\s*\((?:\s*(\d+)\s*(?:,\s*(-?\d+)\s*)?|.*)\)`)
+
+// ParseType returns the parts of a type's declaration, see [Column].
+func ParseType(declaration string) (name string, size, scale int) {
+	size, scale = -1, -1
+	if match := typeArguments.FindStringSubmatch(declaration); match != nil {
+		if n, err := strconv.Atoi(match[1]); err == nil {
+			size = n
+		}
+		if n, err := strconv.Atoi(match[2]); err == nil {
+			scale = n
+		}
+	}
+
+	name = strings.ToLower(typeArguments.ReplaceAllString(declaration, ""))
+	name, _, _ = strings.Cut(name, " /*") // MariaDB adds comments
+	return strings.TrimSuffix(name, " zerofill"), size, scale
+}
+
+// describeQuery returns a query with a row for each column of a table. readTable shows what a row has.
+func (d Dialect) describeQuery(name TableName) (query string, args []any) {
+	switch d {
+	case PostgreSQL:
+		return describePostgreSQL, []any{d.QuoteTable(name)}
+	case MySQL, MariaDB:
+		return describeMySQL, slices.Repeat([]any{name.Catalog, name.Table}, 3)
+	case SQLite:
+		return describeSQLite, []any{name.Table}
+	case SQLServer:
+		views := "sys."
+		if name.Catalog != "" {
+			views = d.Quote(name.Catalog) + ".sys."
+		}
+		return strings.ReplaceAll(describeSQLServer, "sys.", views), []any{d.QuoteTable(name)}
+	}
+	return describeOracle, []any{name.Schema, name.Table}
+}
+
+const describePostgreSQL = `
+SELECT a.attname,
+	CASE t.typtype WHEN 'd' THEN format_type(t.typbasetype, t.typtypmod) ELSE format_type(a.atttypid, a.atttypmod) END,
+	NOT (a.attnotnull OR t.typnotnull), a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL,
+	a.attidentity <> '' OR COALESCE(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false), a.attgenerated <> '',
+	COALESCE(array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum), 0), c.relkind IN ('v', 'm'), true
+FROM pg_class c
+JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+JOIN pg_type t ON t.oid = a.atttypid
+LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
+LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
+WHERE c.oid = to_regclass($1) AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+ORDER BY a.attnum`
+
+// Each view gets the names as constants. Otherwise MariaDB opens all tables.
+const describeMySQL = `
+SELECT c.column_name, c.column_type, c.is_nullable = 'YES', COALESCE(c.column_default, 'NULL') <> 'NULL',
+	c.extra LIKE '%auto_increment%', COALESCE(c.generation_expression, '') <> '',
+	COALESCE(k.seq_in_index, 0), t.table_type = 'VIEW', COALESCE(e.transactions, 'YES') = 'YES'
+FROM information_schema.columns c
+JOIN information_schema.tables t ON t.table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND t.table_name = ?
+LEFT JOIN information_schema.engines e ON e.engine = t.engine
+LEFT JOIN (
+	SELECT DISTINCT column_name, seq_in_index FROM information_schema.statistics
+	WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND index_name = 'PRIMARY'
+) k ON k.column_name = c.column_name
+WHERE c.table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND c.table_name = ?
+ORDER BY c.ordinal_position`
+
+const describeSQLite = `
+SELECT c.name, c.type, NOT c."notnull", c.dflt_value IS NOT NULL,
+	c.pk = 1 AND upper(c.type) = 'INTEGER' AND max(c.pk) OVER () = 1, c.hidden > 1, c.pk,
+	EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = ?1 COLLATE NOCASE), 1
+FROM pragma_table_xinfo(?1) c WHERE c.hidden <> 1
+ORDER BY c.cid`
+
+const describeSQLServer = `
+SELECT c.name,
+	TYPE_NAME(c.system_type_id) + CASE
+		WHEN TYPE_NAME(c.system_type_id) IN ('decimal', 'numeric') THEN CONCAT('(', c.precision, ',', c.scale, ')')
+		ELSE '' END,
+	c.is_nullable, IIF(c.default_object_id <> 0, 1, 0), c.is_identity, c.is_computed,
+	COALESCE(k.key_ordinal, 0), IIF(o.type = 'V', 1, 0), 1
+FROM sys.objects o
+JOIN sys.columns c ON c.object_id = o.object_id
+LEFT JOIN sys.indexes i ON i.object_id = o.object_id AND i.is_primary_key = 1
+LEFT JOIN sys.index_columns k ON k.object_id = i.object_id AND k.index_id = i.index_id AND k.column_id = c.column_id
+WHERE o.object_id = OBJECT_ID(@p1) AND o.type IN ('U', 'V')
+ORDER BY c.column_id`
+
+const describeOracle = `
+SELECT c.column_name,
+	c.data_type || CASE WHEN c.data_type = 'NUMBER' AND c.data_precision IS NOT NULL
+		THEN '(' || c.data_precision || ',' || c.data_scale || ')' END,
+	DECODE(c.nullable, 'Y', 1, 0), NVL2(c.default_length, 1, 0), DECODE(c.identity_column, 'YES', 1, 0),
+	DECODE(c.virtual_column, 'YES', 1, 0), NVL(k.position, 0), NVL2(v.view_name, 1, 0), 1
+FROM all_tab_cols c
+LEFT JOIN all_views v ON v.owner = c.owner AND v.view_name = c.table_name
+LEFT JOIN all_constraints p ON p.owner = c.owner AND p.table_name = c.table_name AND p.constraint_type = 'P'
+LEFT JOIN all_cons_columns k ON k.owner = p.owner AND k.constraint_name = p.constraint_name AND k.column_name = c.column_name
+WHERE c.owner = NVL(:1, SYS_CONTEXT('USERENV', 'CURRENT_SCHEMA')) AND c.table_name = :2 AND c.hidden_column = 'NO'
+ORDER BY c.column_id`
