@@ -122,6 +122,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours|TestMemoryOfOpenFiles' ./connectors/lake
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings|TestSinksUseTheAWS' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -v -run TestUserAtAllLimits ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 20m -v -run WritesTheSameAsInKafkaConnect ./internal/e2e
 	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -61,5 +62,31 @@ func TestASecretDoesNotChangeWhichValuesAreAllowed(t *testing.T) {
 
 	if err != nil || len(v.Errors()) > 0 {
 		t.Errorf("got %v, %v", v.Errors(), err)
+	}
+}
+
+func TestATransformThatIsNamedOftenIsParsedOnce(t *testing.T) {
+	cfg := configOf("name=out connector.class=file-sink topics=t file=/dev/null transforms=a,a,a transforms.a.type=RegexRouter")
+
+	v, err := newTestRuntime(t).Validate(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	items := slices.DeleteFunc(v.Items, func(item Item) bool { return item.Value.Name != "transforms.a.regex" })
+	if len(items) != 1 {
+		t.Errorf("its key has %d items", len(items))
+	}
+}
+
+func TestNamesThatCannotBeShownAreRefused(t *testing.T) {
+	r := newTestRuntime(t)
+	for _, name := range []string{"a\xff", "a\n", "\x00a"} {
+		cfg := configOf("connector.class=file-sink topics=t file=/dev/null")
+		cfg["name"] = name
+
+		if v, err := r.Validate(t.Context(), cfg); err != nil || len(v.Errors()) != 1 {
+			t.Errorf("%q: got %v, %v", name, v, err)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,12 +19,20 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// contestant is a worker that runs the MySQL source. Both write JSON without schemas into a new Penstock broker.
+// The contestants. The last two run Java connectors.
+const (
+	native       = "penstock"
+	javaHost     = "Java host"
+	kafkaConnect = "Kafka Connect"
+)
+
+// contestant is a worker that runs a source. All write JSON without schemas into a new Penstock broker.
 type contestant struct {
 	name       string
 	mysql      *testenv.MySQL
 	broker     string
 	rest       *api.Client
+	serverPID  int
 	pids       func() []int // of all its processes, including the broker
 	admin      *kadm.Client
 	residentMB float64 // the most that was seen
@@ -43,13 +52,16 @@ type captureResult struct {
 
 func debeziumSection(mysql *testenv.MySQL, rows int, only string) error {
 	fmt.Printf("\n%d rows from MySQL into a topic, JSON without schemas; CPU and memory of all processes but MySQL\n", rows)
-	fmt.Printf("  %-10s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
+	fmt.Printf("  %-14s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
 
-	ours, err := measureCapture(mysql, rows, "penstock")
+	ours, err := measureCapture(mysql, rows, native)
 	if err != nil || only == "capture" {
 		return err
 	}
-	theirs, err := measureCapture(mysql, rows, "Debezium")
+	if _, err := measureCapture(mysql, rows, javaHost); err != nil {
+		return err
+	}
+	theirs, err := measureCapture(mysql, rows, kafkaConnect)
 	if err != nil {
 		return err
 	}
@@ -60,34 +72,61 @@ func debeziumSection(mysql *testenv.MySQL, rows int, only string) error {
 	return nil
 }
 
+// startContestant starts a server, and for Kafka Connect a worker beside it. jars is the folder with the Java connector.
+func startContestant(name, jars string) (c *contestant, stop func(), err error) {
+	s, err := startServer("mysql", "java")
+	if err != nil {
+		return nil, nil, err
+	}
+
+	c = &contestant{name: name, broker: s.broker, rest: s.client, serverPID: s.command.Process.Pid}
+	c.pids = func() []int { return append(descendants(c.serverPID), c.serverPID) }
+	var java *exec.Cmd
+	stop = func() {
+		if c.admin != nil {
+			c.admin.Close()
+		}
+		if java != nil && java.Process != nil {
+			_, _ = java.Process.Kill(), java.Wait()
+		}
+		s.stop()
+		s.removeJavaPlugin()
+	}
+
+	switch name {
+	case javaHost:
+		err = s.addJavaPlugin(jars)
+	case kafkaConnect: // the server's own worker stays idle
+		java, err = c.startJava(s.dir, jars)
+		c.pids = func() []int { return []int{java.Process.Pid, c.serverPID} }
+	}
+	if err == nil {
+		c.admin, err = kadm.NewOptClient(kgo.SeedBrokers(s.broker), kgo.MetadataMinAge(10*time.Millisecond))
+	}
+	if err != nil {
+		stop()
+		return nil, nil, err
+	}
+	return c, stop, nil
+}
+
 func measureCapture(mysql *testenv.MySQL, rows int, name string) (captureResult, error) {
-	s, err := startServer("mysql")
+	jars, err := testenv.DebeziumJars("mysql")
 	if err != nil {
 		return captureResult{}, err
 	}
-	defer s.stop()
-
-	c := &contestant{name: name, mysql: mysql, broker: s.broker, rest: s.client}
-	c.pids = func() []int { return append(s.children(), s.command.Process.Pid) }
-	if name == "Debezium" { // the server's own worker stays idle
-		java, err := c.startJava(s.dir)
-		if err != nil {
-			return captureResult{}, err
-		}
-		defer func() { _, _ = java.Process.Kill(), java.Wait() }()
-		c.pids = func() []int { return []int{java.Process.Pid, s.command.Process.Pid} }
-	}
-
-	if c.admin, err = kadm.NewOptClient(kgo.SeedBrokers(s.broker), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
+	c, stop, err := startContestant(name, jars)
+	if err != nil {
 		return captureResult{}, err
 	}
-	defer c.admin.Close()
+	defer stop()
 
+	c.mysql = mysql
 	r, err := c.run(rows)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	fmt.Printf("  %-10s %s %s %7.1f ms %6.1f ms %6.0f MB\n", name, r.snapshot, r.streaming,
+	fmt.Printf("  %-14s %s %s %7.1f ms %6.1f ms %6.0f MB\n", name, r.snapshot, r.streaming,
 		r.p50.Seconds()*1000, r.p99.Seconds()*1000, r.residentMB)
 	return r, nil
 }
@@ -96,13 +135,9 @@ func (p phase) String() string {
 	return fmt.Sprintf("%10.0f rows/s %5.1f µs", p.rowsPerSecond, p.cpuPerRow.Seconds()*1e6)
 }
 
-func (c *contestant) startJava(dir string) (*exec.Cmd, error) {
-	jars, err := testenv.DebeziumJars("mysql")
-	if err != nil {
-		return nil, err
-	}
+func (c *contestant) startJava(dir, jars string) (*exec.Cmd, error) {
 	plugins := filepath.Join(dir, "java-plugins")
-	if err := os.CopyFS(filepath.Join(plugins, "debezium"), os.DirFS(jars)); err != nil {
+	if err := os.CopyFS(filepath.Join(plugins, "jars"), os.DirFS(jars)); err != nil {
 		return nil, err
 	}
 
@@ -154,7 +189,6 @@ func (c *contestant) run(rows int) (r captureResult, err error) {
 	return r, err
 }
 
-// createConnector tries until the worker has started.
 func (c *contestant) createConnector() error {
 	config := sourceConfig(c.mysql, "(orders|changes)")
 	config["connector.class"] = "io.debezium.connector.mysql.MySqlConnector"
@@ -164,6 +198,15 @@ func (c *contestant) createConnector() error {
 	config["extended.headers.enabled"] = "false"
 	config["schema.history.internal.kafka.topic"] = "history"
 	config["schema.history.internal.kafka.bootstrap.servers"] = c.broker
+	return c.create(config)
+}
+
+// create creates the connector source. It tries until the worker has started.
+func (c *contestant) create(config map[string]string) error {
+	config = maps.Clone(config)
+	if c.name == javaHost {
+		config["penstock.plugin"] = "java"
+	}
 	for _, converter := range []string{"key.converter", "value.converter"} {
 		config[converter] = "org.apache.kafka.connect.json.JsonConverter"
 		config[converter+".schemas.enable"] = "false"

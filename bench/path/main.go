@@ -7,7 +7,8 @@
 //
 // Two sections measure the Iceberg sink: its speed, and how fast a table can be queried while it is updated for an hour.
 //
-// The last section compares the MySQL connector with Debezium on Kafka Connect.
+// The section debezium compares the MySQL connector with Debezium, in the Java host and on Kafka Connect. The section java
+// compares those two with simple connectors.
 package main
 
 import (
@@ -24,7 +25,7 @@ var minutes = flag.Int("minutes", 60, "how long the section upkeep runs")
 
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
-	only := flag.String("only", "", "only this section: lake, search, iceberg or debezium; "+
+	only := flag.String("only", "", "only this section: lake, search, iceberg, debezium or java; "+
 		"capture is debezium without Debezium, and upkeep runs only if it is named")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds (at most 3 for search), of which the median by CPU is shown")
@@ -42,6 +43,12 @@ func main() {
 }
 
 func run(rows, rounds int, only string) error {
+	if only == "" || only == "java" {
+		if err := javaSection(3 * rows); err != nil || only == "java" {
+			return err
+		}
+	}
+
 	mysql, err := testenv.StartMySQL(testenv.FullSizeMySQL...)
 	if err != nil {
 		return err

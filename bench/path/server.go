@@ -100,21 +100,21 @@ func (s *server) pluginCPU(plugin string) (time.Duration, error) {
 }
 
 func (s *server) pluginProcesses(plugin string) []int {
-	return slices.DeleteFunc(s.children(), func(pid int) bool {
+	return slices.DeleteFunc(descendants(s.command.Process.Pid), func(pid int) bool {
 		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // empty if the process has exited
 		return !strings.Contains(string(command), "penstock-connector-"+plugin)
 	})
 }
 
-// children returns the ids of the server's child processes. Linux lists them separately for each thread.
-func (s *server) children() []int {
+// descendants returns the ids of a process's children, and of theirs. Linux lists them separately for each thread.
+func descendants(parent int) []int {
 	var pids []int
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", s.command.Process.Pid))
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent))
 	for _, file := range files {
 		list, _ := os.ReadFile(file) // empty if the thread has exited
 		for field := range strings.FieldsSeq(string(list)) {
 			if pid, err := strconv.Atoi(field); err == nil {
-				pids = append(pids, pid)
+				pids = append(append(pids, pid), descendants(pid)...)
 			}
 		}
 	}

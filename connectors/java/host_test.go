@@ -1,0 +1,98 @@
+package java
+
+import (
+	"archive/zip"
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestTheJarIsCompiledFromTheSources(t *testing.T) {
+	var sources []string
+	err := filepath.WalkDir("host", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".java") {
+			sources = append(sources, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	checksum := sha256.New()
+	for _, path := range slices.Sorted(slices.Values(sources)) {
+		content, _ := os.ReadFile(path)
+		checksum.Write(content)
+	}
+
+	jar, err := zip.NewReader(bytes.NewReader(hostJar), int64(len(hostJar)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	noted, _ := fs.ReadFile(jar, "sources.sha256")
+
+	if string(noted) != fmt.Sprintf("%x\n", checksum.Sum(nil)) {
+		t.Error("host.jar is not of these sources: run make java-host, and commit it")
+	}
+}
+
+func TestConnectorsAreFoundWithAndWithoutAListOfServices(t *testing.T) {
+	const mirror = "org.apache.kafka.connect.mirror.Mirror"
+	want := []class{
+		{"org.apache.kafka.connect.file.FileStreamSinkConnector", true},
+		{"org.apache.kafka.connect.file.FileStreamSourceConnector", false},
+		{mirror + "CheckpointConnector", false},
+		{mirror + "HeartbeatConnector", false},
+		{mirror + "SourceConnector", false},
+	}
+	listed, unlisted := t.TempDir(), t.TempDir()
+	for _, jar := range testenv.KafkaJars(t, "connect-file", "connect-mirror") {
+		testenv.InstallJars(t, filepath.Join(listed, "lib"), jar)
+		copyClasses(t, jar, filepath.Join(unlisted, filepath.Base(jar)))
+	}
+
+	for _, folder := range []string{listed, unlisted} {
+		if got, err := findClasses(folder); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %v, %v", got, err)
+		}
+	}
+}
+
+// copyClasses copies a jar without its other files.
+func copyClasses(t *testing.T, from, to string) {
+	jar, err := zip.OpenReader(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer jar.Close()
+
+	var copied bytes.Buffer
+	w := zip.NewWriter(&copied)
+	for _, file := range jar.File {
+		if strings.HasSuffix(file.Name, ".class") {
+			_ = w.Copy(file)
+		}
+	}
+	_ = w.Close()
+	if err := os.WriteFile(to, copied.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAJarThatIsBeingCopiedIsNamed(t *testing.T) {
+	folder := t.TempDir()
+	if err := os.WriteFile(filepath.Join(folder, "half.jar"), hostJar[:1000], 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := findClasses(folder); err == nil || !strings.Contains(err.Error(), "half.jar, which may be incomplete") {
+		t.Errorf("got %v", err)
+	}
+}
