@@ -83,6 +83,7 @@ var hostKeys = []connectapi.ConfigKey{
 
 var otherKeys = []connectapi.OtherKey{
 	{Pattern: `java\.(opts|home|plugin\.path)`, Refused: "it decides which code runs, so only the worker's configuration can set it"},
+	{Pattern: `.*\.config\.providers(\..*)?`, Refused: "only the worker's configuration can define providers"},
 	{Pattern: `.*`}, // Java connectors read many keys that they don't declare, such as those of their drivers
 }
 

@@ -75,6 +75,7 @@ func arguments(o options, s machineSettings, dir string) []string {
 		"-XX:ErrorFile=" + filepath.Join(dir, "crash.log"),
 		"-Djava.io.tmpdir=" + dir,
 		"-Djava.awt.headless=true",
+		"-Dorg.apache.kafka.automatic.config.providers=none", // or each Kafka client would read any file that its keys name
 		"-Dpenstock.log.level=" + s.logLevel,
 		"-cp", filepath.Join(dir, "host.jar") + string(os.PathListSeparator) + filepath.Join(o.libraries, "*"),
 	}
@@ -82,7 +83,7 @@ func arguments(o options, s machineSettings, dir string) []string {
 	if !slices.ContainsFunc(o.jvmArgs, choosesCollector) { // Java refuses two
 		own = append(own, "-XX:+UseSerialGC")
 	}
-	return slices.Concat(own, []string{"-XX:TieredStopAtLevel=1"}, o.jvmArgs, []string{"io.penstock.host.Main", o.jars})
+	return slices.Concat(own, o.jvmArgs, []string{"io.penstock.host.Main", o.jars})
 }
 
 func socketPair() (own net.Conn, child *os.File, err error) {

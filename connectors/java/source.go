@@ -149,7 +149,7 @@ func (t *sourceTask) Close(context.Context) error { return t.stop() }
 
 // Produced calls the task's commitRecord for each row.
 func (t trackingSourceTask) Produced(ctx context.Context, rows []connectapi.ProducedRow) error {
-	r := request{Call: "produced", Topics: []string{""}}
+	r := request{Call: "produced", Topics: []string{""}, rows: make([]byte, 0, 16*len(rows))}
 	for _, row := range rows {
 		topic := slices.Index(r.Topics, row.Topic)
 		if topic < 0 {

@@ -237,6 +237,7 @@ func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
 		{"in.start", "native", "a native library is missing"},
 		{"in.start", "missing", "put the jar that has it into the connector's folder"},
 		{"in.start", "leak", "the pin [hidden] is wrong"},
+		{"in.start", "provider", "DirectoryConfigProvider is not allowed"},
 		{"values", "wrong", "topic wrong at offset {next=1}: a value of class java.lang.String does not fit"},
 	} {
 		more := config{c.key: c.value, "java.heap": "32m", "pin": "canary-1234", "errors.restart.max.attempts": "0"}
@@ -294,6 +295,7 @@ func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
 		{config{"connector.class": "Numbers", "journal": "x", "count": "0"}, "Value must be at least 1"},
 		{config{"connector.class": "Numbers", "journal": "x", "java.heap": "1g -XX:OnError=x"}, "is no size"},
 		{config{"connector.class": "Numbers", "journal": "x", "java.opts": "-Dx"}, "only the worker's configuration"},
+		{config{"connector.class": "Numbers", "journal": "x", "target.admin.config.providers": "d"}, "can define providers"},
 	} {
 		if a := post(t, s, "refused", c.cfg); a.code != 400 || !strings.Contains(a.body, c.want) {
 			t.Errorf("%v: got %d %s, want %q", c.cfg, a.code, a.body, c.want)

@@ -83,12 +83,15 @@ func (r *Regexp) String() string { return r.pattern }
 func (r *Regexp) Matches(text string) (bool, error) {
 	matches, err := r.whole.MatchString(text)
 	if err != nil {
-		return false, r.timeoutError(text)
+		return false, r.matchError(text, err)
 	}
 	return matches, nil
 }
 
-func (r *Regexp) timeoutError(text string) error {
+func (r *Regexp) matchError(text string, cause error) error {
+	if errors.Is(cause, regexp2.ErrBacktrackingStackLimit) {
+		return fmt.Errorf("the regular expression %.200s took too much memory for %.250s; make it simpler", r.pattern, text)
+	}
 	return fmt.Errorf("the regular expression %.200s took more than %s for %.250s; make it simpler",
 		r.pattern, r.whole.MatchTimeout, text)
 }

@@ -96,7 +96,7 @@ func (r *Replacer) ReplaceFirst(text string) (string, error) {
 	runes := []rune(text)
 	match, err := r.part.FindRunesMatch(runes)
 	if err != nil {
-		return "", r.timeoutError(text)
+		return "", r.matchError(text, err)
 	}
 	if match == nil {
 		return text, nil

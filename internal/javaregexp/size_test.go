@@ -24,3 +24,16 @@ func TestCountsThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestGroupsThatWouldPileUpAreRefused(t *testing.T) {
+	for _, pattern := range []string{`(?:(?=(?:(?>()()).)*).)*`, `(?:(?=(a)+).){9}`, "(?>" + strings.Repeat("()", 600) + ".)*"} {
+		if _, err := Compile(pattern); err == nil {
+			t.Errorf("%.50s was compiled", pattern)
+		}
+	}
+	for _, pattern := range []string{`(?:(?!(a|b)+).)*`, `,(?=(?:[^"]*"[^"]*")*$)`, `((?=\w+).)*`, strings.Repeat("(a)?", 600)} {
+		if _, err := Compile(pattern); err != nil {
+			t.Errorf("%.50s: %v", pattern, err)
+		}
+	}
+}

@@ -75,7 +75,7 @@ type translator struct {
 
 	mayBeEmpty bool // the part that was read last can match without taking a character
 
-	rounds int // the sum of the minimums of all quantifiers so far
+	cost cost
 
 	groupCount int       // of the translation so far
 	captures   []capture // of the pattern so far
@@ -164,8 +164,9 @@ func (t *translator) sequence() string {
 	var out strings.Builder
 	mayBeEmpty := true
 	for t.rest != "" && !t.isAt(")") && !t.isAt("|") {
+		before := t.cost
 		if atom := t.atom(); atom != "" {
-			out.WriteString(t.repetition(atom))
+			out.WriteString(t.repetition(atom, before))
 			mayBeEmpty = mayBeEmpty && t.mayBeEmpty
 		}
 	}
@@ -245,6 +246,8 @@ func (t *translator) group(kind string) string {
 	}
 
 	t.groupCount++
+	t.cost.groups++
+	before := t.cost
 	outer := t.enter()
 	t.isInLookbehind = t.isInLookbehind || strings.HasPrefix(kind, "<")
 	content := t.alternatives()
@@ -252,16 +255,16 @@ func (t *translator) group(kind string) string {
 
 	isLookaround := strings.ContainsAny(kind, "=!")
 	t.mayBeEmpty = t.mayBeEmpty || isLookaround
+	if strings.HasSuffix(kind, "=") && t.cost.repeatedGroups > before.repeatedGroups {
+		t.cost.lookaroundsWithRepeats++
+	}
 
 	// Unless a group captures, regexp2 merges the repetitions in and around it, even possessive ones.
 	return "((?" + kind + content + "))"
 }
 
-// maxRounds limits the counts of a pattern, since regexp2 makes a text of n bytes for (?i)a{n}.
-const maxRounds = 20_000
-
-// repetition reads the quantifier of an atom, if it has one.
-func (t *translator) repetition(atom string) string {
+// repetition reads the quantifier of an atom, if it has one. before is the cost without the atom.
+func (t *translator) repetition(atom string, before cost) string {
 	match := t.scan(quantifierSyntax)
 	if match == nil {
 		return atom
@@ -277,8 +280,10 @@ func (t *translator) repetition(atom string) string {
 	if minimum > 1 && t.mayBeEmpty {     // Java ends a repetition after an empty round, and regexp2 does not
 		t.refuse(count + " after something that can be empty")
 	}
-	if t.rounds += min(minimum, maxRounds+1); t.rounds > maxRounds {
-		t.fail(fmt.Errorf("its counts in braces add up to more than %d: use * or +", maxRounds))
+	if count != "?" {
+		if err := t.cost.addRepetition(minimum, before); err != nil {
+			t.fail(err)
+		}
 	}
 	isOptional := minimum == 0 && count != "+"
 	t.mayBeEmpty = t.mayBeEmpty || isOptional

@@ -58,7 +58,7 @@ func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 	defer f.mu.Unlock()
 
 	earlier := slices.DeleteFunc(f.secrets, func(t resolvedText) bool { return slices.Contains(added, t) })
-	f.secrets = slices.Concat(earlier[max(len(earlier)-maxEarlierSecrets, 0):], added)
+	f.secrets = slices.Concat(newest(earlier), added)
 
 	var pairs []string
 	longestFirst := func(a, b resolvedText) int { return len(b.text) - len(a.text) }
@@ -70,6 +70,19 @@ func (f *LogFilter) Add(config *Resolved, keys *connectapi.ConfigDef) {
 		pairs = append(pairs, t.text, t.reference, quoted[1:len(quoted)-1], t.reference)
 	}
 	f.replacer.Store(strings.NewReplacer(pairs...))
+}
+
+// newest returns as many of the last secrets as are kept of earlier configurations.
+func newest(secrets []resolvedText) []resolvedText {
+	const maxBytes = 256 << 10
+
+	secrets = secrets[max(len(secrets)-maxEarlierSecrets, 0):]
+	for i, bytes := len(secrets)-1, 0; i >= 0; i-- {
+		if bytes += len(secrets[i].text); bytes > maxBytes {
+			return secrets[i+1:]
+		}
+	}
+	return secrets
 }
 
 func (r *Resolved) secrets(keys *connectapi.ConfigDef) []resolvedText {

@@ -103,7 +103,7 @@ func parseDocument(text string, size *sizeChecker) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("it is not JSON: %w", err)
 	}
-	return document, size.check(document, 0, 0)
+	return document, size.checkDocument(document)
 }
 
 // dependencyLoader finds the schemas to which references lead.

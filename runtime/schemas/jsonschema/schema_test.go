@@ -225,3 +225,22 @@ func TestManyValuesDeepInASchemaAreRefusedBeforeItIsCompiled(t *testing.T) {
 		t.Errorf("got %.200v", err)
 	}
 }
+
+func TestManyReferencesToDefsNeedADraftThatHasThem(t *testing.T) {
+	var definitions, refs []string
+	for i := range 2 * maxUnusualRefs {
+		definitions, refs = append(definitions, fmt.Sprintf(`"a%d":{}`, i)), append(refs, fmt.Sprintf(`{"$ref":"#/$defs/a%d"}`, i))
+	}
+	members := `"$defs":{` + strings.Join(definitions, ",") + `},"allOf":[` + strings.Join(refs, ",") + `]}`
+	const newDraft = `{"$schema":"https://json-schema.org/draft/2020-12/schema",`
+	const oldDraft = `{"$schema":"http://json-schema.org/draft-07/schema#","$id":"http://a/b",`
+
+	for _, text := range []string{"{" + members, oldDraft + members, newDraft + `"not":` + oldDraft + members + "}"} {
+		if _, err := Parse(text, nil); err == nil || !strings.Contains(err.Error(), "name the draft 2020-12") {
+			t.Errorf("%.80s: got %v", text, err)
+		}
+	}
+	if _, err := Parse(newDraft+members, nil); err != nil {
+		t.Error(err)
+	}
+}

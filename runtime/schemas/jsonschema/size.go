@@ -35,7 +35,31 @@ type sizeChecker struct {
 	instructions int // of all patterns that may be compiled
 	ids          int
 	unusualRefs  map[string]bool
+	defsRefs     map[string]bool // those that are usual only since the draft of 2019
+	hasOldDraft  bool            // in any document, or in a part of one
 }
+
+// checkDocument counts a whole document against the limits.
+func (c *sizeChecker) checkDocument(document any) error {
+	if c.unusualRefs == nil {
+		c.unusualRefs, c.defsRefs = map[string]bool{}, map[string]bool{}
+	}
+	if root, isObject := document.(map[string]any); isObject && root["$schema"] == nil {
+		c.hasOldDraft = true
+	}
+
+	if err := c.check(document, 0, 0); err != nil {
+		return err
+	}
+	if c.hasOldDraft && len(c.unusualRefs)+len(c.defsRefs) > maxUnusualRefs {
+		return fmt.Errorf("more than %d of its references lead to $defs, which its draft does not know: "+
+			"use definitions, or name the draft 2020-12 in $schema", maxUnusualRefs)
+	}
+	return nil
+}
+
+// newDraft matches the values of $schema for which the compiler knows $defs.
+var newDraft = regexp.MustCompile(`^https?://json-schema\.org/draft/20(?:19-09|20-12)/schema#?$`)
 
 // check counts a JSON value and its contents against the limits. pathSize is the length of its path in bytes.
 func (c *sizeChecker) check(value any, pathSize, depth int) error {
@@ -109,11 +133,13 @@ func (c *sizeChecker) checkLinks(object map[string]any) (idSize int, err error) 
 	}
 	for _, keyword := range []string{"$ref", "$dynamicRef", "$recursiveRef"} {
 		if ref, _ := object[keyword].(string); !usualRef.MatchString(ref) {
-			if c.unusualRefs == nil {
-				c.unusualRefs = map[string]bool{}
-			}
 			c.unusualRefs[ref] = true
+		} else if strings.Contains(ref, "/$defs/") {
+			c.defsRefs[ref] = true
 		}
+	}
+	if draft, isNamed := object["$schema"].(string); isNamed && !newDraft.MatchString(draft) {
+		c.hasOldDraft = true
 	}
 
 	switch {

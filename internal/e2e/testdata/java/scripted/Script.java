@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.common.config.AbstractConfig;
 import org.apache.kafka.common.config.ConfigDef;
 
 /** Script has what the connectors of the tests share: a journal of their calls, and ways to misbehave. */
@@ -34,6 +35,8 @@ record Script(Map<String, String> config) {
             case "native" -> System.loadLibrary("nowhere");
             case "missing" -> new Missing();
             case "leak" -> throw new IllegalStateException("the pin " + config.get("pin") + " is wrong");
+            case "provider" -> new AbstractConfig(new ConfigDef(), Map.of("config.providers", "d",
+                "config.providers.d.class", "org.apache.kafka.common.config.provider.DirectoryConfigProvider"));
             case "crash" -> crash();
             case "hang" -> {
                 while (true) {
