@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // operation is what a record asks of a table.
@@ -44,26 +45,20 @@ type event struct {
 	isRouted bool  // a transform has given it another topic
 }
 
-// envelope has the indexes of the fields of Debezium's envelope. One that is missing has -1.
-type envelope struct{ op, before, after, source int }
-
 // recordForm is what the schemas of a record say about it.
 type recordForm struct {
 	key, value *connectapi.Schema
 
-	envelope    *envelope // nil: the value is a row
-	sign        string    // that ExtractNewRecordState has made the row; empty: there is none
-	isFlattened bool      // there is a sign, and the key identifies the row
-	deleteMark  string    // the field that tells a delete; empty: there is none
+	envelope    *changeevent.Envelope // nil: the value is a row
+	sign        string                // that ExtractNewRecordState has made the row; empty: there is none
+	isFlattened bool                  // there is a sign, and the key identifies the row
+	deleteMark  string                // the field that tells a delete; empty: there is none
 }
 
 func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form := recordForm{key: key, value: value}
 
-	e := envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after"), value.FieldIndex("source")}
-	hasOperation := e.op >= 0 && value.Fields()[e.op].Schema.Type() == connectapi.TypeString
-	if hasOperation && isStruct(value, "source") && hasRowOrOrigin(value) {
-		form.envelope = &e
+	if form.envelope = changeevent.EnvelopeOf(value); form.envelope != nil {
 		return form
 	}
 
@@ -71,19 +66,6 @@ func (r *eventReader) formOf(key, value *connectapi.Schema) recordForm {
 	form.isFlattened = form.sign != "" && identifiesRow(key, value)
 	form.deleteMark = r.deleteMarkOf(value)
 	return form
-}
-
-// hasRowOrOrigin reports whether a value with the fields op and source has the rest of Debezium's envelope. Without a schema,
-// before and after are missing if they are null, as in a truncation. Then only its source tells.
-func hasRowOrOrigin(value *connectapi.Schema) bool {
-	source, _ := value.Field("source")
-	has := func(name string) bool { return source.Schema.FieldIndex(name) >= 0 }
-	return isStruct(value, "before") || isStruct(value, "after") || has("connector") && has("ts_ms") && has("db")
-}
-
-func isStruct(s *connectapi.Schema, name string) bool {
-	field, ok := s.Field(name)
-	return ok && field.Schema.Type() == connectapi.TypeStruct
 }
 
 // eventReader finds out what records ask for.
@@ -161,43 +143,30 @@ func (r *eventReader) operationOfRow(value connectapi.Value) (operation, error) 
 	return upsertRow, nil
 }
 
-func (r *eventReader) readEnvelope(e *event, fields *envelope) error {
-	var op, before, after, source connectapi.Value
-	in := e.envelope.Reader()
-	for i, f := range e.envelope.Schema().Fields()[:max(fields.op, fields.before, fields.after, fields.source)+1] {
-		switch v := in.Value(f.Schema); i {
-		case fields.op:
-			op = v
-		case fields.before:
-			before = v
-		case fields.after:
-			after = v
-		case fields.source:
-			source = v
-		}
-	}
-	if in.Err() != nil {
-		return in.Err()
+func (r *eventReader) readEnvelope(e *event, fields *changeevent.Envelope) error {
+	change, err := fields.Read(e.envelope)
+	if err != nil {
+		return err
 	}
 
-	if r.name = appendSourceTable(r.name[:0], source); string(r.name) != r.lastTable {
+	if r.name = appendSourceTable(r.name[:0], change.Source); string(r.name) != r.lastTable {
 		r.lastTable = string(r.name)
 	}
 	e.sourceTable = r.lastTable
 
-	switch string(op.Encoded()) {
+	switch string(change.Op) {
 	case "c", "r":
-		e.operation, e.row, e.isInsert = upsertRow, after, true
-		e.isRead = string(op.Encoded()) == "r"
+		e.operation, e.row, e.isInsert = upsertRow, change.After, true
+		e.isRead = string(change.Op) == "r"
 	case "u":
-		e.operation, e.row, e.before = upsertRow, after, before
+		e.operation, e.row, e.before = upsertRow, change.After, change.Before
 	case "d":
-		e.operation, e.row = deleteRow, before
+		e.operation, e.row = deleteRow, change.Before
 	case "t":
 		e.operation = truncateTable
 	case "m": // a message in PostgreSQL's log
 	default:
-		return fmt.Errorf("the change event has the unknown operation %.20q", op.Encoded())
+		return fmt.Errorf("the change event has the unknown operation %.20q", change.Op)
 	}
 
 	if e.operation == upsertRow && !isPresentStruct(e.row) {

@@ -1,34 +1,19 @@
 package iceberg
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/hex"
-	"slices"
-
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // placeholders are the values that stand for one which the source has left out.
-type placeholders [][]byte
+type placeholders changeevent.Placeholders
 
-// placeholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode, or in JSON
-// without a schema.
 func placeholdersOf(text string) placeholders {
-	if text == "" {
-		return nil
-	}
-
-	plain := []byte(text)
-	forms := placeholders{plain, hex.AppendEncode(nil, plain), base64.StdEncoding.AppendEncode(nil, plain)}
-	if urlSafe := base64.URLEncoding.AppendEncode(nil, plain); !forms.has(urlSafe) {
-		forms = append(forms, urlSafe)
-	}
-	return forms
+	return placeholders(changeevent.PlaceholdersOf(text))
 }
 
 func (p placeholders) has(value []byte) bool {
-	return slices.ContainsFunc(p, func(form []byte) bool { return bytes.Equal(value, form) })
+	return changeevent.Placeholders(p).Has(value)
 }
 
 // areIn reports whether a column of a row has a placeholder.
