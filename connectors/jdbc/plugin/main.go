@@ -1,6 +1,9 @@
 // Command plugin is the connector plugin penstock-connector-jdbc: the connectors for SQL databases.
 package main
 
-import "github.com/penstockio/penstock/connect-api/serve"
+import (
+	"github.com/penstockio/penstock/connect-api/serve"
+	"github.com/penstockio/penstock/connectors/jdbc/sink"
+)
 
-func main() { serve.Main() }
+func main() { serve.Main(sink.Sink) }

@@ -1,0 +1,154 @@
+package sink
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// maxBatchBytes is the size of the cells at which a batch is written, however few records it has.
+const maxBatchBytes = 4 << 20
+
+// batch has the changes of one transaction, in the order of their records. Its memory is used again.
+type batch struct {
+	changes []change
+	cells   []cell
+	data    []byte
+	records int // including those that ask for nothing
+
+	// The records that were left out:
+	skippedDeletes, skippedTruncations, repeated int
+}
+
+// change is a record that is ready for the database, or has failed.
+type change struct {
+	statement
+	record connectapi.Record
+	place  int    // among the changes of the batch
+	first  int    // of its cells, of which it has one for each column of its shape
+	key    cell   // all cells of its key, each followed by its length
+	size   int    // of its cells
+	lacks  string // the columns whose values the source has left out
+	err    error  // why it can't be written; the shape may then be nil
+}
+
+// cell is a range of a batch's data.
+type cell struct{ from, to int }
+
+var nullCell = cell{-1, -1}
+
+func (b *batch) reset() {
+	clear(b.changes)
+	if cap(b.data) > 2*maxBatchBytes {
+		b.data = nil
+	}
+	*b = batch{changes: b.changes[:0], cells: b.cells[:0], data: b.data[:0]}
+}
+
+func (b *batch) add(c change) {
+	c.place = len(b.changes)
+	b.changes = append(b.changes, c)
+}
+
+// value returns the cell of a change for the column with an index in its shape.
+func (b *batch) value(c *change, index int) (value []byte, isNull bool) {
+	at := b.cells[c.first+index]
+	if at == nullCell {
+		return nil, true
+	}
+	return b.data[at.from:at.to], false
+}
+
+// tables returns the tables of the changes.
+func (b *batch) tables() (tables []*table) {
+	for i := range b.changes {
+		if s := b.changes[i].shape; s != nil && !slices.Contains(tables, s.table) {
+			tables = append(tables, s.table)
+		}
+	}
+	return tables
+}
+
+// encode adds the cells of an event to the batch, and completes its change.
+func (t *task) encode(c *change, l *layout, e *event) (err error) {
+	if t.values, err = appendValues(t.values[:0], e.key); err != nil {
+		return err
+	}
+	if t.values, err = appendValues(t.values, e.row); err != nil {
+		return err
+	}
+
+	b, s := &t.batch, t.settings
+	replacesNulls := s.ReplacesNulls || s.replacesNullsUnwrapped && e.source.IsNull()
+	start := len(b.data)
+	c.shape, c.first, c.key = l.shape, len(b.cells), cell{start, start}
+
+	var leftOut []*column
+	for _, encoder := range l.encoders {
+		f := &encoder.field
+		v := t.values[f.index]
+		if v.IsNull() && replacesNulls {
+			v = connectapi.NewValue(f.schema, f.schema.EncodedDefault())
+		}
+
+		switch {
+		case v.IsNull() && f.isKey:
+			return nullKeyError(f.name)
+		case v.IsNull():
+			b.cells = append(b.cells, nullCell)
+		case !f.isKey && isLeftOut(s.placeholders, v):
+			leftOut = append(leftOut, encoder.column)
+		default:
+			if err := t.encodeCell(c, encoder, v); err != nil {
+				return err
+			}
+		}
+	}
+
+	if c.size = len(b.data) - start; c.table.maxRowBytes > 0 && c.size > c.table.maxRowBytes {
+		return fmt.Errorf("the row has %d bytes, which is more than max_allowed_packet of %s allows", c.size, t.db)
+	}
+	if len(leftOut) > 0 {
+		return c.leaveOut(leftOut)
+	}
+	return nil
+}
+
+// encodeCell adds the cell for a value that is not null.
+func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
+	b := &t.batch
+	data, err := e.append(b.data, v)
+	if err != nil {
+		return fmt.Errorf("a value of type %s does not fit column %s of table %s, which has the type %s: %w",
+			e.field.typeName(), e.column.Name, c.table.name, e.column.Declaration, err)
+	}
+	if e.hasRounded {
+		e.hasRounded = false
+		t.status.warnOfRounding(c.table, e.column)
+	}
+
+	at := cell{len(b.data), len(data)}
+	b.cells, b.data = append(b.cells, at), data
+	if e.field.isKey {
+		b.data = binary.BigEndian.AppendUint32(b.data, uint32(at.to-at.from))
+		c.key.to = len(b.data)
+	}
+	return nil
+}
+
+// leaveOut removes columns from the shape of a change.
+func (c *change) leaveOut(columns []*column) error {
+	rest := slices.DeleteFunc(slices.Clone(c.columns), func(other *column) bool { return slices.Contains(columns, other) })
+	if len(rest) == 0 {
+		return errNoFields
+	}
+
+	c.shape, c.lacks = c.table.shapeOf(rest, c.keys), strings.Join(namesOf(columns), ", ")
+	if c.verb == upsert {
+		c.verb = patch
+	}
+	return nil
+}

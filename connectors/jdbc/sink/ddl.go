@@ -1,0 +1,85 @@
+package sink
+
+import (
+	"fmt"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// createTable returns the statement that creates a table for the fields.
+func createTable(db *sqldb.DB, name sqldb.TableName, fields []field) string {
+	d, keys := db.Dialect, countKeys(fields)
+
+	var parts, key []string
+	for _, f := range fields {
+		definition, _ := defineColumn(db, f, keys)
+		if f.isKey || !f.schema.Optional() {
+			definition += " NOT NULL"
+		}
+		if parts = append(parts, definition); f.isKey {
+			key = append(key, d.Quote(f.name))
+		}
+	}
+	if keys > 0 {
+		parts = append(parts, "PRIMARY KEY ("+strings.Join(key, ", ")+")")
+	}
+
+	statement := fmt.Sprintf("CREATE TABLE %s (%s)", d.QuoteTable(name), strings.Join(parts, ", "))
+	if d.IsMySQL() {
+		statement += " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
+	}
+	return statement
+}
+
+// addColumn returns the statement that adds a column. It allows null unless a default gives the older rows a value.
+func addColumn(db *sqldb.DB, name sqldb.TableName, f field) string {
+	definition, hasDefault := defineColumn(db, f, 0)
+	if hasDefault && !f.schema.Optional() {
+		definition += " NOT NULL"
+	}
+	if hasDefault && db.Dialect == sqldb.SQLServer {
+		definition += " WITH VALUES"
+	}
+	return fmt.Sprintf("ALTER TABLE %s ADD %s", db.Dialect.QuoteTable(name), definition)
+}
+
+// defineColumn returns the name, the type and the default of a new column.
+func defineColumn(db *sqldb.DB, f field, keyColumns int) (definition string, hasDefault bool) {
+	declaration := newType(db.Dialect, f, keyColumns)
+	definition = db.Dialect.Quote(f.name) + " " + declaration
+
+	// Debezium sends 1970 for the default CURRENT_TIMESTAMP, so times get none.
+	isSimple := f.kind == textKind || f.kind == booleanKind || f.kind.isNumber()
+	if !f.schema.HasDefault() || f.isKey || !isSimple {
+		return definition, false
+	}
+
+	c := &column{Column: sqldb.Column{Declaration: declaration}}
+	c.Type, c.Size, c.Scale = sqldb.ParseType(declaration)
+	c.kind = kindOfColumn(db.Dialect, c.Type)
+	cell, err := newEncoder(db, f, c).append(nil, connectapi.NewValue(f.schema, f.schema.EncodedDefault()))
+	if err != nil || strings.Contains(string(cell), "\x00") {
+		return definition, false
+	}
+	return definition + " DEFAULT " + literal(db.Dialect, c, string(cell)), true
+}
+
+// literal returns a cell as a constant. Its meaning does not depend on how the session treats backslashes.
+func literal(d sqldb.Dialect, c *column, cell string) string {
+	quoted := "'" + strings.ReplaceAll(cell, "'", "''") + "'"
+	hasBackslash := strings.Contains(cell, `\`)
+
+	switch {
+	case d == sqldb.PostgreSQL && hasBackslash:
+		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
+	case d.IsMySQL() && c.kind == textKind && unusual.MatchString(cell):
+		return fmt.Sprintf("(CONVERT(X'%x' USING utf8mb4))", cell)
+	case d.IsMySQL() && c.kind == textKind: // a column of text can only have an expression
+		return "(" + quoted + ")"
+	case d == sqldb.SQLServer && c.kind == textKind:
+		return "N" + quoted
+	}
+	return quoted
+}

@@ -1,0 +1,266 @@
+package sink
+
+import (
+	"context"
+	"database/sql"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// These limit a statement of MySQL. With longer lists of keys, its optimizer may read the whole table.
+const (
+	maxMySQLRows       = 500
+	maxMySQLParameters = 1<<16 - 1
+	maxMySQLBytes      = 512 << 10
+)
+
+// execute runs a step.
+func (t *task) execute(ctx context.Context, tx *transaction, s step) error {
+	if s.verb == patch {
+		return t.patch(ctx, tx, s)
+	}
+
+	_, err := t.run(ctx, tx, s.statement, s.rows)
+	if i := slices.IndexFunc(s.rows, func(c *change) bool { return c.lacks != "" }); err == nil && s.verb == insert && i >= 0 {
+		t.status.warnOfLeftOutValues(s.table, s.rows[i].lacks)
+	}
+	return err
+}
+
+// patch updates rows, and inserts those that are missing. An upsert could not do it: the databases refuse its row for a
+// required column that it lacks, before they look for its key.
+func (t *task) patch(ctx context.Context, tx *transaction, s step) error {
+	found, err := t.run(ctx, tx, statement{update, s.shape}, s.rows)
+	switch {
+	case err != nil || found >= int64(len(s.rows)):
+		return err
+	case found == 0:
+		return t.execute(ctx, tx, step{statement: statement{insert, s.shape}, rows: s.rows})
+	}
+
+	half := len(s.rows) / 2
+	if err := t.patch(ctx, tx, step{statement: s.statement, rows: s.rows[:half]}); err != nil {
+		return err
+	}
+	return t.patch(ctx, tx, step{statement: s.statement, rows: s.rows[half:]})
+}
+
+// run runs a statement for rows, and returns how many it has found.
+func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+	switch d := t.db.Dialect; {
+	case s.verb == truncate:
+		_, err = tx.ExecContext(ctx, s.sql(d, 0))
+	case d == sqldb.PostgreSQL:
+		found, err = t.runWithArrays(ctx, tx, s, rows)
+	case d == sqldb.SQLServer && t.settings.insertsIdentity && s.writesIdentity():
+		found, err = t.runWithIdentity(ctx, tx, s, rows)
+	default:
+		found, err = t.runPrepared(ctx, tx, s, rows)
+	}
+
+	switch {
+	case err == nil:
+		return found, nil
+	case isGuardError(err) && s.verb == upsert:
+		return 0, blame(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index", s.table.name))
+	case lacksUniqueKey(err) && s.verb == upsert:
+		return 0, noUniqueKeyError(s.shape)
+	}
+	return 0, fmt.Errorf("writing table %s: %w", s.table.name, t.blameRows(err))
+}
+
+// blameRows marks an error of the database as that of a record, if it is one.
+func (t *task) blameRows(err error) error {
+	switch class := sqldb.Classify(err); {
+	case class == sqldb.BadValue && t.settings.HidesValues:
+		return blame(errors.New("a value does not fit its column; trim.sensitive.log hides which"))
+	case class == sqldb.Constraint && t.settings.HidesValues:
+		return blame(errors.New("the row breaks a unique key or a foreign key; trim.sensitive.log hides which"))
+	case class == sqldb.BadValue || class == sqldb.Constraint:
+		return blame(err)
+	}
+	return err
+}
+
+// isGuardError reports whether the subquery of onDuplicateKey has run.
+func isGuardError(err error) bool {
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && e.Number == 1242
+}
+
+// lacksUniqueKey reports whether PostgreSQL or SQLite has found no index for the key of an upsert.
+func lacksUniqueKey(err error) bool {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code == "42P10"
+	}
+	return strings.Contains(err.Error(), "ON CONFLICT clause does not match")
+}
+
+// runWithArrays sends each column to PostgreSQL as one array of texts or bytes, in the binary format.
+func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+	arrays, types := make([][]byte, len(s.columns)), make([]uint32, len(s.columns))
+	buffer := t.arrays[:0]
+	for i, c := range s.columns {
+		element := uint32(pgtype.TextOID)
+		if types[i] = pgtype.TextArrayOID; c.kind == bytesKind {
+			element, types[i] = pgtype.ByteaOID, pgtype.ByteaArrayOID
+		}
+
+		start := len(buffer)
+		const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
+		for _, n := range [...]uint32{dimensions, mayHaveNulls, element, uint32(len(rows)), firstIndex} {
+			buffer = binary.BigEndian.AppendUint32(buffer, n)
+		}
+		for _, row := range rows {
+			value, isNull := t.batch.value(row, i)
+			length := int32(len(value))
+			if isNull {
+				length = -1
+			}
+			buffer = append(binary.BigEndian.AppendUint32(buffer, uint32(length)), value...)
+		}
+		arrays[i] = buffer[start:]
+	}
+	if cap(buffer) <= 2*maxBatchBytes {
+		t.arrays = buffer
+	}
+
+	err = tx.conn.Raw(func(conn any) error {
+		formats := []int16{pgtype.BinaryFormatCode}
+		server := conn.(*stdlib.Conn).Conn().PgConn()
+		result, err := server.ExecParams(ctx, s.sql(sqldb.PostgreSQL, len(rows)), arrays, types, formats, nil).Close()
+		found = result.RowsAffected()
+		return err
+	})
+	return found, err
+}
+
+// runWithIdentity lets SQL Server take the values of a column that it would count itself.
+func (t *task) runWithIdentity(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
+	set := "SET IDENTITY_INSERT " + t.db.Dialect.QuoteTable(s.table.name)
+	if _, err := tx.ExecContext(ctx, set+" ON"); err != nil {
+		return 0, err
+	}
+
+	found, err := t.runPrepared(ctx, tx, s, rows)
+	_, offErr := tx.ExecContext(ctx, set+" OFF")
+	return found, errors.Join(err, offErr)
+}
+
+// runPrepared runs a prepared statement as often as it takes.
+func (t *task) runPrepared(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+	var args []any
+	for len(rows) > 0 {
+		n := t.rowsPerStatement(s, rows)
+		prepared, err := tx.prepare(ctx, t.db.Dialect, s, n)
+		if err != nil {
+			return 0, err
+		}
+
+		args = args[:0]
+		for _, row := range rows[:n] {
+			args = t.appendArguments(args, s, row)
+		}
+		result, err := prepared.ExecContext(ctx, args...)
+		if err != nil {
+			return 0, err
+		}
+
+		count, err := result.RowsAffected()
+		if err != nil {
+			return 0, err
+		}
+		found, rows = found+count, rows[n:]
+	}
+	return found, nil
+}
+
+// rowsPerStatement returns how many of the rows go into the next statement.
+func (t *task) rowsPerStatement(s statement, rows []*change) int {
+	if !t.db.Dialect.IsMySQL() || s.verb == update {
+		return 1
+	}
+
+	n, size := 1, rows[0].size
+	for n < min(len(rows), maxMySQLRows, maxMySQLParameters/len(s.columns)) {
+		if size += rows[n].size; size > maxMySQLBytes {
+			break
+		}
+		n++
+	}
+	return n
+}
+
+func (t *task) appendArguments(args []any, s statement, row *change) []any {
+	first := 0
+	if s.verb == update { // its key is last
+		first = s.keys
+	}
+	for i := range s.columns {
+		index := (first + i) % len(s.columns)
+		value, isNull := t.batch.value(row, index)
+		args = append(args, argument(t.db.Dialect, s.columns[index], value, isNull))
+	}
+	return args
+}
+
+// argument returns a cell for a driver. Numbers are no strings there, since MySQL would compare those as doubles.
+func argument(d sqldb.Dialect, c *column, cell []byte, isNull bool) any {
+	switch {
+	case isNull && c.isBinary(d) && d == sqldb.SQLServer: // its nulls have types
+		return []byte(nil)
+	case isNull:
+		return nil
+	case c.isBinary(d) && len(cell) == 0: // nil would be null
+		return []byte{}
+	case c.isBinary(d):
+		return cell
+	case c.kind == float64Kind:
+		if f, err := strconv.ParseFloat(string(cell), 64); err == nil {
+			return f
+		}
+	case c.kind == int64Kind || c.kind == bitsKind:
+		if n, err := strconv.ParseInt(string(cell), 10, 64); err == nil {
+			return n
+		}
+		if n, err := strconv.ParseUint(string(cell), 10, 64); err == nil && d.IsMySQL() {
+			return n
+		}
+	}
+	return string(cell)
+}
+
+// transaction is an open transaction.
+type transaction struct {
+	*sql.Tx
+	conn *sql.Conn
+
+	// The last prepared statement. A server allows only so many.
+	prepared     *sql.Stmt
+	preparedAs   statement
+	preparedRows int
+}
+
+func (tx *transaction) prepare(ctx context.Context, d sqldb.Dialect, s statement, rows int) (_ *sql.Stmt, err error) {
+	if tx.prepared != nil && tx.preparedAs == s && tx.preparedRows == rows {
+		return tx.prepared, nil
+	}
+	if tx.prepared != nil {
+		_ = tx.prepared.Close() // a broken connection shows in the next call
+	}
+
+	tx.preparedAs, tx.preparedRows = s, rows
+	tx.prepared, err = tx.PrepareContext(ctx, s.sql(d, rows))
+	return tx.prepared, err
+}

@@ -1,0 +1,140 @@
+package sink
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+)
+
+// The values of pk.mode.
+const (
+	noKey       = "none"
+	kafkaKey    = "kafka"
+	recordKey   = "record_key"
+	valueKey    = "record_value"
+	headerKey   = "record_header"
+	keyModeName = "pk.mode"
+)
+
+// settings is a configuration with what follows from its keys.
+type settings struct {
+	Config
+
+	verb            verb // for a row that is not deleted
+	isExactlyOnce   bool
+	tableOfTopic    map[string]string
+	placeholders    changeevent.Placeholders
+	timestampUnit   time.Duration
+	insertsIdentity bool // on SQL Server
+
+	// These depend on the class name.
+	isDebezium             bool
+	keepsDots              bool // those of a topic separate catalog, schema and table
+	quotes                 bool
+	replacesNullsUnwrapped bool // in rows without an envelope
+}
+
+func configError(key, format string, args ...any) error {
+	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
+}
+
+// newSettings returns the settings of a configuration, and everything that is wrong with it.
+func newSettings(cfg Config) (*settings, error) {
+	s := &settings{
+		Config:          cfg,
+		verb:            map[string]verb{"insert": insert, "multi": insert, "upsert": upsert, "update": update}[cfg.InsertMode],
+		isExactlyOnce:   cfg.Guarantee == "exactly_once",
+		placeholders:    changeevent.PlaceholdersOf(cfg.Placeholder),
+		insertsIdentity: strings.EqualFold(cfg.Raw["dialect.sqlserver.identity.insert"], "true"),
+	}
+	s.timestampUnit = map[string]time.Duration{
+		"milliseconds": time.Millisecond, "microseconds": time.Microsecond, "nanoseconds": time.Nanosecond,
+	}[cfg.TimestampUnit]
+	if cfg.Evolution == "basic" {
+		s.Creates, s.Evolves = true, true
+	}
+	if cfg.KeyMode == kafkaKey && len(cfg.KeyFields) == 0 {
+		s.KeyFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
+	}
+	s.applyClass()
+
+	return s, errors.Join(s.checkKey(), s.readTableMap(), s.checkTableFormat(), s.checkStrategies())
+}
+
+// applyClass sets the defaults in which the Java connectors differ.
+func (s *settings) applyClass() {
+	class := strings.TrimSpace(s.Raw["connector.class"])
+	isConfluent := class == confluentClass || class == aivenClass || class == shortClass
+	s.isDebezium, s.keepsDots = class == debeziumClass, isConfluent
+
+	switch other := cmp.Or(s.Raw["quote.identifiers"], s.Raw["sql.quote.identifiers"]); {
+	case s.Raw["quote.sql.identifiers"] != "":
+		s.quotes = s.Quoting == "always"
+	case other != "":
+		s.quotes = strings.EqualFold(strings.TrimSpace(other), "true")
+	default:
+		s.quotes = !s.isDebezium
+	}
+
+	s.replacesNullsUnwrapped = s.ReplacesNulls || isConfluent && s.Raw["replace.null.with.default"] == ""
+}
+
+func (s *settings) checkKey() error {
+	var problems []error
+	if s.verb != insert && s.KeyMode == noKey {
+		problems = append(problems, configError(keyModeName,
+			"insert.mode=%s needs a key to find a row by; set pk.mode, for example to record_key", s.InsertMode))
+	}
+	if s.Deletes && s.KeyMode != recordKey {
+		problems = append(problems, configError("delete.enabled",
+			"a tombstone has nothing but its key, so deletes need pk.mode=record_key, and not %s", s.KeyMode))
+	}
+	if s.KeyMode == kafkaKey && len(s.KeyFields) != 3 {
+		problems = append(problems, configError("pk.fields",
+			"with pk.mode=kafka it must be empty, or name three columns: for the topic, the partition and the offset"))
+	}
+	if len(slices.Compact(slices.Sorted(slices.Values(s.KeyFields)))) < len(s.KeyFields) {
+		problems = append(problems, configError("pk.fields", "it has a name twice"))
+	}
+	return errors.Join(problems...)
+}
+
+// checkStrategies refuses Java classes that would give tables or columns other names.
+func (s *settings) checkStrategies() error {
+	var problems []error
+	for _, subject := range []string{"column", "table", "collection"} {
+		key := subject + ".naming.strategy"
+		if class := s.Raw[key]; class != "" && !strings.Contains(class, ".naming.Default") {
+			problems = append(problems, configError(key,
+				"the class %s can't be loaded; use table.name.format, or the transform ReplaceField", class))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// writesField reports whether a field of the value has a column.
+func (s *settings) writesField(topic, name string) bool {
+	isNamed := func(entry string) bool { return entry == name || entry == topic+":"+name }
+	isForTopic := func(entry string) bool { return !strings.Contains(entry, ":") || strings.HasPrefix(entry, topic+":") }
+
+	isIncluded := slices.ContainsFunc(s.Included, isNamed) || !slices.ContainsFunc(s.Included, isForTopic)
+	return isIncluded && !slices.ContainsFunc(s.Excluded, isNamed)
+}
+
+// keyConditions lists the keys whose effect depends on other keys.
+func (s *settings) keyConditions() []idlekeys.Condition {
+	when := idlekeys.When
+	return []idlekeys.Condition{
+		when(s.KeyMode == noKey, "with pk.mode=none", "pk.fields"),
+		when(!s.isExactlyOnce, "without delivery.guarantee=exactly_once", "offsets.table.name"),
+		when(len(s.TimestampFields) == 0, "without timestamp.fields.list", "timestamp.precision.mode"),
+		when(idlekeys.LacksSchemas(s.Raw), idlekeys.WithoutSchemas, "replace.null.with.default"),
+	}
+}

@@ -1,0 +1,94 @@
+package sink
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// maxWarnings limits how many warnings a task shows. Its status has no room for more.
+const maxWarnings = 10
+
+var metrics = []connectapi.Metric{
+	{Name: "written", Unit: "records", Counter: true, Help: "Records that have inserted or updated a row."},
+	{Name: "deleted", Unit: "records", Counter: true, Help: "Records that have deleted a row, or emptied a table."},
+	{Name: "skipped_deletes", Unit: "records", Counter: true, Help: "Tombstones and delete events without delete.enabled."},
+	{Name: "skipped_truncations", Unit: "records", Counter: true, Help: "Truncate events without truncate.enabled."},
+	{Name: "repeated", Unit: "records", Counter: true, Help: "Records that exactly_once has left out, since they were written before."},
+	{Name: "transactions", Counter: true, Help: "Batches that were committed."},
+}
+
+// status is what a task shows to users.
+type status struct {
+	host     connectapi.SinkContext
+	counts   map[string]float64 // by the name of the metric
+	warnings []string           // all of them are lasting
+}
+
+// count adds a batch that is committed to the metrics.
+func (s *status) count(b *batch) {
+	var written, deleted float64
+	for i := range b.changes {
+		switch c := &b.changes[i]; {
+		case c.err != nil:
+		case c.verb == remove || c.verb == truncate:
+			deleted++
+		default:
+			written++
+		}
+	}
+
+	s.counts["written"] += written
+	s.counts["deleted"] += deleted
+	s.counts["skipped_deletes"] += float64(b.skippedDeletes)
+	s.counts["skipped_truncations"] += float64(b.skippedTruncations)
+	s.counts["repeated"] += float64(b.repeated)
+	if len(b.changes) > 0 {
+		s.counts["transactions"]++
+	}
+}
+
+// report sends the metrics, the warnings, and what was left out.
+func (s *status) report() {
+	var parts []string
+	for _, skipped := range []struct{ metric, text string }{
+		{"skipped_deletes", "tombstones and delete events, since delete.enabled is false"},
+		{"skipped_truncations", "truncate events, since truncate.enabled is false"},
+		{"repeated", "records that the table of offsets counts as written"},
+	} {
+		if n := s.counts[skipped.metric]; n > 0 {
+			parts = append(parts, fmt.Sprintf("left out %.0f %s", n, skipped.text))
+		}
+	}
+
+	activity := strings.Join(parts, "; ")
+	if len(s.warnings) > 0 {
+		activity = connectapi.WarningPrefix + strings.Join(s.warnings, "\n") + connectapi.ActivitySeparator + activity
+	}
+	s.host.ReportActivity(activity)
+	s.host.Report("", s.counts)
+}
+
+// warn shows a lasting warning, once.
+func (s *status) warn(format string, args ...any) {
+	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")
+	if slices.Contains(s.warnings, connectapi.LastingPrefix+text) {
+		return
+	}
+
+	s.warnings = append(s.warnings[max(0, len(s.warnings)-maxWarnings+1):], connectapi.LastingPrefix+text)
+	s.host.Log().Warn(text)
+	s.report()
+}
+
+func (s *status) warnOfLeftOutValues(t *table, columns string) {
+	s.warn("table %s has new rows without their values of %.100s, which the source has left out. Have its database log whole rows "+
+		"(MySQL: binlog_row_image=FULL; PostgreSQL: REPLICA IDENTITY FULL), and take a new snapshot", t.name, columns)
+}
+
+func (s *status) warnOfRounding(t *table, c *column) {
+	s.warn("column %s of table %s has the type %s, and rounds decimals with more digits after the point. "+
+		"Give it a larger scale, and write the records again", c.Name, t.name, c.Declaration)
+}

@@ -1,0 +1,247 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/infer"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// table is what a task knows about a table.
+type table struct {
+	name        sqldb.TableName
+	description *sqldb.Table // nil: the table does not exist
+	columns     map[string]*column
+	shapes      map[string]*shape
+	whole       *shape // without columns, as for a truncation
+	maxRowBytes int    // that the server accepts; 0: there is no limit
+}
+
+// shape is a list of columns of a table. Changes with the same shape and verb can be in one statement.
+type shape struct {
+	table   *table
+	columns []*column // those of the key are first
+	keys    int
+	key     *shape // with only the columns of the key
+}
+
+// column returns the column for a field, or nil. It stays the same when the table gets more columns.
+func (t *table) column(name string) *column {
+	if c := t.description.Column(name); c != nil {
+		return t.columns[c.Name]
+	}
+	return nil
+}
+
+// shapeOf returns the same shape whenever it gets the same columns.
+func (t *table) shapeOf(columns []*column, keys int) *shape {
+	id := strconv.Itoa(keys) + "\x00" + strings.Join(namesOf(columns), "\x00")
+	s, ok := t.shapes[id]
+	if !ok {
+		s = &shape{table: t, columns: slices.Clone(columns), keys: keys}
+		t.shapes[id] = s
+		s.key = t.shapeOf(columns[:keys], keys)
+	}
+	return s
+}
+
+func namesOf(columns []*column) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// tableOf returns the table of an event.
+func (t *task) tableOf(ctx context.Context, e *event) (*table, error) {
+	if target, ok := t.tableOfTopic[e.topic]; ok {
+		return target, nil
+	}
+
+	text, err := t.settings.tableText(e.topic, e.source)
+	if err != nil {
+		return nil, blame(err)
+	}
+	name, err := t.settings.tableName(t.db.Dialect, text)
+	if err != nil {
+		return nil, err
+	}
+
+	target, ok := t.tables[name]
+	if !ok {
+		target = &table{name: name, columns: map[string]*column{}, shapes: map[string]*shape{}}
+		target.whole = target.shapeOf(nil, 0)
+		if err := t.describe(ctx, target); err != nil {
+			return nil, err
+		}
+		t.tables[name] = target
+		t.cachedBytes += 500 + 200*len(target.columns)
+	}
+	if !t.settings.needsSource(e.topic) {
+		t.tableOfTopic[e.topic] = target
+	}
+	return target, nil
+}
+
+// describe reads what the database says about a table now.
+func (t *task) describe(ctx context.Context, target *table) error {
+	description, err := t.db.Describe(ctx, t.db, target.name)
+	if err != nil {
+		return err
+	}
+	if err := t.settings.checkTable(target.name, description); err != nil || description == nil {
+		return err
+	}
+
+	target.description = description
+	for _, c := range description.Columns {
+		if target.columns[c.Name] == nil {
+			target.columns[c.Name] = &column{c, kindOfColumn(t.db.Dialect, c.Type)}
+		}
+	}
+
+	if t.db.Dialect.IsMySQL() { // it closes the connection after a larger row, which would look like an outage
+		return t.db.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.maxRowBytes)
+	}
+	return nil
+}
+
+// checkTable returns an error if a table, which is nil if it does not exist, can't be used.
+func (s *settings) checkTable(name sqldb.TableName, description *sqldb.Table) error {
+	switch {
+	case description == nil && !s.Creates:
+		return configError("auto.create",
+			"table %s does not exist, or the user may not see it. Create it, or set auto.create=true", name)
+	case description != nil && s.isExactlyOnce && !description.HasTransactions:
+		return withoutTransactionsError(name)
+	}
+	return nil
+}
+
+func withoutTransactionsError(name sqldb.TableName) error {
+	return configError("delivery.guarantee",
+		"exactly_once needs transactions, which the engine of table %s does not have. Alter it to ENGINE=InnoDB", name)
+}
+
+// checkUnchanged returns errOutdated if somebody else has altered one of the tables in the batch.
+func (t *task) checkUnchanged(ctx context.Context) error {
+	for _, target := range t.batch.tables() {
+		now, err := t.db.Describe(ctx, t.db, target.name)
+		if err != nil {
+			return err
+		}
+
+		// A column keeps what it was when it was first seen, so the description alone does not tell.
+		isAltered := func(c sqldb.Column) bool { return target.columns[c.Name].Column != c }
+		if !reflect.DeepEqual(now, target.description) || now != nil && slices.ContainsFunc(now.Columns, isAltered) {
+			return errOutdated
+		}
+	}
+	return nil
+}
+
+// prepareTable creates a table, or adds columns, so that it has the fields.
+func (t *task) prepareTable(ctx context.Context, target *table, fields []field, v verb) error {
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return infer.IsUntyped(f.schema) })
+	if target.description == nil {
+		if len(fields) == 0 {
+			return blame(errNoFields)
+		}
+		isDone := func() bool { return target.description != nil }
+		if err := t.alter(ctx, target, createTable(t.db, target.name, fields), isDone); err != nil {
+			return err
+		}
+	}
+
+	for _, f := range fields {
+		isDone := func() bool { return target.column(f.name) != nil }
+		switch {
+		case isDone() || f.isKey || v == remove:
+			continue
+		case !t.settings.Evolves:
+			return blame(fmt.Errorf("table %s has no column for the field %q. Add it, set auto.evolve=true, "+
+				"or leave the field out with field.exclude.list", target.name, f.name))
+		}
+
+		if err := t.alter(ctx, target, addColumn(t.db, target.name, f), isDone); err != nil {
+			return err
+		}
+		if !f.schema.Optional() && target.column(f.name).IsNullable {
+			t.host.Log().Warn("the column of a required field allows null, since older rows have no value for it",
+				"table", target.name.String(), "column", f.name)
+		}
+	}
+	return nil
+}
+
+// alter runs a statement that creates or alters a table. It may fail if another task has just done the same.
+func (t *task) alter(ctx context.Context, target *table, statement string, isDone func() bool) error {
+	_, alterErr := t.db.ExecContext(ctx, statement)
+	if err := t.describe(ctx, target); err != nil {
+		return err
+	}
+
+	switch class := sqldb.Classify(alterErr); {
+	case alterErr == nil && isDone():
+		t.host.Log().Info("changed a table", "statement", statement)
+		return nil
+	case isDone():
+		return nil
+	case alterErr == nil:
+		return fmt.Errorf("running %.1000s: the table does not show the change", statement)
+	case class == sqldb.BadValue || class == sqldb.Exists || class == sqldb.Missing:
+		return configError(tableFormatKey, "running %.1000s: %w", statement, alterErr)
+	}
+	return fmt.Errorf("running %.1000s: %w", statement, alterErr)
+}
+
+const uniqueKeysOfMySQL = `
+SELECT index_name, column_name FROM information_schema.statistics
+WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND non_unique = 0 AND column_name IS NOT NULL`
+
+// checkUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a statement.
+func (t *task) checkUniqueKey(ctx context.Context, s *shape) error {
+	key, description := namesOf(s.key.columns), s.table.description
+	if !t.db.Dialect.IsMySQL() || description.IsView || hasSameNames(key, description.Key) {
+		return nil
+	}
+
+	rows, err := t.db.QueryContext(ctx, uniqueKeysOfMySQL, s.table.name.Catalog, s.table.name.Table)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+
+	indexes := map[string][]string{}
+	for rows.Next() {
+		var index, name string
+		if err := rows.Scan(&index, &name); err != nil {
+			return err
+		}
+		indexes[index] = append(indexes[index], name)
+	}
+	if err := rows.Err(); err != nil {
+		return err
+	}
+
+	for _, names := range indexes {
+		if hasSameNames(key, names) {
+			return nil
+		}
+	}
+	return noUniqueKeyError(s)
+}
+
+func noUniqueKeyError(s *shape) error {
+	return configError("pk.fields", "an upsert needs a primary key or a unique index on exactly (%s), which table %s does not "+
+		"have. Add one, or change pk.mode and pk.fields", strings.Join(namesOf(s.key.columns), ", "), s.table.name)
+}
+
+func hasSameNames(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}

@@ -1,0 +1,283 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const (
+	// maxCacheAge is how long a task believes what it knows about tables, unless an error makes it ask.
+	maxCacheAge = time.Minute
+
+	// maxCachedBytes bounds what a task knows about tables and schemas.
+	maxCachedBytes = 16 << 20
+
+	// slowAfter is when the status begins to say that the task waits for an answer.
+	slowAfter = 3 * time.Second
+
+	// maxFreshStarts is how often Write begins again at once, after it has learnt that its knowledge was outdated.
+	maxFreshStarts = 3
+)
+
+// errOutdated means that a table is not as the task knows it.
+var errOutdated = errors.New("a table was altered meanwhile")
+
+// task implements connectapi.SinkTask and connectapi.Assigner.
+type task struct {
+	settings *settings
+	host     connectapi.SinkContext
+	db       *sqldb.DB
+	events   *eventReader
+	offsets  *offsets
+	status   *status
+
+	tables       map[sqldb.TableName]*table
+	tableOfTopic map[string]*table
+	layouts      map[layoutKey]*layout
+	cachedAt     time.Time
+	cachedBytes  int
+
+	batch  batch
+	values []connectapi.Value // of the current event
+	arrays []byte             // of the current statement for PostgreSQL
+
+	// These last while a method is called again after an error.
+	done         int // the records of Write that are committed
+	failingSince time.Time
+	retries      int // after errors whose meaning is not known
+}
+
+// open starts a task. It does not connect, so that a database that is away is waited for like at any other time.
+func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
+	s, err := newSettings(cfg)
+	if err != nil {
+		return nil, err
+	}
+	db, err := sqldb.Open(cfg.Config)
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(1)
+	db.SetConnMaxIdleTime(maxIdleInTransaction / 2) // before MySQL closes it
+
+	t := &task{settings: s, host: host, db: db, events: newEventReader(s)}
+	t.status = &status{host: host, counts: map[string]float64{}}
+	t.offsets = &offsets{
+		db:        db,
+		connector: cfg.Raw["name"],
+		claims:    map[connectapi.TopicPartition]claim{},
+		pending:   map[connectapi.TopicPartition]position{},
+	}
+	if t.offsets.table, err = s.offsetTableName(db.Dialect); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return t, nil
+}
+
+// Assigned claims partitions for exactly_once. They begin at their committed offsets, and not at the stored ones: only a
+// record tells whether those belong to the topic as it is now.
+func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	if !t.settings.isExactlyOnce || len(committed) == 0 {
+		return nil, nil
+	}
+	return nil, t.useDatabase(ctx, func(ctx context.Context) error { return t.claimPartitions(ctx, committed) })
+}
+
+// Revoked forgets partitions.
+func (t *task) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
+	for _, tp := range partitions {
+		delete(t.offsets.claims, tp)
+	}
+	return nil
+}
+
+// Write writes the records in one transaction or more.
+func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
+	return t.useDatabase(ctx, func(ctx context.Context) (err error) {
+		for range maxFreshStarts {
+			switch err = t.writeRecords(ctx, records); {
+			case errors.Is(err, errOffsetsDiffer):
+				if err := t.reloadOffsets(ctx); err != nil {
+					return err
+				}
+			case errors.Is(err, errOutdated) || sqldb.Classify(err) == sqldb.Missing:
+				t.forgetTables()
+			default:
+				return err
+			}
+		}
+		return err
+	})
+}
+
+// writeRecords writes the records that an earlier call has not committed.
+func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) error {
+	t.beginBatch()
+	seen := 0
+	for record := range records.All() {
+		if seen++; seen <= t.done {
+			continue
+		}
+		if err := t.add(ctx, record); err != nil {
+			return err
+		}
+
+		isFull := t.batch.records >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
+		if isFull || seen == records.Len() || t.cachedBytes > maxCachedBytes {
+			if err := t.writeBatch(ctx); err != nil {
+				return err
+			}
+			t.status.count(&t.batch)
+			t.done = seen
+			t.beginBatch()
+		}
+	}
+
+	t.done = 0
+	return records.Err()
+}
+
+func (t *task) beginBatch() {
+	t.batch.reset()
+	clear(t.offsets.pending)
+	if time.Since(t.cachedAt) > maxCacheAge || t.cachedBytes > maxCachedBytes {
+		t.forgetTables()
+	}
+}
+
+func (t *task) forgetTables() {
+	t.tables, t.tableOfTopic, t.layouts = map[sqldb.TableName]*table{}, map[string]*table{}, map[layoutKey]*layout{}
+	t.cachedAt, t.cachedBytes = time.Now(), 0
+}
+
+// add adds the change of a record to the batch, if it has one.
+func (t *task) add(ctx context.Context, record *connectapi.Record) error {
+	t.batch.records++
+	if !t.offsets.admit(record.Original) {
+		t.batch.repeated++
+		return nil
+	}
+
+	c := change{record: *record}
+	if c.err = t.fill(ctx, &c); c.err != nil && !isRecordError(c.err) {
+		return c.err
+	}
+	if c.verb != nothing || c.err != nil {
+		t.batch.add(c)
+	}
+	return nil
+}
+
+// fill sets what the record of a change asks for.
+func (t *task) fill(ctx context.Context, c *change) error {
+	e, err := t.events.read(&c.record)
+	if err != nil || t.skips(&e) {
+		return blame(err)
+	}
+
+	target, err := t.tableOf(ctx, &e)
+	if err != nil {
+		return err
+	}
+	if e.row.IsNull() && target.description == nil { // unless another task has created it, there is nothing to delete
+		if err := t.describe(ctx, target); err != nil || target.description == nil {
+			return err
+		}
+	}
+
+	c.statement = statement{e.verb, target.whole}
+	if e.verb == truncate {
+		return nil
+	}
+	if err := t.events.readKey(&e, &c.record); err != nil {
+		return blame(err)
+	}
+	l, err := t.layoutOf(ctx, target, &e)
+	if err != nil {
+		return err
+	}
+	return blame(t.encode(c, l, &e))
+}
+
+// skips reports whether an event is left out, and counts it if the user should know.
+func (t *task) skips(e *event) bool {
+	switch {
+	case e.verb == remove && !t.settings.Deletes:
+		t.batch.skippedDeletes++
+		return true
+	case e.verb == truncate && !t.settings.Truncates:
+		t.batch.skippedTruncations++
+		return true
+	}
+
+	// A tombstone can't name its table then. The delete event before it has done the work.
+	isUnplaced := e.verb == remove && e.source.IsNull() && t.settings.needsSource(e.topic)
+	return e.verb == nothing || isUnplaced
+}
+
+// useDatabase calls work with a time limit, keeps the status up to date, and says what its error means for the task.
+func (t *task) useDatabase(ctx context.Context, work func(context.Context) error) error {
+	limited, cancel := context.WithTimeout(ctx, t.settings.Timeout)
+	defer cancel()
+
+	start, reported := time.Now(), make(chan struct{})
+	slow := time.AfterFunc(slowAfter, func() {
+		defer close(reported)
+		t.host.Report(fmt.Sprintf("%s to answer, since %s", t.db, start.UTC().Format(time.RFC3339)), nil)
+	})
+	err := work(limited)
+	if !slow.Stop() {
+		<-reported
+	}
+	t.status.report()
+
+	switch {
+	case err == nil:
+		t.failingSince, t.retries = time.Time{}, 0
+		return nil
+	case ctx.Err() != nil:
+		return err
+	case limited.Err() != nil:
+		err = fmt.Errorf("no answer within query.timeout.ms: %w", limited.Err())
+	}
+	if t.failingSince.IsZero() {
+		t.failingSince = start
+	}
+	return t.explain(err)
+}
+
+// explain returns the error for the worker.
+func (t *task) explain(err error) error {
+	_, isFenced := errors.AsType[*fencedError](err)
+	if _, isDecided := errors.AsType[*connectapi.Error](err); isDecided || isFenced {
+		return err
+	}
+
+	since := t.failingSince.UTC().Format(time.RFC3339)
+	switch sqldb.Classify(err) {
+	case sqldb.Away:
+		return connectapi.Retry(fmt.Errorf("%s is not available since %s: %w", t.db, since, err), 0)
+	case sqldb.Conflict:
+		return connectapi.Retry(fmt.Errorf("other transactions in %s are in the way since %s: %w", t.db, since, err), 0)
+	case sqldb.LoginRefused:
+		return configError("connection.password", "logging in to %s: %w", t.db, err)
+	case sqldb.Refused:
+		return fmt.Errorf("%s has refused: %w", t.db, err)
+	}
+
+	t.forgetTables()
+	if t.retries++; t.retries > int(t.settings.MaxRetries) {
+		return fmt.Errorf("giving up on %s after %d attempts (max.retries): %w", t.db, t.retries, err)
+	}
+	return connectapi.Retry(fmt.Errorf("using %s: %w", t.db, err), t.settings.Backoff)
+}
+
+// Close closes the connection.
+func (t *task) Close(context.Context) error {
+	return t.db.Close()
+}

@@ -1,0 +1,111 @@
+package sink
+
+import (
+	"bytes"
+	"errors"
+	"strconv"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// Debezium sends these integers for PostgreSQL's timestamps infinity and -infinity.
+const (
+	positiveInfinity = 9223372036825200000
+	negativeInfinity = -9223372036832400000
+)
+
+var errYear = errors.New("its year is not between 0 and 9999")
+
+// appendTemporal appends a date, a time, a timestamp or a duration. A column of numbers gets the number of the record.
+func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error) {
+	if v.Schema().Type() == connectapi.TypeString {
+		return e.appendTemporalText(dst, v.Encoded())
+	}
+	n, err := v.Int64()
+	if err != nil {
+		return nil, err
+	}
+
+	switch k := e.field.kind; {
+	case e.column.kind == decimalKind && k == dateKind && e.dialect == sqldb.SQLite: // as in the tables of Confluent's sink
+		return strconv.AppendInt(dst, n*day.Milliseconds(), 10), nil
+	case e.column.kind.isNumber():
+		return strconv.AppendInt(dst, n, 10), nil
+	case k == durationKind, k == timeKind && e.column.kind != localTimestampKind:
+		return appendClock(dst, n, e.field.unit), nil
+	case k == dateKind:
+		return e.appendTimestamp(dst, time.Unix(n*int64(day/time.Second), 0).UTC())
+	case n == positiveInfinity:
+		return append(dst, "infinity"...), nil
+	case n == negativeInfinity:
+		return append(dst, "-infinity"...), nil
+	}
+
+	perSecond := int64(time.Second / e.field.unit)
+	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC())
+}
+
+// appendTemporalText appends a time in the form of ISO 8601. What is not understood is left to the database.
+func (e *encoder) appendTemporalText(dst, text []byte) ([]byte, error) {
+	if !e.column.kind.isTemporal() || e.field.kind == zonedTimeKind {
+		return append(dst, text...), nil
+	}
+	if t, err := time.Parse(time.RFC3339Nano, string(text)); err == nil {
+		return e.appendTimestamp(dst, t.UTC())
+	}
+	return append(dst, bytes.TrimSuffix(text, []byte("Z"))...), nil
+}
+
+// appendClock appends a time of day, or a duration. It may be negative, or have more than 24 hours.
+func appendClock(dst []byte, n int64, unit time.Duration) []byte {
+	size := uint64(n)
+	if n < 0 {
+		dst, size = append(dst, '-'), -size
+	}
+
+	perSecond := uint64(time.Second / unit)
+	seconds := size / perSecond
+	dst = append(appendPadded(dst, seconds/3600, 2), ':')
+	dst = append(appendPadded(dst, seconds/60%60, 2), ':')
+	dst = appendPadded(dst, seconds%60, 2)
+	if nanos := size % perSecond * uint64(unit); nanos > 0 {
+		dst = bytes.TrimRight(appendPadded(append(dst, '.'), nanos, 9), "0")
+	}
+	return dst
+}
+
+// appendTimestamp appends a time in UTC. That of a field without a zone is what a clock showed, in whatever zone.
+func (e *encoder) appendTimestamp(dst []byte, t time.Time) ([]byte, error) {
+	isInstant := e.field.kind == instantKind || e.field.kind == zonedTimestampKind
+	hasZone := e.column.kind == zonedTimestampKind
+	switch {
+	case isInstant && !hasZone:
+		t = t.In(e.zone)
+	case !isInstant && hasZone:
+		t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), e.zone).UTC()
+	}
+
+	year, month, dayOfMonth := t.Date()
+	era := ""
+	switch {
+	case e.dialect == sqldb.PostgreSQL && year < 1:
+		year, era = 1-year, " BC"
+	case e.dialect != sqldb.PostgreSQL && (year < 0 || year > 9999):
+		return nil, errYear
+	}
+
+	dst = append(appendPadded(dst, uint64(year), 4), '-')
+	dst = append(appendPadded(dst, uint64(month), 2), '-')
+	dst = appendPadded(dst, uint64(dayOfMonth), 2)
+	if isDate := e.column.kind == dateKind || e.field.kind == dateKind && !e.column.kind.isTemporal(); !isDate {
+		hour, minute, second := t.Clock()
+		nanos := int64(hour*3600+minute*60+second)*int64(time.Second) + int64(t.Nanosecond())
+		dst = appendClock(append(dst, ' '), nanos, time.Nanosecond)
+	}
+	if hasZone && !e.dialect.IsMySQL() { // its sessions have UTC, and MariaDB reads no offsets
+		dst = append(dst, "+00:00"...)
+	}
+	return append(dst, era...), nil
+}

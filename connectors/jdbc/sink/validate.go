@@ -1,0 +1,143 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const (
+	validateTimeout = 9 * time.Second
+
+	// maxCheckedTopics bounds the tables that are looked at.
+	maxCheckedTopics = 100
+)
+
+// validate checks a configuration against its database, and changes nothing there.
+func validate(ctx context.Context, cfg Config) error {
+	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
+	defer cancel()
+
+	s, settingsErr := newSettings(cfg)
+	findings := errors.Join(settingsErr, s.warnings(), idlekeys.Warnings[Config](cfg.Raw, s.keyConditions()))
+	db, err := sqldb.Open(cfg.Config)
+	if err != nil {
+		return errors.Join(findings, err)
+	}
+	defer func() { _ = db.Close() }()
+	findings = errors.Join(findings, db.Warnings())
+
+	if _, err := os.Stat(db.Database()); db.Dialect == sqldb.SQLite && errors.Is(err, os.ErrNotExist) {
+		return errors.Join(findings, s.checkNewFile(db.Database()))
+	}
+	if err := db.Check(ctx); err != nil || settingsErr != nil {
+		return errors.Join(findings, err)
+	}
+	return errors.Join(findings, s.checkTables(ctx, db), s.checkOffsets(ctx, db))
+}
+
+func warning(key, text string) error {
+	return &connectapi.ConfigWarning{Key: key, Text: text}
+}
+
+// warnings returns what is allowed, but may surprise.
+func (s *settings) warnings() error {
+	var warnings []error
+	if s.verb == insert && !s.isExactlyOnce {
+		warnings = append(warnings, warning("insert.mode", "the guarantee is at least once: after a crash, some records are "+
+			"inserted again, or fail for their key. Use upsert, or delivery.guarantee=exactly_once"))
+	}
+	if dropper := idlekeys.DropperOfNulls(s.Raw); s.Deletes && dropper != "" {
+		warnings = append(warnings, warning("delete.enabled", "the transform "+dropper+" passes on no tombstones, so no row is "+
+			"deleted. The sink reads Debezium's envelope, and needs no transform for it"))
+	}
+	return errors.Join(warnings...)
+}
+
+// checkNewFile checks the path of a SQLite database that does not exist. Connecting would create it.
+func (s *settings) checkNewFile(path string) error {
+	if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
+		return configError(sqldb.URLKey, "the folder %s does not exist; create it", filepath.Dir(path))
+	}
+	if !s.Creates {
+		return configError(sqldb.URLKey, "the file %s does not exist; correct the path, or set auto.create=true", path)
+	}
+	return nil
+}
+
+// checkTables checks the tables whose names follow from the configuration.
+func (s *settings) checkTables(ctx context.Context, db *sqldb.DB) error {
+	isFixed := !variable.MatchString(s.TableFormat) && len(s.tableOfTopic) == 0
+	topics := strings.Split(s.Raw["topics"], ",")
+	if isFixed {
+		topics = []string{"any"}
+	} else if s.Raw["transforms"] != "" { // they may change the topics
+		return nil
+	}
+
+	var problems []error
+	for _, topic := range topics[:min(len(topics), maxCheckedTopics)] {
+		if topic = strings.TrimSpace(topic); topic != "" && !s.needsSource(topic) && ctx.Err() == nil {
+			problems = append(problems, s.checkTableOf(ctx, db, topic))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string) error {
+	text, err := s.tableText(topic, connectapi.Value{})
+	if err != nil {
+		return connectapi.ConfigError(tableFormatKey, err)
+	}
+	name, err := s.tableName(db.Dialect, text)
+	if err != nil {
+		return err
+	}
+	description, err := describeAt(ctx, db, name, tableFormatKey)
+	if err != nil {
+		return err
+	}
+	if err := s.checkTable(name, description); err != nil || description == nil || s.KeyMode == noKey {
+		return err
+	}
+
+	for _, keyField := range s.KeyFields {
+		if description.Column(s.identifier(db.Dialect, keyField)) == nil {
+			return configError("pk.fields", "table %s has no column %s", name, keyField)
+		}
+	}
+	return nil
+}
+
+func (s *settings) checkOffsets(ctx context.Context, db *sqldb.DB) error {
+	name, err := s.offsetTableName(db.Dialect)
+	if err != nil || !s.isExactlyOnce {
+		return err
+	}
+
+	description, err := describeAt(ctx, db, name, offsetTableKey)
+	if err != nil || description == nil {
+		return err
+	}
+	return checkOffsetTable(description)
+}
+
+// describeAt describes a table, and reports a problem at the key that names it.
+func describeAt(ctx context.Context, db *sqldb.DB, name sqldb.TableName, key string) (*sqldb.Table, error) {
+	if db.Dialect.IsMySQL() && name.Catalog == "" && db.Database() == "" {
+		return nil, configError(key, "table %s is in no database; name one here, or in connection.url", name)
+	}
+
+	description, err := db.Describe(ctx, db, name)
+	if err != nil {
+		return nil, connectapi.ConfigError(key, err)
+	}
+	return description, nil
+}

@@ -1,0 +1,379 @@
+package sink
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const (
+	// maxScale is the most digits after the point that any of the databases has.
+	maxScale = 16383
+
+	// maxBits bounds the zeros that the length in a schema can ask for.
+	maxBits = 1 << 16
+
+	// maxDocumentBytes bounds the JSON of a value. The names of fields can make it far longer than the record.
+	maxDocumentBytes = 64 << 20
+)
+
+var (
+	errNoInteger = errors.New("it is no whole number")
+	errNoNumber  = errors.New("it is no number")
+	errNoUTF8    = errors.New("it is no valid UTF-8")
+	errNotFinite = errors.New("only PostgreSQL stores NaN and infinity")
+	errTooExact  = fmt.Errorf("SQLite would keep only %d of its digits; use a column of type TEXT", exactSQLiteDigits)
+	errNoUnit    = errors.New("a plain number has no unit of time; give the records a schema, or use timestamp.fields.list")
+)
+
+// column is a column of a table, with the kind of its type.
+type column struct {
+	sqldb.Column
+	kind kind
+}
+
+// isBinary reports whether the cells of the column are bytes, and not text.
+func (c *column) isBinary(d sqldb.Dialect) bool {
+	return c.kind == bytesKind || c.kind == geometryKind && d.IsMySQL()
+}
+
+// encoder makes the cells of a column from the values of a field.
+type encoder struct {
+	field   field
+	column  *column
+	dialect sqldb.Dialect
+	zone    *time.Location // of columns without one
+
+	scale   int              // of a field of decimals
+	element *encoder         // of an array for a column of arrays
+	json    jsonvalue.Format // of a document
+
+	hasRounded bool // a decimal had more digits after the point than the column
+}
+
+func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
+	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
+	if f.kind == arrayKind && c.kind == arrayKind {
+		element, ofElement := newField(f.name, f.schema.Elem()), *c
+		if element.kind != arrayKind { // otherwise the array has several dimensions
+			ofElement.kind = kindOfColumn(db.Dialect, strings.TrimSuffix(c.Type, "[]"))
+		}
+		e.element = newEncoder(db, element, &ofElement)
+	}
+	if !f.schema.Type().Primitive() {
+		e.json = jsonvalue.Format{NumericDecimals: true}.Limited(maxDocumentBytes)
+	}
+	return e
+}
+
+// append appends the cell for a value that is not null.
+func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
+	start := len(dst)
+	dst, err := e.appendValue(dst, v)
+	if err != nil {
+		return nil, err
+	}
+
+	cell := dst[start:]
+	switch {
+	case e.field.kind.isInteger() || e.column.isBinary(e.dialect):
+	case e.column.kind == int64Kind:
+		cell, err = wholeNumber(cell)
+	case e.column.kind.isNumber():
+		err = e.checkNumber(cell)
+	case !utf8.Valid(cell):
+		err = errNoUTF8
+	}
+	return dst[:start+len(cell)], err
+}
+
+func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
+	switch k := e.field.kind; {
+	case k.isInteger():
+		if e.column.kind.isTemporal() && e.dialect != sqldb.SQLite {
+			return nil, errNoUnit
+		}
+		n, err := v.Int64()
+		return strconv.AppendInt(dst, n, 10), err
+	case k == float32Kind, k == float64Kind:
+		return e.appendFloat(dst, v)
+	case k == booleanKind:
+		return e.appendBool(dst, v)
+	case k == decimalKind:
+		return e.appendDecimal(dst, v)
+	case k.isTemporal(), k == durationKind:
+		return e.appendTemporal(dst, v)
+	case k == bitsKind && e.column.kind != bytesKind:
+		return e.appendBits(dst, v.Encoded()), nil
+	case k == pointKind, k == geometryKind:
+		return e.appendGeometry(dst, v)
+	case e.element != nil:
+		return e.appendArray(dst, v)
+	case e.column.Type == "hstore" && e.field.schema.Type() == connectapi.TypeMap:
+		return appendHstore(dst, v)
+	case k == arrayKind, k == documentKind:
+		return e.json.Append(dst, v)
+	case e.field.isInferred && e.column.kind == bytesKind: // JSON has bytes in base64
+		return base64.StdEncoding.AppendDecode(dst, v.Encoded())
+	}
+	return append(dst, v.Encoded()...), nil
+}
+
+// wholeNumber returns a number without the zeros after its point. MySQL would round any other.
+func wholeNumber(cell []byte) ([]byte, error) {
+	whole, fraction, _ := bytes.Cut(cell, []byte("."))
+	digits := bytes.TrimLeft(whole, "+-")
+	if len(digits) == 0 || len(bytes.Trim(digits, "0123456789")) > 0 || len(bytes.Trim(fraction, "0")) > 0 {
+		return nil, errNoInteger
+	}
+	return whole, nil
+}
+
+// checkNumber checks the cell for a column of floats or decimals.
+func (e *encoder) checkNumber(cell []byte) error {
+	if e.field.kind == float32Kind || e.field.kind == float64Kind {
+		return nil
+	}
+	if e.field.kind != decimalKind {
+		f, err := strconv.ParseFloat(string(cell), 64)
+		if errors.Is(err, strconv.ErrSyntax) {
+			return errNoNumber
+		}
+		if err == nil {
+			return e.checkFinite(f)
+		}
+	}
+
+	whole, fraction, _ := bytes.Cut(cell, []byte("."))
+	fraction = bytes.TrimRight(fraction, "0")
+	if e.dialect == sqldb.SQLite { // it does not heed the scale of a column
+		_, err := strconv.ParseInt(string(whole), 10, 64)
+		isInteger := err == nil && len(whole) == len(cell)
+		digits := len(bytes.TrimLeft(slices.Concat(whole, fraction), "-0"))
+		if e.column.kind == decimalKind && digits > exactSQLiteDigits && !isInteger {
+			return errTooExact
+		}
+	} else if e.column.kind == decimalKind && e.column.Scale >= 0 && len(fraction) > e.column.Scale {
+		e.hasRounded = true
+	}
+	return nil
+}
+
+func (e *encoder) checkFinite(f float64) error {
+	if (math.IsNaN(f) || math.IsInf(f, 0)) && e.column.kind.isNumber() && e.dialect != sqldb.PostgreSQL {
+		return errNotFinite
+	}
+	return nil
+}
+
+func (e *encoder) appendFloat(dst []byte, v connectapi.Value) ([]byte, error) {
+	f, err := v.Float64()
+	if err := cmp.Or(err, e.checkFinite(f)); err != nil {
+		return nil, err
+	}
+
+	// The other databases read a double first, and the shortest text of the largest float32 is too large for them.
+	bits := 64
+	if e.field.kind == float32Kind && (e.dialect == sqldb.PostgreSQL || e.column.kind != float64Kind) {
+		bits = 32
+	}
+	if size := math.Abs(f); size >= 1e21 || size < 1e-6 {
+		return strconv.AppendFloat(dst, f, 'g', -1, bits), nil
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, bits), nil
+}
+
+func (e *encoder) appendBool(dst []byte, v connectapi.Value) ([]byte, error) {
+	b, err := v.Bool()
+	switch {
+	case e.column.kind == textKind || e.column.kind == jsonKind:
+		return strconv.AppendBool(dst, b), err
+	case b:
+		return append(dst, '1'), err
+	}
+	return append(dst, '0'), err
+}
+
+func (e *encoder) appendDecimal(dst []byte, v connectapi.Value) ([]byte, error) {
+	unscaled, scale := v.Encoded(), int64(e.scale)
+	if v.Schema().Type() == connectapi.TypeStruct {
+		var err error
+		if unscaled, scale, err = bytesAndNumber(v, "value", "scale"); err != nil {
+			return nil, err
+		}
+	}
+	if err := connectapi.CheckUnscaled(unscaled); err != nil {
+		return nil, err
+	}
+	if scale < -maxScale || scale > maxScale {
+		return nil, fmt.Errorf("its scale is %d, and the limit is %d", scale, maxScale)
+	}
+	if len(unscaled) == 0 || len(unscaled) > 8 || scale < 0 {
+		return append(dst, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: int(scale)}.String()...), nil
+	}
+
+	// Most decimals fit into 64 bits, and need no allocation.
+	n := int64(int8(unscaled[0]))
+	for _, b := range unscaled[1:] {
+		n = n<<8 | int64(b)
+	}
+	size := uint64(n)
+	if n < 0 {
+		dst, size = append(dst, '-'), -size
+	}
+	dst = appendPadded(dst, size, int(scale)+1)
+	if scale == 0 {
+		return dst, nil
+	}
+	return slices.Insert(dst, len(dst)-int(scale), '.'), nil
+}
+
+// appendPadded appends a number with zeros before it, so that it has at least so many digits.
+func appendPadded(dst []byte, n uint64, digits int) []byte {
+	var buffer [20]byte
+	text := strconv.AppendUint(buffer[:0], n, 10)
+	for range digits - len(text) {
+		dst = append(dst, '0')
+	}
+	return append(dst, text...)
+}
+
+// bytesAndNumber returns two fields of a struct. The number is 0 if it is null.
+func bytesAndNumber(v connectapi.Value, bytesName, numberName string) (b []byte, n int64, err error) {
+	first, firstErr := v.Field(bytesName)
+	second, secondErr := v.Field(numberName)
+	if err := cmp.Or(firstErr, secondErr); err != nil {
+		return nil, 0, err
+	}
+
+	if b, err = first.Bytes(); err == nil && !second.IsNull() {
+		n, err = second.Int64()
+	}
+	return b, n, err
+}
+
+// appendBits appends Debezium's bits, whose lowest byte is first: as digits for PostgreSQL, and else as a number.
+func (e *encoder) appendBits(dst, bits []byte) []byte {
+	bits = slices.Clone(bits)
+	slices.Reverse(bits)
+	n := new(big.Int).SetBytes(bits)
+	if e.column.kind == int64Kind || e.column.kind == bitsKind && e.dialect != sqldb.PostgreSQL {
+		return append(dst, n.Text(10)...)
+	}
+
+	length := e.field.number("length")
+	switch {
+	case e.column.Type == "bit":
+		length = e.column.Size
+	case length > maxBits || isBitVarying(e.field):
+		length = 0
+	}
+	return fmt.Appendf(dst, "%0*b", max(length, 0), n)
+}
+
+// appendGeometry appends a shape in the form of its column. Any column but one for shapes gets its well-known binary.
+func (e *encoder) appendGeometry(dst []byte, v connectapi.Value) ([]byte, error) {
+	if e.column.kind == pointKind {
+		x, xErr := v.Field("x")
+		y, yErr := v.Field("y")
+		first, firstErr := x.Float64()
+		second, secondErr := y.Float64()
+		return fmt.Appendf(dst, "(%v,%v)", first, second), cmp.Or(xErr, yErr, firstErr, secondErr)
+	}
+
+	wkb, srid, err := bytesAndNumber(v, "wkb", "srid")
+	switch {
+	case e.column.kind == bytesKind:
+		return append(dst, wkb...), err
+	case e.column.kind == geometryKind && e.dialect.IsMySQL():
+		return append(binary.LittleEndian.AppendUint32(dst, uint32(srid)), wkb...), err
+	case srid != 0:
+		dst = fmt.Appendf(dst, "SRID=%d;", srid)
+	}
+	return hex.AppendEncode(dst, wkb), err
+}
+
+// appendArray appends an array as PostgreSQL reads it.
+func (e *encoder) appendArray(dst []byte, v connectapi.Value) (_ []byte, err error) {
+	var cell []byte
+	in, schema := v.Reader(), v.Schema()
+
+	dst = append(dst, '{')
+	for count := in.Block(schema); count > 0; count = in.Block(schema) {
+		for range count {
+			element := in.Value(schema.Elem())
+			if element.IsNull() {
+				dst = append(dst, "NULL,"...)
+				continue
+			}
+			if cell, err = e.element.append(cell[:0], element); err != nil {
+				return nil, err
+			}
+
+			switch e.element.column.kind {
+			case arrayKind:
+				dst = append(dst, cell...)
+			case bytesKind:
+				dst = appendQuoted(dst, hex.AppendEncode([]byte(`\x`), cell))
+			default:
+				dst = appendQuoted(dst, cell)
+			}
+			if dst = append(dst, ','); len(dst) > maxDocumentBytes {
+				return nil, fmt.Errorf("its text has more than %d MiB", maxDocumentBytes>>20)
+			}
+		}
+	}
+	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), in.Err()
+}
+
+// appendHstore appends a map as PostgreSQL's extension hstore reads it.
+func appendHstore(dst []byte, v connectapi.Value) ([]byte, error) {
+	in, schema, start := v.Reader(), v.Schema(), len(dst)
+	for count := in.Block(schema); count > 0; count = in.Block(schema) {
+		for range count {
+			key, value := in.Value(schema.Keys()), in.Value(schema.Elem())
+			keyText, keyErr := key.AppendText(nil)
+			valueText, valueErr := value.AppendText(nil)
+			if err := cmp.Or(keyErr, valueErr); err != nil {
+				return nil, err
+			}
+
+			if len(dst) > start {
+				dst = append(dst, ',')
+			}
+			if dst = append(appendQuoted(dst, keyText), "=>"...); value.IsNull() {
+				dst = append(dst, "NULL"...)
+			} else {
+				dst = appendQuoted(dst, valueText)
+			}
+		}
+	}
+	return dst, in.Err()
+}
+
+// appendQuoted appends an element of an array or of an hstore.
+func appendQuoted(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, b := range text {
+		if b == '"' || b == '\\' {
+			dst = append(dst, '\\')
+		}
+		dst = append(dst, b)
+	}
+	return append(dst, '"')
+}

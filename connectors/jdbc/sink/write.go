@@ -1,0 +1,206 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// maxIdleInTransaction is how long the server keeps the locks of a task that has gone silent. Its successor waits for them.
+const maxIdleInTransaction = time.Minute
+
+// attempt is a way to write a batch. Each one is tried if the one before has ended with the error of a record.
+type attempt uint8
+
+const (
+	allAtOnce   attempt = iota
+	inHalves            // so that the records which the database refuses are found
+	checkingNow         // like inHalves, but without deferred constraints, since the commit has failed
+)
+
+// writeBatch writes the batch in one transaction.
+func (t *task) writeBatch(ctx context.Context) error {
+	var changes []*change
+	for i := range t.batch.changes {
+		if c := &t.batch.changes[i]; c.err == nil {
+			changes = append(changes, c)
+		}
+	}
+	if len(t.batch.changes) == 0 && !t.offsets.hasMoved() {
+		return nil
+	}
+
+	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
+	isWhole := len(changes) == len(t.batch.changes)
+	if isWhole && canRollBack(changes) {
+		if err := t.write(ctx, changes, allAtOnce); !isRecordError(err) {
+			return err
+		}
+	}
+
+	if err := t.checkUnchanged(ctx); err != nil {
+		return err
+	}
+	err := t.write(ctx, changes, inHalves)
+	if isRecordError(err) && t.db.Dialect == sqldb.PostgreSQL {
+		err = t.write(ctx, changes, checkingNow)
+	}
+	if isRecordError(err) {
+		return connectapi.DataError(fmt.Errorf("%w; to find the record, make the constraint immediate", err))
+	}
+	return err
+}
+
+func canRollBack(changes []*change) bool {
+	return !slices.ContainsFunc(changes, func(c *change) bool { return !c.table.description.HasTransactions })
+}
+
+// write makes one attempt.
+func (t *task) write(ctx context.Context, changes []*change, how attempt) error {
+	err := t.transact(ctx, func(tx *transaction) error {
+		if err := t.offsets.store(ctx, tx); err != nil {
+			return err
+		}
+		if how == allAtOnce {
+			return t.apply(ctx, tx, changes)
+		}
+
+		if how == checkingNow {
+			if _, err := tx.ExecContext(ctx, "SET CONSTRAINTS ALL IMMEDIATE"); err != nil {
+				return err
+			}
+		}
+		if err := t.bisect(ctx, tx, changes); err != nil {
+			return err
+		}
+		return t.reportFailures()
+	})
+	if err == nil {
+		t.offsets.confirm()
+	}
+	return err
+}
+
+func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) error {
+	for _, s := range t.batch.plan(changes) {
+		if err := t.execute(ctx, tx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bisect applies all changes that the database accepts, and sets the error of the others. The halves keep their order, so a
+// change that needs an earlier one, as for a unique key or a foreign key, does not fail.
+func (t *task) bisect(ctx context.Context, tx *transaction, changes []*change) error {
+	if len(changes) <= 1 || canRollBack(changes) {
+		err := t.applyOrUndo(ctx, tx, changes)
+		if !isRecordError(err) {
+			return err
+		}
+		if len(changes) == 1 {
+			changes[0].err = err
+			return nil
+		}
+	}
+
+	half := len(changes) / 2
+	if err := t.bisect(ctx, tx, changes[:half]); err != nil {
+		return err
+	}
+	return t.bisect(ctx, tx, changes[half:])
+}
+
+// applyOrUndo is like apply. After the error of a record, the transaction is as it was before.
+func (t *task) applyOrUndo(ctx context.Context, tx *transaction, changes []*change) error {
+	set, undo, release := savepointStatements(t.db.Dialect)
+	if _, err := tx.ExecContext(ctx, set); err != nil {
+		return err
+	}
+
+	refusal := t.apply(ctx, tx, changes)
+	if refusal != nil && !isRecordError(refusal) {
+		return refusal
+	}
+	if refusal != nil {
+		if _, err := tx.ExecContext(ctx, undo); err != nil {
+			return err
+		}
+	}
+
+	if release != "" {
+		if _, err := tx.ExecContext(ctx, release); err != nil {
+			return err
+		}
+	}
+	return refusal
+}
+
+// savepointStatements returns the statements for a savepoint. The last one is empty if there is none.
+func savepointStatements(d sqldb.Dialect) (set, undo, release string) {
+	switch d {
+	case sqldb.SQLServer:
+		return "SAVE TRANSACTION penstock", "ROLLBACK TRANSACTION penstock", ""
+	case sqldb.Oracle:
+		return "SAVEPOINT penstock", "ROLLBACK TO SAVEPOINT penstock", ""
+	}
+	return "SAVEPOINT penstock", "ROLLBACK TO SAVEPOINT penstock", "RELEASE SAVEPOINT penstock"
+}
+
+// reportFailures fails the records that can't be written, and waits for the worker (I2).
+func (t *task) reportFailures() error {
+	for i := range t.batch.changes {
+		if c := &t.batch.changes[i]; c.err != nil {
+			c.record.Fail(c.err)
+		}
+	}
+
+	if err := t.host.AwaitFailures(); err != nil {
+		return connectapi.DataError(fmt.Errorf("waiting for the worker to deal with failed records: %w", err))
+	}
+	return nil
+}
+
+// transact calls work in a transaction, and commits unless it fails.
+func (t *task) transact(ctx context.Context, work func(*transaction) error) error {
+	conn, err := t.db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }()
+
+	if limit := limitIdleTime(t.db.Dialect); limit != "" {
+		if _, err := tx.ExecContext(ctx, limit); err != nil {
+			return err
+		}
+	}
+	if err := work(&transaction{Tx: tx, conn: conn}); err != nil {
+		return err
+	}
+
+	if err := tx.Commit(); err != nil {
+		return fmt.Errorf("committing: %w", t.blameRows(err))
+	}
+	return nil
+}
+
+// limitIdleTime returns the statement that sets maxIdleInTransaction, or "".
+func limitIdleTime(d sqldb.Dialect) string {
+	switch {
+	case d == sqldb.PostgreSQL:
+		return fmt.Sprintf("SET LOCAL idle_in_transaction_session_timeout = %d", maxIdleInTransaction.Milliseconds())
+	case d.IsMySQL():
+		return fmt.Sprintf("SET SESSION wait_timeout = %.0f", maxIdleInTransaction.Seconds())
+	}
+	return ""
+}
