@@ -25,14 +25,22 @@ type Config struct {
 }
 
 // OtherKeys describes the keys of the Java connectors that concern the connection, and that Config does not have.
-var OtherKeys = []connectapi.OtherKey{
+var OtherKeys = append([]connectapi.OtherKey{
 	{Pattern: `connection\.(attempts|backoff\.ms)`, Ignored: "a database that is away is waited for without limit"},
 	{Pattern: `connection\.(pool\..*|provider)`, Ignored: "each task has one connection"},
 	{
 		Pattern: `jdbc\.credentials\.provider\..*`,
 		Ignored: "no Java class is loaded; put a reference to a config provider into connection.password",
 	},
-	{Pattern: `connection\.(?i:` + strings.Join(propertyKeys, "|") + `)`, Affects: connectapi.AffectsConnection},
+}, describePropertyKeys()...)
+
+// describePropertyKeys returns patterns for propertyKeys. There are several, since a pattern has at most 256 bytes.
+func describePropertyKeys() (keys []connectapi.OtherKey) {
+	for names := range slices.Chunk(propertyKeys, 7) {
+		pattern := `connection\.(?i:` + strings.Join(names, "|") + `)`
+		keys = append(keys, connectapi.OtherKey{Pattern: pattern, Affects: connectapi.AffectsConnection})
+	}
+	return keys
 }
 
 // propertyKeys lists the properties of drivers that may be given as keys, after "connection.".
