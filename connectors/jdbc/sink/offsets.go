@@ -204,16 +204,18 @@ func (e *fencedError) Error() string {
 }
 
 // admit reports whether a record has yet to be written. If so, the offset after it is stored with the batch.
-func (o *offsets) admit(origin connectapi.Origin) bool {
+func (o *offsets) admit(origin connectapi.Origin) (bool, error) {
 	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	c, isClaimed := o.claims[tp]
-	if isClaimed && c.stored.covers(origin) {
-		return false
+	if !isClaimed {
+		return false, fmt.Errorf("partition %d of topic %s is not assigned to this task", tp.Partition, tp.Topic)
 	}
-	if isClaimed {
-		o.pending[tp] = position{origin.Offset + 1, origin.History}
+	if c.stored.covers(origin) {
+		return false, nil
 	}
-	return true
+
+	o.pending[tp] = position{origin.Offset + 1, origin.History}
+	return true, nil
 }
 
 func (o *offsets) hasMoved() bool {

@@ -29,12 +29,13 @@ var errOutdated = errors.New("a table was altered meanwhile")
 
 // task implements connectapi.SinkTask and connectapi.Assigner.
 type task struct {
-	settings *settings
-	host     connectapi.SinkContext
-	db       *sqldb.DB
-	events   *eventReader
-	offsets  *offsets
-	status   *status
+	settings  *settings
+	host      connectapi.SinkContext
+	db        *sqldb.DB
+	events    *eventReader
+	offsets   *offsets
+	status    *status
+	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
 
 	tables       map[sqldb.TableName]*table
 	tableOfTopic map[string]*table
@@ -66,6 +67,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 	db.SetConnMaxIdleTime(maxIdleInTransaction / 2) // before MySQL closes it
 
 	t := &task{settings: s, host: host, db: db, events: newEventReader(s)}
+	t.timelines = map[sqldb.TableName]*timeline{}
 	t.status = &status{host: host, counts: map[string]float64{}}
 	t.offsets = &offsets{
 		db:        db,
@@ -133,6 +135,7 @@ func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) er
 				return err
 			}
 			t.status.count(&t.batch)
+			t.checkTruncations()
 			t.done = seen
 			t.beginBatch()
 		}
@@ -158,9 +161,11 @@ func (t *task) forgetTables() {
 // add adds the change of a record to the batch, if it has one.
 func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 	t.batch.records++
-	if !t.offsets.admit(record.Original) {
-		t.batch.repeated++
-		return nil
+	if t.settings.isExactlyOnce {
+		if isNew, err := t.offsets.admit(record.Original); !isNew {
+			t.batch.repeated++
+			return err
+		}
 	}
 
 	c := change{record: *record}

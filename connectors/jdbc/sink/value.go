@@ -154,7 +154,7 @@ func (e *encoder) checkNumber(cell []byte) error {
 		if errors.Is(err, strconv.ErrSyntax) {
 			return errNoNumber
 		}
-		if err == nil {
+		if bytes.ContainsAny(cell, "eEnN") { // it has an exponent, or is NaN or infinity
 			return e.checkFinite(f)
 		}
 	}

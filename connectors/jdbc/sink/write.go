@@ -117,6 +117,10 @@ func (t *task) bisect(ctx context.Context, tx *transaction, changes []*change) e
 
 // applyOrUndo is like apply. After the error of a record, the transaction is as it was before.
 func (t *task) applyOrUndo(ctx context.Context, tx *transaction, changes []*change) error {
+	if !canRollBack(changes) { // MySQL with GTIDs refuses a savepoint then
+		return t.apply(ctx, tx, changes)
+	}
+
 	set, undo, release := savepointStatements(t.db.Dialect)
 	if _, err := tx.ExecContext(ctx, set); err != nil {
 		return err

@@ -1,0 +1,365 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+
+	testenv.Main(m)
+}
+
+var provenDialects = []sqldb.Dialect{sqldb.PostgreSQL, sqldb.MySQL, sqldb.MariaDB, sqldb.SQLite}
+
+// database is an empty database of a test. In PostgreSQL it is a schema.
+type database struct {
+	*sqldb.DB
+	t    testing.TB
+	keys map[string]string // with which a connector reaches it
+}
+
+var (
+	databases    atomic.Int32
+	createHstore sync.Once
+)
+
+func newDatabase(t testing.TB, d sqldb.Dialect) *database {
+	t.Helper()
+	name := fmt.Sprint("db", databases.Add(1))
+	var server, url, user, password string
+	switch d {
+	case sqldb.PostgreSQL:
+		server = fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres", testenv.SharedPostgres(t).Port)
+		url, user, password = server+"?currentSchema="+name+",public", "postgres", "secret"
+	case sqldb.MySQL:
+		server = fmt.Sprintf("jdbc:mysql://127.0.0.1:%d/", testenv.SharedMySQL(t).Port)
+		url, user = server+name, "root"
+	case sqldb.MariaDB:
+		server = fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/", testenv.SharedMariaDB(t).Port)
+		url, user = server+name, "root"
+	default:
+		url = "jdbc:sqlite:" + filepath.Join(t.TempDir(), "test.db") + "?synchronous=off"
+	}
+
+	connect := func(url string) *database {
+		db, err := sqldb.Open(sqldb.Config{URL: url, User: user, Password: connectapi.Password(password)})
+		must(t, err)
+		t.Cleanup(func() { db.Close() })
+		return &database{db, t, map[string]string{"connection.url": url, "connection.user": user, "connection.password": password}}
+	}
+	if server != "" {
+		admin := connect(server)
+		defer admin.Close()
+		admin.exec("CREATE SCHEMA " + name)
+		if d == sqldb.PostgreSQL {
+			createHstore.Do(func() { admin.exec("CREATE EXTENSION hstore") })
+		}
+	}
+	return connect(url)
+}
+
+// onEach runs a test in a new database of each dialect.
+func onEach(t *testing.T, test func(t *testing.T, db *database), dialects ...sqldb.Dialect) {
+	t.Parallel()
+	if dialects == nil {
+		dialects = provenDialects
+	}
+	for _, d := range dialects {
+		t.Run(d.String(), func(t *testing.T) {
+			t.Parallel()
+			test(t, newDatabase(t, d))
+		})
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (db *database) exec(statements ...string) {
+	db.t.Helper()
+	for _, statement := range statements {
+		_, err := db.Exec(statement)
+		must(db.t, err)
+	}
+}
+
+// cells returns the result of a query as texts.
+func (db *database) cells(query string) (all [][]string) {
+	db.t.Helper()
+	rows, err := db.Query(query)
+	must(db.t, err)
+	defer rows.Close()
+
+	names, _ := rows.Columns()
+	for rows.Next() {
+		targets := make([]any, len(names))
+		for i := range targets {
+			targets[i] = new(sql.NullString)
+		}
+		must(db.t, rows.Scan(targets...))
+
+		var row []string
+		for _, target := range targets {
+			if cell := target.(*sql.NullString); cell.Valid {
+				row = append(row, cell.String)
+			} else {
+				row = append(row, "NULL")
+			}
+		}
+		all = append(all, row)
+	}
+	must(db.t, rows.Err())
+	return all
+}
+
+// text returns the result of a query with commas between the cells, and spaces between the rows.
+func (db *database) text(query string) string {
+	db.t.Helper()
+	var rows []string
+	for _, row := range db.cells(query) {
+		rows = append(rows, strings.Join(row, ","))
+	}
+	return strings.Join(rows, " ")
+}
+
+func (db *database) expect(query, want string) {
+	db.t.Helper()
+	if got := db.text(query); got != want {
+		db.t.Errorf("%s\n got: %.500s\nwant: %.500s", query, got, want)
+	}
+}
+
+// config returns a configuration for the database. pairs has more keys as key=value, with spaces between them.
+func (db *database) config(pairs string) map[string]string {
+	values := maps.Clone(db.keys)
+	values["name"] = "test"
+	for pair := range strings.FieldsSeq(pairs) {
+		key, value, _ := strings.Cut(pair, "=")
+		values[key] = value
+	}
+	return values
+}
+
+// replica has the keys that keep a copy of a table.
+const replica = "insert.mode=upsert pk.mode=record_key delete.enabled=true auto.create=true auto.evolve=true "
+
+// record is a record of the topic t, unless it says otherwise.
+type record struct {
+	key, value connectapi.Value
+	topic      string
+	partition  int32
+	millis     int64
+	headers    []connectapi.Header
+}
+
+var (
+	integer      = connectapi.Int64Schema
+	optionalText = connectapi.OptionalStringSchema
+	keySchema    = structOf("id", integer)
+	rowSchema    = structOf("id", integer, "v", optionalText)
+)
+
+// structOf returns a struct with the names and the schemas of its fields.
+func structOf(fields ...any) *connectapi.Schema {
+	builder := connectapi.NewStruct("")
+	for pair := range slices.Chunk(fields, 2) {
+		builder.Field(pair[0].(string), pair[1].(*connectapi.Schema))
+	}
+	return builder.MustBuild()
+}
+
+func encoded(schema *connectapi.Schema, value any) connectapi.Value {
+	data, err := connectapi.Append([]byte{}, schema, value)
+	if err != nil {
+		panic(err)
+	}
+	return connectapi.NewValue(schema, data)
+}
+
+func fieldsOf(schema *connectapi.Schema, values ...any) map[string]any {
+	fields := map[string]any{}
+	for i, f := range schema.Fields() {
+		fields[f.Name] = values[i]
+	}
+	return fields
+}
+
+// rowOf returns a record whose key is its first field.
+func rowOf(schema *connectapi.Schema, id int, others ...any) record {
+	r := tombstone(id)
+	r.value = encoded(schema, fieldsOf(schema, append([]any{int64(id)}, others...)...))
+	return r
+}
+
+func row(id int, v any) record { return rowOf(rowSchema, id, v) }
+
+func tombstone(id int) record {
+	return record{key: encoded(keySchema, map[string]any{"id": int64(id)})}
+}
+
+func jsonRecord(key, value string) (r record) {
+	if key != "" {
+		r.key = connectapi.NewValue(nil, []byte(key))
+	}
+	if value != "" {
+		r.value = connectapi.NewValue(nil, []byte(value))
+	}
+	return r
+}
+
+// inEnvelope returns a record as a change event of the table fruit.
+func inEnvelope(op string, r record) record {
+	schema := cmp.Or(r.value.Schema(), rowSchema).AsOptional()
+	source := structOf("connector", optionalText, "db", optionalText, "table", optionalText)
+	envelope := structOf("before", schema, "after", schema, "source", source, "op", connectapi.StringSchema)
+	after, _ := r.value.Decode()
+	if fields, ok := after.(*connectapi.Struct); ok {
+		var values []any
+		for i := range fields.Len() {
+			values = append(values, fields.At(i))
+		}
+		after = fieldsOf(schema, values...)
+	}
+
+	r.value = encoded(envelope, fieldsOf(envelope, nil, after, fieldsOf(source, "mysql", "shop", "fruit"), op))
+	return r
+}
+
+// run is a task that a test drives, and its worker.
+type run struct {
+	t       testing.TB
+	task    *task
+	next    int64 // the offset of the next record
+	history string
+
+	mu           sync.Mutex
+	failed       map[int64]error // by offset
+	activity     string
+	metrics      map[string]float64
+	isIntolerant bool // a failed record ends the task
+}
+
+var testPartition = connectapi.TopicPartition{Topic: "t"}
+
+func (r *run) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func (r *run) RequestCommit()    {}
+
+func (r *run) ReportActivity(text string) { r.activity = text }
+
+func (r *run) Report(_ string, metrics map[string]float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.Copy(r.metrics, metrics)
+}
+
+func (r *run) AwaitFailures() error {
+	if r.isIntolerant && len(r.failed) > 0 {
+		return errors.New("the task has ended")
+	}
+	return nil
+}
+
+func (db *database) start(pairs string) *run {
+	db.t.Helper()
+	definition, err := Sink.Definition()
+	must(db.t, err)
+
+	r := &run{t: db.t, history: "first", failed: map[int64]error{}, metrics: map[string]float64{}}
+	opened, err := definition.OpenSink(db.t.Context(), db.config(pairs), r)
+	must(db.t, err)
+	r.task = opened.(*task)
+	db.t.Cleanup(func() { r.task.Close(context.Background()) })
+
+	_, err = r.task.Assigned(db.t.Context(), connectapi.Offsets{testPartition: -1})
+	must(db.t, err)
+	return r
+}
+
+// try calls Write. After an error, the next call has the same offsets.
+func (r *run) try(records ...record) error {
+	catalog, directory := connectapi.NewCatalog(), connectapi.NewDirectory()
+	batch := connectapi.NewBatch(catalog)
+	for i, record := range records {
+		route := connectapi.NewRoute(cmp.Or(record.topic, "t"), record.key.Schema(), record.value.Schema())
+		route.Partition, route.History = record.partition, r.history
+		var headers connectapi.Headers
+		for _, header := range record.headers {
+			headers = headers.AppendHeader(catalog, header.Name, header.Value)
+		}
+		batch.AppendConsumed(route, cmp.Or(record.millis, connectapi.NoTime), r.next+int64(i), record.key.Encoded(), record.value.Encoded(), headers)
+	}
+
+	schemas, routes := catalog.Announce()
+	for _, s := range schemas {
+		must(r.t, directory.AddSchema(s.ID, s.Schema))
+	}
+	for _, route := range routes {
+		must(r.t, directory.AddRoute(route.ID, route.Route))
+	}
+
+	onFail := func(record *connectapi.Record, err error) { r.failed[record.Offset] = err }
+	err := r.task.Write(r.t.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory, onFail))
+	if err == nil {
+		r.next += int64(len(records))
+	}
+	return err
+}
+
+// write writes records, of which none may fail.
+func (r *run) write(records ...record) {
+	r.t.Helper()
+	r.writeWithFailures(nil, records...)
+}
+
+// writeWithFailures writes records, of which those with the indexes must fail.
+func (r *run) writeWithFailures(indexes []int, records ...record) {
+	r.t.Helper()
+	clear(r.failed)
+	first := r.next
+	must(r.t, r.try(records...))
+
+	var got []int
+	for _, offset := range slices.Sorted(maps.Keys(r.failed)) {
+		got = append(got, int(offset-first))
+	}
+	if !slices.Equal(got, indexes) {
+		r.t.Fatalf("the records %v have failed, want %v: %.2000v", got, indexes, fmt.Sprint(r.failed))
+	}
+}
+
+func expectText(t testing.TB, got any, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(fmt.Sprint(got), part) {
+			t.Errorf("got %q, want %q in it", fmt.Sprint(got), part)
+		}
+	}
+}
+
+func expectKind(t testing.TB, err error, want connectapi.Kind, parts ...string) {
+	t.Helper()
+	if err == nil || connectapi.KindOf(err) != want {
+		t.Fatalf("got %v, want an error of the kind %s", err, want)
+	}
+	expectText(t, err, parts...)
+}

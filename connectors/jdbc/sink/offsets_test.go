@@ -1,0 +1,179 @@
+package sink
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const exactlyOnce = "auto.create=true delivery.guarantee=exactly_once "
+
+var servers = []sqldb.Dialect{sqldb.PostgreSQL, sqldb.MySQL, sqldb.MariaDB}
+
+func TestRecordsAreKnownByTheirOffsetAndHistory(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		db.start(exactlyOnce).write(row(1, "a"), row(2, "b"))
+
+		again := db.start(exactlyOnce)
+		again.write(row(1, "a"), row(2, "b"), row(3, "c"))
+		expectText(t, again.activity, "left out 2 records")
+
+		restored := db.start(exactlyOnce) // from a backup with the first two records
+		restored.write(row(1, "a"), row(2, "b"))
+		restored.history = "first/1000001"
+		restored.write(row(4, "d"))
+		db.start(exactlyOnce).write(row(1, "a"), row(2, "b"))
+
+		recreated := db.start(exactlyOnce)
+		recreated.history = "second"
+		recreated.write(row(5, "e"))
+
+		db.start(exactlyOnce + "name=Test").write(row(6, "f"))
+
+		db.expect(allRows, "1,a 2,b 3,c 4,d 5,e 6,f")
+	})
+}
+
+func TestTaskWithASuccessorIsFenced(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		zombie := db.start(exactlyOnce)
+		zombie.write(row(1, "a"))
+		successor := db.start(exactlyOnce)
+
+		expectKind(t, zombie.try(row(2, "b")), connectapi.System, "another task has taken over partition 0 of topic t")
+		successor.write(row(1, "a"), row(2, "b"))
+
+		db.expect(allRows, "1,a 2,b")
+	})
+}
+
+func TestDatabaseThatLosesTransactionsEndsTheTask(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		r := db.start(exactlyOnce)
+		r.write(row(1, "a"), row(2, "b"))
+		db.exec("DELETE FROM t WHERE id = 2", "UPDATE penstock_offsets SET next_offset = 1")
+
+		expectKind(t, r.try(row(3, "c")), connectapi.Data, "lost the records from offset 1 to 1")
+		db.start(exactlyOnce).write(row(1, "a"), row(2, "b"), row(3, "c"))
+
+		db.expect(allRows, "1,a 2,b 3,c")
+	})
+}
+
+// proxy stands between a task and its server.
+type proxy struct {
+	keys       string       // that lead a connector to it
+	isDown     atomic.Bool  // it closes each connection at its next request
+	lostCommit atomic.Int32 // if it is n, the answer to the nth commit from now is lost
+}
+
+func newProxy(t *testing.T, db *database) *proxy {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { listener.Close() })
+
+	url := db.keys["connection.url"]
+	server := regexp.MustCompile(`127[.\d]+:\d+`).FindString(url)
+	p := &proxy{keys: " connection.sslmode=disable connection.url=" + strings.Replace(url, server, listener.Addr().String(), 1)}
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go p.serve(client, server)
+		}
+	}()
+	return p
+}
+
+func (p *proxy) serve(client net.Conn, address string) {
+	defer client.Close()
+	server, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer server.Close()
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		io.Copy(client, server)
+	}()
+
+	for buffer := make([]byte, 1<<16); ; {
+		n, err := client.Read(buffer)
+		if err != nil || p.isDown.Load() {
+			return
+		}
+		if isCommit := n < 20 && bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit")); isCommit && p.lostCommit.Add(-1) == 0 {
+			client.Close()
+			server.Write(buffer[:n])
+			<-answered
+			return
+		}
+		server.Write(buffer[:n])
+	}
+}
+
+func TestDatabaseThatIsAwayIsWaitedFor(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		p := newProxy(t, db)
+		r := db.start(exactlyOnce + "max.retries=0" + p.keys)
+		r.write(row(1, "a"))
+
+		p.isDown.Store(true)
+		for range 3 {
+			expectKind(t, r.try(row(2, "b")), connectapi.Transient, db.Dialect.String()+" at 127.0.0.1", "not available since")
+		}
+		p.isDown.Store(false)
+		r.write(row(2, "b"))
+
+		db.expect(allRows, "1,a 2,b")
+	}, servers...)
+}
+
+func TestCommitWhoseAnswerIsLost(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		for keys, want := range map[string]string{
+			exactlyOnce:         "1,a 2,b 3,c",
+			"auto.create=true ": "1,a 2,b 2,b 3,c", // only the transaction in doubt is repeated
+		} {
+			p := newProxy(t, db)
+			r := db.start(keys + "batch.size=1" + p.keys)
+			p.lostCommit.Store(2)
+
+			expectKind(t, r.try(row(1, "a"), row(2, "b"), row(3, "c")), connectapi.Transient)
+			r.write(row(1, "a"), row(2, "b"), row(3, "c"))
+
+			db.expect(allRows, want)
+			db.exec("DROP TABLE t")
+		}
+	}, servers...)
+}
+
+func TestLockedRowIsWaitedFor(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		r := db.start(replica + "max.retries=0")
+		r.write(row(1, "a"))
+		tx, err := db.Begin()
+		must(t, err)
+		_, err = tx.Exec("UPDATE t SET v = 'locked'")
+		must(t, err)
+
+		timeout := r.task.settings.Timeout
+		r.task.settings.Timeout /= 3000
+		expectKind(t, r.try(row(1, "b")), connectapi.Transient, "query.timeout.ms")
+		must(t, tx.Commit())
+		r.task.settings.Timeout = timeout
+		r.write(row(1, "b"))
+
+		db.expect(allRows, "1,b")
+	}, servers...)
+}

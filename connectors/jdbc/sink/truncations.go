@@ -1,0 +1,64 @@
+package sink
+
+import (
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// A truncate event is in one partition, and the records of the others have no order with it. So it may remove rows that were
+// written after it, or older rows may follow it. The times of records tell, as far as this task gets them.
+
+// maxTimelines bounds the tables that are watched.
+const maxTimelines = 10_000
+
+// timeline is what a task has written into a table.
+type timeline struct {
+	latest      map[connectapi.TopicPartition]time.Time // of the rows since the last truncation
+	truncatedAt time.Time
+	truncatedIn connectapi.TopicPartition
+}
+
+// checkTruncations is called for a batch that is committed. It warns of a truncation that was out of order.
+func (t *task) checkTruncations() {
+	if !t.settings.Truncates {
+		return
+	}
+	if len(t.timelines) > maxTimelines {
+		clear(t.timelines)
+	}
+
+	for i := range t.batch.changes {
+		c := &t.batch.changes[i]
+		if c.err != nil || c.verb == remove || c.record.Time.IsZero() {
+			continue
+		}
+
+		line := t.timelines[c.table.name]
+		if line == nil {
+			line = &timeline{latest: map[connectapi.TopicPartition]time.Time{}}
+			t.timelines[c.table.name] = line
+		}
+		if !line.add(c) {
+			t.status.warn("table %s was truncated out of order with the records of another partition, so it lacks rows or has "+
+				"old ones. Empty it, and take a new snapshot. A topic with one partition keeps the order", c.table.name)
+		}
+	}
+}
+
+// add notes a change, and reports whether it is in order.
+func (l *timeline) add(c *change) (isInOrder bool) {
+	at, tp := c.record.Time, connectapi.TopicPartition{Topic: c.record.Original.Topic, Partition: c.record.Original.Partition}
+	if c.verb != truncate {
+		l.latest[tp] = at
+		return tp == l.truncatedIn || !at.Before(l.truncatedAt)
+	}
+
+	isInOrder = true
+	for other, latest := range l.latest {
+		isInOrder = isInOrder && (other == tp || !latest.After(at))
+	}
+	clear(l.latest)
+	l.truncatedAt, l.truncatedIn = at, tp
+	return isInOrder
+}

@@ -1,0 +1,103 @@
+package sink
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// findings returns what validate says about a configuration, with a line for each problem.
+func (db *database) findings(pairs string) (text string) {
+	db.t.Helper()
+	definition, err := Sink.Definition()
+	must(db.t, err)
+	findings, err := definition.Validate(db.t.Context(), db.config(pairs))
+	must(db.t, err)
+
+	for _, f := range findings {
+		for _, problem := range f.Errors {
+			text += fmt.Sprintf("error at %s: %s (unreachable: %v)\n", f.Key, problem, f.IsUnreachable)
+		}
+		for _, problem := range f.Warnings {
+			text += fmt.Sprintf("warning at %s: %s\n", f.Key, problem)
+		}
+	}
+	return text
+}
+
+func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY)")
+	url := db.keys["connection.url"]
+
+	for keys, want := range map[string]string{
+		"topics=t":                   "",
+		"connection.password=canary": "error at connection.password",
+		"connection.url=jdbc:postgresql://127.0.0.1:1/x?password=canary": "unreachable: true",
+		"connection.url=" + strings.Replace(url, "/postgres?", "/x?", 1): `error at connection.url: connecting to PostgreSQL`,
+		"connection.url=postgres://u:canary@host/db":                     "error at connection.url: the URL must begin",
+		"connection.url=jdbc:oracle:thin:@//host/service":                "no driver for Oracle",
+		"connection.url=jdbc:sqlserver://127.0.0.1:1;password=canary":    "never tested against a server of SQL Server",
+		"connection.url=" + url + "&socketFactory=x":                     "warning at connection.url: these properties",
+		"db.timezone=Mars":                  "error at db.timezone",
+		"dialect.name=MySqlDatabaseDialect": "error at dialect.name",
+		"pk.mode=none":                      "error at pk.mode",
+		"pk.mode=record_value":              "error at delete.enabled",
+		"pk.mode=kafka pk.fields=a":         "error at pk.fields",
+		"topics=t pk.fields=nr":             "error at pk.fields: table t has no column nr",
+		"topics=t,u auto.create=false":      "error at auto.create: table u",
+		"table.name.format=${key}":          "error at table.name.format",
+		"table.name.format=a.b.c.d":         "error at table.name.format",
+		"topics.to.tables.mapping=t":        "error at topics.to.tables.mapping",
+		"column.naming.strategy=my.Own":     "error at column.naming.strategy",
+		"insert.mode=insert":                "warning at insert.mode: the guarantee is at least once",
+		"offsets.table.name=t":              "warning at offsets.table.name",
+
+		"topics=a.b.c connector.class=" + confluentClass:              "error at table.name.format",
+		"topics=u auto.create=false transforms=route":                 "",
+		"insert.mode=insert delivery.guarantee=exactly_once":          "",
+		"offsets.table.name=t delivery.guarantee=exactly_once":        "error at offsets.table.name",
+		"transforms=u transforms.u.type=UnwrapFromEnvelope":           "warning at delete.enabled",
+		"column.naming.strategy=x.naming.DefaultColumnNamingStrategy": "",
+	} {
+		got := db.findings(replica + keys)
+
+		if !strings.Contains(got, want) || want == "" && got != "" || strings.Contains(got, "canary") {
+			t.Errorf("%s: got %q, want %q", keys, got, want)
+		}
+	}
+}
+
+func TestValidateCreatesNoFile(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+
+	expectText(t, db.findings(""), "error at connection.url: the file")
+	expectText(t, db.findings(replica+"connection.url=jdbc:sqlite:/missing/x.db"), "the folder /missing does not exist")
+	if got := db.findings(replica); got != "" {
+		t.Errorf("got %q", got)
+	}
+
+	if files, _ := os.ReadDir(filepath.Dir(db.Database())); len(files) > 0 {
+		t.Errorf("got the files %v", files)
+	}
+}
+
+func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
+	const always = `
+		connection.url connection.user connection.password dialect.name db.timezone insert.mode pk.mode delete.enabled
+		truncate.enabled unavailable.value.placeholder delivery.guarantee table.name.format topics.to.tables.mapping
+		table.name.normalize quote.sql.identifiers auto.create auto.evolve schema.evolution fields.whitelist field.exclude.list
+		string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms max.retries retry.backoff.ms
+		trim.sensitive.log`
+
+	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)
+
+	if err != nil || len(undecided) > 0 {
+		t.Errorf("give these keys a condition, or list them as always in effect: %q (%v)", undecided, err)
+	}
+}
