@@ -3,7 +3,6 @@ package sink
 import (
 	"context"
 	"database/sql"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -61,6 +58,8 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 	switch d := t.db.Dialect; {
 	case s.verb == truncate:
 		_, err = tx.ExecContext(ctx, s.sql(d, 0))
+	case s.verb == insert && s.table.allowsCopy:
+		found, err = t.runCopy(ctx, tx, s, rows)
 	case d == sqldb.PostgreSQL:
 		found, err = t.runWithArrays(ctx, tx, s, rows)
 	case d == sqldb.SQLServer && t.settings.insertsIdentity && s.writesIdentity():
@@ -105,45 +104,6 @@ func lacksUniqueKey(err error) bool {
 		return e.Code == "42P10"
 	}
 	return strings.Contains(err.Error(), "ON CONFLICT clause does not match")
-}
-
-// runWithArrays sends each column to PostgreSQL as one array of texts or bytes, in the binary format.
-func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
-	arrays, types := make([][]byte, len(s.columns)), make([]uint32, len(s.columns))
-	buffer := t.arrays[:0]
-	for i, c := range s.columns {
-		element := uint32(pgtype.TextOID)
-		if types[i] = pgtype.TextArrayOID; c.kind == bytesKind {
-			element, types[i] = pgtype.ByteaOID, pgtype.ByteaArrayOID
-		}
-
-		start := len(buffer)
-		const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
-		for _, n := range [...]uint32{dimensions, mayHaveNulls, element, uint32(len(rows)), firstIndex} {
-			buffer = binary.BigEndian.AppendUint32(buffer, n)
-		}
-		for _, row := range rows {
-			value, isNull := t.batch.value(row, i)
-			length := int32(len(value))
-			if isNull {
-				length = -1
-			}
-			buffer = append(binary.BigEndian.AppendUint32(buffer, uint32(length)), value...)
-		}
-		arrays[i] = buffer[start:]
-	}
-	if cap(buffer) <= 2*maxBatchBytes {
-		t.arrays = buffer
-	}
-
-	err = tx.conn.Raw(func(conn any) error {
-		formats := []int16{pgtype.BinaryFormatCode}
-		server := conn.(*stdlib.Conn).Conn().PgConn()
-		result, err := server.ExecParams(ctx, s.sql(sqldb.PostgreSQL, len(rows)), arrays, types, formats, nil).Close()
-		found = result.RowsAffected()
-		return err
-	})
-	return found, err
 }
 
 // runWithIdentity lets SQL Server take the values of a column that it would count itself.

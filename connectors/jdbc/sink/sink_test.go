@@ -484,3 +484,14 @@ func TestTruncationThatCrossesAnotherPartitionGetsALastingWarning(t *testing.T) 
 		}
 	}
 }
+
+func TestViewsAndRulesGetTheirInserts(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT, v TEXT)", "CREATE VIEW shown AS TABLE t", "CREATE TABLE ruled (LIKE t)",
+		"CREATE RULE r AS ON INSERT TO ruled DO INSTEAD INSERT INTO t VALUES (new.id, new.v)")
+
+	db.start("table.name.format=shown").write(row(1, "a"))
+	db.start("table.name.format=ruled").write(row(2, "b"))
+
+	db.expect(allRows, "1,a 2,b")
+}

@@ -113,11 +113,11 @@ func castType(c *column) string {
 
 // withArrays returns a statement for PostgreSQL.
 func (w *sqlWriter) withArrays() string {
-	var arrays, names []string
-	for i := range w.columns {
-		arrays, names = append(arrays, w.dialect.Param(i+1)), append(names, "c"+strconv.Itoa(i+1))
+	var arrays []string
+	for i := range w.columns { // after FROM, unnest would first store all elements, which makes an upsert a third slower
+		arrays = append(arrays, fmt.Sprintf("unnest($%d) AS c%[1]d", i+1))
 	}
-	rows := fmt.Sprintf("unnest(%s) AS v(%s)", strings.Join(arrays, ", "), strings.Join(names, ", "))
+	rows := "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
 	match := w.list(w.keyColumns(), "t.# = ?", " AND ")
 
 	switch w.verb {
@@ -133,6 +133,12 @@ func (w *sqlWriter) withArrays() string {
 	}
 	return fmt.Sprintf("INSERT INTO %s (%s)%s SELECT %s FROM %s%s",
 		w.name, w.list(w.columns, "#", ", "), overriding, w.list(w.columns, "?", ", "), rows, w.onConflict())
+}
+
+// copySQL returns the statement with which PostgreSQL inserts rows fastest.
+func (s statement) copySQL() string {
+	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
+	return fmt.Sprintf("COPY %s (%s) FROM STDIN", w.dialect.QuoteTable(s.table.name), w.list(s.columns, "#", ", "))
 }
 
 // writesIdentity reports whether the rows have values for a column that the database would count itself.

@@ -19,6 +19,7 @@ type table struct {
 	columns     map[string]*column
 	shapes      map[string]*shape
 	whole       *shape // without columns, as for a truncation
+	allowsCopy  bool   // in PostgreSQL
 	maxRowBytes int    // that the server accepts; 0: there is no limit
 }
 
@@ -105,7 +106,10 @@ func (t *task) describe(ctx context.Context, target *table) error {
 		}
 	}
 
-	if t.db.Dialect.IsMySQL() { // it closes the connection after a larger row, which would look like an outage
+	switch d := t.db.Dialect; {
+	case d == sqldb.PostgreSQL:
+		return t.db.QueryRowContext(ctx, allowsCopyQuery, d.QuoteTable(target.name)).Scan(&target.allowsCopy)
+	case d.IsMySQL(): // it closes the connection after a larger row, which would look like an outage
 		return t.db.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.maxRowBytes)
 	}
 	return nil

@@ -45,7 +45,7 @@ type task struct {
 
 	batch  batch
 	values []connectapi.Value // of the current event
-	arrays []byte             // of the current statement for PostgreSQL
+	buffer []byte             // of the current statement for PostgreSQL
 
 	// These last while a method is called again after an error.
 	done         int // the records of Write that are committed

@@ -143,14 +143,16 @@ func TestTypes(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		cases := append(typeCases(), moreTypeCases()...)
 
-		db.start(replica).write(recordsOfTypes(cases)...)
+		for _, mode := range []string{"insert", "upsert"} {
+			db.start(replica + "insert.mode=" + mode + " table.name.format=by_" + mode).write(recordsOfTypes(cases)...)
 
-		var got []byte
-		for _, c := range cases {
-			declaration, cells := db.column("t", c.name)
-			got = fmt.Appendf(got, "%-18s %-28s %q\n", c.name, declaration, cells)
+			var got []byte
+			for _, c := range cases {
+				declaration, cells := db.column("by_"+mode, c.name)
+				got = fmt.Appendf(got, "%-18s %-28s %q\n", c.name, declaration, cells)
+			}
+			golden.Compare(t, "types-"+strings.ToLower(db.Dialect.String())+".txt", got)
 		}
-		golden.Compare(t, "types-"+strings.ToLower(db.Dialect.String())+".txt", got)
 	})
 }
 
@@ -201,12 +203,14 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			if c.dialect != db.Dialect {
 				continue
 			}
-			db.exec("DROP TABLE IF EXISTS t", "CREATE TABLE t (id BIGINT, v "+c.column+")")
+			db.exec("DROP TABLE IF EXISTS t", "CREATE TABLE t (id BIGINT PRIMARY KEY, v "+c.column+")")
+			schema := structOf("id", integer, "v", c.schema.MustBuild())
 
-			db.start("db.timezone=Asia/Tokyo").write(rowOf(structOf("id", integer, "v", c.schema.MustBuild()), 1, c.value))
+			db.start("db.timezone=Asia/Tokyo").write(rowOf(schema, 1, c.value))
+			db.start("db.timezone=Asia/Tokyo " + replica).write(rowOf(schema, 2, c.value))
 
-			if _, cells := db.column("t", "v"); cells[0] != c.want {
-				t.Errorf("%s: got %q, want %q", c.column, cells[0], c.want)
+			if _, cells := db.column("t", "v"); cells[0] != c.want || cells[1] != c.want {
+				t.Errorf("%s: got %q, want %q", c.column, cells, c.want)
 			}
 		}
 	}, postgres, mysql, sqlite)

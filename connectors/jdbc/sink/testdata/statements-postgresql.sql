@@ -56,17 +56,17 @@ ALTER TABLE "t" ADD "n" BIGINT
 
 ALTER TABLE "t" ADD "s" TEXT DEFAULT E'it''s \\' NOT NULL
 
-INSERT INTO "t" ("id", "name", "flag", "at") SELECT v.c1::BIGINT, v.c2::TEXT, v.c3::BOOLEAN, v.c4::TIMESTAMP FROM unnest($1, $2, $3, $4) AS v(c1, c2, c3, c4)
+INSERT INTO "t" ("id", "name", "flag", "at") SELECT v.c1::BIGINT, v.c2::TEXT, v.c3::BOOLEAN, v.c4::TIMESTAMP FROM (SELECT unnest($1) AS c1, unnest($2) AS c2, unnest($3) AS c3, unnest($4) AS c4) AS v
 
-INSERT INTO "t" ("id", "name", "flag", "at") SELECT v.c1::BIGINT, v.c2::TEXT, v.c3::BOOLEAN, v.c4::TIMESTAMP FROM unnest($1, $2, $3, $4) AS v(c1, c2, c3, c4) ON CONFLICT ("id", "name") DO UPDATE SET "flag" = excluded."flag", "at" = excluded."at"
+INSERT INTO "t" ("id", "name", "flag", "at") SELECT v.c1::BIGINT, v.c2::TEXT, v.c3::BOOLEAN, v.c4::TIMESTAMP FROM (SELECT unnest($1) AS c1, unnest($2) AS c2, unnest($3) AS c3, unnest($4) AS c4) AS v ON CONFLICT ("id", "name") DO UPDATE SET "flag" = excluded."flag", "at" = excluded."at"
 
-INSERT INTO "t" ("id", "name") SELECT v.c1::BIGINT, v.c2::TEXT FROM unnest($1, $2) AS v(c1, c2) ON CONFLICT ("id", "name") DO NOTHING
+INSERT INTO "t" ("id", "name") SELECT v.c1::BIGINT, v.c2::TEXT FROM (SELECT unnest($1) AS c1, unnest($2) AS c2) AS v ON CONFLICT ("id", "name") DO NOTHING
 
-UPDATE "t" AS t SET "flag" = v.c3::BOOLEAN, "at" = v.c4::TIMESTAMP FROM unnest($1, $2, $3, $4) AS v(c1, c2, c3, c4) WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
+UPDATE "t" AS t SET "flag" = v.c3::BOOLEAN, "at" = v.c4::TIMESTAMP FROM (SELECT unnest($1) AS c1, unnest($2) AS c2, unnest($3) AS c3, unnest($4) AS c4) AS v WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
 
-UPDATE "t" AS t SET "id" = t."id" FROM unnest($1, $2) AS v(c1, c2) WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
+UPDATE "t" AS t SET "id" = t."id" FROM (SELECT unnest($1) AS c1, unnest($2) AS c2) AS v WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
 
-DELETE FROM "t" AS t USING unnest($1, $2) AS v(c1, c2) WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
+DELETE FROM "t" AS t USING (SELECT unnest($1) AS c1, unnest($2) AS c2) AS v WHERE t."id" = v.c1::BIGINT AND t."name" = v.c2::TEXT
 
 TRUNCATE "t"
 

@@ -1,0 +1,105 @@
+package sink
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// allowsCopyQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows.
+const allowsCopyQuery = `
+SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity), false)
+FROM pg_class WHERE oid = to_regclass($1)`
+
+// runWithArrays sends each column to PostgreSQL as one array of texts or bytes, in the binary format.
+func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+	arrays, types := make([][]byte, len(s.columns)), make([]uint32, len(s.columns))
+	buffer := t.buffer[:0]
+	for i, c := range s.columns {
+		element := uint32(pgtype.TextOID)
+		if types[i] = pgtype.TextArrayOID; c.kind == bytesKind {
+			element, types[i] = pgtype.ByteaOID, pgtype.ByteaArrayOID
+		}
+
+		start := len(buffer)
+		const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
+		for _, n := range [...]uint32{dimensions, mayHaveNulls, element, uint32(len(rows)), firstIndex} {
+			buffer = binary.BigEndian.AppendUint32(buffer, n)
+		}
+		for _, row := range rows {
+			value, isNull := t.batch.value(row, i)
+			length := int32(len(value))
+			if isNull {
+				length = -1
+			}
+			buffer = append(binary.BigEndian.AppendUint32(buffer, uint32(length)), value...)
+		}
+		arrays[i] = buffer[start:]
+	}
+	t.keepBuffer(buffer)
+
+	err = tx.withPostgreSQL(func(server *pgconn.PgConn) error {
+		formats := []int16{pgtype.BinaryFormatCode}
+		result, err := server.ExecParams(ctx, s.sql(sqldb.PostgreSQL, len(rows)), arrays, types, formats, nil).Close()
+		found = result.RowsAffected()
+		return err
+	})
+	return found, err
+}
+
+// runCopy inserts rows with COPY, in its text format.
+func (t *task) runCopy(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
+	buffer := t.buffer[:0]
+	for _, row := range rows {
+		for i, c := range s.columns {
+			switch value, isNull := t.batch.value(row, i); {
+			case isNull:
+				buffer = append(buffer, `\N`...)
+			case c.kind == bytesKind:
+				buffer = hex.AppendEncode(append(buffer, `\\x`...), value)
+			default:
+				buffer = appendEscaped(buffer, value)
+			}
+			buffer = append(buffer, '\t')
+		}
+		buffer[len(buffer)-1] = '\n'
+	}
+	t.keepBuffer(buffer)
+
+	return int64(len(rows)), tx.withPostgreSQL(func(server *pgconn.PgConn) error {
+		_, err := server.CopyFrom(ctx, bytes.NewReader(buffer), s.copySQL())
+		return err
+	})
+}
+
+// copyEscapes has the letter that follows a backslash in the place of a byte, or 0.
+var copyEscapes = [256]byte{'\\': '\\', '\t': 't', '\n': 'n', '\r': 'r'}
+
+func appendEscaped(dst, text []byte) []byte {
+	start := 0
+	for i, b := range text {
+		if letter := copyEscapes[b]; letter != 0 {
+			dst, start = append(append(dst, text[start:i]...), '\\', letter), i+1
+		}
+	}
+	return append(dst, text[start:]...)
+}
+
+// keepBuffer keeps a buffer for the next statement, unless it is unusually large.
+func (t *task) keepBuffer(buffer []byte) {
+	if cap(buffer) <= 2*maxBatchBytes {
+		t.buffer = buffer
+	}
+}
+
+// withPostgreSQL calls use with the driver's connection, which takes parameters as they are encoded.
+func (tx *transaction) withPostgreSQL(use func(*pgconn.PgConn) error) error {
+	return tx.conn.Raw(func(conn any) error { return use(conn.(*stdlib.Conn).Conn().PgConn()) })
+}
