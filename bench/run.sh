@@ -12,6 +12,8 @@ echo; echo "== the Elasticsearch sink, against a bare bulk loop with the same do
 ES_JAVA_OPTS="-Xms2g -Xmx2g" CGO_ENABLED=0 go test -run '^$' -bench Documents -benchtime 300x ./connectors/elasticsearch | grep '^Benchmark'
 echo; echo "== the lake's Parquet writer, against pyarrow on the same rows (x-arrow: our time divided by its)"
 CGO_ENABLED=0 go test -run '^$' -bench AgainstArrow -benchtime 3x ./connectors/lake | grep '^Benchmark'
+echo; echo "== the JDBC sink, beside Debezium's (x-debezium: ours divided by its)"
+CGO_ENABLED=0 go test -trimpath -run '^$' -bench AgainstDebezium -benchtime 1x ./connectors/jdbc/sink | grep '^Benchmark'
 echo; echo "== start of the schema registry"
 CGO_ENABLED=0 go run -trimpath ./bench/registry
 echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"

@@ -15,6 +15,8 @@ func TestSinksThatAppendAreKnownByTheirConfiguration(t *testing.T) {
 		{"lake", "", true},
 		{"other", "key.ignore=true topic.key.ignore=t", false},
 		{"elasticsearch", "", false},
+		{"jdbc-sink", "pk.mode=kafka", true},
+		{"jdbc-sink", "primary.key.mode=record_key", false},
 		{"elasticsearch", "key.ignore=TRUE", true},
 		{"elasticsearch", "topic.key.ignore=s,t", true},
 		{"elasticsearch", "topic.key.ignore=s", false},

@@ -79,6 +79,7 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 		"file-sink.md":     {Input: "row"},
 		"file-source.md":   {Target: "lines"},
 		"iceberg.md":       {Input: "event", Target: "shop_inventory/customers", Contains: []string{"7|" + sampleName}},
+		"jdbc-sink.md":     {Input: "event", Contains: []string{"shop_inventory_customers"}},
 		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
 		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
 	}
@@ -128,6 +129,8 @@ func (c *configurationCase) run(t *testing.T) {
 	plugins := []string{"mysql", "elasticsearch", "lake", "file"}
 	if c.has("iceberg.catalog.warehouse") {
 		plugins = []string{"iceberg"}
+	} else if c.has("pk.mode") {
+		plugins = []string{"jdbc"}
 	}
 	s := newServer(t, plugins...)
 	add(t, filepath.Join(s.Dir, "penstock.properties"), "key.converter=JsonConverter\nvalue.converter=JsonConverter\n")
@@ -206,6 +209,12 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 
 	c.produceSamples(t, s)
 	switch {
+	case c.has("pk.mode"):
+		c.Config["connection.url"] = "jdbc:sqlite:" + path
+		return func() string {
+			content, _ := os.ReadFile(path) // it may not be there yet
+			return string(content)
+		}
 	case c.has("connection.url"):
 		return c.prepareIndex(t)
 	case c.has("s3.bucket.name"):

@@ -62,6 +62,17 @@ func (b *batch) value(c *change, index int) (value []byte, isNull bool) {
 	return b.data[at.from:at.to], false
 }
 
+// writable returns the changes that have not failed.
+func (b *batch) writable() []*change {
+	changes := make([]*change, 0, len(b.changes))
+	for i := range b.changes {
+		if c := &b.changes[i]; c.err == nil {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}
+
 // tables returns the tables of the changes.
 func (b *batch) tables() (tables []*table) {
 	for i := range b.changes {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -266,6 +267,9 @@ func (t *task) explain(err error) error {
 	since := t.failingSince.UTC().Format(time.RFC3339)
 	switch sqldb.Classify(err) {
 	case sqldb.Away:
+		if cause, ok := errors.AsType[*net.OpError](err); ok { // the driver for PostgreSQL repeats it for each attempt
+			err = cause
+		}
 		return connectapi.Retry(fmt.Errorf("%s is not available since %s: %w", t.db, since, err), 0)
 	case sqldb.Conflict:
 		return connectapi.Retry(fmt.Errorf("other transactions in %s are in the way since %s: %w", t.db, since, err), 0)

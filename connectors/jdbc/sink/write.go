@@ -24,17 +24,12 @@ const (
 
 // writeBatch writes the batch in one transaction.
 func (t *task) writeBatch(ctx context.Context) error {
-	var changes []*change
-	for i := range t.batch.changes {
-		if c := &t.batch.changes[i]; c.err == nil {
-			changes = append(changes, c)
-		}
-	}
 	if len(t.batch.changes) == 0 && !t.offsets.hasMoved() {
 		return nil
 	}
 
 	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
+	changes := t.batch.writable()
 	isWhole := len(changes) == len(t.batch.changes)
 	if isWhole && canRollBack(changes) {
 		if err := t.write(ctx, changes, allAtOnce); !isRecordError(err) {
@@ -47,7 +42,7 @@ func (t *task) writeBatch(ctx context.Context) error {
 	}
 	err := t.write(ctx, changes, inHalves)
 	if isRecordError(err) && t.db.Dialect == sqldb.PostgreSQL {
-		err = t.write(ctx, changes, checkingNow)
+		err = t.write(ctx, t.batch.writable(), checkingNow)
 	}
 	if isRecordError(err) {
 		return connectapi.DataError(fmt.Errorf("%w; to find the record, make the constraint immediate", err))
