@@ -70,8 +70,8 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 	sh.await("topic consume replica.failed", "Twin")
 }
 
-// TestJDBCSinkSurvivesKills kills the server or the database while three tasks write exactly once into a table without a key.
-// PENSTOCK_KILLS is the number of kills. The tests of the connector kill its plugin.
+// TestJDBCSinkSurvivesKills kills the server or the database while three tasks write exactly once into a table without
+// a key. PENSTOCK_KILLS is the number of kills. The tests of the connector kill its plugin.
 func TestJDBCSinkSurvivesKills(t *testing.T) {
 	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
 	if err != nil {

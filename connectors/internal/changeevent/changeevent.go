@@ -30,8 +30,8 @@ func EnvelopeOf(value *connectapi.Schema) *Envelope {
 	return nil
 }
 
-// hasRowOrOrigin reports whether a value with the fields op and source has the rest of Debezium's envelope. Without a schema,
-// before and after are missing if they are null, as in a truncation. Then only its source tells.
+// hasRowOrOrigin reports whether a value with the fields op and source has the rest of Debezium's envelope. Without a
+// schema, before and after are missing if they are null, as in a truncation. Then only its source tells.
 func hasRowOrOrigin(value *connectapi.Schema) bool {
 	source, _ := value.Field("source")
 	has := func(name string) bool { return source.Schema.FieldIndex(name) >= 0 }
@@ -64,8 +64,8 @@ func (e *Envelope) Read(value connectapi.Value) (event Event, err error) {
 // Placeholders are the values that stand for one which the source has left out. The first is the shortest.
 type Placeholders [][]byte
 
-// PlaceholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode, or in JSON
-// without a schema.
+// PlaceholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode,
+// or in JSON without a schema.
 func PlaceholdersOf(text string) Placeholders {
 	if text == "" {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// Config is the configuration of the connector. The keys are those of Confluent's, unless their text says otherwise. Most
-// old names are those of Debezium's.
+// Config is the configuration of the connector. The keys are those of Confluent's, unless their text says otherwise.
+// Most old names are those of Debezium's.
 type Config struct {
 	sqldb.Config
 

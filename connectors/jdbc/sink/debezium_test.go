@@ -125,8 +125,8 @@ func newTableName() string {
 	return fmt.Sprint("compared", databases.Add(1))
 }
 
-// Our sink writes twice: into a table that it creates, and into one that Debezium has created. docs/connectors/jdbc-sink.md
-// explains the differences.
+// Our sink writes twice: into a table that it creates, and into one that Debezium has created.
+// docs/connectors/jdbc-sink.md explains the differences.
 func TestTablesEqualThoseOfDebezium(t *testing.T) {
 	if os.Getenv("PENSTOCK_SLOW") == "" {
 		t.Skip("it needs PENSTOCK_SLOW=1")
@@ -167,8 +167,9 @@ func TestTablesEqualThoseOfDebezium(t *testing.T) {
 	}, servers...)
 }
 
-// BenchmarkAgainstDebezium writes 40,000 rows of 10 columns in batches of 2,000. Debezium's task gets them from its memory, and
-// our plugin through its protocol. They take turns, and the first rounds warm up the JVM. The CPU is that of their processes.
+// BenchmarkAgainstDebezium writes 40,000 rows of 10 columns in batches of 2,000. Debezium's task gets them from its
+// memory, and our plugin through its protocol. They take turns, and the first rounds warm up the JVM. The CPU is that
+// of their processes.
 func BenchmarkAgainstDebezium(b *testing.B) {
 	const rows, warmUps, rounds = 40_000, 3, 5
 	price, stamp := connectapi.NewDecimal(2).Parameter("connect.decimal.precision", "10"), connectapi.NewTimestamp()

@@ -35,8 +35,8 @@ func (t *task) execute(ctx context.Context, tx *transaction, s step) error {
 	return err
 }
 
-// patch updates rows, and inserts those that are missing. An upsert could not do it: the databases refuse its row for a
-// required column that it lacks, before they look for its key.
+// patch updates rows, and inserts those that are missing. An upsert could not do it: the databases refuse its row for
+// a required column that it lacks, before they look for its key.
 func (t *task) patch(ctx context.Context, tx *transaction, s step) error {
 	found, err := t.run(ctx, tx, statement{update, s.shape}, s.rows)
 	switch {

@@ -98,8 +98,8 @@ func numbered(from, to int64) (records []record) {
 
 func isBad(id int64) bool { return id%997 == 500 }
 
-// The table has no key, so it would take any record twice. Each process begins at an offset that is at most the durable one, as
-// after a worker that was killed before its commit.
+// The table has no key, so it would take any record twice. Each process begins at an offset that is at most the
+// durable one, as after a worker that was killed before its commit.
 func TestExactlyOnceSurvivesKills(t *testing.T) {
 	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
 	if err != nil {

@@ -42,7 +42,8 @@ func isRecordError(err error) bool {
 	return ok
 }
 
-// layoutOf returns the layout of an event. For a new one it creates or alters the table, if that is necessary and allowed.
+// layoutOf returns the layout of an event. For a new one it creates or alters the table, if that is necessary and
+// allowed.
 func (t *task) layoutOf(ctx context.Context, target *table, e *event) (*layout, error) {
 	key := layoutKey{target, e.topic, e.key.Schema(), e.row.Schema()}
 	if l, ok := t.layouts[key]; ok {
@@ -142,7 +143,8 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 	return fields, nil
 }
 
-// listFields returns the fields of a key or a row, or one with the given name if it has none. Their indexes begin at first.
+// listFields returns the fields of a key or a row, or one with the given name if it has none. Their indexes begin at
+// first.
 func listFields(schema *connectapi.Schema, name string, first int, isInferred bool) (fields []field) {
 	if schema == nil {
 		return nil

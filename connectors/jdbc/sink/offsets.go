@@ -36,8 +36,9 @@ type claim struct {
 	stored position
 }
 
-// offsets keeps the table of exactly_once, which has a row for each partition of a connector. A task that gets a partition
-// raises its epoch, which fences the task that had it before. Without exactly_once it has no claims, and does nothing.
+// offsets keeps the table of exactly_once, which has a row for each partition of a connector. A task that gets a
+// partition raises its epoch, which fences the task that had it before. Without exactly_once it has no claims, and
+// does nothing.
 type offsets struct {
 	db        *sqldb.DB
 	table     sqldb.TableName
@@ -119,8 +120,8 @@ func (o *offsets) sql(text string) string {
 
 const ofPartition = " WHERE connector = ? AND topic = ? AND topic_partition = ?"
 
-// lock adds a number to the epoch of a partition, and returns its row, which is made if it is missing. It waits for any
-// transaction that still writes the partition.
+// lock adds a number to the epoch of a partition, and returns its row, which is made if it is missing. It waits for
+// any transaction that still writes the partition.
 func (o *offsets) lock(ctx context.Context, tx *transaction, tp connectapi.TopicPartition, raise int64) (claim, error) {
 	statement := o.sql("UPDATE TABLE SET epoch = epoch + ?" + ofPartition)
 	if _, err := tx.ExecContext(ctx, statement, raise, o.connector, tp.Topic, tp.Partition); err != nil {
@@ -162,8 +163,8 @@ func (t *task) claimPartitions(ctx context.Context, partitions connectapi.Offset
 	return err
 }
 
-// reloadOffsets is called after errOffsetsDiffer. The cause is a commit whose answer was lost, a successor, or a database
-// that has lost transactions.
+// reloadOffsets is called after errOffsetsDiffer. The cause is a commit whose answer was lost, a successor, or a
+// database that has lost transactions.
 func (t *task) reloadOffsets(ctx context.Context) error {
 	o := t.offsets
 	return t.transact(ctx, func(tx *transaction) error {

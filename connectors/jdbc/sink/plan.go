@@ -13,8 +13,8 @@ type step struct {
 	rows  []*change
 }
 
-// plan returns few steps that leave the tables as the changes would, one after the other. It does not know about other unique
-// keys and foreign keys. If the steps break one, the caller makes plans for fewer changes.
+// plan returns few steps that leave the tables as the changes would, one after the other. It does not know about other
+// unique keys and foreign keys. If the steps break one, the caller makes plans for fewer changes.
 func (b *batch) plan(changes []*change) (steps []step) {
 	var tables []*table
 	byTable := map[*table][]*change{}

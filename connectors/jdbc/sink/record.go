@@ -199,8 +199,8 @@ func appendValues(dst []connectapi.Value, v connectapi.Value) ([]connectapi.Valu
 	return dst, in.Err()
 }
 
-// isLeftOut reports whether a value stands for one that the source has left out. Debezium puts the placeholder into an array
-// or a map as its only element, and into an array of integers byte by byte.
+// isLeftOut reports whether a value stands for one that the source has left out. Debezium puts the placeholder into an
+// array or a map as its only element, and into an array of integers byte by byte.
 func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
 	if len(placeholders) == 0 || len(v.Encoded()) < len(placeholders[0]) || len(v.Encoded()) > 4*len(placeholders[0])+8 {
 		return false

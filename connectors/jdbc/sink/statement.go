@@ -18,8 +18,9 @@ type statement struct {
 
 // sql returns the statement for a number of rows.
 //
-// That for PostgreSQL has an array for each column, whatever the number. The others have the values of each row in the order
-// of the columns, but an update has its key last. Only those of MySQL that don't update can have more than one row.
+// That for PostgreSQL has an array for each column, whatever the number. The others have the values of each row in the
+// order of the columns, but an update has its key last. Only those of MySQL that don't update can have more than one
+// row.
 func (s statement) sql(d sqldb.Dialect, rows int) string {
 	w := sqlWriter{statement: s, dialect: d, name: d.QuoteTable(s.table.name)}
 	switch {
@@ -51,8 +52,8 @@ func (w *sqlWriter) keyColumns() []*column { return w.columns[:w.keys] }
 
 func (w *sqlWriter) otherColumns() []*column { return w.columns[w.keys:] }
 
-// list returns the pattern for each column, with a separator between them. In the pattern, # stands for the name of the
-// column, and ? for its value.
+// list returns the pattern for each column, with a separator between them. In the pattern, # stands for the name of
+// the column, and ? for its value.
 func (w *sqlWriter) list(columns []*column, pattern, separator string) string {
 	var text strings.Builder
 	for i, c := range columns {
@@ -95,8 +96,8 @@ func (w *sqlWriter) value(c *column) string {
 
 var typeModifier = regexp.MustCompile(`\([^()"]*\)`)
 
-// castType returns the type of a column of PostgreSQL without its length. A cast to a length would cut a value in silence,
-// while the assignment to the column refuses it.
+// castType returns the type of a column of PostgreSQL without its length. A cast to a length would cut a value in
+// silence, while the assignment to the column refuses it.
 func castType(c *column) string {
 	element := strings.TrimSuffix(c.Type, "[]")
 	switch element {
@@ -189,8 +190,8 @@ func (w *sqlWriter) onConflict() string {
 		w.list(w.keyColumns(), "#", ", "), w.list(w.otherColumns(), "# = excluded.#", ", "))
 }
 
-// onDuplicateKey returns the clause for MySQL. That would also update a row with another key, if it has the same value in any
-// unique index. So for such a row the first assignment runs a subquery that fails; see isGuardError.
+// onDuplicateKey returns the clause for MySQL. That would also update a row with another key, if it has the same value
+// in any unique index. So for such a row the first assignment runs a subquery that fails; see isGuardError.
 func (w *sqlWriter) onDuplicateKey() string {
 	first := w.dialect.Quote(w.columns[0].Name)
 	clause := fmt.Sprintf(" ON DUPLICATE KEY UPDATE %s = IF(%s, %[1]s, (SELECT %[1]s UNION ALL SELECT %[1]s))",

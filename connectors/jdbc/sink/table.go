@@ -208,7 +208,8 @@ const uniqueKeysOfMySQL = `
 SELECT index_name, column_name FROM information_schema.statistics
 WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND non_unique = 0 AND column_name IS NOT NULL`
 
-// checkUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a statement.
+// checkUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a
+// statement.
 func (t *task) checkUniqueKey(ctx context.Context, s *shape) error {
 	key, description := namesOf(s.key.columns), s.table.description
 	if !t.db.Dialect.IsMySQL() || description.IsView || hasSameNames(key, description.Key) {

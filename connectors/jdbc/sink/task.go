@@ -82,8 +82,8 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 	return t, nil
 }
 
-// Assigned claims partitions for exactly_once. They begin at their committed offsets, and not at the stored ones: only a
-// record tells whether those belong to the topic as it is now.
+// Assigned claims partitions for exactly_once. They begin at their committed offsets, and not at the stored ones: only
+// a record tells whether those belong to the topic as it is now.
 func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
 	if !t.settings.isExactlyOnce || len(committed) == 0 {
 		return nil, nil

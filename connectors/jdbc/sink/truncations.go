@@ -6,8 +6,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// A truncate event is in one partition, and the records of the others have no order with it. So it may remove rows that were
-// written after it, or older rows may follow it. The times of records tell, as far as this task gets them.
+// A truncate event is in one partition, and the records of the others have no order with it. So it may remove rows
+// that were written after it, or older rows may follow it. The times of records tell, as far as this task gets them.
 
 // maxTimelines bounds the tables that are watched.
 const maxTimelines = 10_000

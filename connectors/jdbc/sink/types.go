@@ -204,8 +204,8 @@ func isBitVarying(f field) bool {
 	return strings.EqualFold(name, "varbit")
 }
 
-// keyType returns a type that can be in a key, in place of one that has no limit. Strings that differ in their case are
-// different keys.
+// keyType returns a type that can be in a key, in place of one that has no limit. Strings that differ in their case
+// are different keys.
 func keyType(d sqldb.Dialect, usual string, keyColumns int) string {
 	switch {
 	case usual == "LONGTEXT": // a key has at most 3,072 bytes, and a character four

@@ -10,7 +10,8 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// maxIdleInTransaction is how long the server keeps the locks of a task that has gone silent. Its successor waits for them.
+// maxIdleInTransaction is how long the server keeps the locks of a task that has gone silent. Its successor waits for
+// them.
 const maxIdleInTransaction = time.Minute
 
 // attempt is a way to write a batch. Each one is tried if the one before has ended with the error of a record.
@@ -89,8 +90,8 @@ func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) er
 	return nil
 }
 
-// bisect applies all changes that the database accepts, and sets the error of the others. The halves keep their order, so a
-// change that needs an earlier one, as for a unique key or a foreign key, does not fail.
+// bisect applies all changes that the database accepts, and sets the error of the others. The halves keep their order,
+// so a change that needs an earlier one, as for a unique key or a foreign key, does not fail.
 func (t *task) bisect(ctx context.Context, tx *transaction, changes []*change) error {
 	if len(changes) <= 1 || canRollBack(changes) {
 		err := t.applyOrUndo(ctx, tx, changes)

@@ -77,7 +77,8 @@ func (db *DB) Database() string {
 	return db.url.database
 }
 
-// Warnings returns a connectapi.ConfigWarning for properties that have no effect, and for a dialect that is not proven.
+// Warnings returns a connectapi.ConfigWarning for properties that have no effect, and for a dialect that is not
+// proven.
 func (db *DB) Warnings() error {
 	var warnings []error
 	if names := db.url.unused(); len(names) > 0 {

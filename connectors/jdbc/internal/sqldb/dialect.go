@@ -54,8 +54,8 @@ func (d Dialect) Quote(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// Fold returns the name that the database makes of an identifier without quotes. Statements always quote their names. A
-// connector that is told not to quote folds them first, which has the same effect and is safe for any name.
+// Fold returns the name that the database makes of an identifier without quotes. Statements always quote their names.
+// A connector that is told not to quote folds them first, which has the same effect and is safe for any name.
 func (d Dialect) Fold(name string) string {
 	switch d {
 	case PostgreSQL:
@@ -86,8 +86,8 @@ func (d Dialect) Param(n int) string {
 	return "?"
 }
 
-// TableName is the name of a table, with the parts that JDBC has. An empty part is that of the connection. The databases
-// of MySQL are catalogs, and it has no schemas.
+// TableName is the name of a table, with the parts that JDBC has. An empty part is that of the connection. The
+// databases of MySQL are catalogs, and it has no schemas.
 type TableName struct {
 	Catalog, Schema, Table string
 }

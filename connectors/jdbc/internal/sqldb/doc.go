@@ -1,5 +1,5 @@
-// Package sqldb is what the JDBC sink and the JDBC source share. There is no Java in it: it reads a JDBC URL, and connects
-// with a driver for database/sql.
+// Package sqldb is what the JDBC sink and the JDBC source share. There is no Java in it: it reads a JDBC URL, and
+// connects with a driver for database/sql.
 //
 // [Config] has the keys of the connection, and [Open] makes a [DB] of them. Its [Dialect] quotes names and writes
 // parameters. [DB.Describe] reads the columns and the key of a table, and [Classify] says what an error means.

@@ -25,12 +25,13 @@ type Table struct {
 type Column struct {
 	Name string
 
-	// Declaration is the type as the database prints it, such as "numeric(10,2)". Type is that in lower case and without
-	// its arguments, such as "numeric", "timestamp with time zone", "int unsigned" or "text[]". For a domain of
-	// PostgreSQL both are those of its base type.
+	// Declaration is the type as the database prints it, such as "numeric(10,2)". Type is that in lower case and
+	// without its arguments, such as "numeric", "timestamp with time zone", "int unsigned" or "text[]". For a domain
+	// of PostgreSQL both are those of its base type.
 	Declaration, Type string
 
-	// Size and Scale are the first and the second argument of the type, or -1. Size is a length, or a number of digits.
+	// Size and Scale are the first and the second argument of the type, or -1. Size is a length, or a number of
+	// digits.
 	Size, Scale int
 
 	IsNullable      bool
@@ -56,7 +57,8 @@ func (t *Table) Column(name string) *Column {
 	return &t.Columns[i]
 }
 
-// Describe returns a table, or nil if it does not exist. It asks through q, which is db itself or one of its connections.
+// Describe returns a table, or nil if it does not exist. It asks through q, which is db itself or one of its
+// connections.
 func (db *DB) Describe(ctx context.Context, q Querier, name TableName) (*Table, error) {
 	query, args := db.Dialect.describeQuery(name)
 	table, err := readTable(ctx, q, query, args)
