@@ -64,7 +64,8 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 		INSERT INTO products (name, price) VALUES ('Fig', 1.10)`)
 
 	await("SELECT count(*) || ' ' || count(*) FILTER (WHERE status = 'paid') || ' ' || max(id) FROM orders",
-		strings.ReplaceAll(source.Exec(t, "SELECT count(*), sum(status = 'paid'), max(id) FROM shop.orders"), "\t", " "))
+		strings.ReplaceAll(source.Exec(t, "SELECT count(*), sum(status = 'paid'), max(id) FROM shop.orders"), "\t",
+			" "))
 	await("SELECT string_agg(name, ' ' ORDER BY id) FROM customers", "Ada Grace Edsger Barbara Alan")
 	await("SELECT string_agg(p::text, ' ') FROM products p", "(1,Fig,1.10,5)")
 	sh.await("topic consume replica.failed", "Twin")
@@ -97,7 +98,10 @@ func TestJDBCSinkSurvivesKills(t *testing.T) {
 		records := make([]*kgo.Record, n)
 		for i := range records {
 			total++
-			records[i] = &kgo.Record{Topic: "t", Partition: int32(total % 3), Value: fmt.Appendf(nil, `{"n":%d}`, total)}
+			records[i] = &kgo.Record{
+				Topic: "t", Partition: int32(total % 3),
+				Value: fmt.Appendf(nil, `{"n":%d}`, total),
+			}
 		}
 		produce(t, s, records...)
 	}

@@ -22,7 +22,12 @@ type Event struct {
 
 // EnvelopeOf returns where the fields of an envelope are, or nil if the struct is none. The schema may be inferred.
 func EnvelopeOf(value *connectapi.Schema) *Envelope {
-	e := Envelope{value.FieldIndex("op"), value.FieldIndex("before"), value.FieldIndex("after"), value.FieldIndex("source")}
+	e := Envelope{
+		op:     value.FieldIndex("op"),
+		before: value.FieldIndex("before"),
+		after:  value.FieldIndex("after"),
+		source: value.FieldIndex("source"),
+	}
 	hasOperation := e.op >= 0 && value.Fields()[e.op].Schema.Type() == connectapi.TypeString
 	if hasOperation && isStruct(value, "source") && hasRowOrOrigin(value) {
 		return &e

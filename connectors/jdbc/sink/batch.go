@@ -152,7 +152,9 @@ func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 
 // leaveOut removes columns from the shape of a change.
 func (c *change) leaveOut(columns []*column) error {
-	rest := slices.DeleteFunc(slices.Clone(c.columns), func(other *column) bool { return slices.Contains(columns, other) })
+	rest := slices.DeleteFunc(slices.Clone(c.columns), func(other *column) bool {
+		return slices.Contains(columns, other)
+	})
 	if len(rest) == 0 {
 		return errNoFields
 	}

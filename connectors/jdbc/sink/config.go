@@ -56,7 +56,10 @@ var otherKeys = slices.Concat(sqldb.OtherKeys, []connectapi.OtherKey{
 	{Pattern: `date\.timezone`, Ignored: "a date is written as it is, whatever db.timezone says"},
 	{Pattern: `table\.types`, Ignored: "tables, partitioned tables and views are all written"},
 	{Pattern: `mssql\.use\.merge\.holdlock`, Ignored: "MERGE always holds its lock"},
-	{Pattern: `use\.reduction\.buffer|keyed\.message\.batch\.mode`, Ignored: "the changes of a key in one batch are always collapsed"},
+	{
+		Pattern: `use\.reduction\.buffer|keyed\.message\.batch\.mode`,
+		Ignored: "the changes of a key in one batch are always collapsed",
+	},
 	{Pattern: `dialect\.postgres\.unnest\.insert\.enabled`, Ignored: "unnest is always used"},
 	{Pattern: `dialect\.postgres\.postgis\.schema`, Ignored: "no function of PostGIS is called"},
 	{Pattern: `connection\.restart\.on\.errors`, Ignored: "a broken connection is always opened again"},

@@ -18,9 +18,10 @@ const (
 // Sink is the connector jdbc-sink.
 var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	Info: connectapi.Info{
-		Name:      "jdbc-sink",
-		Version:   "1.0.0",
-		Doc:       "Writes records as rows into PostgreSQL, MySQL, MariaDB or SQLite, and creates and extends their tables.",
+		Name:    "jdbc-sink",
+		Version: "1.0.0",
+		Doc: "Writes records as rows into PostgreSQL, MySQL, MariaDB or SQLite, " +
+			"and creates and extends their tables.",
 		Aliases:   []string{confluentClass, aivenClass, debeziumClass, shortClass},
 		Metrics:   metrics,
 		OtherKeys: otherKeys,

@@ -118,7 +118,8 @@ func schemaAsJSON(s *connectapi.Schema) map[string]any {
 	return object
 }
 
-const debeziumKeys = "connector.class=" + debeziumClass + " primary.key.mode=record_key insert.mode=upsert schema.evolution=basic "
+const debeziumKeys = "connector.class=" + debeziumClass +
+	" primary.key.mode=record_key insert.mode=upsert schema.evolution=basic "
 
 // newTableName returns a name that no other test uses. Debezium finds a table in any database of the server.
 func newTableName() string {
@@ -136,7 +137,8 @@ func TestTablesEqualThoseOfDebezium(t *testing.T) {
 		isMySQL := theirs.Dialect.IsMySQL()
 		cases := slices.DeleteFunc(typeCases(), func(c typeCase) bool { // Debezium fails for these
 			isArray := c.schema.MustBuild().Type() == connectapi.TypeArray
-			return isMySQL && (isArray || c.name == "zoned_time") || theirs.Dialect == sqldb.MariaDB && c.name == "pairs"
+			return isMySQL && (isArray || c.name == "zoned_time") || theirs.Dialect == sqldb.MariaDB &&
+				c.name == "pairs"
 		})
 		records := recordsOfTypes(cases)
 		ours := newDatabase(t, theirs.Dialect)
@@ -159,7 +161,8 @@ func TestTablesEqualThoseOfDebezium(t *testing.T) {
 			// It takes the bytes of bits in the wrong order. The other two have a column of another type.
 			differsInTheirs := c.name == "bits12"
 			differsInOurs := differsInTheirs || c.name == "dec_variable" && isMySQL || c.name == "pairs" && !isMySQL
-			if slices.Equal(inTheirs, want[c.name]) == differsInTheirs || slices.Equal(inOurs, want[c.name]) == differsInOurs {
+			if slices.Equal(inTheirs, want[c.name]) == differsInTheirs ||
+				slices.Equal(inOurs, want[c.name]) == differsInOurs {
 				t.Errorf("%s: Debezium has written %q into %s; we have written %q there, and %q into %s",
 					c.name, want[c.name], theirType, inTheirs, inOurs, ourType)
 			}
@@ -173,13 +176,16 @@ func TestTablesEqualThoseOfDebezium(t *testing.T) {
 func BenchmarkAgainstDebezium(b *testing.B) {
 	const rows, warmUps, rounds = 40_000, 3, 5
 	price, stamp := connectapi.NewDecimal(2).Parameter("connect.decimal.precision", "10"), connectapi.NewTimestamp()
-	schema := structOf("id", integer, "customer", integer, "quantity", connectapi.Int32Schema, "price", price.MustBuild(),
+	schema := structOf("id", integer, "customer", integer, "quantity", connectapi.Int32Schema, "price",
+		price.MustBuild(),
 		"weight", connectapi.Float64Schema, "paid", connectapi.BooleanSchema, "created", stamp.MustBuild(),
 		"name", connectapi.StringSchema, "city", connectapi.StringSchema, "note", optionalText)
 	var records []record
 	for i := range rows {
-		records = append(records, rowOf(schema, i, int64(i*7), int32(i%100), decimalOf(fmt.Sprint(i, ".25")), float64(i)/8, i%2 == 0,
-			time.UnixMilli(1_700_000_000_000+int64(i)), fmt.Sprint("customer number ", i), "Amsterdam", "leave it at the door"))
+		records = append(records, rowOf(schema, i, int64(i*7), int32(i%100), decimalOf(fmt.Sprint(i, ".25")),
+			float64(i)/8, i%2 == 0,
+			time.UnixMilli(1_700_000_000_000+int64(i)), fmt.Sprint("customer number ",
+				i), "Amsterdam", "leave it at the door"))
 	}
 
 	for _, c := range []struct {

@@ -3,13 +3,13 @@
 // A record goes this way:
 //
 //  1. The task (task.go) finds out what it asks for, and its key (record.go), and the name of its table (names.go).
-//  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not seen, the
-//     task first creates or alters the table (table.go, types.go).
-//  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go, temporal.go).
-//     The record is now a change in the batch (batch.go).
+//  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not
+//     seen, the task first creates or alters the table (table.go, types.go).
+//  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,
+//     temporal.go). The record is now a change in the batch (batch.go).
 //  4. The changes are collapsed by key and grouped into few statements (plan.go, statement.go), which run in one
-//     transaction (write.go, execute.go, postgresql.go). If the database refuses a row, the transaction is made again, and
-//     the changes are halved until that row is alone.
+//     transaction (write.go, execute.go, postgresql.go). If the database refuses a row, the transaction is made
+//     again, and the changes are halved until that row is alone.
 //
 // With exactly_once the transaction also moves the offsets in a table of the same database (offsets.go).
 //
@@ -18,7 +18,7 @@
 //	I1  When Write returns nil, each of its records is committed, has failed, or asks for nothing.
 //	I2  A transaction commits only after the worker has dealt with the records that have failed in it.
 //	I3  A record fails only if it is refused alone, after all before it, and by the table as it is now.
-//	I4  With exactly_once, rows and offsets commit together, and only for the task with the latest epoch of the partition.
+//	I4  With exactly_once, rows and offsets commit together, and only for the task with the latest epoch.
 //	I5  Tables and columns are only added, and never within a transaction.
 //	I6  Values reach the database as parameters, and names in quotes. Only the defaults of new columns are literals.
 package sink

@@ -29,10 +29,14 @@ func (t *task) execute(ctx context.Context, tx *transaction, s step) error {
 	}
 
 	_, err := t.run(ctx, tx, s.statement, s.rows)
-	if i := slices.IndexFunc(s.rows, func(c *change) bool { return c.lacks != "" }); err == nil && s.verb == insert && i >= 0 {
+	if err != nil || s.verb != insert {
+		return err
+	}
+
+	if i := slices.IndexFunc(s.rows, func(c *change) bool { return c.lacks != "" }); i >= 0 {
 		t.status.warnOfLeftOutValues(s.table, s.rows[i].lacks)
 	}
-	return err
+	return nil
 }
 
 // patch updates rows, and inserts those that are missing. An upsert could not do it: the databases refuse its row for
@@ -72,7 +76,8 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 	case err == nil:
 		return found, nil
 	case isGuardError(err) && s.verb == upsert:
-		return 0, blame(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index", s.table.name))
+		return 0, blame(fmt.Errorf("writing table %s: a row with another key has the same value in a unique index",
+			s.table.name))
 	case lacksUniqueKey(err) && s.verb == upsert:
 		return 0, noUniqueKeyError(s.shape)
 	}
@@ -119,7 +124,8 @@ func (t *task) runWithIdentity(ctx context.Context, tx *transaction, s statement
 }
 
 // runPrepared runs a prepared statement as often as it takes.
-func (t *task) runPrepared(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+func (t *task) runPrepared(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
+	var found int64
 	var args []any
 	for len(rows) > 0 {
 		n := t.rowsPerStatement(s, rows)

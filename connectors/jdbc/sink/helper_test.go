@@ -21,7 +21,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-
 	testenv.Main(m)
 }
 
@@ -61,7 +60,10 @@ func newDatabase(t testing.TB, d sqldb.Dialect) *database {
 		db, err := sqldb.Open(sqldb.Config{URL: url, User: user, Password: connectapi.Password(password)})
 		must(t, err)
 		t.Cleanup(func() { db.Close() })
-		return &database{db, t, map[string]string{"connection.url": url, "connection.user": user, "connection.password": password}}
+		return &database{db, t, map[string]string{
+			"connection.url": url, "connection.user": user,
+			"connection.password": password,
+		}}
 	}
 	if server != "" {
 		admin := connect(server)
@@ -306,7 +308,8 @@ func (r *run) try(records ...record) error {
 		for _, header := range record.headers {
 			headers = headers.AppendHeader(catalog, header.Name, header.Value)
 		}
-		batch.AppendConsumed(route, cmp.Or(record.millis, connectapi.NoTime), r.next+int64(i), record.key.Encoded(), record.value.Encoded(), headers)
+		batch.AppendConsumed(route, cmp.Or(record.millis, connectapi.NoTime), r.next+int64(i), record.key.Encoded(),
+			record.value.Encoded(), headers)
 	}
 
 	schemas, routes := catalog.Announce()
@@ -318,7 +321,8 @@ func (r *run) try(records ...record) error {
 	}
 
 	onFail := func(record *connectapi.Record, err error) { r.failed[record.Offset] = err }
-	err := r.task.Write(r.t.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory, onFail))
+	err := r.task.Write(r.t.Context(), connectapi.NewRecords(batch.Encoded(), batch.Len(), batch.Base(), directory,
+		onFail))
 	if err == nil {
 		r.next += int64(len(records))
 	}

@@ -59,7 +59,10 @@ func startPlugin(db *database, pairs string, from int64) *plugin {
 // send sends records that have the same schemas.
 func (p *plugin) send(records []record) error {
 	batch := p.sink.NewBatch()
-	route := &connectapi.Route{Topic: "t", Key: records[0].key.Schema(), Value: records[0].value.Schema(), History: "first"}
+	route := &connectapi.Route{
+		Topic: "t", Key: records[0].key.Schema(), Value: records[0].value.Schema(),
+		History: "first",
+	}
 	for _, r := range records {
 		must(p.t, batch.Append(route, connectapi.NoTime, p.sent, r.key.Encoded(), r.value.Encoded()))
 		p.sent++
@@ -175,7 +178,8 @@ func TestAcceptance(t *testing.T) {
 			Wrong:     db.config(exactlyOnce + "insert.mode=upsert"),
 			WrongKey:  "pk.mode",
 			Check: func(t *testing.T, n int) {
-				(&database{db.DB, t, nil}).expect("SELECT count(*), count(DISTINCT record_value) FROM acceptance", fmt.Sprint(n, ",", n))
+				(&database{db.DB, t, nil}).expect("SELECT count(*), count(DISTINCT record_value) FROM acceptance",
+					fmt.Sprint(n, ",", n))
 			},
 		})
 	}, sqldb.PostgreSQL)

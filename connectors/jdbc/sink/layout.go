@@ -83,7 +83,8 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 		case c.IsGenerated && !f.isKey:
 			continue
 		case slices.Contains(columns, c):
-			return nil, blame(fmt.Errorf("two fields belong into column %s of table %s; rename one", c.Name, target.name))
+			return nil, blame(fmt.Errorf("two fields belong into column %s of table %s; rename one",
+				c.Name, target.name))
 		}
 		columns, l.encoders = append(columns, c), append(l.encoders, newEncoder(t.db, f, c))
 	}
@@ -98,7 +99,8 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 	return l, nil
 }
 
-var errNoFields = errors.New("the record has no field to write; check its value, fields.whitelist and field.exclude.list")
+var errNoFields = errors.New("the record has no field to write; check its value, " +
+	"fields.whitelist and field.exclude.list")
 
 // fieldsOf returns the fields of an event that have columns. Those of the key are first.
 func (t *task) fieldsOf(e *event) ([]field, error) {
@@ -174,7 +176,8 @@ func (s *settings) chooseKey(candidates []field) (key []field, err error) {
 	for _, name := range s.KeyFields {
 		i := slices.IndexFunc(candidates, func(f field) bool { return f.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("pk.fields names %q, which the record does not have with pk.mode=%s", name, s.KeyMode)
+			return nil, fmt.Errorf("pk.fields names %q, which the record does not have with pk.mode=%s",
+				name, s.KeyMode)
 		}
 		key = append(key, candidates[i])
 	}

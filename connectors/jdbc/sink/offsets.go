@@ -27,7 +27,8 @@ type position struct {
 
 // covers reports whether a record is before the position. One of a topic that was created again is not.
 func (p position) covers(origin connectapi.Origin) bool {
-	return origin.Offset < p.next && (origin.History == p.history || connectapi.IsEarlierHistory(origin.History, p.history))
+	isOfTopic := origin.History == p.history || connectapi.IsEarlierHistory(origin.History, p.history)
+	return isOfTopic && origin.Offset < p.next
 }
 
 // claim is a task's right to write a partition.
@@ -77,8 +78,8 @@ func (s *settings) offsetTableName(d sqldb.Dialect) (sqldb.TableName, error) {
 func checkOffsetTable(description *sqldb.Table) error {
 	for _, f := range offsetFields() {
 		if description.Column(f.name) == nil {
-			return configError(offsetTableKey, "table %s has no column %s; name a table that is not used for anything else",
-				description.Name, f.name)
+			return configError(offsetTableKey,
+				"table %s has no column %s; name a table that is not used for anything else", description.Name, f.name)
 		}
 	}
 	if !description.HasTransactions {
@@ -120,11 +121,11 @@ func (o *offsets) sql(text string) string {
 
 const ofPartition = " WHERE connector = ? AND topic = ? AND topic_partition = ?"
 
-// lock adds a number to the epoch of a partition, and returns its row, which is made if it is missing. It waits for
+// lock adds n to the epoch of a partition, and returns its row, which is made if it is missing. It waits for
 // any transaction that still writes the partition.
-func (o *offsets) lock(ctx context.Context, tx *transaction, tp connectapi.TopicPartition, raise int64) (claim, error) {
+func (o *offsets) lock(ctx context.Context, tx *transaction, tp connectapi.TopicPartition, n int64) (claim, error) {
 	statement := o.sql("UPDATE TABLE SET epoch = epoch + ?" + ofPartition)
-	if _, err := tx.ExecContext(ctx, statement, raise, o.connector, tp.Topic, tp.Partition); err != nil {
+	if _, err := tx.ExecContext(ctx, statement, n, o.connector, tp.Topic, tp.Partition); err != nil {
 		return claim{}, err
 	}
 
@@ -136,7 +137,8 @@ func (o *offsets) lock(ctx context.Context, tx *transaction, tp connectapi.Topic
 		return c, err
 	}
 
-	statement = o.sql("INSERT INTO TABLE (connector, topic, topic_partition, epoch, next_offset) VALUES (?, ?, ?, 1, 0)")
+	statement = o.sql("INSERT INTO TABLE (connector, topic, topic_partition, epoch, next_offset) " +
+		"VALUES (?, ?, ?, 1, 0)")
 	_, err = tx.ExecContext(ctx, statement, o.connector, tp.Topic, tp.Partition)
 	return claim{epoch: 1}, err
 }
@@ -171,12 +173,13 @@ func (t *task) reloadOffsets(ctx context.Context) error {
 		for _, tp := range sortedPartitions(o.claims) {
 			known := o.claims[tp]
 			now, err := o.lock(ctx, tx, tp, 0)
+			isComparable := now.stored.history == known.stored.history || now.stored.next == 0
 			switch {
 			case err != nil:
 				return fmt.Errorf("reading table %s: %w", o.table, err)
 			case now.epoch > known.epoch:
 				return &fencedError{tp, o.table}
-			case now.stored.next < known.stored.next && (now.stored.history == known.stored.history || now.stored.next == 0):
+			case isComparable && now.stored.next < known.stored.next:
 				return lostTransactionsError(tp, now.stored.next, known.stored.next)
 			}
 			o.claims[tp] = now
@@ -187,9 +190,10 @@ func (t *task) reloadOffsets(ctx context.Context) error {
 
 // lostTransactionsError ends the task for good. Once it had written behind the gap, that could not be filled any more.
 func lostTransactionsError(tp connectapi.TopicPartition, from, to int64) error {
-	return connectapi.DataError(fmt.Errorf("the database has lost the records from offset %d to %d of topic %s, partition %d, "+
-		"as after a failover or a restore. Stop the connector, reset its offsets, and resume it: records that the database "+
-		"still has are left out. To go on without the lost ones, restart the task", from, to-1, tp.Topic, tp.Partition))
+	return connectapi.DataError(fmt.Errorf("the database has lost the records from offset %d to %d of topic %s, "+
+		"partition %d, as after a failover or a restore. Stop the connector, reset its offsets, and resume it: "+
+		"records that the database still has are left out. To go on without the lost ones, restart the task",
+		from, to-1, tp.Topic, tp.Partition))
 }
 
 // fencedError means that another task has got a partition.
@@ -227,7 +231,8 @@ func (o *offsets) hasMoved() bool {
 func (o *offsets) store(ctx context.Context, tx *transaction) error {
 	for _, tp := range sortedPartitions(o.pending) {
 		c, to := o.claims[tp], o.pending[tp]
-		statement := o.sql("UPDATE TABLE SET next_offset = ?, history = ?" + ofPartition + " AND epoch = ? AND next_offset = ?")
+		statement := o.sql("UPDATE TABLE SET next_offset = ?, history = ?" + ofPartition +
+			" AND epoch = ? AND next_offset = ?")
 		result, err := tx.ExecContext(ctx, statement,
 			to.next, to.history, o.connector, tp.Topic, tp.Partition, c.epoch, c.stored.next)
 		if err != nil {

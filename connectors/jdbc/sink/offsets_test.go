@@ -81,7 +81,8 @@ func newProxy(t *testing.T, db *database) *proxy {
 
 	url := db.keys["connection.url"]
 	server := regexp.MustCompile(`127[.\d]+:\d+`).FindString(url)
-	p := &proxy{keys: " connection.sslmode=disable connection.url=" + strings.Replace(url, server, listener.Addr().String(), 1)}
+	p := &proxy{keys: " connection.sslmode=disable connection.url=" +
+		strings.Replace(url, server, listener.Addr().String(), 1)}
 	go func() {
 		for {
 			client, err := listener.Accept()
@@ -112,7 +113,8 @@ func (p *proxy) serve(client net.Conn, address string) {
 		if err != nil || p.isDown.Load() {
 			return
 		}
-		if isCommit := n < 20 && bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit")); isCommit && p.lostCommit.Add(-1) == 0 {
+		isCommit := n < 20 && bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit"))
+		if isCommit && p.lostCommit.Add(-1) == 0 {
 			client.Close()
 			server.Write(buffer[:n])
 			<-answered
@@ -130,7 +132,8 @@ func TestDatabaseThatIsAwayIsWaitedFor(t *testing.T) {
 
 		p.isDown.Store(true)
 		for range 3 {
-			expectKind(t, r.try(row(2, "b")), connectapi.Transient, db.Dialect.String()+" at 127.0.0.1", "not available since")
+			expectKind(t, r.try(row(2, "b")), connectapi.Transient, db.Dialect.String()+" at 127.0.0.1",
+				"not available since")
 		}
 		p.isDown.Store(false)
 		r.write(row(2, "b"))

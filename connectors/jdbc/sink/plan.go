@@ -29,7 +29,9 @@ func (b *batch) plan(changes []*change) (steps []step) {
 		for rest := byTable[target]; len(rest) > 0; {
 			// Changes can only be collapsed if their keys have the same columns, and no truncation is between them.
 			first := rest[0]
-			n := slices.IndexFunc(rest, func(c *change) bool { return c.verb == truncate || c.shape.key != first.shape.key })
+			n := slices.IndexFunc(rest, func(c *change) bool {
+				return c.verb == truncate || c.shape.key != first.shape.key
+			})
 			if n < 0 {
 				n = len(rest)
 			}

@@ -19,7 +19,7 @@ SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relro
 FROM pg_class WHERE oid = to_regclass($1)`
 
 // runWithArrays sends each column to PostgreSQL as one array of texts or bytes, in the binary format.
-func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (found int64, err error) {
+func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
 	arrays, types := make([][]byte, len(s.columns)), make([]uint32, len(s.columns))
 	buffer := t.buffer[:0]
 	for i, c := range s.columns {
@@ -45,7 +45,8 @@ func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, 
 	}
 	t.keepBuffer(buffer)
 
-	err = tx.withPostgreSQL(func(server *pgconn.PgConn) error {
+	var found int64
+	err := tx.withPostgreSQL(func(server *pgconn.PgConn) error {
 		formats := []int16{pgtype.BinaryFormatCode}
 		result, err := server.ExecParams(ctx, s.sql(sqldb.PostgreSQL, len(rows)), arrays, types, formats, nil).Close()
 		found = result.RowsAffected()

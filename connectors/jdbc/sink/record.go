@@ -154,7 +154,8 @@ func (r *eventReader) headersOf(record *connectapi.Record) (connectapi.Value, er
 		r.keyFields = append(r.keyFields, connectapi.Header{Name: header.Name, Value: value.Clone()})
 	}
 	if len(r.keyFields) == 0 {
-		return connectapi.Value{}, errors.New("the record has no header for its key, which pk.mode=record_header needs")
+		return connectapi.Value{}, errors.New("the record has no header for its key, " +
+			"which pk.mode=record_header needs")
 	}
 
 	builder := connectapi.NewStruct("")
@@ -202,7 +203,8 @@ func appendValues(dst []connectapi.Value, v connectapi.Value) ([]connectapi.Valu
 // isLeftOut reports whether a value stands for one that the source has left out. Debezium puts the placeholder into an
 // array or a map as its only element, and into an array of integers byte by byte.
 func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
-	if len(placeholders) == 0 || len(v.Encoded()) < len(placeholders[0]) || len(v.Encoded()) > 4*len(placeholders[0])+8 {
+	size := len(v.Encoded())
+	if len(placeholders) == 0 || size < len(placeholders[0]) || size > 4*len(placeholders[0])+8 {
 		return false
 	}
 

@@ -23,6 +23,9 @@ const (
 	keyModeName = "pk.mode"
 )
 
+// verbs has the values of insert.mode.
+var verbs = map[string]verb{"insert": insert, "multi": insert, "upsert": upsert, "update": update}
+
 // settings is a configuration with what follows from its keys.
 type settings struct {
 	Config
@@ -49,7 +52,7 @@ func configError(key, format string, args ...any) error {
 func newSettings(cfg Config) (*settings, error) {
 	s := &settings{
 		Config:          cfg,
-		verb:            map[string]verb{"insert": insert, "multi": insert, "upsert": upsert, "update": update}[cfg.InsertMode],
+		verb:            verbs[cfg.InsertMode],
 		isExactlyOnce:   cfg.Guarantee == "exactly_once",
 		placeholders:    changeevent.PlaceholdersOf(cfg.Placeholder),
 		insertsIdentity: strings.EqualFold(cfg.Raw["dialect.sqlserver.identity.insert"], "true"),
@@ -122,7 +125,9 @@ func (s *settings) checkStrategies() error {
 // writesField reports whether a field of the value has a column.
 func (s *settings) writesField(topic, name string) bool {
 	isNamed := func(entry string) bool { return entry == name || entry == topic+":"+name }
-	isForTopic := func(entry string) bool { return !strings.Contains(entry, ":") || strings.HasPrefix(entry, topic+":") }
+	isForTopic := func(entry string) bool {
+		return !strings.Contains(entry, ":") || strings.HasPrefix(entry, topic+":")
+	}
 
 	isIncluded := slices.ContainsFunc(s.Included, isNamed) || !slices.ContainsFunc(s.Included, isForTopic)
 	return isIncluded && !slices.ContainsFunc(s.Excluded, isNamed)

@@ -32,12 +32,14 @@ func TestEachCombinationOfModesWorksOrIsRefused(t *testing.T) {
 			for _, keyMode := range []string{noKey, kafkaKey, recordKey, valueKey, headerKey} {
 				for _, deletes := range []bool{false, true} {
 					name := fmt.Sprint(mode, "_", keyMode, "_", deletes)
-					keys := fmt.Sprintf("auto.create=true table.name.format=%s pk.mode=%s delete.enabled=%v ", name, keyMode, deletes)
+					keys := fmt.Sprintf("auto.create=true table.name.format=%s pk.mode=%s delete.enabled=%v ", name,
+						keyMode, deletes)
 					if keyMode == valueKey {
 						keys += "pk.fields=id "
 					}
 					isRefused := deletes && keyMode != recordKey || mode != "insert" && keyMode == noKey
-					if findings := db.findings(keys + "insert.mode=" + mode); strings.Contains(findings, "error") != isRefused {
+					findings := db.findings(keys + "insert.mode=" + mode)
+					if strings.Contains(findings, "error") != isRefused {
 						t.Errorf("%s: got %q", name, findings)
 					}
 					if isRefused {
@@ -83,7 +85,9 @@ func TestBatchesEndLikeSingleRecords(t *testing.T) {
 				if !exists {
 					old = modelRow{"NULL", "NULL"}
 				}
-				isTaken := slices.ContainsFunc(slices.Collect(maps.Values(model)), func(m modelRow) bool { return m.v == v })
+				isTaken := slices.ContainsFunc(slices.Collect(maps.Values(model)), func(m modelRow) bool {
+					return m.v == v
+				})
 
 				switch choice := random.IntN(100); {
 				case choice < 1:
@@ -93,11 +97,17 @@ func TestBatchesEndLikeSingleRecords(t *testing.T) {
 					records = append(records, tombstone(id))
 					delete(model, id)
 				case choice < 40 || isTaken:
-					records, model[id] = append(records, rowOf(wide, id, placeholder, n)), modelRow{old.v, fmt.Sprint(n)}
+					records, model[id] = append(records, rowOf(wide, id, placeholder, n)), modelRow{
+						old.v,
+						fmt.Sprint(n),
+					}
 				case choice < 60:
 					records, model[id] = append(records, row(id, v)), modelRow{v, old.n}
 				default:
-					records, model[id] = append(records, inEnvelope("u", rowOf(wide, id, v, n))), modelRow{v, fmt.Sprint(n)}
+					records, model[id] = append(records, inEnvelope("u", rowOf(wide, id, v, n))), modelRow{
+						v,
+						fmt.Sprint(n),
+					}
 				}
 			}
 
@@ -185,10 +195,17 @@ func TestBadInput(t *testing.T) {
 		{"no key", "TEXT", record{value: row(2, "a").value}, everywhere, "has no key"},
 		{"null in the key", "TEXT", nullKey, everywhere, `"id" is null`},
 		{"key without fields", "TEXT", jsonRecord("2", `{"v":"a"}`), everywhere, "pk.fields must name one column"},
-		{"empty key", "TEXT", record{key: encoded(structOf(), map[string]any{}), value: row(2, "a").value}, everywhere, "no field"},
+		{
+			"empty key", "TEXT",
+			record{key: encoded(structOf(), map[string]any{}), value: row(2, "a").value},
+			everywhere, "no field",
+		},
 		{"empty struct", "TEXT", record{key: tombstone(2).key, value: encoded(structOf(), map[string]any{})}, "", ""},
 		{"missing field", "TEXT", rowOf(keySchema, 2), "", ""},
-		{"missing column", "TEXT", rowOf(structOf("id", integer, "w", optionalText), 2, "a"), everywhere, "auto.evolve"},
+		{
+			"missing column", "TEXT", rowOf(structOf("id", integer, "w", optionalText), 2, "a"), everywhere,
+			"auto.evolve",
+		},
 		{"two fields for a column", "TEXT", jsonRecord(`{"id":2}`, `{"v":"a","V":"b"}`), everywhere, "two fields"},
 		{"text for an integer", "INT", row(2, "12a"), everywhere, "type string does not fit column v of table"},
 		{"fraction for an integer", "INT", with(connectapi.Float64Schema, 1.5), everywhere, "no whole number"},
@@ -229,11 +246,22 @@ func TestBadInput(t *testing.T) {
 	})
 }
 
+// The second record fails for the key of the first, before the commit shows that the first is wrong.
+func TestFailedRecordIsNotWrittenByALaterAttempt(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
+
+	db.start("").writeWithFailures([]int{0, 1}, row(1, "9"), row(1, nil))
+
+	db.expect(allRows, "")
+}
+
 func TestRowLargerThanAPacketFails(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		r := db.start(replica)
 
-		r.writeWithFailures([]int{1}, row(1, strings.Repeat("a", 5<<20)), row(2, strings.Repeat("a", 17<<20)), row(3, "c"))
+		r.writeWithFailures([]int{1}, row(1, strings.Repeat("a", 5<<20)), row(2, strings.Repeat("a", 17<<20)),
+			row(3, "c"))
 
 		expectText(t, r.failed[1], "max_allowed_packet")
 		db.expect("SELECT length(v) FROM t ORDER BY id", "5242880 1")
@@ -245,7 +273,8 @@ func TestTableIsCreatedAndExtendedWithinABatch(t *testing.T) {
 		const odd = `it's "a" \ ü`
 		withDefault := connectapi.NewSchema(connectapi.TypeString).Default(odd).MustBuild()
 		flag := connectapi.NewSchema(connectapi.TypeBoolean).Default(true).MustBuild()
-		wide := structOf("id", integer, "v", optionalText, "n", integer, "d", withDefault, "f", flag, "a`\"?; b", optionalText)
+		wide := structOf("id", integer, "v", optionalText, "n", integer, "d", withDefault, "f", flag, "a`\"?; b",
+			optionalText)
 
 		db.start(replica).write(tombstone(1), row(1, "a"), rowOf(wide, 2, "b", int64(7), "x", false, "y"), row(3, "c"))
 
@@ -308,7 +337,8 @@ func TestTableThatDoesNotFitTheConfigurationEndsTheTask(t *testing.T) {
 func TestLeftOutValuesAreKept(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		texts := connectapi.NewArray(connectapi.StringSchema).Optional().MustBuild()
-		schema := structOf("id", integer, "v", connectapi.StringSchema, "b", connectapi.OptionalBytesSchema, "a", texts, "n", integer)
+		schema := structOf("id", integer, "v", connectapi.StringSchema, "b", connectapi.OptionalBytesSchema, "a",
+			texts, "n", integer)
 		r := db.start(replica)
 		r.write(rowOf(schema, 1, "long", []byte("bytes"), []any{"x"}, int64(1)))
 		before := db.text("SELECT v, b, a FROM t")
@@ -345,10 +375,14 @@ func TestKeysThatAreNearlyEqualStayApart(t *testing.T) {
 		schema := structOf("s", connectapi.StringSchema, "n", integer, "d", decimal)
 		keyed := func(s string, n, d int64) record {
 			unscaled := connectapi.Decimal{Unscaled: big.NewInt(1<<60 + d), Scale: 1}
-			return record{key: encoded(schema, fieldsOf(schema, s, 1<<60+n, unscaled)), value: row(0, fmt.Sprint(s, n, d)).value}
+			return record{
+				key:   encoded(schema, fieldsOf(schema, s, 1<<60+n, unscaled)),
+				value: row(0, fmt.Sprint(s, n, d)).value,
+			}
 		}
 		r := db.start(replica)
-		r.write(keyed("a", 0, 0), keyed("A", 0, 0), keyed("a", 1, 0), keyed("a", 0, 1), keyed("b", 0, 0), keyed("b", 0, 1))
+		r.write(keyed("a", 0, 0), keyed("A", 0, 0), keyed("a", 1, 0), keyed("a", 0, 1), keyed("b", 0, 0),
+			keyed("b", 0, 1))
 
 		r.write(record{key: keyed("a", 0, 0).key}, record{key: keyed("c", 0, 0).key})
 		r.write(record{key: keyed("b", 0, 0).key})
@@ -382,7 +416,8 @@ func TestColumnsThatTheDatabaseFills(t *testing.T) {
 		if !ok {
 			counted = "AUTO_INCREMENT"
 		}
-		db.exec("CREATE TABLE t (id INTEGER " + counted + " PRIMARY KEY, v INT GENERATED ALWAYS AS (n + 1) STORED, n INT)")
+		db.exec("CREATE TABLE t (id INTEGER " + counted +
+			" PRIMARY KEY, v INT GENERATED ALWAYS AS (n + 1) STORED, n INT)")
 		schema := structOf("id", integer, "v", integer, "n", integer)
 
 		db.start(replica).write(rowOf(schema, 0, int64(0), int64(1)), rowOf(schema, 7, int64(0), int64(2)))
@@ -405,18 +440,36 @@ func TestKeysOfTheJavaConnectors(t *testing.T) {
 	}{
 		{"", r, `SELECT "V" FROM "Shop_Fruit"`, "NULL"},
 		{debezium + "primary.key.mode=record_key", r, `SELECT v FROM shop_fruit`, "NULL"},
-		{debezium + "quote.identifiers=true collection.name.format=x_${topic}", r, `SELECT "V" FROM "x_Shop_Fruit"`, "NULL"},
-		{debezium + "collection.name.format=${source.db}_${source.table}", inEnvelope("c", r), `SELECT id FROM shop_fruit`, "1"},
+		{
+			debezium + "quote.identifiers=true collection.name.format=x_${topic}", r, `SELECT "V" FROM "x_Shop_Fruit"`,
+			"NULL",
+		},
+		{
+			debezium + "collection.name.format=${source.db}_${source.table}", inEnvelope("c", r),
+			`SELECT id FROM shop_fruit`, "1",
+		},
 		{debezium + "field.include.list=Shop.Fruit:w,other:id", r, `SELECT * FROM shop_fruit`, "1500000"},
 		{debezium + "field.exclude.list=V", r, `SELECT * FROM shop_fruit`, "1,1500000"},
 		{confluent + "table.name.format=t", r, `SELECT "V" FROM t`, "default"},
 		{confluent + "table.name.format=t", inEnvelope("c", r), `SELECT "V" FROM t`, "NULL"},
 		{confluent + "table.name.format=t replace.null.with.default=false", r, `SELECT "V" FROM t`, "NULL"},
-		{confluent + "table.name.normalize=true quote.sql.identifiers=never", r, `SELECT v FROM shop_fruit`, "default"},
-		{"topics.to.tables.mapping=Shop.Fruit:t fields.whitelist=w pk.mode=kafka", r, `SELECT * FROM t`, "Shop.Fruit,0,0,1500000"},
-		{"table.name.format=t timestamp.fields.list=w db.timezone=Asia/Tokyo", r, `SELECT w::text FROM t`, "1970-01-01 09:00:01.5"},
+		{
+			confluent + "table.name.normalize=true quote.sql.identifiers=never", r, `SELECT v FROM shop_fruit`,
+			"default",
+		},
+		{
+			"topics.to.tables.mapping=Shop.Fruit:t fields.whitelist=w pk.mode=kafka", r, `SELECT * FROM t`,
+			"Shop.Fruit,0,0,1500000",
+		},
+		{
+			"table.name.format=t timestamp.fields.list=w db.timezone=Asia/Tokyo", r, `SELECT w::text FROM t`,
+			"1970-01-01 09:00:01.5",
+		},
 		{"", plain, `SELECT record_value FROM t`, "line"},
-		{"table.name.format=t", rowOf(structOf("id", integer, strings.Repeat("ü", 40), integer), 1, int64(2)), `TABLE t`, "1,2"},
+		{
+			"table.name.format=t", rowOf(structOf("id", integer, strings.Repeat("ü", 40), integer), 1, int64(2)),
+			`TABLE t`, "1,2",
+		},
 	} {
 		db := newDatabase(t, sqldb.PostgreSQL)
 

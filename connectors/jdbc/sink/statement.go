@@ -84,7 +84,8 @@ func (w *sqlWriter) value(c *column) string {
 	parameter := w.dialect.Param(w.parameters)
 	isCompared := w.verb != insert && w.verb != upsert && slices.Contains(w.keyColumns(), c)
 	switch {
-	case w.dialect.IsMySQL() && c.kind == decimalKind && isCompared: // it would compare a string and a decimal as doubles
+	case w.dialect.IsMySQL() && c.kind == decimalKind && isCompared:
+		// MySQL would compare a string and a decimal as doubles.
 		return fmt.Sprintf("CAST(%s AS DECIMAL(65,%d))", parameter, max(c.Scale, 0))
 	case w.dialect == sqldb.Oracle && c.kind == localTimestampKind:
 		return "TO_TIMESTAMP(" + parameter + ", 'YYYY-MM-DD HH24:MI:SS.FF')"
@@ -114,8 +115,9 @@ func castType(c *column) string {
 
 // withArrays returns a statement for PostgreSQL.
 func (w *sqlWriter) withArrays() string {
+	// After FROM, unnest would first store all elements, which makes an upsert a third slower.
 	var arrays []string
-	for i := range w.columns { // after FROM, unnest would first store all elements, which makes an upsert a third slower
+	for i := range w.columns {
 		arrays = append(arrays, fmt.Sprintf("unnest($%d) AS c%[1]d", i+1))
 	}
 	rows := "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
@@ -156,7 +158,8 @@ func (w *sqlWriter) assignments(tablePrefix string) string {
 }
 
 func (w *sqlWriter) update() string {
-	return fmt.Sprintf("UPDATE %s SET %s WHERE %s", w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "))
+	return fmt.Sprintf("UPDATE %s SET %s WHERE %s",
+		w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "))
 }
 
 func (w *sqlWriter) remove(rows int) string {
@@ -167,7 +170,8 @@ func (w *sqlWriter) remove(rows int) string {
 }
 
 func (w *sqlWriter) insert(rows int) string {
-	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s%s", w.name, w.list(w.columns, "#", ", "), w.tuples(rows), w.onConflict())
+	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s%s",
+		w.name, w.list(w.columns, "#", ", "), w.tuples(rows), w.onConflict())
 }
 
 // tuples returns the values of rows. With more than one row, the parameters must have no numbers.

@@ -14,9 +14,9 @@ const maxWarnings = 10
 var metrics = []connectapi.Metric{
 	{Name: "written", Unit: "records", Counter: true, Help: "Records that have inserted or updated a row."},
 	{Name: "deleted", Unit: "records", Counter: true, Help: "Records that have deleted a row, or emptied a table."},
-	{Name: "skipped_deletes", Unit: "records", Counter: true, Help: "Tombstones and delete events without delete.enabled."},
+	{Name: "skipped_deletes", Unit: "records", Counter: true, Help: "Deletes without delete.enabled."},
 	{Name: "skipped_truncations", Unit: "records", Counter: true, Help: "Truncate events without truncate.enabled."},
-	{Name: "repeated", Unit: "records", Counter: true, Help: "Records that exactly_once has left out, since they were written before."},
+	{Name: "repeated", Unit: "records", Counter: true, Help: "Records that exactly_once has left out."},
 	{Name: "transactions", Counter: true, Help: "Batches that were committed."},
 }
 
@@ -84,8 +84,9 @@ func (s *status) warn(format string, args ...any) {
 }
 
 func (s *status) warnOfLeftOutValues(t *table, columns string) {
-	s.warn("table %s has new rows without their values of %.100s, which the source has left out. Have its database log whole rows "+
-		"(MySQL: binlog_row_image=FULL; PostgreSQL: REPLICA IDENTITY FULL), and take a new snapshot", t.name, columns)
+	s.warn("table %s has new rows without their values of %.100s, which the source has left out. "+
+		"Have its database log whole rows (MySQL: binlog_row_image=FULL; PostgreSQL: REPLICA IDENTITY FULL), "+
+		"and take a new snapshot", t.name, columns)
 }
 
 func (s *status) warnOfRounding(t *table, c *column) {

@@ -206,7 +206,8 @@ func (t *task) alter(ctx context.Context, target *table, statement string, isDon
 
 const uniqueKeysOfMySQL = `
 SELECT index_name, column_name FROM information_schema.statistics
-WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ? AND non_unique = 0 AND column_name IS NOT NULL`
+WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?
+	AND non_unique = 0 AND column_name IS NOT NULL`
 
 // checkUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a
 // statement.
@@ -243,8 +244,9 @@ func (t *task) checkUniqueKey(ctx context.Context, s *shape) error {
 }
 
 func noUniqueKeyError(s *shape) error {
-	return configError("pk.fields", "an upsert needs a primary key or a unique index on exactly (%s), which table %s does not "+
-		"have. Add one, or change pk.mode and pk.fields", strings.Join(namesOf(s.key.columns), ", "), s.table.name)
+	return configError("pk.fields", "an upsert needs a primary key or a unique index on exactly (%s), "+
+		"which table %s does not have. Add one, or change pk.mode and pk.fields",
+		strings.Join(namesOf(s.key.columns), ", "), s.table.name)
 }
 
 func hasSameNames(a, b []string) bool {

@@ -272,7 +272,7 @@ func (t *task) explain(err error) error {
 		}
 		return connectapi.Retry(fmt.Errorf("%s is not available since %s: %w", t.db, since, err), 0)
 	case sqldb.Conflict:
-		return connectapi.Retry(fmt.Errorf("other transactions in %s are in the way since %s: %w", t.db, since, err), 0)
+		return connectapi.Retry(fmt.Errorf("other transactions in %s hold locks since %s: %w", t.db, since, err), 0)
 	case sqldb.LoginRefused:
 		return configError("connection.password", "logging in to %s: %w", t.db, err)
 	case sqldb.Refused:

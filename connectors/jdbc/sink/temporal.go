@@ -29,7 +29,8 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 	}
 
 	switch k := e.field.kind; {
-	case e.column.kind == decimalKind && k == dateKind && e.dialect == sqldb.SQLite: // as in the tables of Confluent's sink
+	case e.column.kind == decimalKind && k == dateKind && e.dialect == sqldb.SQLite:
+		// Confluent's sink has written milliseconds into such columns.
 		return strconv.AppendInt(dst, n*day.Milliseconds(), 10), nil
 	case e.column.kind.isNumber():
 		return strconv.AppendInt(dst, n, 10), nil

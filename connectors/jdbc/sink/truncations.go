@@ -40,15 +40,17 @@ func (t *task) checkTruncations() {
 			t.timelines[c.table.name] = line
 		}
 		if !line.add(c) {
-			t.status.warn("table %s was truncated out of order with the records of another partition, so it lacks rows or has "+
-				"old ones. Empty it, and take a new snapshot. A topic with one partition keeps the order", c.table.name)
+			t.status.warn("table %s was truncated out of order with the records of another partition, "+
+				"so it lacks rows or has old ones. Empty it, and take a new snapshot. "+
+				"A topic with one partition keeps the order", c.table.name)
 		}
 	}
 }
 
 // add notes a change, and reports whether it is in order.
 func (l *timeline) add(c *change) (isInOrder bool) {
-	at, tp := c.record.Time, connectapi.TopicPartition{Topic: c.record.Original.Topic, Partition: c.record.Original.Partition}
+	at, origin := c.record.Time, c.record.Original
+	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	if c.verb != truncate {
 		l.latest[tp] = at
 		return tp == l.truncatedIn || !at.Before(l.truncatedAt)

@@ -175,6 +175,7 @@ const exactSQLiteDigits = 15
 func newType(d sqldb.Dialect, f field, keyColumns int) string {
 	usual := newTypes[f.kind][placeInNewTypes[d]]
 	length := f.number("length")
+	hasFixedBits := 0 < length && length <= 64 && !isBitVarying(f)
 	hasScale := f.kind == decimalKind && f.schema.Type() == connectapi.TypeBytes
 	precision, scale := f.number("connect.decimal.precision"), max(f.number("scale"), 0)
 
@@ -186,7 +187,7 @@ func newType(d sqldb.Dialect, f field, keyColumns int) string {
 	case f.kind == decimalKind && d == sqldb.SQLite && (!hasScale || precision > exactSQLiteDigits):
 		return "TEXT"
 
-	case f.kind == bitsKind && (d == sqldb.PostgreSQL || d.IsMySQL()) && 0 < length && length <= 64 && !isBitVarying(f):
+	case f.kind == bitsKind && (d == sqldb.PostgreSQL || d.IsMySQL()) && hasFixedBits:
 		return fmt.Sprintf("BIT(%d)", length)
 	case f.kind == arrayKind && d == sqldb.PostgreSQL && !f.isInferred:
 		if element := newField("", f.schema.Elem()); element.schema.Type().Primitive() {
@@ -252,7 +253,8 @@ var columnKinds = func() map[string]kind {
 // kindOfColumn returns what a column of a type holds.
 func kindOfColumn(d sqldb.Dialect, typeName string) kind {
 	typeName = strings.TrimSuffix(typeName, " unsigned")
-	isShape := typeName == "point" || strings.HasSuffix(typeName, "linestring") || strings.HasSuffix(typeName, "polygon")
+	isShape := typeName == "point" || strings.HasSuffix(typeName, "linestring") ||
+		strings.HasSuffix(typeName, "polygon")
 
 	switch {
 	case strings.HasSuffix(typeName, "[]"):

@@ -34,8 +34,10 @@ func typeCases() []typeCase {
 	}
 	variable := connectapi.NewStruct("io.debezium.data.VariableScaleDecimal").
 		Field("scale", connectapi.Int32Schema).Field("value", connectapi.BytesSchema)
-	const i32, i64, text, bytes = connectapi.TypeInt32, connectapi.TypeInt64, connectapi.TypeString, connectapi.TypeBytes
-	usual, last := time.Date(2024, 2, 29, 13, 14, 15, 123456000, time.UTC), time.Date(9999, 12, 31, 23, 59, 59, 999999000, time.UTC)
+	const i32, i64 = connectapi.TypeInt32, connectapi.TypeInt64
+	const text, bytes = connectapi.TypeString, connectapi.TypeBytes
+	usual, last := time.Date(2024, 2, 29, 13, 14, 15, 123456000, time.UTC), time.Date(9999, 12, 31, 23, 59, 59,
+		999999000, time.UTC)
 	early := time.Date(1969, 12, 31, 23, 59, 59, 1000, time.UTC)
 
 	return []typeCase{
@@ -53,8 +55,15 @@ func typeCases() []typeCase {
 		{"bin", plain(bytes), []byte{0, 1, 0xff, '\\'}, []byte{}},
 		{"dec_small", decimal(10, 2), decimalOf("12.50"), decimalOf("-0.05")},
 		{"dec_whole", decimal(20, 0), decimalOf("0"), decimalOf("18446744073709551615")},
-		{"dec_large", decimal(38, 30), decimalOf("1.5"), decimalOf("-" + strings.Repeat("9", 8) + "." + strings.Repeat("1", 30))},
-		{"dec_variable", variable, map[string]any{"scale": int32(3), "value": []byte{0x30, 0x39}}, map[string]any{"scale": int32(0), "value": []byte{0xff}}},
+		{
+			"dec_large", decimal(38, 30), decimalOf("1.5"),
+			decimalOf("-" + strings.Repeat("9", 8) + "." + strings.Repeat("1", 30)),
+		},
+		{
+			"dec_variable", variable,
+			map[string]any{"scale": int32(3), "value": []byte{0x30, 0x39}},
+			map[string]any{"scale": int32(0), "value": []byte{0xff}},
+		},
 		{"connect_date", connectapi.NewDate(), usual, last},
 		{"connect_time", connectapi.NewTime(), int32(47655123), int32(0)},
 		{"connect_timestamp", connectapi.NewTimestamp(), usual, early},
@@ -65,13 +74,19 @@ func typeCases() []typeCase {
 		{"stamp_ms", named(i64, "time.Timestamp"), usual.UnixMilli(), last.UnixMilli()},
 		{"stamp_us", named(i64, "time.MicroTimestamp"), usual.UnixMicro(), early.UnixMicro()},
 		{"stamp_ns", named(i64, "time.NanoTimestamp"), usual.UnixNano(), early.UnixNano()},
-		{"zoned_stamp", named(text, "time.ZonedTimestamp"), "2024-02-29T13:14:15.123456Z", "2001-01-01T01:00:00+05:30"},
+		{
+			"zoned_stamp", named(text, "time.ZonedTimestamp"), "2024-02-29T13:14:15.123456Z",
+			"2001-01-01T01:00:00+05:30",
+		},
 		{"zoned_time", named(text, "time.ZonedTime"), "13:14:15.123456Z", "00:00:00Z"},
 		{"duration", named(i64, "time.MicroDuration"), int64(90_000_000), int64(-360_000_000_000)},
 		{"yr", named(i32, "time.Year"), int32(2024), int32(1901)},
 		{"doc", named(text, "data.Json"), `{"a": [1, 2]}`, `"text"`},
 		{"markup", named(text, "data.Xml"), "<a>b</a>", "<a/>"},
-		{"uid", named(text, "data.Uuid"), "123e4567-e89b-12d3-a456-426614174000", "00000000-0000-0000-0000-000000000000"},
+		{
+			"uid", named(text, "data.Uuid"), "123e4567-e89b-12d3-a456-426614174000",
+			"00000000-0000-0000-0000-000000000000",
+		},
 		{"choice", named(text, "data.Enum").Parameter("allowed", "a,b"), "a", "b"},
 		{"choices", named(text, "data.EnumSet").Parameter("allowed", "a,b"), "a,b", ""},
 		{"bits8", named(bytes, "data.Bits").Parameter("length", "8"), []byte{5}, []byte{0x7f}},
@@ -79,7 +94,11 @@ func typeCases() []typeCase {
 		{"ints", connectapi.NewArray(connectapi.OptionalInt32Schema), []any{int32(1), nil}, []any{}},
 		{"strs", connectapi.NewArray(optionalText), []any{"a", `b,"\}`}, []any{"NULL", nil, ""}},
 		{"floats", connectapi.NewArray(connectapi.Float64Schema), []any{1.5}, []any{-1e300, 0.0}},
-		{"pairs", connectapi.NewMap(connectapi.StringSchema, optionalText), map[string]any{"a": "b"}, map[string]any{}},
+		{
+			"pairs", connectapi.NewMap(connectapi.StringSchema, optionalText),
+			map[string]any{"a": "b"},
+			map[string]any{},
+		},
 	}
 }
 
@@ -117,7 +136,10 @@ func recordsOfTypes(cases []typeCase) []record {
 	}
 
 	schema := structOf(fields...)
-	return []record{rowOf(schema, 1, usual...), rowOf(schema, 2, edge...), rowOf(schema, 3, make([]any, len(cases))...)}
+	return []record{
+		rowOf(schema, 1, usual...), rowOf(schema, 2, edge...),
+		rowOf(schema, 3, make([]any, len(cases))...),
+	}
 }
 
 // column returns the type of a column, and its cells as the database prints them.
@@ -184,8 +206,16 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			{postgres, "bigint", local, int64(5), "5"},
 			{postgres, "boolean", connectapi.NewSchema(connectapi.TypeInt16), int16(1), "true"},
 			{postgres, "char(3)[]", connectapi.NewArray(connectapi.StringSchema), []any{"abc"}, "{abc}"},
-			{postgres, "int[][]", connectapi.NewArray(connectapi.NewArray(integer).MustBuild()), []any{[]any{int64(1)}}, "{{1}}"},
-			{postgres, "hstore", connectapi.NewMap(connectapi.StringSchema, optionalText), map[string]any{`"`: nil}, `"\""=>NULL`},
+			{
+				postgres, "int[][]", connectapi.NewArray(connectapi.NewArray(integer).MustBuild()),
+				[]any{[]any{int64(1)}},
+				"{{1}}",
+			},
+			{
+				postgres, "hstore", connectapi.NewMap(connectapi.StringSchema, optionalText),
+				map[string]any{`"`: nil},
+				`"\""=>NULL`,
+			},
 			{postgres, `"Mood (of the day)"`, text, "good", "good"},
 			{postgres, "short", text, "abc", "abc"},
 			{postgres, "inet", text, "127.0.0.1", "127.0.0.1/32"},
@@ -193,7 +223,10 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			{mysql, "DATETIME", connectapi.NewTimestamp(), int64(1000), "1970-01-01 09:00:01"},
 			{mysql, "TIMESTAMP", connectapi.NewTimestamp(), int64(1000), "1970-01-01 00:00:01"},
 			{mysql, "TIME", debezium(connectapi.TypeInt64, "MicroTime"), int64(-3020399000000), "-838:59:59"},
-			{mysql, "BIGINT UNSIGNED", connectapi.NewDecimal(0), decimalOf("18446744073709551615"), "18446744073709551615"},
+			{
+				mysql, "BIGINT UNSIGNED", connectapi.NewDecimal(0), decimalOf("18446744073709551615"),
+				"18446744073709551615",
+			},
 			{mysql, "BIT(1)", connectapi.NewSchema(connectapi.TypeBoolean), true, "1"},
 			{mysql, "ENUM('a','b)')", text, "b)", "b)"},
 			{mysql, "FLOAT", connectapi.NewSchema(connectapi.TypeFloat32), float32(math.MaxFloat32), "3.40282e38"},
@@ -239,10 +272,14 @@ func TestStatements(t *testing.T) {
 		lines := []string{
 			strings.ReplaceAll(createTable(db, target.name, fields), ", ", ",\n\t"),
 			addColumn(db, target.name, newField("n", integer)),
-			addColumn(db, target.name, newField("s", connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
+			addColumn(db, target.name, newField("s",
+				connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
 		}
 		for _, s := range []statement{
-			{insert, whole}, {upsert, whole}, {upsert, whole.key}, {update, whole}, {update, whole.key}, {remove, whole.key}, {truncate, whole},
+			{insert, whole}, {upsert, whole}, {upsert, whole.key}, {update, whole}, {update, whole.key}, {
+				remove,
+				whole.key,
+			}, {truncate, whole},
 		} {
 			lines = append(lines, s.sql(d, 1))
 		}

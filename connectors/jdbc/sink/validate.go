@@ -51,12 +51,12 @@ func warning(key, text string) error {
 func (s *settings) warnings() error {
 	var warnings []error
 	if s.verb == insert && !s.isExactlyOnce {
-		warnings = append(warnings, warning("insert.mode", "the guarantee is at least once: after a crash, some records are "+
-			"inserted again, or fail for their key. Use upsert, or delivery.guarantee=exactly_once"))
+		warnings = append(warnings, warning("insert.mode", "the guarantee is at least once: after a crash, "+
+			"some records are inserted again, or fail for their key. Use upsert, or delivery.guarantee=exactly_once"))
 	}
 	if dropper := idlekeys.DropperOfNulls(s.Raw); s.Deletes && dropper != "" {
-		warnings = append(warnings, warning("delete.enabled", "the transform "+dropper+" passes on no tombstones, so no row is "+
-			"deleted. The sink reads Debezium's envelope, and needs no transform for it"))
+		warnings = append(warnings, warning("delete.enabled", "the transform "+dropper+" passes on no tombstones, "+
+			"so no row is deleted. The sink reads Debezium's envelope, and needs no transform for it"))
 	}
 	return errors.Join(warnings...)
 }

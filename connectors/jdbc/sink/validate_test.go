@@ -39,11 +39,11 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 		"topics=t":                   "",
 		"connection.password=canary": "error at connection.password",
 		"connection.url=jdbc:postgresql://127.0.0.1:1/x?password=canary": "unreachable: true",
-		"connection.url=" + strings.Replace(url, "/postgres?", "/x?", 1): `error at connection.url: connecting to PostgreSQL`,
-		"connection.url=postgres://u:canary@host/db":                     "error at connection.url: the URL must begin",
+		"connection.url=" + strings.Replace(url, "/postgres?", "/x?", 1): "error at connection.url: connecting",
+		"connection.url=postgres://u:canary@host/db":                     "error at connection.url: the URL",
 		"connection.url=jdbc:oracle:thin:@//host/service":                "no driver for Oracle",
-		"connection.url=jdbc:sqlserver://127.0.0.1:1;password=canary":    "never tested against a server of SQL Server",
-		"connection.url=" + url + "&socketFactory=x":                     "warning at connection.url: these properties",
+		"connection.url=jdbc:sqlserver://127.0.0.1:1;password=canary":    "never tested against a server",
+		"connection.url=" + url + "&socketFactory=x":                     "warning at connection.url",
 		"db.timezone=Mars":                  "error at db.timezone",
 		"dialect.name=MySqlDatabaseDialect": "error at dialect.name",
 		"pk.mode=none":                      "error at pk.mode",
@@ -77,7 +77,8 @@ func TestValidateCreatesNoFile(t *testing.T) {
 	db := newDatabase(t, sqldb.SQLite)
 
 	expectText(t, db.findings(""), "error at connection.url: the file")
-	expectText(t, db.findings(replica+"connection.url=jdbc:sqlite:/missing/x.db"), "the folder /missing does not exist")
+	expectText(t, db.findings(replica+"connection.url=jdbc:sqlite:/missing/x.db"),
+		"the folder /missing does not exist")
 	if got := db.findings(replica); got != "" {
 		t.Errorf("got %q", got)
 	}
@@ -91,9 +92,9 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
 		connection.url connection.user connection.password dialect.name db.timezone insert.mode pk.mode delete.enabled
 		truncate.enabled unavailable.value.placeholder delivery.guarantee table.name.format topics.to.tables.mapping
-		table.name.normalize quote.sql.identifiers auto.create auto.evolve schema.evolution fields.whitelist field.exclude.list
-		string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms max.retries retry.backoff.ms
-		trim.sensitive.log`
+		table.name.normalize quote.sql.identifiers auto.create auto.evolve schema.evolution fields.whitelist
+		field.exclude.list string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms
+		max.retries retry.backoff.ms trim.sensitive.log`
 
 	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)
 

@@ -38,7 +38,7 @@ var (
 	errNoUTF8    = errors.New("it is no valid UTF-8")
 	errNotFinite = errors.New("only PostgreSQL stores NaN and infinity")
 	errTooExact  = fmt.Errorf("SQLite would keep only %d of its digits; use a column of type TEXT", exactSQLiteDigits)
-	errNoUnit    = errors.New("a plain number has no unit of time; give the records a schema, or use timestamp.fields.list")
+	errNoUnit    = errors.New("a number has no unit of time; give the records a schema, or use timestamp.fields.list")
 )
 
 // column is a column of a table, with the kind of its type.
@@ -224,7 +224,8 @@ func (e *encoder) appendDecimal(dst []byte, v connectapi.Value) ([]byte, error) 
 		return nil, fmt.Errorf("its scale is %d, and the limit is %d", scale, maxScale)
 	}
 	if len(unscaled) == 0 || len(unscaled) > 8 || scale < 0 {
-		return append(dst, connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: int(scale)}.String()...), nil
+		decimal := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: int(scale)}
+		return append(dst, decimal.String()...), nil
 	}
 
 	// Most decimals fit into 64 bits, and need no allocation.

@@ -78,7 +78,8 @@ func isBrokenConnection(err error) bool {
 		io.EOF, io.ErrUnexpectedEOF, context.DeadlineExceeded,
 		driver.ErrBadConn, sql.ErrConnDone, mysql.ErrInvalidConn, pgconn.ErrConnClosed,
 	}
-	return isOfNetwork || isOfConnecting || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	isCause := func(cause error) bool { return errors.Is(err, cause) }
+	return isOfNetwork || isOfConnecting || slices.ContainsFunc(causes, isCause)
 }
 
 // classifyState returns the class of an SQLSTATE.
@@ -122,7 +123,8 @@ func classifySQLite(e *sqlite.Error) Class {
 	}
 
 	switch text := e.Error(); {
-	case strings.Contains(text, "no such table"), strings.Contains(text, "no such column"), strings.Contains(text, "has no column"):
+	case strings.Contains(text, "no such table"), strings.Contains(text, "no such column"),
+		strings.Contains(text, "has no column"):
 		return Missing
 	case strings.Contains(text, "already exists"), strings.Contains(text, "duplicate column"):
 		return Exists

@@ -48,8 +48,9 @@ var propertyKeys = []string{
 	"ssl", "sslmode", "sslfactory", "sslrootcert", "sslcert", "sslkey", "sslpassword", "currentSchema", "options",
 	"targetServerType", "ApplicationName", "connectTimeout", "useSSL", "requireSSL", "verifyServerCertificate",
 	"trustCertificateKeyStoreUrl", "trustCertificateKeyStorePassword", "clientCertificateKeyStoreUrl",
-	"clientCertificateKeyStorePassword", "serverSslCert", "trustStore", "trustStorePassword", "keyStore", "keyStorePassword",
-	"sessionVariables", "encrypt", "trustServerCertificate", "hostNameInCertificate", "databaseName",
+	"clientCertificateKeyStorePassword", "serverSslCert", "trustStore", "trustStorePassword", "keyStore",
+	"keyStorePassword", "sessionVariables", "encrypt", "trustServerCertificate", "hostNameInCertificate",
+	"databaseName",
 }
 
 // properties returns the properties of the driver that are given as keys.
@@ -57,7 +58,8 @@ func (c Config) properties() map[string]string {
 	properties := map[string]string{}
 	for key, value := range c.Raw {
 		name, hasPrefix := strings.CutPrefix(key, "connection.")
-		if hasPrefix && slices.ContainsFunc(propertyKeys, func(known string) bool { return strings.EqualFold(known, name) }) {
+		isName := func(known string) bool { return strings.EqualFold(known, name) }
+		if hasPrefix && slices.ContainsFunc(propertyKeys, isName) {
 			properties[name] = value
 		}
 	}

@@ -180,10 +180,12 @@ func openSQLServer(u *jdbcURL, as login) (*sql.DB, error) {
 func openOracle(u *jdbcURL, as login) (*sql.DB, error) {
 	if !slices.Contains(sql.Drivers(), "oracle") {
 		return nil, errors.New("this plugin has no driver for Oracle; " +
-			"run the Java connector in the Java host, or build the plugin with the driver, see docs/connectors/jdbc-sink.md")
+			"run the Java connector in the Java host, or build the plugin with the driver, " +
+			"see docs/connectors/jdbc-sink.md")
 	}
 
-	address := url.URL{Scheme: "oracle", User: url.UserPassword(as.user, as.password), Host: u.hosts[0], Path: "/" + u.database}
+	address := url.URL{Scheme: "oracle", User: url.UserPassword(as.user, as.password), Host: u.hosts[0]}
+	address.Path = "/" + u.database
 	if sid := u.take("SID"); sid != "" {
 		address.RawQuery = url.Values{"SID": {sid}}.Encode()
 	}

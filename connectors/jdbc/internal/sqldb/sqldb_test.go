@@ -31,7 +31,8 @@ func connect(t *testing.T, url string) *DB {
 }
 
 func postgresURL(t *testing.T) string {
-	return fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres?user=postgres&password=secret", testenv.SharedPostgres(t).Port)
+	return fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres?user=postgres&password=secret",
+		testenv.SharedPostgres(t).Port)
 }
 
 func TestURLsOfTheJavaDrivers(t *testing.T) {
@@ -97,7 +98,10 @@ func TestTLSOfPostgreSQL(t *testing.T) {
 	data := filepath.Join(server.Dir, "data")
 	info, err := os.Stat(data)
 	must(t, err)
-	for name, from := range map[string]string{"server.pem": authority.Issue("localhost").File, "ca.pem": authority.File} {
+	for name, from := range map[string]string{
+		"server.pem": authority.Issue("localhost").File,
+		"ca.pem":     authority.File,
+	} {
 		content, err := os.ReadFile(from)
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(data, name), content, 0o600))
@@ -105,13 +109,18 @@ func TestTLSOfPostgreSQL(t *testing.T) {
 	}
 
 	admin := connect(t, postgresURL(t))
-	for _, setting := range []string{"ssl_cert_file='server.pem'", "ssl_key_file='server.pem'", "ssl_ca_file='ca.pem'", "ssl=on"} {
+	for _, setting := range []string{
+		"ssl_cert_file='server.pem'", "ssl_key_file='server.pem'",
+		"ssl_ca_file='ca.pem'", "ssl=on",
+	} {
 		_, err := admin.Exec("ALTER SYSTEM SET " + setting)
 		must(t, err)
 	}
 	_, err = admin.Exec("SELECT pg_reload_conf()")
 	must(t, err)
-	testenv.Eventually(t, time.Minute, "TLS", func() bool { return connect(t, postgresURL(t)+"&sslmode=require").Ping() == nil })
+	testenv.Eventually(t, time.Minute, "TLS", func() bool {
+		return connect(t, postgresURL(t)+"&sslmode=require").Ping() == nil
+	})
 
 	client := authority.Issue("client").File
 	for properties, want := range map[string]string{
@@ -180,7 +189,8 @@ func TestDescribeAndClassify(t *testing.T) {
 		table, err := db.Describe(t.Context(), db, TableName{Table: "t"})
 		must(t, err)
 		a, c := table.Column("A"), table.Column("c")
-		if got := fmt.Sprint(table.Key, a.IsNullable, a.HasDefault, c.Size, c.Scale, c.IsNullable, c.HasDefault); got != "[b a] false false 10 2 true true" {
+		got := fmt.Sprint(table.Key, a.IsNullable, a.HasDefault, c.Size, c.Scale, c.IsNullable, c.HasDefault)
+		if got != "[b a] false false 10 2 true true" {
 			t.Errorf("%s: got %s", db, got)
 		}
 		if missing, err := db.Describe(t.Context(), db, TableName{Table: "other"}); missing != nil || err != nil {

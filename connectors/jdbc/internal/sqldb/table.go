@@ -199,6 +199,7 @@ SELECT c.column_name,
 FROM all_tab_cols c
 LEFT JOIN all_views v ON v.owner = c.owner AND v.view_name = c.table_name
 LEFT JOIN all_constraints p ON p.owner = c.owner AND p.table_name = c.table_name AND p.constraint_type = 'P'
-LEFT JOIN all_cons_columns k ON k.owner = p.owner AND k.constraint_name = p.constraint_name AND k.column_name = c.column_name
+LEFT JOIN all_cons_columns k
+	ON k.owner = p.owner AND k.constraint_name = p.constraint_name AND k.column_name = c.column_name
 WHERE c.owner = NVL(:1, SYS_CONTEXT('USERENV', 'CURRENT_SCHEMA')) AND c.table_name = :2 AND c.hidden_column = 'NO'
 ORDER BY c.column_id`

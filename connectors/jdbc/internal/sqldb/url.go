@@ -26,7 +26,9 @@ type property struct {
 	isUsed      bool
 }
 
-var defaultPorts = map[Dialect]string{PostgreSQL: "5432", MySQL: "3306", MariaDB: "3306", SQLServer: "1433", Oracle: "1521"}
+var defaultPorts = map[Dialect]string{
+	PostgreSQL: "5432", MySQL: "3306", MariaDB: "3306", SQLServer: "1433", Oracle: "1521",
+}
 
 // parseURL parses a JDBC URL. Its errors don't repeat it, since it may have a password.
 func parseURL(text string) (*jdbcURL, error) {
@@ -111,7 +113,8 @@ func (u *jdbcURL) parseQuery(query string) error {
 			value = "true"
 		}
 
-		if unescaped, err := url.QueryUnescape(value); err == nil && u.dialect != MariaDB { // its driver takes no escapes
+		unescaped, err := url.QueryUnescape(value)
+		if err == nil && u.dialect != MariaDB { // its driver takes no escapes
 			value = unescaped
 		}
 		u.set(name, value)
@@ -179,7 +182,8 @@ func cutSQLServerValue(text string) (value, rest string) {
 func (u *jdbcURL) parseOracle(text string) error {
 	text, ok := strings.CutPrefix(text, "thin:@")
 	if !ok || strings.HasPrefix(text, "(") {
-		return errors.New("the URL must have the form jdbc:oracle:thin:@//host:port/service or jdbc:oracle:thin:@host:port:sid")
+		return errors.New("the URL must have the form jdbc:oracle:thin:@//host:port/service or " +
+			"jdbc:oracle:thin:@host:port:sid")
 	}
 
 	if parts := strings.Split(text, ":"); len(parts) == 3 && !strings.Contains(text, "/") {
