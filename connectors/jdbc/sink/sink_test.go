@@ -246,14 +246,13 @@ func TestBadInput(t *testing.T) {
 	})
 }
 
-// The second record fails for the key of the first, before the commit shows that the first is wrong.
-func TestFailedRecordIsNotWrittenByALaterAttempt(t *testing.T) {
+func TestRowThatBreaksADeferredConstraintDoesNotKeepItsKeyFromAnother(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v BIGINT REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
 
-	db.start("").writeWithFailures([]int{0, 1}, row(1, "9"), row(1, nil))
+	db.start("").writeWithFailures([]int{0}, row(1, "9"), row(1, nil))
 
-	db.expect(allRows, "")
+	db.expect(allRows, "1,NULL")
 }
 
 func TestRowLargerThanAPacketFails(t *testing.T) {

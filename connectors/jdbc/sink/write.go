@@ -20,7 +20,7 @@ type attempt uint8
 const (
 	allAtOnce   attempt = iota
 	inHalves            // so that the records which the database refuses are found
-	checkingNow         // like inHalves, but without deferred constraints, since the commit has failed
+	checkingNow         // like inHalves, but with no constraint deferred, since one of those has failed
 )
 
 // writeBatch writes the batch in one transaction.
@@ -43,7 +43,10 @@ func (t *task) writeBatch(ctx context.Context) error {
 	}
 	err := t.write(ctx, changes, inHalves)
 	if isRecordError(err) && t.db.Dialect == sqldb.PostgreSQL {
-		err = t.write(ctx, t.batch.writable(), checkingNow)
+		for _, c := range changes {
+			c.err = nil // it may have been refused because of the row that breaks the deferred constraint
+		}
+		err = t.write(ctx, changes, checkingNow)
 	}
 	if isRecordError(err) {
 		return connectapi.DataError(fmt.Errorf("%w; to find the record, make the constraint immediate", err))
@@ -66,11 +69,14 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 		}
 
 		if how == checkingNow {
-			if _, err := tx.ExecContext(ctx, "SET CONSTRAINTS ALL IMMEDIATE"); err != nil {
+			if err := t.checkConstraints(ctx, tx); err != nil {
 				return err
 			}
 		}
 		if err := t.bisect(ctx, tx, changes); err != nil {
+			return err
+		}
+		if err := t.checkConstraints(ctx, tx); err != nil {
 			return err
 		}
 		return t.reportFailures()
@@ -79,6 +85,15 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 		t.offsets.confirm()
 	}
 	return err
+}
+
+// checkConstraints makes PostgreSQL check the deferred constraints now, and after each further statement.
+func (t *task) checkConstraints(ctx context.Context, tx *transaction) error {
+	if t.db.Dialect != sqldb.PostgreSQL {
+		return nil
+	}
+	_, err := tx.ExecContext(ctx, "SET CONSTRAINTS ALL IMMEDIATE")
+	return t.blameRows(err)
 }
 
 func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) error {
