@@ -3,7 +3,7 @@ SHELL := /bin/bash
 GO ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null)
-PLUGINS := file mysql elasticsearch lake jdbc java
+PLUGINS := file mysql elasticsearch lake jdbc java datagen
 JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
 # The Iceberg plugin is a module of its own, which takes minutes to compile. With these flags, its build, its tests and
 # its lint share one compilation.
@@ -15,7 +15,7 @@ PACKAGES = $(filter-out $(SEQUENTIAL_PACKAGES),$(shell $(GO) list ./... | grep -
 
 # These mostly compute in one goroutine, or go through long lists of cases. The race detector makes them several times slower,
 # so only make chaos runs them with it.
-SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./connectors/jdbc/... ./deploy ./internal/javaregexp ./runtime/transform/... \
+SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./connectors/datagen ./connectors/jdbc/... ./deploy ./internal/javaregexp ./runtime/transform/... \
 	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) \
 	$(addprefix ./runtime/convert/,avrorow jsonrow protorow) $(addprefix ./runtime/schemas/,avro jsonschema protobuf))
 LONG_TESTS := ^(TestReports|TestAllWorkOfAComparisonCounts|TestLargeSchemasCanBeCompared)$$
