@@ -4,6 +4,7 @@ package main
 import (
 	"github.com/penstockio/penstock/connect-api/serve"
 	"github.com/penstockio/penstock/connectors/jdbc/sink"
+	"github.com/penstockio/penstock/connectors/jdbc/source"
 )
 
-func main() { serve.Main(sink.Sink) }
+func main() { serve.Main(sink.Sink, source.Source) }

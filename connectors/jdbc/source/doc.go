@@ -1,0 +1,25 @@
+// Package source is the connector jdbc-source, which polls tables or a query. It takes the keys and the offsets of
+// Confluent's and Aiven's JdbcSourceConnector, and makes their records.
+//
+// The connector lists the tables and deals them to its tasks (connector.go, tables.go). A task has a reader for each of
+// its tables, and lets one of them poll at a time (task.go). A poll (reader.go) has these steps:
+//
+//  1. From time to time it makes a new plan: it finds the columns that order the rows (plan.go), and looks whether
+//     the table has gone back behind the position (history.go).
+//  2. It asks the database up to where no more rows can appear (horizon.go).
+//  3. It selects the rows between its position and that bound (statements.go). They arrive as text, one after the
+//     other (session.go), and are encoded (columns.go, values.go, times.go) into the batch of the current Read.
+//
+// A poll is a coroutine of Read. When the batch is full, it yields, and its query stays open until the next Read.
+//
+// # Invariants
+//
+//	I1  A position passes a timestamp or an id only with the last row that has it. To know which that is, a poll holds
+//	    each row back until it has seen the next one.
+//	I2  A reader's position in memory is always one that it has added to a batch. So a poll that follows an error does
+//	    what a new task would.
+//	I3  A position in memory has the time as the column has it. Only offsets have instants, so that a change of the
+//	    clocks can't make a reader repeat or skip rows while it runs.
+//	I4  A task holds one row besides its batch, whatever the size of a table.
+//	I5  No query stays open for longer than maxStall while nobody reads, since it holds locks.
+package source

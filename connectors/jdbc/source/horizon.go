@@ -1,0 +1,161 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const (
+	// innoDBMargin is how old InnoDB's list of transactions may be. It is only renewed when nobody has read it for
+	// 0.1 seconds, so a task must not ask more often than this either.
+	innoDBMargin = time.Second
+
+	// longWait is how long a transaction must have been open until the status names it.
+	longWait = time.Minute
+
+	// maxCountedIDs limits the rows that are counted to find out that no id is missing.
+	maxCountedIDs = 1_000_000
+)
+
+// horizon says up to which time the database's transactions have ended.
+type horizon struct {
+	askedAt time.Time // by the task's clock
+	now     time.Time // by the database's clock
+	settled time.Time // all known transactions that began before this time have ended
+	session string    // that has the oldest transaction
+}
+
+// refresh asks the database again.
+func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
+	d := s.db.Dialect
+	if d.IsMySQL() && cfg.WaitsForOldest && time.Since(h.askedAt) < innoDBMargin {
+		return nil
+	}
+
+	next := horizon{askedAt: time.Now()}
+	row, err := s.queryRow(ctx, clockStatement(d))
+	if err == nil {
+		next.now, err = parseUTC(row[0])
+	}
+	if err != nil {
+		return fmt.Errorf("reading the database's clock: %w", err)
+	}
+
+	next.settled = next.now
+	if cfg.WaitsForOldest && oldestStatement(d) != "" {
+		if err := next.findOldest(ctx, s); err != nil && !lacksProcessPrivilege(err) {
+			return fmt.Errorf("looking for open transactions: %w", err)
+		}
+	}
+	*h = next
+	return nil
+}
+
+func (h *horizon) findOldest(ctx context.Context, s *session) error {
+	row, err := s.queryRow(ctx, oldestStatement(s.db.Dialect))
+	if err != nil {
+		return err
+	}
+
+	if row != nil {
+		start, err := parseUTC(row[0])
+		if err != nil {
+			return err
+		}
+		if start.Before(h.settled) {
+			h.settled, h.session = start, row[1]
+		}
+	}
+	if s.db.Dialect.IsMySQL() {
+		h.settled = h.settled.Add(-innoDBMargin)
+	}
+	return nil
+}
+
+func lacksProcessPrivilege(err error) bool {
+	const errSpecificAccessDenied = 1227
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && e.Number == errSpecificAccessDenied
+}
+
+// parseUTC parses a time that a query has given in UTC.
+func parseUTC(text string) (time.Time, error) {
+	m, err := parseMoment([]byte(text))
+	return m.wall, err
+}
+
+// waitsFor returns what the status says about a transaction that keeps rows from being read, or "".
+func (h *horizon) waitsFor() string {
+	if h.now.Sub(h.settled) < longWait {
+		return ""
+	}
+	return fmt.Sprintf("the end of the transaction that session %s began at %s; rows that are newer are read after it "+
+		"(timestamp.xmin.wait)", h.session, h.settled.Format(time.RFC3339))
+}
+
+// timeBound returns the time of a column in a zone before which no more rows will appear. It is a whole second, since
+// the column or its writer may have nothing finer.
+func (h *horizon) timeBound(delay time.Duration, zone *time.Location) time.Time {
+	at := h.now.Add(-delay)
+	if h.settled.Before(at) {
+		at = h.settled
+	}
+	wall := wallOf(at.Truncate(time.Second), zone)
+
+	// Before the clocks go back, stop where they will begin again.
+	if _, change := at.In(zone).ZoneBounds(); !change.IsZero() && wallOf(change, zone).Before(wall) {
+		return wallOf(change, zone)
+	}
+	return wall
+}
+
+// sighting is the highest id at a time. Lower ids that were missing then belong to transactions that began earlier.
+type sighting struct {
+	position
+	at time.Time // by the database's clock
+}
+
+// waitsForGaps reports whether missing ids are waited for. SQLite has one writer at a time, so it needs no wait.
+func waitsForGaps(cfg Config, d sqldb.Dialect) bool {
+	return cfg.GapWait > 0 || cfg.WaitsForOldest && oldestStatement(d) != ""
+}
+
+// idBound returns the id up to which no more rows will appear. isFound is false if nothing can be read. Then
+// r.sighting is set if there are rows that have to wait.
+func (r *reader) idBound(ctx context.Context, s *session) (bound position, isFound bool, err error) {
+	var last position
+	if r.sighting == nil {
+		if last, err = r.plan.queryPosition(ctx, s, r.plan.lastIDStatement(r.at)); err != nil || !last.hasID {
+			return bound, false, err
+		}
+	}
+	seenAt := time.Now()
+	if err := r.horizon.refresh(ctx, s, r.cfg); err != nil {
+		return bound, false, err
+	}
+	if r.sighting == nil {
+		r.sighting = &sighting{last, r.horizon.now.Add(max(seenAt.Sub(r.horizon.askedAt), 0))}
+	}
+
+	bound = r.sighting.position
+	isFound = !r.horizon.settled.Before(r.sighting.at) && r.horizon.now.Sub(r.sighting.at) >= r.cfg.GapWait
+	if count := bound.id - r.at.id; !isFound && count > 0 && count <= maxCountedIDs {
+		row, err := s.queryRow(ctx, r.plan.countStatement(r.at.id, bound.id))
+		if err != nil {
+			return bound, false, err
+		}
+		isFound = row[0] == strconv.FormatInt(count, 10)
+	}
+
+	if isFound {
+		r.sighting = nil
+	}
+	return bound, isFound, nil
+}

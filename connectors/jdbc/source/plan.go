@@ -1,0 +1,202 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// plan is what a reader knows about its table or its query.
+type plan struct {
+	order
+	madeAt   time.Time
+	table    *sqldb.Table   // nil for a query
+	columns  []sqldb.Column // as results have them; nil for a query in bulk mode
+	idColumn *sqldb.Column  // nil if the mode has none
+	zone     *time.Location // of the time
+}
+
+// makePlan finds the columns of a table, or of the query if the name is empty.
+func makePlan(ctx context.Context, s *session, cfg Config, name sqldb.TableName) (p *plan, err error) {
+	p = &plan{order: order{dialect: s.db.Dialect, from: fromQuery(cfg.query())}, madeAt: time.Now(), zone: time.UTC}
+	if cfg.query() != "" && cfg.isBulk() {
+		return p, nil // it may be a call of a procedure, which can't be a part of another query
+	}
+
+	if cfg.query() == "" {
+		p.from = fromTable(p.dialect, name)
+		if p.table, err = s.db.Describe(ctx, s.conn, name); err != nil {
+			return nil, err
+		}
+	}
+	err = s.query(ctx, probeStatement(p.from), func(columns []sqldb.Column) error {
+		p.columns = columns
+		return nil
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	var timeErr, idErr error
+	if cfg.usesTime() {
+		timeErr = p.findTime(cfg, s.db, name)
+	}
+	if cfg.usesID() {
+		idErr = p.findID(cfg, s.db, name)
+	}
+	_, layoutErr := newLayout(cfg, s.db, name.Table, p.table, p.columns)
+	return p, errors.Join(timeErr, idErr, layoutErr)
+}
+
+// column returns the column that a key names. A name such as o.id, which a join needs in Java, counts as id.
+func (p *plan) column(key, name string) (sqldb.Column, error) {
+	name = strings.TrimSpace(name)
+	result := sqldb.Table{Columns: p.columns}
+	for _, name := range []string{name, name[strings.LastIndexByte(name, '.')+1:]} {
+		if c := result.Column(name); c != nil {
+			return described(*c, p.table, p.dialect), nil
+		}
+	}
+
+	var names []string
+	for _, c := range p.columns {
+		names = append(names, c.Name)
+	}
+	nearest, _ := connectapi.Nearest(name, names)
+	return sqldb.Column{}, keyError(key, "there is no column %s; the most similar is %s", name, nearest)
+}
+
+// refusesNull reports whether it is an error that a column may be null. For queries and views that is seldom known.
+func (p *plan) refusesNull(cfg Config) bool {
+	return cfg.ValidatesNonNull && p.table != nil && !p.table.IsView
+}
+
+func keyError(key, format string, args ...any) error {
+	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
+}
+
+func nullError(key, columns string) error {
+	return keyError(key, "%s may be null, and such rows would never be read; make it NOT NULL, "+
+		"or set validate.non.null=false", columns)
+}
+
+func (p *plan) findTime(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
+	key := "timestamp.columns.mapping"
+	names, err := mappedColumns(key, cfg.TimeMapping, db, table)
+	if err != nil {
+		return err
+	}
+	if names == nil || p.table == nil {
+		key, names = "timestamp.column.name", slices.Clone(cfg.TimeColumns)
+	}
+	if len(names) == 0 {
+		return keyError(key, "mode=%s needs a column with the time of each change; name it", cfg.Mode)
+	}
+
+	isNullable := true
+	for i, name := range names {
+		c, err := p.column(key, name)
+		if err != nil {
+			return err
+		}
+		kind := kindOf(p.dialect, c)
+		if kind != localTimestamp && kind != zonedTimestamp && p.dialect != sqldb.SQLite {
+			return keyError(key, "column %s has the type %s; name one with a date and a time", c.Name, c.Type)
+		}
+
+		if i == 0 {
+			p.timeType, p.isZoned = c.Type, kind == zonedTimestamp
+		} else if p.isZoned != (kind == zonedTimestamp) && db.Zone != time.UTC {
+			return keyError(key, "only one of %s and %s has a time zone; name columns of one type", names[0], c.Name)
+		}
+		names[i], isNullable = c.Name, isNullable && c.IsNullable
+	}
+	if isNullable && p.refusesNull(cfg) {
+		return nullError(key, strings.Join(names, " or "))
+	}
+
+	p.time = timeExpression(p.dialect, names)
+	if !p.isZoned {
+		p.zone = db.Zone
+	}
+	return nil
+}
+
+func (p *plan) findID(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
+	key, name := "incrementing.column.name", cfg.IDColumn
+	mapped, err := mappedColumns("incrementing.column.mapping", cfg.IDMapping, db, table)
+	if err != nil {
+		return err
+	}
+	if mapped != nil && p.table != nil {
+		key, name = "incrementing.column.mapping", mapped[0]
+	}
+	if name == "" && p.table != nil {
+		if i := slices.IndexFunc(p.table.Columns, func(c sqldb.Column) bool { return c.IsAutoIncrement }); i >= 0 {
+			name = p.table.Columns[i].Name
+		}
+	}
+	if name == "" {
+		return keyError(key, "there is no auto-increment column; name one with a number that grows")
+	}
+
+	c, err := p.column(key, name)
+	if err != nil {
+		return err
+	}
+	kind := kindOf(p.dialect, c)
+	isInteger := kind.isInteger() || (kind == numeric || kind == decimal) && c.Scale <= 0
+	if !isInteger && (p.dialect != sqldb.SQLite || c.Type != "") {
+		return keyError(key, "column %s has the type %s; name one with integers", c.Name, c.Type)
+	}
+	if c.IsNullable && !c.IsAutoIncrement && p.refusesNull(cfg) {
+		return nullError(key, c.Name)
+	}
+
+	p.idColumn, p.id = &c, columnExpression(p.dialect, c.Name)
+	return nil
+}
+
+// positionOf returns the position that the values of some first keys stand for.
+func (p *plan) positionOf(keys [][]byte) (at position, err error) {
+	at.zone = p.zone
+	if p.time != "" {
+		m, err := parseMoment(keys[0])
+		if err != nil {
+			return at, err
+		}
+		at.hasTime, at.wall, keys = true, m.wall, keys[1:]
+		if p.isZoned {
+			at.wall = m.wall.Add(-m.offset)
+		}
+		if m.isZero || m.infinity < 0 || at.wall.Before(earliestTime) {
+			at.wall = earliestTime
+		}
+	}
+
+	if len(keys) > 0 {
+		at.hasID = true
+		if at.id, err = strconv.ParseInt(string(keys[0]), 10, 64); err != nil {
+			return at, fmt.Errorf("column %s has a value that is no integer of 64 bits", p.idColumn.Name)
+		}
+	}
+	return at, nil
+}
+
+// queryPosition returns the position that a statement selects. It has neither a time nor an id if that is null.
+func (p *plan) queryPosition(ctx context.Context, s *session, statement string) (at position, err error) {
+	err = s.query(ctx, statement, nil, func(row [][]byte) (err error) {
+		if row[0] != nil {
+			at, err = p.positionOf(row)
+		}
+		return err
+	})
+	return at, err
+}

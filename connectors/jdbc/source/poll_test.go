@@ -1,0 +1,366 @@
+package source
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+var incrementalModes = []string{"mode=incrementing", "mode=timestamp", "mode=timestamp+incrementing"}
+
+// noWait makes tests independent of the transactions of other tests, which MySQL does not tell apart.
+const noWait = "timestamp.xmin.wait=false"
+
+func TestEachModeReadsEachRowOnceAndResumes(t *testing.T) {
+	onEach(t, allEngines, func(t *testing.T, db *database) {
+		db.createEvents()
+		for _, mode := range incrementalModes {
+			db.exec("DELETE FROM events")
+			db.insert(-5, -5, "1969-12-31 23:59:59") // the Java connectors never read these two
+			db.insert(-1, -1, "1970-01-01 00:00:00")
+			db.insert(1, 1, "2020-01-01 00:00:00.001")
+
+			first := db.start(nil, mode, noWait, "batch.max.rows=2")
+			first.expect(-5, -1, 1)
+			db.insert(2, 2, "2020-01-01 00:00:00.002")
+			first.expect(-5, -1, 1, 2)
+			first.close()
+
+			db.insert(3, 3, "2020-01-02T00:00:00")
+			db.insert(4, 4, "2020-01-02 00:00:01")
+			db.start(first.committed, mode, noWait).expect(3, 4)
+		}
+	})
+}
+
+func TestBulkReadsAllRowsInEachLoad(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 3, "2020-01-01 00:00:00")
+
+		r := db.start(nil, "batch.max.rows=2", "key.columns=primary")
+		r.await(6)
+
+		var loads []string
+		for _, record := range r.records {
+			id, _ := record.Headers.Get(snapshotHeader)
+			loads = append(loads, textOf(id))
+		}
+		if !slices.Equal(r.ids(), []int{1, 2, 3, 1, 2, 3}) || loads[0] != loads[2] || loads[2] == loads[3] {
+			t.Errorf("the ids are %v, in the loads %v", r.ids(), loads)
+		}
+		if key := textOf(r.records[1].Key); key != "Struct{id=2}" || len(r.committed) > 0 {
+			t.Errorf("the second key is %s, and the offsets are %v", key, r.committed)
+		}
+	})
+}
+
+func TestAQueryMayBeAnySelect(t *testing.T) {
+	onEach(t, allEngines, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 4, "2020-01-01 00:00:00")
+		const query = "query=WITH e AS (SELECT * FROM events WHERE id <> 2) " +
+			"SELECT e.id, e.changed, o.id AS other, '? $1' AS odd FROM e LEFT JOIN events o ON o.id = e.id + 1 " +
+			"UNION ALL SELECT 9, changed, NULL, '' FROM events WHERE id = 1 -- the end;"
+
+		r := db.start(nil, query, "mode=timestamp+incrementing", "incrementing.column.name=E.ID",
+			"query.suffix=LIMIT 3", noWait)
+
+		r.expect(1, 3, 4, 9)
+		checkContains(t, r.committed,
+			`{"query":"query"}:{"incrementing":9,"timestamp":1577836800000,"timestamp_nanos":0}`)
+		if topic := r.records[0].Topic; topic != "p." {
+			t.Errorf("the topic is %s", topic)
+		}
+	})
+}
+
+func TestTheFirstTimestampThatIsNotNullCounts(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id int, created timestamp NOT NULL, updated timestamp NULL)",
+			"INSERT INTO a VALUES (1, '2020-01-01 00:00:00', '2020-01-03 00:00:00'), (2, '2020-01-02 00:00:00', NULL)")
+
+		db.start(nil, "mode=timestamp", "timestamp.columns.mapping=.*a:[updated|created],b:[x]", noWait).expect(2, 1)
+	})
+}
+
+func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
+	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 3, "2020-07-01 10:00:00.123")
+		db.insert(4, 4, "2020-07-01 10:00:00.124")
+		old := connectapi.Partition(`{"table":"events"}`)
+		names := map[sqldb.Dialect][]string{
+			sqldb.PostgreSQL: {"public.events", db.name + ".public.events", "events"},
+			sqldb.MySQL:      {db.name + ".events", "events"},
+			sqldb.MariaDB:    {db.name + ".events", "events"},
+			sqldb.SQLite:     {"events"},
+		}[db.Dialect]
+
+		for _, name := range names {
+			partition := connectapi.Partition(`{"protocol":"1","table":"` + name + `"}`)
+			r := db.start(offsets{partition: offset, old: `{"timestamp":0}`},
+				"mode=timestamp+incrementing", "db.timezone=Europe/Berlin", noWait)
+
+			r.expect(3, 4)
+			checkContains(t, r.committed[partition], `"incrementing":4`,
+				`"timestamp":1593590400124,"timestamp_nanos":124000000`)
+		}
+
+		db.start(offsets{old: offset}, "mode=incrementing", noWait).expect(3, 4)
+		db.start(offsets{old: offset}, "mode=timestamp", "db.timezone=Europe/Berlin", noWait).expect(4)
+		db.start(offsets{old: `{"timestamp":1593597600123}`}, "mode=timestamp+incrementing", noWait).expect(1, 2, 3, 4)
+	})
+}
+
+func TestInitialPositions(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, "2020-01-01 00:00:00")
+		db.insert(2, 2, "2020-01-02 00:00:00")
+
+		db.start(nil, "mode=incrementing", "incrementing.initial=1").expect(2)
+		db.start(nil, "mode=timestamp", "timestamp.initial.ms=1577836800000").expect(2)
+
+		// Rows that come between two runs must not be taken for older than "now".
+		first := db.start(nil, "mode=timestamp", "timestamp.initial=-1")
+		first.expect()
+		db.exec("INSERT INTO events (id) VALUES (3)")
+		checkContains(t, first.committed, millisField)
+		db.start(first.committed, "mode=timestamp", "timestamp.initial=-1").expect(3)
+	})
+}
+
+func TestZeroDatesAreReadOnce(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.SetMaxOpenConns(1)
+		db.exec("SET sql_mode = ''")
+		db.insert(1, 3, "0000-00-00")
+		settings := []string{"mode=timestamp+incrementing", "db.timezone=Europe/Berlin", "query.suffix=LIMIT 2", noWait}
+
+		first := db.start(nil, settings...)
+		first.await(2)
+
+		db.start(first.committed, settings...).expect(3)
+	})
+}
+
+func TestARowThatIsCommittedLateIsRead(t *testing.T) {
+	onEach(t, servers, func(t *testing.T, db *database) {
+		db.createEvents()
+		runs := []*run{db.start(nil, "mode=incrementing", "incrementing.gap.wait.ms=600000", noWait)}
+		for _, mode := range incrementalModes {
+			runs = append(runs, db.start(nil, mode))
+		}
+		careless := db.start(nil, "mode=timestamp", noWait, "timestamp.delay.interval.ms=1000")
+
+		late := db.begin("INSERT INTO events (note) VALUES ('late')")
+		db.exec("INSERT INTO events (note) VALUES ('early')")
+		careless.await(1)
+		for _, r := range runs {
+			r.expect()
+		}
+		if err := late.Commit(); err != nil {
+			t.Fatal(err)
+		}
+
+		careless.expect(2)
+		for _, r := range runs {
+			r.expect(1, 2)
+		}
+	})
+}
+
+func TestTheStatusNamesALongTransaction(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.createEvents()
+		var session string
+		db.begin("INSERT INTO events DEFAULT VALUES").QueryRow("SELECT pg_backend_pid()").Scan(&session)
+		r := db.start(nil, "mode=timestamp")
+		r.expect()
+		atFirst := r.waitsFor
+
+		r.task.horizon.now = r.task.horizon.now.Add(longWait)
+		r.task.report(r.task.readers[0])
+
+		checkContains(t, r.waitsFor, "the transaction that session "+session)
+		if atFirst != "" {
+			t.Errorf("at first the task waits for %s", atFirst)
+		}
+	})
+}
+
+func TestAnIDThatNeverComesIsPassed(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(5, 5, "2020-01-01 00:00:00")
+
+		db.start(nil, "mode=incrementing", "incrementing.gap.wait.ms=50").expect(5)
+	})
+}
+
+func TestTheBoundIsAWholeSecondThatTheClocksDoNotRepeat(t *testing.T) {
+	berlin, _ := time.LoadLocation("Europe/Berlin")
+	for now, want := range map[string]string{
+		"2021-07-01 10:00:00.9": "2021-07-01 12:00:00",
+		"2021-10-30 23:59:00":   "2021-10-31 01:59:00",
+		"2021-10-31 00:30:00":   "2021-10-31 02:00:00", // 02:30 for the first time
+		"2021-10-31 01:30:00":   "2021-10-31 02:30:00",
+		"2021-03-28 00:59:59":   "2021-03-28 01:59:59",
+	} {
+		at, _ := parseUTC(now)
+		h := horizon{now: at, settled: at}
+
+		if got := (position{hasTime: true, wall: h.timeBound(0, berlin)}).String(); got != want {
+			t.Errorf("at %s UTC the bound is %s, want %s", now, got, want)
+		}
+	}
+}
+
+func TestAStoredOffsetNeverLiesBehindItsPosition(t *testing.T) {
+	for _, name := range []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe"} {
+		zone, _ := time.LoadLocation(name)
+		newYear := time.Date(2021, 1, 1, 0, 0, 0, 1000, time.UTC)
+		for wall := newYear; wall.Year() == 2021; wall = wall.Add(25 * time.Minute) {
+			stored, err := parseOffset(position{hasTime: true, wall: wall, zone: zone}.offset(0))
+
+			if got := stored.in(zone).wall; err != nil || got.After(wall) || wall.Sub(got) > time.Hour {
+				t.Fatalf("%s: %v comes back as %v (%v)", name, wall, got, err)
+			}
+		}
+	}
+}
+
+func TestChangedColumnsAreFollowed(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id int NOT NULL, v int NOT NULL)", "INSERT INTO a VALUES (1, 1)")
+		r := db.start(nil, "mode=incrementing", "incrementing.column.name=id", noWait)
+		r.expect(1)
+
+		db.exec("DROP TABLE a", "CREATE TABLE a (id int NOT NULL, v int)", "INSERT INTO a VALUES (2, NULL)")
+		r.expect(1, 2)
+		db.exec("ALTER TABLE a ADD w text", "INSERT INTO a VALUES (3, 3, 'new')")
+		r.expect(1, 2, 3)
+
+		checkContains(t, textOf(r.records[2].Value), "Struct{id=3,v=3,w=new}")
+		if strings.Contains(r.activity, connectapi.WarningPrefix) {
+			t.Errorf("the status is %q", r.activity)
+		}
+	})
+}
+
+func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
+	onEach(t, allEngines, func(t *testing.T, db *database) {
+		const insert = "INSERT INTO events (note) VALUES ('a')"
+		settings := []string{"mode=incrementing", "table.poll.interval.ms=1", noWait}
+		db.createEvents()
+		db.exec(insert, insert, insert, insert)
+		first := db.start(nil, settings...)
+		first.expect(1, 2, 3, 4)
+
+		for _, id := range []int{4, 3, 1, 2} {
+			db.exec(fmt.Sprint("DELETE FROM events WHERE id = ", id))
+			if first.pollAgain(); strings.Contains(first.activity, connectapi.WarningPrefix) {
+				t.Fatalf("after deleting row %d the status is %q", id, first.activity)
+			}
+		}
+		restart := map[sqldb.Dialect]string{
+			sqldb.PostgreSQL: "TRUNCATE events RESTART IDENTITY", sqldb.SQLite: "DELETE FROM events",
+			sqldb.MySQL: "TRUNCATE events", sqldb.MariaDB: "TRUNCATE events",
+		}
+		db.exec(restart[db.Dialect], insert)
+
+		first.awaitStatus("events has new rows that lie before its offset (id 4)")
+		checkContains(t, first.activity, connectapi.LastingPrefix)
+		if db.Dialect != sqldb.SQLite { // the others know it without having seen the table before
+			db.start(first.committed, settings...).awaitStatus("has new rows that lie before")
+		}
+	})
+}
+
+func TestATableThatWasCreatedAnewIsNoticedOnce(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 2, "2020-01-01 00:00:00")
+		first := db.start(nil, "mode=incrementing")
+		first.expect(1, 2)
+		first.close()
+
+		db.exec("DROP TABLE events")
+		db.createEvents()
+		db.insert(1, 3, "2020-01-01 00:00:00")
+		second := db.start(first.committed, "mode=incrementing")
+		second.expect(3)
+		db.exec("VACUUM FULL events")
+		third := db.start(second.committed, "mode=incrementing")
+		third.expect()
+
+		checkContains(t, second.activity, "table public.events was created anew")
+		if strings.Contains(third.activity, connectapi.WarningPrefix) {
+			t.Errorf("the status is still %q", third.activity)
+		}
+	})
+}
+
+func TestOneBrokenTableDoesNotStopTheOthers(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.exec("CREATE TABLE plain (a int)", "CREATE TABLE gone (a int)")
+		r := db.start(nil, "mode=incrementing", noWait)
+		strict := db.start(nil, "mode=incrementing", "query.retry.attempts=1", noWait)
+		db.exec("DROP TABLE gone")
+		db.insert(1, 1, "2020-01-01 00:00:00")
+
+		r.expect(1)
+
+		checkContains(t, r.activity, "gone: ", "plain: ", "no auto-increment column")
+		checkContains(t, strict.failure(), "query.retry.attempts", "gone")
+	})
+}
+
+func TestAValueThatDoesNotFitStopsAtItsRow(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id integer PRIMARY KEY, n int)", "INSERT INTO a VALUES (1, 1), (2, 'x'), (3, 3)")
+
+		r := db.start(nil, "mode=incrementing")
+
+		checkContains(t, r.failure(), "reading table a: the row at id 2: column n")
+		db.exec("UPDATE a SET n = 2")
+		db.start(r.committed, "mode=incrementing").expect(2, 3)
+	})
+}
+
+func TestAQueryThatTakesTooLongIsEnded(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.start(nil, "query=SELECT pg_sleep(600)", "query.timeout.ms=300").awaitStatus("query.timeout.ms")
+	})
+}
+
+func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL, sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 300, "2020-01-01 00:00:00")
+		db.exec("UPDATE events SET note = '" + strings.Repeat("x", 100_000) + "'") // more than the sockets hold
+		r := db.start(nil, "mode=incrementing", "batch.max.rows=100")
+		r.task.maxStall = time.Millisecond
+		r.await(1)
+
+		testenv.Eventually(t, patience, "the table can be changed", func() bool {
+			_, err := db.ExecContext(t.Context(), "ALTER TABLE events DROP note")
+			return err == nil
+		})
+
+		r.await(300)
+		if ids := r.ids(); len(ids) != 300 || ids[299] != 300 {
+			t.Errorf("the ids are %v", ids)
+		}
+	})
+}

@@ -1,0 +1,224 @@
+package source
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// marker begins all statements, so that no task waits for the query of another one.
+const marker = "/* penstock jdbc-source */ "
+
+// session is a connection whose results are text. No driver holds more of a result than it has to (I4).
+type session struct {
+	db   *sqldb.DB
+	conn *sql.Conn
+}
+
+// connectError is the error of a session that could not begin.
+type connectError struct{ error }
+
+func (e connectError) Unwrap() error { return e.error }
+
+// withSession calls use with a connection of the pool.
+func withSession(ctx context.Context, db *sqldb.DB, cfg Config, use func(*session) error) error {
+	err := checkFile(db)
+	var conn *sql.Conn
+	if err == nil {
+		conn, err = db.Conn(ctx)
+	}
+	if err != nil {
+		return connectError{fmt.Errorf("connecting to %s: %w", db, err)}
+	}
+	defer func() { _ = conn.Close() }()
+
+	for _, statement := range setupStatements(db.Dialect, cfg.Isolation) {
+		if _, err := conn.ExecContext(ctx, statement); err != nil {
+			return connectError{fmt.Errorf("running %s in %s: %w", statement, db, err)}
+		}
+	}
+	return use(&session{db, conn})
+}
+
+// query runs a statement. It calls onColumns once, and then onRow for each row, unless they are nil. A value is nil for
+// NULL, and is valid until onRow returns. If either returns an error, the session can't be used any more.
+func (s *session) query(
+	ctx context.Context, statement string, onColumns func([]sqldb.Column) error, onRow func([][]byte) error,
+) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	handler := resultHandler{onColumns, onRow, cancel}
+	if onColumns == nil {
+		handler.onColumns = func([]sqldb.Column) error { return nil }
+	}
+	if onRow == nil {
+		handler.onRow = func([][]byte) error { return nil }
+	}
+
+	if s.db.Dialect != sqldb.PostgreSQL {
+		return handler.readRows(ctx, s.conn, marker+statement)
+	}
+	// This avoids the allocations of database/sql, which cost more than everything else.
+	return s.conn.Raw(func(conn any) error {
+		return handler.readPostgreSQL(ctx, conn.(*stdlib.Conn).Conn().PgConn(), marker+statement)
+	})
+}
+
+// queryRow returns the last row of a small result, with "" for NULL. It returns nil if there is none.
+func (s *session) queryRow(ctx context.Context, statement string) (values []string, err error) {
+	err = s.query(ctx, statement, nil, func(row [][]byte) error {
+		values = values[:0]
+		for _, value := range row {
+			values = append(values, string(value))
+		}
+		return nil
+	})
+	return values, err
+}
+
+type resultHandler struct {
+	onColumns func([]sqldb.Column) error
+	onRow     func([][]byte) error
+	cancel    func() // without it, closing a result would read all the rest
+}
+
+func (h resultHandler) readPostgreSQL(ctx context.Context, conn *pgconn.PgConn, statement string) error {
+	result := conn.ExecParams(ctx, statement, nil, nil, nil, nil)
+	var err error
+	if fields := result.FieldDescriptions(); fields != nil {
+		columns := make([]sqldb.Column, len(fields))
+		for i, field := range fields {
+			columns[i] = postgreSQLColumn(field)
+		}
+		err = h.onColumns(columns)
+	}
+	for err == nil && result.NextRow() {
+		err = h.onRow(result.Values())
+	}
+
+	if err != nil {
+		h.cancel()
+		_, _ = result.Close()
+		return err
+	}
+	_, err = result.Close()
+	return err
+}
+
+// postgreSQLTypes has the types that Confluent's connector knows, under the names that [sqldb.Column] has for them.
+var postgreSQLTypes = map[uint32]string{
+	pgtype.BoolOID: "boolean", pgtype.BitOID: "bit", pgtype.ByteaOID: "bytea",
+	pgtype.Int2OID: "smallint", pgtype.Int4OID: "integer", pgtype.Int8OID: "bigint", pgtype.OIDOID: "bigint",
+	pgtype.Float4OID: "real", pgtype.Float8OID: "double precision", pgtype.NumericOID: "numeric",
+	pgtype.DateOID: "date", pgtype.TimeOID: "time", pgtype.TimetzOID: "time with time zone",
+	pgtype.TimestampOID: "timestamp", pgtype.TimestamptzOID: "timestamp with time zone",
+	pgtype.TextOID: "text", pgtype.VarcharOID: "text", pgtype.BPCharOID: "text", pgtype.QCharOID: "text",
+	pgtype.NameOID: "text", pgtype.JSONOID: "text", pgtype.JSONBOID: "text",
+	pgtype.UUIDOID: "text", pgtype.XMLOID: "text",
+}
+
+func postgreSQLColumn(field pgconn.FieldDescription) sqldb.Column {
+	const firstOIDOfUsers = 16384
+	c := sqldb.Column{Name: field.Name, Type: postgreSQLTypes[field.DataTypeOID], Size: -1, Scale: -1, IsNullable: true}
+	switch modifier := int(field.TypeModifier); {
+	case field.DataTypeOID >= firstOIDOfUsers: // mostly an enum
+		c.Type = "text"
+	case c.Type == "":
+		c.Type = otherType
+	case c.Type == "bit":
+		c.Size = modifier
+	case c.Type == "numeric" && modifier >= 4: // the scale has 11 bits, with a sign
+		c.Size, c.Scale = (modifier-4)>>16, ((modifier-4)&0x7ff^0x400)-0x400
+	}
+	return c
+}
+
+func (h resultHandler) readRows(ctx context.Context, conn *sql.Conn, statement string) error {
+	rows, err := conn.QueryContext(ctx, statement)
+	if err != nil {
+		return err
+	}
+	if err = h.scanRows(rows); err != nil {
+		h.cancel()
+	}
+	_ = rows.Close()
+	return err
+}
+
+func (h resultHandler) scanRows(rows *sql.Rows) error {
+	types, err := rows.ColumnTypes()
+	if err != nil {
+		return err
+	}
+	columns, targets, row := make([]sqldb.Column, len(types)), make([]any, len(types)), make([][]byte, len(types))
+	for i, t := range types {
+		columns[i], targets[i] = columnOf(t), &textScanner{value: &row[i], buffer: []byte{}}
+	}
+	if err := h.onColumns(columns); err != nil {
+		return err
+	}
+
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return err
+		}
+		if err := h.onRow(row); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func columnOf(t *sql.ColumnType) sqldb.Column {
+	isNullable, isKnown := t.Nullable()
+	c := sqldb.Column{Name: t.Name(), IsNullable: isNullable || !isKnown}
+	c.Type, c.Size, c.Scale = sqldb.ParseType(t.DatabaseTypeName())
+	c.Scale = max(c.Scale, 0) // as in NUMERIC(10)
+	if precision, scale, ok := t.DecimalSize(); ok && precision > 0 && precision <= 1000 {
+		c.Size, c.Scale = int(precision), int(scale)
+	}
+
+	// An expression of SQLite has only the type of its first value.
+	if c.Type == "" && t.ScanType() != nil {
+		c.Type = map[string]string{"int64": "bigint", "float64": "double", "[]uint8": "blob"}[t.ScanType().String()]
+	}
+	return c
+}
+
+// textScanner copies the values of a column as text.
+type textScanner struct {
+	value  *[]byte
+	buffer []byte
+}
+
+// Scan sets the value.
+func (s *textScanner) Scan(value any) error {
+	switch text := s.buffer[:0]; v := value.(type) {
+	case nil:
+		*s.value = nil
+		return nil
+	case []byte:
+		s.buffer = append(text, v...)
+	case string:
+		s.buffer = append(text, v...)
+	case int64:
+		s.buffer = strconv.AppendInt(text, v, 10)
+	case float64:
+		s.buffer = strconv.AppendFloat(text, v, 'f', -1, 64)
+	case time.Time:
+		s.buffer = v.AppendFormat(text, "2006-01-02 15:04:05.999999999Z07:00")
+	default:
+		s.buffer = fmt.Append(text, v)
+	}
+	*s.value = slices.Clip(s.buffer)
+	return nil
+}

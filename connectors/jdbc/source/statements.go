@@ -1,0 +1,235 @@
+package source
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// Statements have their bounds as literals, since a user's query may contain anything that looks like a parameter.
+
+// setupStatements returns what is run at the beginning of a session.
+func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
+	var setIsolation string
+	switch d {
+	case sqldb.PostgreSQL:
+		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3"}
+		setIsolation = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
+	case sqldb.MySQL, sqldb.MariaDB:
+		// The server must wait for a slow reader, and MySQL must not answer with an old AUTO_INCREMENT.
+		statements = []string{"SET net_write_timeout = 3600 /*!80003 , information_schema_stats_expiry = 0 */"}
+		setIsolation = "SET SESSION TRANSACTION ISOLATION LEVEL "
+	case sqldb.SQLServer:
+		setIsolation = "SET TRANSACTION ISOLATION LEVEL "
+	}
+
+	if setIsolation == "" || isolation == "DEFAULT" {
+		return statements
+	}
+	return append(statements, setIsolation+strings.ReplaceAll(strings.TrimPrefix(isolation, "SQL_SERVER_"), "_", " "))
+}
+
+// listStatement returns a query for the catalog, the schema, the name and the kind of all tables but the system's.
+func listStatement(d sqldb.Dialect) string {
+	switch d {
+	case sqldb.PostgreSQL:
+		return `SELECT '', n.nspname, c.relname, CASE c.relkind WHEN 'r' THEN 'TABLE' WHEN 'p' THEN 'PARTITIONED TABLE'
+	WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'FOREIGN TABLE' END
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'`
+	case sqldb.MySQL, sqldb.MariaDB:
+		return `SELECT table_schema, '', table_name,
+	CASE WHEN table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') THEN 'TABLE' ELSE table_type END
+FROM information_schema.tables WHERE table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys')`
+	case sqldb.SQLite:
+		return `SELECT '', '', name, upper(type) FROM sqlite_schema
+WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'`
+	case sqldb.SQLServer:
+		return `SELECT DB_NAME(), SCHEMA_NAME(schema_id), name, IIF(type = 'V', 'VIEW', 'TABLE') FROM sys.objects
+WHERE type IN ('U', 'V') AND is_ms_shipped = 0`
+	}
+	return `SELECT NULL, owner, object_name, object_type FROM all_objects
+WHERE object_type IN ('TABLE', 'VIEW') AND oracle_maintained = 'N' AND object_name NOT LIKE 'BIN$%'`
+}
+
+// clockStatement returns a query for the database's time, in UTC.
+func clockStatement(d sqldb.Dialect) string {
+	switch d {
+	case sqldb.PostgreSQL:
+		return "SELECT statement_timestamp()"
+	case sqldb.MySQL, sqldb.MariaDB:
+		return "SELECT UTC_TIMESTAMP(6)"
+	case sqldb.SQLite:
+		return "SELECT strftime('%Y-%m-%d %H:%M:%f', 'now')"
+	case sqldb.SQLServer:
+		return "SELECT SYSUTCDATETIME()"
+	}
+	return "SELECT SYS_EXTRACT_UTC(SYSTIMESTAMP) FROM dual"
+}
+
+// oldestStatement returns a query for the start, in UTC, and the session of the oldest transaction that may still
+// commit rows. It returns "" if the database can't tell.
+func oldestStatement(d sqldb.Dialect) string {
+	switch d {
+	case sqldb.PostgreSQL:
+		// now() is the start of a transaction, so one that has not written yet counts, too. But not for long: it may be
+		// a backup that takes hours.
+		return `SELECT xact_start, pid FROM pg_stat_activity
+WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS NOT NULL
+	AND backend_type NOT IN ('autovacuum worker', 'parallel worker', 'walsender')
+	AND (backend_xid IS NOT NULL
+		OR xact_start > statement_timestamp() - interval '30 seconds' AND query NOT LIKE '` + marker + `%')
+ORDER BY 1 LIMIT 1`
+	case sqldb.MySQL, sqldb.MariaDB:
+		return `SELECT CONVERT_TZ(trx_started, 'SYSTEM', '+00:00'), trx_mysql_thread_id
+FROM information_schema.innodb_trx WHERE trx_rows_modified > 0 OR trx_lock_structs > 0 ORDER BY 1 LIMIT 1`
+	}
+	return ""
+}
+
+// seesAllTransactionsStatement asks PostgreSQL whether oldestStatement sees what other users do, and whether this is
+// the server on which they do it.
+const seesAllTransactionsStatement = "SELECT pg_has_role('pg_read_all_stats', 'USAGE'), pg_is_in_recovery()"
+
+// identityQuery returns a query for a number that changes when a table is created anew, and for the last id that was
+// given out for a column. Either may be null. It returns "" if the database has neither.
+func identityQuery(d sqldb.Dialect, table sqldb.TableName, column string) (query string, args []any) {
+	switch d {
+	case sqldb.PostgreSQL:
+		return `SELECT c.oid::bigint,
+	CASE WHEN has_sequence_privilege(s, 'SELECT, USAGE') THEN pg_sequence_last_value(s) END
+FROM pg_class c, pg_get_serial_sequence($1, NULLIF($2, '')) s
+WHERE c.oid = to_regclass($1) AND c.relkind IN ('r', 'p')`, []any{d.QuoteTable(table), column}
+	case sqldb.MySQL, sqldb.MariaDB:
+		return `SELECT NULL, IF(? = '', NULL, GREATEST(auto_increment, 1) - 1) FROM information_schema.tables
+WHERE table_schema = ? AND table_name = ?`, []any{column, table.Catalog, table.Table}
+	}
+	return "", nil
+}
+
+// order writes the statements that read a table or a query in the order of a time and an id.
+type order struct {
+	dialect  sqldb.Dialect
+	from     string // with the alias t
+	time, id string // expressions; empty if the mode has none
+	timeType string
+	isZoned  bool // the time is an instant
+}
+
+func fromTable(d sqldb.Dialect, table sqldb.TableName) string { return d.QuoteTable(table) + " t" }
+
+// fromQuery ends the query with a line break, since its last line may be a comment.
+func fromQuery(query string) string { return "(" + query + "\n) t" }
+
+func probeStatement(from string) string { return "SELECT * FROM " + from + " WHERE 1 = 0" }
+
+func columnExpression(d sqldb.Dialect, name string) string { return "t." + d.Quote(name) }
+
+// timeExpression returns the time of a row.
+func timeExpression(d sqldb.Dialect, names []string) string {
+	columns := make([]string, len(names))
+	for i, name := range names {
+		columns[i] = columnExpression(d, name)
+	}
+	expression := columns[0]
+	if len(columns) > 1 {
+		expression = "COALESCE(" + strings.Join(columns, ", ") + ")"
+	}
+
+	if d != sqldb.SQLite {
+		return expression
+	}
+	// SQLite has times as text in several forms, which don't sort together, or as the milliseconds of its Java driver.
+	return strings.ReplaceAll("strftime('%Y-%m-%d %H:%M:%f', "+
+		"iif(typeof(@) = 'integer', @ / 86400000.0 + 2440587.5, @))", "@", expression)
+}
+
+func (o order) timeLiteral(wall time.Time) string {
+	switch o.dialect {
+	case sqldb.SQLite:
+		return wall.Format("'2006-01-02 15:04:05.000'")
+	case sqldb.SQLServer:
+		// The type datetime counts in 300ths of a second, and equals its own value only when compared as a datetime.
+		text := wall.Round(100 * time.Nanosecond).Format("2006-01-02T15:04:05.9999999")
+		return fmt.Sprintf("CAST(CAST('%s' AS datetime2) AS %s)", text, o.timeType)
+	case sqldb.Oracle:
+		if o.isZoned {
+			return "TIMESTAMP " + wall.Format("'2006-01-02 15:04:05.999999999 -07:00'")
+		}
+		return "TIMESTAMP " + wall.Format("'2006-01-02 15:04:05.999999999'")
+	}
+	return wall.Format("'2006-01-02 15:04:05.999999'")
+}
+
+// keys returns the expressions by which rows are ordered.
+func (o order) keys() []string {
+	switch {
+	case o.time == "":
+		return []string{o.id}
+	case o.id == "":
+		return []string{o.time}
+	}
+	return []string{o.time, o.id}
+}
+
+// after returns the conditions for the rows that follow a position.
+func (o order) after(p position) (conditions []string) {
+	if o.id != "" && (o.time != "" || !p.hasID) {
+		conditions = append(conditions, o.id+" IS NOT NULL")
+	}
+
+	literal := o.timeLiteral(p.wall)
+	switch {
+	case o.time == "" && p.hasID:
+		return append(conditions, fmt.Sprintf("%s > %d", o.id, p.id))
+	case o.time == "" || !p.hasTime:
+		return conditions
+	case o.id == "":
+		return append(conditions, o.time+" > "+literal)
+	}
+
+	if !p.wall.Equal(earliestTime) { // which also stands for smaller values
+		conditions = append(conditions, o.time+" >= "+literal)
+	}
+	if p.hasID {
+		conditions = append(conditions, fmt.Sprintf("(%s > %s OR %s > %d)", o.time, literal, o.id, p.id))
+	}
+	return conditions
+}
+
+// rowsStatement selects the rows after a position, and before the time of a bound or up to its id. Each row ends with
+// its keys.
+func (o order) rowsStatement(from, bound position) string {
+	conditions := o.after(from)
+	if bound.hasTime {
+		conditions = append(conditions, o.time+" < "+o.timeLiteral(bound.wall))
+	} else if bound.hasID {
+		conditions = append(conditions, fmt.Sprintf("%s <= %d", o.id, bound.id))
+	}
+
+	keys := o.keys()
+	named := make([]string, len(keys))
+	for i, key := range keys {
+		named[i] = fmt.Sprintf("%s AS penstock_%d", key, i)
+	}
+	return fmt.Sprintf("SELECT t.*, %s FROM %s WHERE %s ORDER BY %s",
+		strings.Join(named, ", "), o.from, strings.Join(conditions, " AND "), strings.Join(keys, ", "))
+}
+
+// lastIDStatement selects the highest id after a position.
+func (o order) lastIDStatement(from position) string {
+	return fmt.Sprintf("SELECT MAX(%s) FROM %s WHERE %s", o.id, o.from, strings.Join(o.after(from), " AND "))
+}
+
+// countStatement counts the ids that follow one id, up to another.
+func (o order) countStatement(after, upTo int64) string {
+	return fmt.Sprintf("SELECT COUNT(DISTINCT %s) FROM %s WHERE %[1]s > %[3]d AND %[1]s <= %[4]d",
+		o.id, o.from, after, upTo)
+}
+
+// extremeStatement selects the MIN or the MAX of the first key.
+func (o order) extremeStatement(function string) string {
+	return fmt.Sprintf("SELECT %s(%s) FROM %s", function, o.keys()[0], o.from)
+}

@@ -1,0 +1,212 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+const (
+	validateTimeout = 9 * time.Second
+
+	// These limit the tables that are checked, and the problems that are reported. Tasks report the others.
+	checkingTime = 5 * time.Second
+	maxProblems  = 10
+)
+
+var (
+	limitingSuffix = regexp.MustCompile(`(?i)\b(LIMIT|FETCH)\b`)
+	limitedQuery   = regexp.MustCompile(`(?is)^\s*SELECT\s+TOP\b|\bLIMIT\s+\d+$|\bROWS\s+ONLY$`)
+)
+
+func validate(ctx context.Context, cfg Config) error {
+	db, err := openDatabase(cfg)
+	if err != nil {
+		return errors.Join(err, checkKeys(cfg))
+	}
+	defer func() { _ = db.Close() }()
+
+	warnings := errors.Join(db.Warnings(), idlekeys.Warnings[Config](cfg.Raw, idleKeys(cfg, db.Dialect)))
+	if err := checkKeys(cfg); err != nil {
+		return errors.Join(err, warnings)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
+	defer cancel()
+	if err := checkFile(db); err != nil {
+		return errors.Join(connectapi.ConfigError(sqldb.URLKey, connectapi.NotConnectedError(err)), warnings)
+	}
+	if err := db.Check(ctx); err != nil {
+		return errors.Join(err, warnings)
+	}
+
+	var findings []error
+	err = withSession(ctx, db, cfg, func(s *session) error {
+		findings = []error{warnOfLateCommits(ctx, s, cfg), checkData(ctx, s, cfg)}
+		return nil
+	})
+	if err != nil {
+		findings = append(findings, connectapi.ConfigError(sqldb.URLKey, err))
+	}
+	return errors.Join(append(findings, warnings)...)
+}
+
+// checkKeys returns what is wrong with a configuration whatever the database has.
+func checkKeys(cfg Config) error {
+	var problems []error
+	refuse := func(isWrong bool, key, text string) {
+		if isWrong {
+			problems = append(problems, connectapi.ConfigError(key, errors.New(text)))
+		}
+	}
+	hasQuery := cfg.query() != ""
+	hasNames, hasPatterns := len(cfg.Whitelist)+len(cfg.Blacklist) > 0, len(cfg.IncludeList)+len(cfg.ExcludeList) > 0
+
+	refuse(cfg.Query != "" && cfg.MaskedQuery != "", "query", "set either query or query.masked")
+	refuse(hasQuery && (hasNames || hasPatterns), cfg.queryKey(), "set either a query or a list of tables")
+	refuse(hasQuery && cfg.TopicPrefix == "", "topic.prefix", "with a query this is the topic; name one")
+	refuse(len(cfg.Whitelist) > 0 && len(cfg.Blacklist) > 0, "table.blacklist", "set either this or table.whitelist")
+	refuse(hasNames && hasPatterns, "table.include.list",
+		"table.include.list and table.exclude.list can't be used with table.whitelist or table.blacklist")
+	refuse(cfg.Mode == "timestamp" && limitingSuffix.MatchString(cfg.QuerySuffix), "query.suffix",
+		"a limit may end among rows with one timestamp, and the others would be lost; use mode=timestamp+incrementing")
+	refuse(!cfg.isBulk() && limitedQuery.MatchString(cfg.query()), cfg.queryKey(),
+		"its limit would apply before the new rows are selected, so later ones would be lost; move it to query.suffix")
+
+	_, includeErr := compilePatterns("table.include.list", cfg.IncludeList...)
+	_, excludeErr := compilePatterns("table.exclude.list", cfg.ExcludeList...)
+	return errors.Join(append(problems, includeErr, excludeErr)...)
+}
+
+// checkData checks the query, or the tables.
+func checkData(ctx context.Context, s *session, cfg Config) error {
+	if cfg.query() != "" {
+		_, err := makePlan(ctx, s, cfg, sqldb.TableName{})
+		return errors.Join(problemsOf(hideQuery(cfg, err), cfg.queryKey(), "the query")...)
+	}
+
+	all, err := listTables(ctx, s)
+	if err != nil {
+		return connectapi.ConfigError(sqldb.URLKey, err)
+	}
+	tables, err := selectTables(cfg, s.db, all)
+	if err != nil {
+		return errors.Join(problemsOf(err, "table.include.list", "the lists")...)
+	}
+
+	var problems []error
+	start := time.Now()
+	for _, table := range tables {
+		if len(problems) >= maxProblems || time.Since(start) > checkingTime {
+			break
+		}
+		_, err := makePlan(ctx, s, cfg, table)
+		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
+	}
+	return errors.Join(append(problems, warnOfMissingTables(cfg, s.db, all, tables))...)
+}
+
+// problemsOf returns a connectapi.ConfigError for each of the joined errors about a subject. Those without a
+// key get one.
+func problemsOf(err error, key, subject string) (problems []error) {
+	switch e := err.(type) {
+	case nil:
+		return nil
+	case interface{ Unwrap() []error }:
+		for _, part := range e.Unwrap() {
+			problems = append(problems, problemsOf(part, key, subject)...)
+		}
+		return problems
+	case *connectapi.Error:
+		key, err = e.Key, e.Err
+	}
+	return []error{connectapi.ConfigError(key, fmt.Errorf("checking %s: %w", subject, err))}
+}
+
+// warnOfMissingTables names what the lists ask for in vain. That is no error, since it may be created later.
+func warnOfMissingTables(cfg Config, db *sqldb.DB, all []listedTable, selected []sqldb.TableName) error {
+	var warnings []error
+	for _, name := range cfg.Whitelist {
+		hasName := func(table sqldb.TableName) bool { return isNamed([]string{name}, db, table) }
+		if slices.ContainsFunc(selected, hasName) || len(warnings) == maxProblems {
+			continue
+		}
+
+		text := fmt.Sprintf("there is no table %s, or the user may not see it; it is read when it appears", name)
+		for _, table := range all {
+			if hasName(table.TableName) {
+				text = fmt.Sprintf("%s is not read because of table.types, schema.pattern or catalog.pattern; "+
+					"it is a %s", table.TableName, table.kind)
+			}
+		}
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: "table.whitelist", Text: text})
+	}
+
+	if len(selected) == 0 && len(cfg.Whitelist) == 0 {
+		text := "no table is selected yet"
+		if len(all) > 0 {
+			text += fmt.Sprintf("; patterns must match a whole name, such as %s", all[0].TableName)
+		}
+		return &connectapi.ConfigWarning{Key: "table.include.list", Text: text}
+	}
+	return errors.Join(warnings...)
+}
+
+// warnOfLateCommits warns if nothing keeps the position from passing the rows of an open transaction.
+func warnOfLateCommits(ctx context.Context, s *session, cfg Config) error {
+	key, waits := "timestamp.delay.interval.ms", cfg.Delay > 0
+	if !cfg.usesTime() {
+		key, waits = "incrementing.gap.wait.ms", cfg.GapWait > 0
+	}
+	commitsInOrder := s.db.Dialect == sqldb.SQLite && !cfg.usesTime()
+	if cfg.isBulk() || waits || commitsInOrder {
+		return nil
+	}
+
+	reason, err := whyTransactionsAreUnknown(ctx, s, cfg)
+	if err != nil {
+		return connectapi.ConfigError("timestamp.xmin.wait", fmt.Errorf("looking for open transactions: %w", err))
+	}
+	if reason == "" {
+		return nil
+	}
+
+	text := fmt.Sprintf("mode=%s loses a row that is committed after a newer one was read, and open transactions are "+
+		"not waited for: %s. Or set %s to more than the longest transaction takes. A connector that reads "+
+		"the database's log, such as mysql or Debezium's, loses none, and also sees deletes", cfg.Mode, reason, key)
+	return &connectapi.ConfigWarning{Key: "mode", Text: text}
+}
+
+// whyTransactionsAreUnknown returns "" if the horizon has all open transactions.
+func whyTransactionsAreUnknown(ctx context.Context, s *session, cfg Config) (reason string, err error) {
+	d := s.db.Dialect
+	switch {
+	case oldestStatement(d) == "":
+		return "the connector can't ask " + d.String() + " for them", nil
+	case !cfg.WaitsForOldest:
+		return "set timestamp.xmin.wait=true", nil
+	case d.IsMySQL():
+		if _, err = s.queryRow(ctx, oldestStatement(d)); lacksProcessPrivilege(err) {
+			return "grant PROCESS to the user", nil
+		}
+		return "", err
+	}
+
+	row, err := s.queryRow(ctx, seesAllTransactionsStatement)
+	switch {
+	case err != nil:
+		return "", err
+	case row[1] == "t":
+		return "a standby does not know them, so read from the primary", nil
+	case row[0] != "t":
+		return "grant pg_read_all_stats to the user", nil
+	}
+	return "", nil
+}
