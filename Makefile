@@ -92,6 +92,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
 	PENSTOCK_KILLS=200 $(GO) test -timeout 30m -count 1 -v -run 'TestExactlyOnceSurvivesKills|TestBatchesEndLike' ./connectors/jdbc/sink
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestJDBCSinkSurvivesKills ./internal/e2e
+	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestJDBCSourceSurvivesKills ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run TestAClientKeepsItsThroughput ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestOneUserCannotErase ./rest
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSlowReadersHoldLittleMemory ./broker
@@ -118,6 +119,8 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestTablesEqualThoseOfDebezium ./connectors/jdbc/sink
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSinkExample ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/jdbc/source
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSourceExample ./internal/e2e
 	@tools/deps.sh opensearch
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer|TestAReloadWithdraws' ./connectors/elasticsearch
 	@tools/deps.sh vault

@@ -53,6 +53,7 @@ need mariadb mariadb-client-core
 if [ "$what" = tests ]; then
   need kcat kcat
   need logrotate logrotate
+  need sqlite3 sqlite3
   need javac default-jdk-headless
   need mvn maven
   need unzip unzip
