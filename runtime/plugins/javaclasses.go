@@ -59,6 +59,36 @@ var javaClasses = []javaClass{
 		connector: "lake",
 		taskClass: "io.aiven.kafka.connect.s3.S3SinkTask",
 	},
+	{
+		class:     "io.confluent.connect.jdbc.JdbcSinkConnector",
+		connector: "jdbc-sink",
+		taskClass: "io.confluent.connect.jdbc.sink.JdbcSinkTask",
+	},
+	{
+		class:     "io.confluent.connect.jdbc.JdbcSourceConnector",
+		connector: "jdbc-source",
+		taskClass: "io.confluent.connect.jdbc.source.JdbcSourceTask",
+	},
+	{
+		class:     "io.aiven.connect.jdbc.JdbcSinkConnector",
+		connector: "jdbc-sink",
+		taskClass: "io.aiven.connect.jdbc.sink.JdbcSinkTask",
+	},
+	{
+		class:     "io.aiven.connect.jdbc.JdbcSourceConnector",
+		connector: "jdbc-source",
+		taskClass: "io.aiven.connect.jdbc.source.JdbcSourceTask",
+	},
+	{
+		class:     "io.debezium.connector.jdbc.JdbcSinkConnector",
+		connector: "jdbc-sink",
+		taskClass: "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+	},
+	{
+		class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
+		connector: "datagen",
+		taskClass: "io.confluent.kafka.connect.datagen.DatagenTask",
+	},
 }
 
 // findJavaClass returns the Java class that a user means. Like Kafka Connect it takes the class without its package,

@@ -274,6 +274,8 @@ func (r *run) Report(_ string, metrics map[string]float64) {
 	maps.Copy(r.metrics, metrics)
 }
 
+func (r *run) Seek(connectapi.Offsets) {}
+
 func (r *run) AwaitFailures() error {
 	if r.isIntolerant && len(r.failed) > 0 {
 		return errors.New("the task has ended")
