@@ -45,7 +45,7 @@ func newServer(ctx context.Context, connectors []*connectapi.Definition, maxMess
 	return s
 }
 
-// beginTask and endTask count the running tasks.
+// beginTask and endTask count the running tasks and watches.
 func (s *server) beginTask() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,6 +182,8 @@ func (s *server) Watch(config *connectpb.Config, stream connectpb.Connector_Watc
 		return status.Errorf(codes.Unimplemented, "connector %s has nothing to watch", d.Name)
 	}
 
+	s.beginTask() // so that it can clean up before the process ends
+	defer s.endTask()
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()

@@ -19,4 +19,6 @@
 //	I3  A task's commitRecord is called once for each record, in order, after the broker has acknowledged it. Its commit is
 //	    called after the offsets are stored, and its offset reader returns these by then.
 //	I4  A sink's offsets are committed only as far as its preCommit says.
+//	I5  A source that stops with records which it has polled ahead, and which will not be written, gets no commit. Some
+//	    connectors take that as an acknowledgement of all that they have returned.
 package java

@@ -44,6 +44,7 @@ type request struct {
 	Class     string            `json:"class,omitempty"`
 	Config    map[string]string `json:"config,omitempty"`
 	Max       int               `json:"max"`
+	LastRows  *int64            `json:"lastRows,omitempty"` // of a source that stops: how many rows it will have sent
 	Positions []position        `json:"positions,omitempty"`
 	Offsets   []topicOffset     `json:"offsets,omitempty"`
 	Topics    []string          `json:"topics,omitempty"`

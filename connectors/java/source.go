@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -66,6 +67,9 @@ func (p position) addTo(b *connectapi.Batch) error {
 type sourceTask struct {
 	*unit
 	directory *connectapi.Directory
+
+	reading atomic.Pointer[context.Context] // of Read; it ends when the task is to stop
+	rows    atomic.Int64                    // that Read has added
 }
 
 // trackingSourceTask is a sourceTask that has a method commitRecord.
@@ -93,6 +97,7 @@ func (p *machines) openSource(
 }
 
 func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
+	t.reading.Store(&ctx)
 	var result struct {
 		announcements
 		Marks []position
@@ -107,6 +112,7 @@ func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 
 	// The last mark follows the last row.
 	rows, added := connectapi.NewRows(encoded, 0, t.directory), 0
+	defer func() { t.rows.Add(int64(added)) }()
 	var row connectapi.RawRow
 	for _, mark := range result.Marks {
 		for ; added < mark.Rows; added++ {
@@ -141,7 +147,12 @@ func addRow(b *connectapi.Batch, row *connectapi.RawRow) error {
 
 // Ack calls the task's commit.
 func (t *sourceTask) Ack(ctx context.Context, durable []connectapi.Position) error {
-	_, err := t.call(ctx, request{Call: "commit", Positions: encodePositions(durable)}, nil)
+	r := request{Call: "commit", Positions: encodePositions(durable)}
+	if isStopping := (*t.reading.Load()).Err() != nil; isStopping {
+		r.LastRows = new(t.rows.Load()) // I5
+	}
+
+	_, err := t.call(ctx, r, nil)
 	return err
 }
 

@@ -122,7 +122,9 @@ func killJava(t testing.TB, s *testenv.Penstock) {
 
 func scriptedServer(t *testing.T, settings ...string) *testenv.Penstock {
 	s := newServer(t, "java", "file")
-	add(t, filepath.Join(s.Dir, "penstock.properties"), strings.Join(settings, "\n"))
+	if len(settings) > 0 {
+		write(t, filepath.Join(s.Dir, "penstock.properties"), strings.Join(settings, "\n"))
+	}
 	s.AddJavaPlugin(t, "scripted", scriptedJar(t))
 	s.Start(t)
 	return s
@@ -151,10 +153,33 @@ func TestJavaSourceLearnsWhereItsRecordsWentAndResumes(t *testing.T) {
 
 	call(t, s, "PUT", "/connectors/numbers/stop", "")
 	testenv.Eventually(t, time.Minute, "no JVM runs", func() bool { return len(plugin(t, s, "java")) == 0 })
+	calls.await(t, "connector stopped")
 	call(t, s, "PATCH", "/connectors/numbers/offsets", `{"offsets":[{"partition":{"part":0},"offset":{"next":2}}]}`)
 	calls.await(t, "alterOffsets {{part=0}={next=2}}")
 	if !strings.Contains(s.Log(), "printed by the connector") {
 		t.Error("the log lacks what the connector has printed")
+	}
+}
+
+func TestJavaSourceGetsNoCommitForRecordsThatAStopLeavesBehind(t *testing.T) {
+	t.Parallel()
+	s := scriptedServer(t, "offset.flush.interval.ms=600000") // so that only the first commit and those of the stop are made
+	cfg, calls := scripted(t, "Numbers", "flood", config{"floods": "yes", "count": "2000000000"})
+	s.Create(t, "flood", cfg)
+	testenv.Eventually(t, time.Minute, "the first commit", func() bool { return strings.Contains(readFile(t, string(calls)), "commit") })
+	call(t, s, "PUT", "/connectors/flood/pause", "")
+	awaitTask(t, s, "flood", time.Minute, "PAUSED")
+
+	call(t, s, "PUT", "/connectors/flood/stop", "")
+
+	calls.awaitLine(t, "stop")
+	written := len(newTap(t, s, "flood").toEnd(t, "flood"))
+	_, afterFirstCommit, _ := strings.Cut(readFile(t, string(calls)), "commit")
+	for line := range strings.Lines(afterFirstCommit) {
+		var polled int
+		if _, err := fmt.Sscanf(line, "commit %d", &polled); err == nil && polled > written {
+			t.Errorf("a commit has acknowledged %d records, and %d were written", polled, written)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.connect.connector.Task;
@@ -37,7 +38,13 @@ public class Numbers extends SourceConnector {
     @Override public String version() { return "1.2"; }
     @Override public ConfigDef config() { return Script.KEYS; }
     @Override public Class<? extends Task> taskClass() { return NumbersTask.class; }
-    @Override public void stop() { timer.shutdown(); }
+
+    @Override
+    public void stop() {
+        timer.shutdown();
+        LockSupport.parkNanos(100_000_000); // its process must wait for that
+        new Script(config).note("connector stopped");
+    }
 
     @Override
     public ConnectorTransactionBoundaries canDefineTransactionBoundaries(Map<String, String> config) {
@@ -85,7 +92,7 @@ public class Numbers extends SourceConnector {
 
         private Script script;
         private Map<String, Object> partition;
-        private long next;
+        private volatile long next;
         private boolean hasFailed;
 
         @Override public String version() { return "1.2"; }
@@ -157,12 +164,14 @@ public class Numbers extends SourceConnector {
 
         @Override
         public void commitRecord(SourceRecord record, RecordMetadata metadata) {
-            script.note("commitRecord " + record.key() + " " + metadata);
+            if (!script.config().containsKey("floods")) {
+                script.note("commitRecord " + record.key() + " " + metadata);
+            }
         }
 
         @Override
         public void commit() {
-            script.note("commit " + committed());
+            script.note("commit " + (script.config().containsKey("floods") ? next : committed()));
         }
 
         @Override

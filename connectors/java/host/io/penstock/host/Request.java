@@ -23,10 +23,6 @@ record Request(Map<String, Object> members, byte[] rows) {
         return (String) members.get(name);
     }
 
-    boolean isSet(String name) {
-        return Boolean.TRUE.equals(members.get(name));
-    }
-
     List<Map<String, Object>> objects(String name) {
         return Json.asMaps(members.get(name));
     }

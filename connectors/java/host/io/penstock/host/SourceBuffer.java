@@ -26,6 +26,7 @@ final class SourceBuffer implements TransactionContext {
     private List<Object> marks = new ArrayList<>();
     private Throwable failure; // it follows the rows
     private boolean isClosed;
+    private long polled; // the number of all records so far
 
     // The last offset of each source partition in the records that are being added:
     private final Map<Map<String, ?>, Map<String, ?>> offsets = new LinkedHashMap<>();
@@ -53,6 +54,7 @@ final class SourceBuffer implements TransactionContext {
 
     /** Adds the result of a poll. Each record that has become a row is also added to added, unless that is null. */
     synchronized void add(List<SourceRecord> records, Queue<SourceRecord> added) {
+        polled += records.size();
         boolean hasEnds = !endAfterRecord.isEmpty();
         try {
             for (SourceRecord record : records) {
@@ -130,9 +132,11 @@ final class SourceBuffer implements TransactionContext {
         return reply;
     }
 
-    synchronized void close() {
+    /** Allows no further poll, and returns how many records were polled. */
+    synchronized long close() {
         isClosed = true;
         notifyAll();
+        return polled;
     }
 
     @Override

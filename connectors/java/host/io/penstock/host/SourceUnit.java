@@ -67,10 +67,17 @@ final class SourceUnit extends Unit implements SourceTaskContext, OffsetStorageR
                 commitRecords(request);
                 return Reply.EMPTY;
             default:
-                addCommitted(request);
-                task.commit();
+                commit(request);
                 return Reply.EMPTY;
         }
+    }
+
+    private void commit(Request request) throws InterruptedException {
+        addCommitted(request);
+        if (request.members().get("lastRows") instanceof Long lastRows && buffer.close() > lastRows) {
+            return; // see I5 in the documentation of the Go package
+        }
+        task.commit();
     }
 
     private Reply start(Request request) throws ReflectiveOperationException {
