@@ -52,5 +52,6 @@ func appendedTopics(class *plugins.ConnectorClass, cfg map[string]string) func(t
 func ordersByOffset(class *plugins.ConnectorClass, cfg map[string]string) func(topic string) bool {
 	hasOwnVersions := !policy.Is(cfg["external.version.header"], "") || !policy.Is(cfg["external.version.field"], "")
 	isAppended := appendedTopics(class, cfg)
-	return func(topic string) bool { return class.Name == "elasticsearch" && !hasOwnVersions && !isAppended(topic) }
+	canBeOvertaken := class.Name == "elasticsearch" && !hasOwnVersions || class.Name == "jdbc-sink"
+	return func(topic string) bool { return canBeOvertaken && !isAppended(topic) }
 }

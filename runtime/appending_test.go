@@ -37,3 +37,14 @@ func TestSinksThatAppendAreKnownByTheirConfiguration(t *testing.T) {
 		}
 	}
 }
+
+func TestAJDBCSinkDependsOnPartitionsOnlyIfItUsesKeys(t *testing.T) {
+	class := &plugins.ConnectorClass{}
+	class.Name, class.Sink = "jdbc-sink", true
+
+	for config, want := range map[string]bool{"pk.mode=record_key": true, "pk.mode=kafka": false} {
+		if got := ordersByOffset(class, configOf(config))("t"); got != want {
+			t.Errorf("%s: got %t", config, got)
+		}
+	}
+}

@@ -84,7 +84,8 @@ func (t ActiveTopic) warningAfter(before ActiveTopic) string {
 	case before.Partitions > 0 && t.Partitions > before.Partitions:
 		return "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
 			"one, so the target may have old values and deleted rows. Restart the topic's source, so that it uses the new " +
-			"partitions, and build the target anew with penstock connector reload --from-snapshot"
+			"partitions, and build the target anew with penstock connector reload --from-snapshot, or by emptying it " +
+			"before a new snapshot"
 	}
 	return ""
 }

@@ -60,6 +60,7 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 			"table.include.list=(":                                           "table.include.list: error",
 			"query.masked=SELECT * FROM events":                              "",
 			"query=SELECT 1;topic.prefix=":                                   "topic.prefix: error",
+			"mode=incrementing;query=SELECT * FROM events limit 5 offset 0":  "move it to query.suffix",
 			"mode=incrementing;query=SELECT * FROM events LIMIT 5":           "move it to query.suffix",
 			"mode=incrementing;query=SELECT * FROM hunter2":                  "query: error: checking the query",
 			"mode=incrementing;query.masked=SELECT * FROM hunter2":           "query.masked: error",

@@ -364,3 +364,40 @@ func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
 		}
 	})
 }
+
+func TestAStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
+	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
+		db.createEvents()
+		lock := db.begin("DO GET_LOCK('horizon', 0)")
+		writer, inserted := db.begin("DO 1"), make(chan error, 1)
+		var session string
+		writer.QueryRow("SELECT CONNECTION_ID()").Scan(&session)
+		go func() {
+			_, err := writer.Exec("/* a comment */ insert INTO events (note) SELECT GET_LOCK('horizon', 60) + RELEASE_LOCK('horizon')")
+			inserted <- err
+		}()
+
+		all := strings.TrimSuffix(oldestStatement(db.Dialect), "LIMIT 1") // other tests have transactions, too
+		testenv.Eventually(t, patience, "the statement is seen", func() bool {
+			return db.QueryRow("SELECT 1 FROM ("+all+") t WHERE trx_mysql_thread_id = "+session).Scan(new(int)) == nil
+		})
+
+		if _, err := lock.Exec("DO RELEASE_LOCK('horizon')"); err != nil || <-inserted != nil {
+			t.Errorf("ending the statement: %v", err)
+		}
+	})
+}
+
+func TestFloatsKeepAllTheirDigits(t *testing.T) {
+	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE events (id int PRIMARY KEY, weight float)", "INSERT INTO events VALUES (1, 16777215)")
+
+		r := db.start(nil, "mode=bulk")
+		r.await(1)
+
+		value, _ := r.records[0].Value.Field("weight")
+		if weight, _ := value.Float64(); weight != 16777215 {
+			t.Errorf("got %f", weight)
+		}
+	})
+}

@@ -64,8 +64,11 @@ func (s *session) query(
 		handler.onRow = func([][]byte) error { return nil }
 	}
 
+	if s.db.Dialect.IsMySQL() {
+		return handler.readPrepared(ctx, s.conn, marker+statement)
+	}
 	if s.db.Dialect != sqldb.PostgreSQL {
-		return handler.readRows(ctx, s.conn, marker+statement)
+		return handler.readRows(s.conn.QueryContext(ctx, marker+statement))
 	}
 	// This avoids the allocations of database/sql, which cost more than everything else.
 	return s.conn.Raw(func(conn any) error {
@@ -142,8 +145,18 @@ func postgreSQLColumn(field pgconn.FieldDescription) sqldb.Column {
 	return c
 }
 
-func (h resultHandler) readRows(ctx context.Context, conn *sql.Conn, statement string) error {
-	rows, err := conn.QueryContext(ctx, statement)
+// readPrepared is for MySQL, which sends only six digits of a FLOAT unless the statement is prepared.
+func (h resultHandler) readPrepared(ctx context.Context, conn *sql.Conn, statement string) error {
+	prepared, err := conn.PrepareContext(ctx, statement)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = prepared.Close() }()
+	return h.readRows(prepared.QueryContext(ctx))
+}
+
+// readRows reads the result of a query, unless that has failed.
+func (h resultHandler) readRows(rows *sql.Rows, err error) error {
 	if err != nil {
 		return err
 	}

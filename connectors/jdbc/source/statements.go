@@ -83,8 +83,13 @@ WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS
 		OR xact_start > statement_timestamp() - interval '30 seconds' AND query NOT LIKE '` + marker + `%')
 ORDER BY 1 LIMIT 1`
 	case sqldb.MySQL, sqldb.MariaDB:
+		// A statement has its time from its start, but may compute or wait for long before InnoDB sees it write.
 		return `SELECT CONVERT_TZ(trx_started, 'SYSTEM', '+00:00'), trx_mysql_thread_id
-FROM information_schema.innodb_trx WHERE trx_rows_modified > 0 OR trx_lock_structs > 0 ORDER BY 1 LIMIT 1`
+FROM information_schema.innodb_trx WHERE trx_rows_modified > 0 OR trx_lock_structs > 0
+UNION ALL SELECT UTC_TIMESTAMP() - INTERVAL (time + 1) SECOND, id FROM information_schema.processlist
+WHERE command IN ('Query', 'Execute')
+	AND info REGEXP '^[[:space:]]*(/[*][^*]*[*]/[[:space:]]*)*(INSERT|REPLACE|UPDATE|LOAD|CALL)'
+ORDER BY 1 LIMIT 1`
 	}
 	return ""
 }

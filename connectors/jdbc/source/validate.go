@@ -23,7 +23,7 @@ const (
 
 var (
 	limitingSuffix = regexp.MustCompile(`(?i)\b(LIMIT|FETCH)\b`)
-	limitedQuery   = regexp.MustCompile(`(?is)^\s*SELECT\s+TOP\b|\bLIMIT\s+\d+$|\bROWS\s+ONLY$`)
+	limitedQuery   = regexp.MustCompile(`(?is)^\s*SELECT\s+TOP\b|\bLIMIT\s+\d+(\s*,\s*\d+|\s+OFFSET\s+\d+)?$|\bROWS\s+ONLY$`)
 )
 
 func validate(ctx context.Context, cfg Config) error {
