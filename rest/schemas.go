@@ -258,11 +258,8 @@ func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, err
 	return answerVersions(versions), checkListSize(versions)
 }
 
-// These bound what a client can make the registry hold and send. Tests change them.
-var (
-	maxRegistryBytes = 128 << 20 // beyond which only super users add schemas and settings
-	maxListBytes     = 32 << 20
-)
+// maxListBytes bounds what a client can make the registry send. Tests change it.
+var maxListBytes = 32 << 20
 
 func checkListSize(versions []schemas.Version) error {
 	size := 0
@@ -277,12 +274,12 @@ func checkListSize(versions []schemas.Version) error {
 
 // hasRoom reports whether the caller may add to the registry.
 func (h schemaServer) hasRoom(c *gin.Context) bool {
-	return sessionOf(c).IsSuper() || h.registry.Bytes() < maxRegistryBytes
+	return sessionOf(c).IsSuper() || h.registry.Bytes() < registry.MaxBytesForUsers
 }
 
 func fullRegistryError() error {
 	return api.Errorf(http.StatusForbidden, "the registry holds more than %d bytes, so only super users may add schemas "+
-		"and settings. Delete settings that are not needed, and subjects with permanent=true", maxRegistryBytes)
+		"and settings. Delete settings that are not needed, and subjects with permanent=true", registry.MaxBytesForUsers)
 }
 
 // checkRoom returns an error if the registry is too full for a new version from this caller.

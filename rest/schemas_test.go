@@ -127,8 +127,8 @@ func TestSchemaCalls(t *testing.T) {
 }
 
 func TestTheRegistryAndItsListsAreBounded(t *testing.T) {
-	defer func(registry, list int) { maxRegistryBytes, maxListBytes = registry, list }(maxRegistryBytes, maxListBytes)
-	maxRegistryBytes, maxListBytes = 1, len(`"int"`)
+	defer func(all, list int) { registry.MaxBytesForUsers, maxListBytes = all, list }(registry.MaxBytesForUsers, maxListBytes)
+	registry.MaxBytesForUsers, maxListBytes = 1, len(`"int"`)
 
 	_, clients := kafkatest.NewCluster(t)
 	cfg := newSecuredConfig(t)

@@ -56,6 +56,7 @@ type connectorRights struct {
 	rt        *Runtime
 	connector string
 	session   *access.Session
+	hasOwner  bool
 
 	mu      sync.Mutex
 	granted map[right]bool  // true: the task fails without it; false: it only leaves a topic out
@@ -69,6 +70,7 @@ func (r *Runtime) rightsOf(connector string, cfg map[string]string) *connectorRi
 	}
 	return &connectorRights{
 		rt:        r,
+		hasOwner:  cfg[OwnerKey] != "",
 		connector: connector,
 		session:   r.cfg.Secrets.Access.ConnectorSession(subject, OwnerOf(cfg)),
 		granted:   map[right]bool{},

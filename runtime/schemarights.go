@@ -27,8 +27,13 @@ func (c *connectorRights) RequireWrite(topic string) error {
 	return c.check(right{access.Write, access.Topic, topic})
 }
 
+// IsLimited is part of [registry.Rights].
+func (c *connectorRights) IsLimited() bool { return c.hasOwner }
+
 // callerRights are the rights of the user who has made a call. Without a session, that is the worker itself.
 type callerRights struct{ session *access.Session }
+
+func (c callerRights) IsLimited() bool { return c.session != nil && !c.session.IsSuper() }
 
 func (c callerRights) MayRead(topic string) bool {
 	return c.session == nil || c.session.IsAllowed(access.Read, access.Topic, topic)

@@ -29,6 +29,11 @@ var (
 		`(?:\s*=|"\s*:)\s*["']?([^\s;&,"']+)` +
 		`|authorization"?\s*[=:]\s*"?(?:\w+ )?([^\s;&,"]+)`)
 
+	// enclosedPassword matches the places in which a password may have any punctuation: the query of a URL, quotes, the braces
+	// of SQL Server, and the URLs of Oracle.
+	enclosedPassword = regexp.MustCompile(`(?i)[?&][\w.]*password=([^&\s]+)|password\s*=\s*(?:"([^"]+)"|'([^']+)'|\{([^}]+)\})` +
+		`|jdbc:oracle:\w+:[^/@\s]*/(?:"([^"]+)"|([^@]+))@`)
+
 	// shownReference is narrower than reference, so that few passwords are mistaken for one.
 	shownReference = regexp.MustCompile(`\$\{[\w.-]+:[^}]*\}`)
 )
@@ -50,7 +55,11 @@ func hasSecretName(key string, keys *connectapi.ConfigDef) bool {
 
 // findSecretParts returns the submatches of all secrets that are a part of a value.
 func findSecretParts(value string) [][]string {
-	return append(userInfo.FindAllStringSubmatch(value, -1), secretParameter.FindAllStringSubmatch(value, -1)...)
+	var parts [][]string
+	for _, pattern := range []*regexp.Regexp{userInfo, secretParameter, enclosedPassword} {
+		parts = append(parts, pattern.FindAllStringSubmatch(value, -1)...)
+	}
+	return parts
 }
 
 // isSecret reports whether the text of a value, apart from its references, must not be shown.

@@ -22,6 +22,13 @@ var maskCases = []struct{ key, value, shown string }{
 	{"a.url", "https://u:can/ary@host/", "[hidden]"},
 	{"b.url", "https://canary@host/", "[hidden]"},
 	{"c.url", "jdbc:mysql://host/db?user=u&password=canary", "[hidden]"},
+	{"d.url", "jdbc:postgresql://host/db?password=,canary&user=u", "[hidden]"},
+	{"e.url", "jdbc:postgresql://host/db?user=u&sslpassword=;canary", "[hidden]"},
+	{"f.url", "jdbc:oracle:thin:scott/canary@//host:1521/orcl", "[hidden]"},
+	{"g.url", `jdbc:oracle:oci:scott/"@canary"@orcl`, "[hidden]"},
+	{"h.url", "jdbc:oracle:thin:@//host:1521/orcl", ""},
+	{"i.url", "jdbc:oracle:thin:scott/${env:A}@orcl", ""},
+	{"j.options", `user=u password=" canary"`, "[hidden]"},
 	{"d.url", "https://${env:USER}:canary@host/", "[hidden]${env:USER}[hidden]"},
 	{"a.password", "canary${env:A}", "[hidden]${env:A}"},
 

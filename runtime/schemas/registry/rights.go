@@ -34,9 +34,15 @@ func TopicOf(subject string) string {
 type Rights interface {
 	MayRead(topic string) bool
 
+	// IsLimited reports whether [MaxBytesForUsers] holds.
+	IsLimited() bool
+
 	// RequireWrite returns an error that says how to get the right, unless the user has it.
 	RequireWrite(topic string) error
 }
+
+// MaxBytesForUsers is the size of the registry from which only super users add to it. Tests change it.
+var MaxBytesForUsers = 128 << 20
 
 // WithRights returns the registry as someone with limited rights may use it.
 func (r *Registry) WithRights(rights Rights) schemas.Registry { return &limitedRegistry{r, rights} }
@@ -66,6 +72,13 @@ func (l *limitedRegistry) Register(
 ) (schemas.Version, error) {
 	if err := l.requireWrite(subject); err != nil {
 		return schemas.Version{}, err
+	}
+	if l.rights.IsLimited() && l.registry.Bytes() >= MaxBytesForUsers {
+		if known, err := l.registry.Lookup(ctx, subject, schema, options.Normalize); err == nil {
+			return known, nil
+		}
+		return schemas.Version{}, schemas.Errorf(schemas.AccessDenied, "the registry holds more than %d bytes, so only super "+
+			"users and connectors without an owner may add schemas: delete subjects that are not needed, with permanent=true", MaxBytesForUsers)
 	}
 	return l.registry.Register(ctx, subject, schema, options)
 }

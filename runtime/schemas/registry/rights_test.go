@@ -1,0 +1,32 @@
+package registry
+
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/runtime/schemas"
+)
+
+// allRights allows everything. It says whether the size of the registry is limited.
+type allRights bool
+
+func (allRights) MayRead(string) bool       { return true }
+func (allRights) RequireWrite(string) error { return nil }
+func (r allRights) IsLimited() bool         { return bool(r) }
+
+func TestAFullRegistryTakesNoNewSchemaFromAUsersConnector(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	r := newRegistry(t, clients)
+	mustRegister(t, r, "known", person(idField))
+	defer func(before int) { MaxBytesForUsers = before }(MaxBytesForUsers)
+	MaxBytesForUsers = 1
+	register := func(isLimited allRights, subject string) error {
+		_, err := r.WithRights(isLimited).Register(t.Context(), subject, person(idField), schemas.RegisterOptions{})
+		return err
+	}
+
+	wantCode(t, register(true, "new"), schemas.AccessDenied)
+	if known, ofSuperUser := register(true, "known"), register(false, "new"); known != nil || ofSuperUser != nil {
+		t.Errorf("got %v and %v", known, ofSuperUser)
+	}
+}
