@@ -262,12 +262,14 @@ func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
 	sink.awaitWarning(t, "in the place of values that the source has left out")
 }
 
-func TestPlaceholdersAreRemovedFromObjectsButNotFromArrays(t *testing.T) {
+func TestPlaceholdersAreRemovedFromObjectsButNotFromLongerArrays(t *testing.T) {
 	inFull := strings.NewReplacer("?", `"`+placeholder+`"`).Replace
 
-	got := appendWithoutPlaceholders(nil, gjson.Parse(inFull(`{"a":?,"b\"":{"c":?},"d":[?],"e":1.50,"f":?}`)))
+	got := appendWithoutPlaceholders(nil, gjson.Parse(inFull(`{"a":?,"b\"":{"c":?},"d":[?,1],"e":1.50,"f":?,`+
+		`"g":[?],"h":{?:?},"i":["b68a35a7-17ad-35b3-af2a-ae46edb4545a"],`+
+		`"j":[95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,95,118,97,108,117,101]}`)))
 
-	if want := inFull(`{"b\"":{},"d":[?],"e":1.50}`); string(got) != want {
+	if want := inFull(`{"b\"":{},"d":[?,1],"e":1.50}`); string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // placeholder is what Debezium and the MySQL source send by default for a large value that the database has not logged.
@@ -20,6 +22,18 @@ var placeholderForms = [][]byte{
 	[]byte(`"` + placeholder + `"`),
 	[]byte(`"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"`),
 	[]byte(`"` + hex.EncodeToString([]byte(placeholder)) + `"`), // with binary.handling.mode=hex
+
+	// In PostgreSQL's arrays of UUIDs and of integers:
+	[]byte(`["` + changeevent.PlaceholderUUID(placeholder).String() + `"]`),
+	[]byte(strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ",")),
+}
+
+// isPlaceholder reports whether a JSON value stands for one that was left out. Debezium puts the placeholder into an array or
+// a map as its only element.
+func isPlaceholder(value string) bool {
+	const quoted = `"` + placeholder + `"`
+	return value == "["+quoted+"]" || value == "{"+quoted+":"+quoted+"}" ||
+		slices.ContainsFunc(placeholderForms, func(form []byte) bool { return string(form) == value })
 }
 
 func hasPlaceholder(document []byte) bool {
@@ -51,7 +65,7 @@ func appendWithoutPlaceholders(dst []byte, value gjson.Result) []byte {
 	dst = append(dst, '{')
 	start := len(dst)
 	for name, member := range value.ForEach {
-		if slices.ContainsFunc(placeholderForms, func(form []byte) bool { return string(form) == member.Raw }) {
+		if isPlaceholder(member.Raw) {
 			continue
 		}
 		if len(dst) > start {
@@ -65,7 +79,7 @@ func appendWithoutPlaceholders(dst []byte, value gjson.Result) []byte {
 func (t *task) warnOfPlaceholder(index string) {
 	served := servedNameOf(index)
 	t.warnings.set("placeholder in "+served, fmt.Sprintf("%sindex %s has %s in the place of values that the source has left "+
-		"out. Have the database log whole rows (MySQL: binlog_row_image=FULL in all sessions), or set write.method=UPSERT, which "+
-		"keeps the values that a document has. Then run %s",
+		"out. Have the database log whole rows (MySQL: binlog_row_image=FULL in all sessions; PostgreSQL: REPLICA IDENTITY FULL), "+
+		"or set write.method=UPSERT, which keeps the values that a document has. Then run %s",
 		connectapi.LastingPrefix, served, placeholder, t.set.snapshotReloadCommand()))
 }

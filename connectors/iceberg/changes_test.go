@@ -348,3 +348,23 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestArraysAndMapsThatAreLeftOutAreKept(t *testing.T) {
+	const placeholder = "__debezium_unavailable_value"
+	arrayOf := func(s *connectapi.Schema) *connectapi.Schema { return connectapi.NewArray(s).MustBuild() }
+	id := connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Uuid").MustBuild()
+	s := newSource(1, "id", integer, "texts", arrayOf(text), "ids", arrayOf(id), "numbers", arrayOf(integer),
+		"pairs", connectapi.NewMap(connectapi.StringSchema, text).MustBuild())
+	var numbers []any
+	for _, b := range []byte(placeholder) {
+		numbers = append(numbers, int32(b))
+	}
+	l := newLake(t, nil)
+	task := l.start()
+	task.commit(numbered(0, s.insert(1, []any{"a"}, []any{}, []any{int32(7)}, map[string]any{}))...)
+
+	task.commit(numbered(1, s.update(1, []any{placeholder}, []any{"b68a35a7-17ad-35b3-af2a-ae46edb4545a"}, numbers,
+		map[string]any{placeholder: placeholder}))...)
+
+	l.wantRows("1|[a]|[]|[7]|[]")
+}

@@ -1,6 +1,8 @@
 package iceberg
 
 import (
+	"slices"
+
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
@@ -8,8 +10,26 @@ import (
 // placeholders are the values that stand for one which the source has left out.
 type placeholders changeevent.Placeholders
 
+// placeholdersOf returns the forms of a placeholder in a row, the shortest first. Debezium puts it into an array or a map as
+// its only element, and into an array of integers byte by byte.
 func placeholdersOf(text string) placeholders {
-	return placeholders(changeevent.PlaceholdersOf(text))
+	if text == "" {
+		return nil
+	}
+
+	plain, id := []byte(text), changeevent.PlaceholderUUID(text)
+	forms := placeholders(changeevent.PlaceholdersOf(text))
+	for _, element := range [][]byte{plain, id[:], []byte(id.String())} {
+		forms = append(forms, rows.Row{}.Append(element))
+	}
+
+	var integers rows.Row
+	for _, b := range plain {
+		integers = integers.AppendInt(int64(b))
+	}
+	forms = append(forms, integers, rows.Row{}.Append(plain).Append(plain))
+	slices.SortFunc(forms, func(a, b []byte) int { return len(a) - len(b) })
+	return forms
 }
 
 func (p placeholders) has(value []byte) bool {

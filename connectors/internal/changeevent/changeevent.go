@@ -4,9 +4,12 @@ package changeevent
 
 import (
 	"bytes"
+	"crypto/md5" //nolint:gosec // see PlaceholderUUID
 	"encoding/base64"
 	"encoding/hex"
 	"slices"
+
+	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -66,11 +69,11 @@ func (e *Envelope) Read(value connectapi.Value) (event Event, err error) {
 	return event, in.Err()
 }
 
-// Placeholders are the values that stand for one which the source has left out. The first is the shortest.
+// Placeholders are the values that stand for one which the source has left out. The first is the plain text.
 type Placeholders [][]byte
 
 // PlaceholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode,
-// or in JSON without a schema.
+// or in JSON without a schema. The last one is its UUID.
 func PlaceholdersOf(text string) Placeholders {
 	if text == "" {
 		return nil
@@ -81,7 +84,14 @@ func PlaceholdersOf(text string) Placeholders {
 	if urlSafe := base64.URLEncoding.AppendEncode(nil, plain); !forms.Has(urlSafe) {
 		forms = append(forms, urlSafe)
 	}
-	return forms
+	return append(forms, []byte(PlaceholderUUID(text).String()))
+}
+
+// PlaceholderUUID returns what Debezium makes of a placeholder in an array of UUIDs, by Java's nameUUIDFromBytes.
+func PlaceholderUUID(text string) uuid.UUID {
+	id := uuid.UUID(md5.Sum([]byte(text)))          //nolint:gosec // it protects nothing
+	id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80 // the version and the variant
+	return id
 }
 
 // Has reports whether a value is one of the placeholders.

@@ -204,7 +204,8 @@ func appendValues(dst []connectapi.Value, v connectapi.Value) ([]connectapi.Valu
 // array or a map as its only element, and into an array of integers byte by byte.
 func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
 	size := len(v.Encoded())
-	if len(placeholders) == 0 || size < len(placeholders[0]) || size > 4*len(placeholders[0])+8 {
+	const uuidSize = 36
+	if len(placeholders) == 0 || size < min(len(placeholders[0]), uuidSize) || size > 4*len(placeholders[0])+8+uuidSize {
 		return false
 	}
 
