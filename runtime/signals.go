@@ -28,7 +28,8 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 		return err
 	}
 	if _, hasKey := class.Config.Key(signalTopicKey); !hasKey {
-		return fmt.Errorf("%w: its class %s has no key %s", ErrTakesNoSignals, class.Name, signalTopicKey)
+		return fmt.Errorf("%w: its class %s has no key %s; to read its data again, stop it, "+
+			"delete its offsets, and resume it", ErrTakesNoSignals, class.Name, signalTopicKey)
 	}
 
 	resolved, err := r.resolveFrameworkKeys(cfg)

@@ -96,6 +96,8 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 			unused = append(unused, key)
 		} else if key, isUnused := idleTransformKey(name, cfg); isUnused {
 			unused = append(unused, key)
+		} else if key, isUnused := mistakenJavaKey(name, cfg, class, sections); isUnused {
+			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class); isUnused {
 			unused = append(unused, key)
 		}

@@ -102,7 +102,7 @@ func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 		announcements
 		Marks []position
 	}
-	encoded, err := t.call(ctx, request{Call: "read"}, &result)
+	encoded, err := t.call(ctx, request{Call: "read"}, &result) // it waits for records: an empty poll does not end a failure
 	if err != nil {
 		return err
 	}

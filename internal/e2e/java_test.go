@@ -227,6 +227,25 @@ func TestJavaSinkUsesItsContext(t *testing.T) {
 	}
 }
 
+func TestJavaFailuresThatComeLateOrWithPausesAreNotLost(t *testing.T) {
+	t.Parallel()
+	s := scriptedServer(t)
+	produce(t, s, value("notes", "swallowed"))
+	sink, _ := scripted(t, "Notes", "notes", config{"errors.restart.max.attempts": "0"})
+	source, _ := scripted(t, "Numbers", "away", config{"away": "yes", "errors.retry.timeout": "1000", "errors.restart.max.attempts": "0"})
+
+	post(t, s, "notes", sink)
+	post(t, s, "away", source)
+
+	awaitTask(t, s, "notes", time.Minute, "FAILED")
+	if offset := committed(t, s, "connect-notes", "notes"); offset > 0 {
+		t.Errorf("the offset %d is committed behind a record that has failed", offset)
+	}
+	if trace := awaitTask(t, s, "away", time.Minute, "FAILED"); !strings.Contains(trace, "errors.retry.timeout") {
+		t.Errorf("the trace is %s", trace)
+	}
+}
+
 func TestAllTypesGoFromJavaToJava(t *testing.T) {
 	t.Parallel()
 	s := scriptedServer(t)

@@ -347,4 +347,13 @@ func TestDebeziumJDBCSinkWritesTheSameAsInKafkaConnect(t *testing.T) {
 		_ = db.QueryRowContext(t.Context(), query).Scan(&rows)
 		return strings.Split(rows, ";")
 	})
+
+	// This sink throws the error of a put only in the next one.
+	must(db.ExecContext(t.Context(), "ALTER TABLE side0 ADD CONSTRAINT small CHECK (id < 1000)"))
+	produce(t, w.ours, &kgo.Record{Topic: "items", Key: fmt.Appendf(nil, key, 1000), Value: fmt.Appendf(nil, row, 1000, 0)})
+	awaitTask(t, w.ours, "sink", time.Minute, "FAILED")
+	must(db.ExecContext(t.Context(), "ALTER TABLE side0 DROP CONSTRAINT small"))
+	testenv.Eventually(t, time.Minute, "the refused row is written after all", func() bool {
+		return db.QueryRowContext(t.Context(), "SELECT 1 FROM side0 WHERE id = 1000").Scan(new(int)) == nil
+	})
 }

@@ -48,6 +48,9 @@ public class Notes extends SinkConnector {
 
         @Override
         public void put(Collection<SinkRecord> records) {
+            if (seen.contains("swallowed")) {
+                throw new IllegalStateException("an earlier put has failed");
+            }
             if (records.isEmpty() && paused != null && ++emptyPuts == 4) {
                 script.note("resume");
                 context.resume(paused);

@@ -94,6 +94,7 @@ public class Numbers extends SourceConnector {
         private Map<String, Object> partition;
         private volatile long next;
         private boolean hasFailed;
+        private long failedAt = System.nanoTime();
 
         @Override public String version() { return "1.2"; }
 
@@ -118,6 +119,13 @@ public class Numbers extends SourceConnector {
             if (next == 1 && !hasFailed && script.config().containsKey("retries")) {
                 hasFailed = true;
                 throw new RetriableException("not yet");
+            }
+            if (script.config().containsKey("away")) { // as Debezium does while it waits for its next attempt
+                if (System.nanoTime() - failedAt > 1_500_000_000L) {
+                    failedAt = System.nanoTime();
+                    throw new RetriableException("the database is away");
+                }
+                return List.of();
             }
             if (next >= Integer.parseInt(script.config().getOrDefault("count", "3"))) {
                 return null;

@@ -136,9 +136,7 @@ final class SinkUnit extends Unit implements SinkTaskContext, ErrantRecordReport
 
     /** Returns the offsets that may be committed. */
     private Map<TopicPartition, Long> commit() {
-        if (!hasPutSinceCommit || partitions.isAnyPaused()) {
-            putNothing();
-        }
+        putNothing();
         hasPutSinceCommit = false;
 
         Map<TopicPartition, OffsetAndMetadata> current = partitions.currentOffsets();
@@ -156,7 +154,10 @@ final class SinkUnit extends Unit implements SinkTaskContext, ErrantRecordReport
         return durable;
     }
 
-    /** Calls put as Kafka Connect does when no records have come. Tasks use that to end files by the clock. */
+    /**
+     * Calls put as Kafka Connect does when its wait for records ends at a commit. Some tasks then end files by the clock. Others,
+     * such as Debezium's, only then throw what an earlier put has caught, and would let its records be committed.
+     */
     private void putNothing() {
         try {
             task.put(new ArrayList<>());

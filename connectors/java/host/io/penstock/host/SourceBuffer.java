@@ -20,7 +20,6 @@ import org.apache.kafka.connect.source.TransactionContext;
 final class SourceBuffer implements TransactionContext {
     private static final int FULL_BYTES = 256 << 10;
     private static final int FULL_COUNT = 4096;
-    private static final long MAX_WAIT_MS = 1000;
 
     private final RowWriter writer = new RowWriter();
     private List<Object> marks = new ArrayList<>();
@@ -111,10 +110,10 @@ final class SourceBuffer implements TransactionContext {
         notifyAll();
     }
 
-    /** Returns what there is, or after a second nothing. When all rows were taken, it throws the failure that follows them. */
+    /** Waits for rows or marks, and returns them. When all rows were taken, it throws the failure that follows them. */
     synchronized Reply take() throws Exception {
-        if (marks.isEmpty() && failure == null && !isClosed) {
-            wait(MAX_WAIT_MS);
+        while (marks.isEmpty() && failure == null && !isClosed) {
+            wait();
         }
         notifyAll();
 
