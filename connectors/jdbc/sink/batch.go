@@ -33,6 +33,8 @@ type change struct {
 	size   int    // of its cells
 	lacks  string // the columns whose values the source has left out
 	err    error  // why it can't be written; the shape may then be nil
+
+	hasLooseKey bool // a key with other cells may belong to the same row
 }
 
 // cell is a range of a batch's data.
@@ -144,6 +146,7 @@ func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 	at := cell{len(b.data), len(data)}
 	b.cells, b.data = append(b.cells, at), data
 	if e.field.isKey {
+		c.hasLooseKey = c.hasLooseKey || !e.isExact(data[at.from:at.to])
 		b.data = binary.BigEndian.AppendUint32(b.data, uint32(at.to-at.from))
 		c.key.to = len(b.data)
 	}

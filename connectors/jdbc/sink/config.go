@@ -58,7 +58,7 @@ var otherKeys = slices.Concat(sqldb.OtherKeys, []connectapi.OtherKey{
 	{Pattern: `mssql\.use\.merge\.holdlock`, Ignored: "MERGE always holds its lock"},
 	{
 		Pattern: `use\.reduction\.buffer|keyed\.message\.batch\.mode`,
-		Ignored: "the changes of a key in one batch are always collapsed",
+		Ignored: "the changes of a key in one batch are collapsed wherever that is safe",
 	},
 	{Pattern: `dialect\.postgres\.unnest\.insert\.enabled`, Ignored: "unnest is always used"},
 	{Pattern: `dialect\.postgres\.postgis\.schema`, Ignored: "no function of PostGIS is called"},

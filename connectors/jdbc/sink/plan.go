@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
 // step is a statement with its rows.
@@ -14,8 +16,13 @@ type step struct {
 }
 
 // plan returns few steps that leave the tables as the changes would, one after the other. It does not know about other
-// unique keys and foreign keys. If the steps break one, the caller makes plans for fewer changes.
-func (b *batch) plan(changes []*change) (steps []step) {
+// unique keys. If the steps break one, the caller makes plans for fewer changes.
+func (b *batch) plan(d sqldb.Dialect, changes []*change) (steps []step) {
+	// A trigger can use any table, so the others keep their order, too.
+	if slices.ContainsFunc(changes, func(c *change) bool { return c.table.isLinked }) {
+		return b.planInOrder(d, changes)
+	}
+
 	var tables []*table
 	byTable := map[*table][]*change{}
 	for _, c := range changes {
@@ -36,14 +43,44 @@ func (b *batch) plan(changes []*change) (steps []step) {
 				n = len(rest)
 			}
 			n = max(n, 1)
-			steps, rest = append(steps, b.planTable(rest[:n])...), rest[n:]
+			steps, rest = append(steps, b.planTable(d, rest[:n])...), rest[n:]
 		}
 	}
 	return steps
 }
 
+// planInOrder returns a step for each run of changes that have the same statement.
+func (b *batch) planInOrder(d sqldb.Dialect, changes []*change) (steps []step) {
+	for len(changes) > 0 {
+		n := b.lengthOfRun(d, changes)
+		steps, changes = append(steps, step{statement: changes[0].statement, rows: changes[:n]}), changes[n:]
+	}
+	return steps
+}
+
+// lengthOfRun returns how many of the first changes can be in one step.
+func (b *batch) lengthOfRun(d sqldb.Dialect, changes []*change) int {
+	// A statement of PostgreSQL changes a row only once. An upsert that finds a row twice is refused, and then halved.
+	// But an update would take any one of the values.
+	first := changes[0]
+	needsDistinctKeys := first.verb == patch || d == sqldb.PostgreSQL && (first.verb == upsert || first.verb == update)
+	needsExactKeys := d == sqldb.PostgreSQL && first.verb == update
+
+	seen := map[string]bool{}
+	for n, c := range changes {
+		key := b.data[c.key.from:c.key.to]
+		if c.statement != first.statement || seen[string(key)] || needsExactKeys && c.hasLooseKey {
+			return max(n, 1)
+		}
+		if needsDistinctKeys {
+			seen[string(key)] = true
+		}
+	}
+	return len(changes)
+}
+
 // planTable returns the steps for changes whose keys have the same columns. It changes their order.
-func (b *batch) planTable(changes []*change) (steps []step) {
+func (b *batch) planTable(d sqldb.Dialect, changes []*change) (steps []step) {
 	add := func(c *change, round int) {
 		i := slices.IndexFunc(steps, func(s step) bool { return s.statement == c.statement && s.round == round })
 		if i < 0 {
@@ -52,6 +89,9 @@ func (b *batch) planTable(changes []*change) (steps []step) {
 		steps[i].rows = append(steps[i].rows, c)
 	}
 
+	if slices.ContainsFunc(changes, func(c *change) bool { return c.hasLooseKey }) {
+		return b.planInOrder(d, changes)
+	}
 	if !slices.ContainsFunc(changes, func(c *change) bool { return c.verb != insert }) {
 		for _, c := range changes {
 			add(c, 0)

@@ -74,19 +74,28 @@ func (w *sqlWriter) list(columns []*column, pattern, separator string) string {
 	return text.String()
 }
 
-// value returns the expression for the next value of a column.
+// value returns the expression for the next value of a column. A key that is looked for is first rounded as it was when
+// its row was written.
 func (w *sqlWriter) value(c *column) string {
+	isCompared := w.verb != insert && w.verb != upsert && slices.Contains(w.keyColumns(), c)
 	if w.dialect == sqldb.PostgreSQL {
-		return "v.c" + strconv.Itoa(slices.Index(w.columns, c)+1) + "::" + castType(c)
+		element := "v.c" + strconv.Itoa(slices.Index(w.columns, c)+1)
+		if isCompared && (c.kind == decimalKind || c.kind.isTemporal() || c.kind == durationKind) {
+			return element + "::" + c.Declaration
+		}
+		return element + "::" + castType(c)
 	}
 
 	w.parameters++
 	parameter := w.dialect.Param(w.parameters)
-	isCompared := w.verb != insert && w.verb != upsert && slices.Contains(w.keyColumns(), c)
+	isCast := w.dialect.IsMySQL() && isCompared
 	switch {
-	case w.dialect.IsMySQL() && c.kind == decimalKind && isCompared:
-		// MySQL would compare a string and a decimal as doubles.
+	case isCast && c.kind == decimalKind: // MySQL would also compare a string and a decimal as doubles
 		return fmt.Sprintf("CAST(%s AS DECIMAL(65,%d))", parameter, max(c.Scale, 0))
+	case isCast && c.kind == timeKind: // MySQL finds no row if the parameter itself has the type of the cast
+		return fmt.Sprintf("CAST(CONCAT(%s) AS TIME(%d))", parameter, max(c.Size, 0))
+	case isCast && (c.kind == localTimestampKind || c.kind == zonedTimestampKind):
+		return fmt.Sprintf("CAST(%s AS DATETIME(%d))", parameter, max(c.Size, 0))
 	case w.dialect == sqldb.Oracle && c.kind == localTimestampKind:
 		return "TO_TIMESTAMP(" + parameter + ", 'YYYY-MM-DD HH24:MI:SS.FF')"
 	case w.dialect == sqldb.Oracle && c.kind == zonedTimestampKind:

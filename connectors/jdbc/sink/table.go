@@ -20,6 +20,7 @@ type table struct {
 	shapes      map[string]*shape
 	whole       *shape // without columns, as for a truncation
 	allowsCopy  bool   // in PostgreSQL
+	isLinked    bool   // a change may affect other rows, as through a foreign key or a trigger
 	maxRowBytes int    // that the server accepts; 0: there is no limit
 }
 
@@ -102,8 +103,11 @@ func (t *task) describe(ctx context.Context, target *table) error {
 	target.description = description
 	for _, c := range description.Columns {
 		if target.columns[c.Name] == nil {
-			target.columns[c.Name] = &column{c, kindOfColumn(t.db.Dialect, c.Type)}
+			target.columns[c.Name] = &column{Column: c, kind: kindOfColumn(t.db.Dialect, c.Type)}
 		}
+	}
+	if err := t.describeOrder(ctx, target); err != nil {
+		return err
 	}
 
 	switch d := t.db.Dialect; {

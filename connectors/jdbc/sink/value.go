@@ -45,6 +45,8 @@ var (
 type column struct {
 	sqldb.Column
 	kind kind
+
+	isExactText bool // its texts are only equal if their bytes are
 }
 
 // isBinary reports whether the cells of the column are bytes, and not text.

@@ -97,7 +97,7 @@ func (t *task) checkConstraints(ctx context.Context, tx *transaction) error {
 }
 
 func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) error {
-	for _, s := range t.batch.plan(changes) {
+	for _, s := range t.batch.plan(t.db.Dialect, changes) {
 		if err := t.execute(ctx, tx, s); err != nil {
 			return err
 		}
