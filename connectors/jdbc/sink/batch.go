@@ -19,6 +19,8 @@ type batch struct {
 	data    []byte
 	records int // including those that ask for nothing
 
+	isInDoubt bool // a number would be stored better if its column has been widened
+
 	// The records that were left out:
 	skippedDeletes, skippedTruncations, repeated int
 }
@@ -34,7 +36,8 @@ type change struct {
 	lacks  string // the columns whose values the source has left out
 	err    error  // why it can't be written; the shape may then be nil
 
-	hasLooseKey bool // a key with other cells may belong to the same row
+	rounded     []*column // those that round its numbers
+	hasLooseKey bool      // a key with other cells may belong to the same row
 }
 
 // cell is a range of a batch's data.
@@ -86,11 +89,8 @@ func (b *batch) tables() (tables []*table) {
 }
 
 // encode adds the cells of an event to the batch, and completes its change.
-func (t *task) encode(c *change, l *layout, e *event) (err error) {
-	if t.values, err = appendValues(t.values[:0], e.key); err != nil {
-		return err
-	}
-	if t.values, err = appendValues(t.values, e.row); err != nil {
+func (t *task) encode(c *change, l *layout, e *event) error {
+	if err := t.readValues(e, &c.record); err != nil {
 		return err
 	}
 
@@ -130,17 +130,41 @@ func (t *task) encode(c *change, l *layout, e *event) (err error) {
 	return nil
 }
 
+// readValues sets the values of the task to those of the key and the row of an event.
+func (t *task) readValues(e *event, record *connectapi.Record) (err error) {
+	if t.values, err = appendValues(t.values[:0], e.key); err != nil {
+		return err
+	}
+	if e.isKeyInferred {
+		if err := restoreDigits(t.values, e.key, record.Key); err != nil {
+			return err
+		}
+	}
+
+	keys := len(t.values)
+	if t.values, err = appendValues(t.values, e.row); err != nil || !e.isRowInferred {
+		return err
+	}
+	if e.isInEnvelope {
+		return restoreDigits(t.values[keys:], e.row, record.Value, "after")
+	}
+	return restoreDigits(t.values[keys:], e.row, record.Value)
+}
+
 // encodeCell adds the cell for a value that is not null.
 func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 	b := &t.batch
 	data, err := e.append(b.data, v)
+	fit := e.takeFit()
 	if err != nil {
 		return fmt.Errorf("a value of type %s does not fit column %s of table %s, which has the type %s: %w",
 			e.field.typeName(), e.column.Name, c.table.name, e.column.Declaration, err)
 	}
-	if e.hasRounded {
-		e.hasRounded = false
-		t.status.warnOfRounding(c.table, e.column)
+	switch fit {
+	case isRounded:
+		c.rounded, b.isInDoubt = append(c.rounded, e.column), true
+	case fitsAsText:
+		b.isInDoubt = true
 	}
 
 	at := cell{len(b.data), len(data)}

@@ -32,7 +32,7 @@ type event struct {
 	row    connectapi.Value // null unless the row is written
 	source connectapi.Value // null without an envelope
 
-	isKeyInferred, isRowInferred bool
+	isKeyInferred, isRowInferred, isInEnvelope bool
 }
 
 // eventReader finds out what records ask for.
@@ -88,7 +88,7 @@ func (r *eventReader) readEnvelope(e *event, envelope connectapi.Value) error {
 		return err
 	}
 
-	e.source = change.Source
+	e.source, e.isInEnvelope = change.Source, true
 	switch string(change.Op) {
 	case "c", "r", "u":
 		if change.After.IsNull() || change.After.Schema().Type() != connectapi.TypeStruct {
@@ -206,6 +206,9 @@ func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
 	size := len(v.Encoded())
 	const uuidSize = 36
 	if len(placeholders) == 0 || size < min(len(placeholders[0]), uuidSize) || size > 4*len(placeholders[0])+8+uuidSize {
+		return false
+	}
+	if v.Schema() == nil { // it is a number, or has one; see restoreDigits
 		return false
 	}
 

@@ -89,7 +89,17 @@ func (s *status) warnOfLeftOutValues(t *table, columns string) {
 		"and take a new snapshot", t.name, columns)
 }
 
-func (s *status) warnOfRounding(t *table, c *column) {
-	s.warn("column %s of table %s has the type %s, and rounds decimals with more digits after the point. "+
-		"Give it a larger scale, and write the records again", c.Name, t.name, c.Declaration)
+// warnOfRounding is called for a batch that is committed.
+func (s *status) warnOfRounding(b *batch) {
+	warned := map[*column]bool{}
+	for i := range b.changes {
+		c := &b.changes[i]
+		for _, rounding := range c.rounded {
+			if c.err == nil && c.verb != remove && !warned[rounding] {
+				warned[rounding] = true
+				s.warn("column %s of table %s has the type %s, and rounds numbers with more digits. "+
+					"Give it a wider type, and write the records again", rounding.Name, c.table.name, rounding.Declaration)
+			}
+		}
+	}
 }

@@ -136,6 +136,7 @@ func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) er
 				return err
 			}
 			t.status.count(&t.batch)
+			t.status.warnOfRounding(&t.batch)
 			t.checkTruncations()
 			t.done = seen
 			t.beginBatch()

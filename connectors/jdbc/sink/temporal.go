@@ -100,9 +100,13 @@ func (e *encoder) appendTimestamp(dst []byte, t time.Time) ([]byte, error) {
 	dst = append(appendPadded(dst, uint64(year), 4), '-')
 	dst = append(appendPadded(dst, uint64(month), 2), '-')
 	dst = appendPadded(dst, uint64(dayOfMonth), 2)
+
+	hour, minute, second := t.Clock()
+	nanos := int64(hour*3600+minute*60+second)*int64(time.Second) + int64(t.Nanosecond())
+	if e.column.kind == dateKind && nanos != 0 {
+		return nil, errTimeOfDay
+	}
 	if isDate := e.column.kind == dateKind || e.field.kind == dateKind && !e.column.kind.isTemporal(); !isDate {
-		hour, minute, second := t.Clock()
-		nanos := int64(hour*3600+minute*60+second)*int64(time.Second) + int64(t.Nanosecond())
 		dst = appendClock(append(dst, ' '), nanos, time.Nanosecond)
 	}
 	if hasZone && !e.dialect.IsMySQL() { // its sessions have UTC, and MariaDB reads no offsets

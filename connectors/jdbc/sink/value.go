@@ -30,6 +30,9 @@ const (
 
 	// maxDocumentBytes bounds the JSON of a value. The names of fields can make it far longer than the record.
 	maxDocumentBytes = 64 << 20
+
+	// maxKeptElement bounds the memory that an encoder keeps for the elements of arrays.
+	maxKeptElement = 256
 )
 
 var (
@@ -63,9 +66,10 @@ type encoder struct {
 
 	scale   int              // of a field of decimals
 	element *encoder         // of an array for a column of arrays
+	cell    []byte           // of the current element
 	json    jsonvalue.Format // of a document
 
-	hasRounded bool // a decimal had more digits after the point than the column
+	fit fit // the worst since takeFit
 }
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
@@ -73,7 +77,8 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), *c
 		if element.kind != arrayKind { // otherwise the array has several dimensions
-			ofElement.kind = kindOfColumn(db.Dialect, strings.TrimSuffix(c.Type, "[]"))
+			ofElement.Type = strings.TrimSuffix(c.Type, "[]")
+			ofElement.kind = kindOfColumn(db.Dialect, ofElement.Type)
 		}
 		e.element = newEncoder(db, element, &ofElement)
 	}
@@ -93,19 +98,26 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 
 	cell := dst[start:]
 	switch {
-	case e.field.kind.isInteger() || e.column.isBinary(e.dialect):
+	case e.field.kind.isInteger() && e.column.kind == int64Kind, e.column.isBinary(e.dialect):
 	case e.column.kind == int64Kind:
 		cell, err = wholeNumber(cell)
+		err = cmp.Or(err, e.checkSQLiteDigits(cell))
 	case e.column.kind.isNumber():
-		err = e.checkNumber(cell)
+		if err = e.checkNumber(cell); err == nil {
+			e.fit = max(e.fit, e.fitOf(v, cell))
+		}
 	case !utf8.Valid(cell):
 		err = errNoUTF8
+	default:
+		err = e.checkUncut(cell)
 	}
 	return dst[:start+len(cell)], err
 }
 
 func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	switch k := e.field.kind; {
+	case v.Schema() == nil:
+		return e.appendRestored(dst, v.Encoded())
 	case k.isInteger():
 		if e.column.kind.isTemporal() && e.dialect != sqldb.SQLite {
 			return nil, errNoUnit
@@ -161,17 +173,21 @@ func (e *encoder) checkNumber(cell []byte) error {
 		}
 	}
 
+	return e.checkSQLiteDigits(cell)
+}
+
+// checkSQLiteDigits returns an error if SQLite would make a float of an exact number, and lose digits.
+func (e *encoder) checkSQLiteDigits(cell []byte) error {
+	if e.dialect != sqldb.SQLite || e.column.kind == float64Kind {
+		return nil
+	}
+
 	whole, fraction, _ := bytes.Cut(cell, []byte("."))
-	fraction = bytes.TrimRight(fraction, "0")
-	if e.dialect == sqldb.SQLite { // it does not heed the scale of a column
-		_, err := strconv.ParseInt(string(whole), 10, 64)
-		isInteger := err == nil && len(whole) == len(cell)
-		digits := len(bytes.TrimLeft(slices.Concat(whole, fraction), "-0"))
-		if e.column.kind == decimalKind && digits > exactSQLiteDigits && !isInteger {
-			return errTooExact
-		}
-	} else if e.column.kind == decimalKind && e.column.Scale >= 0 && len(fraction) > e.column.Scale {
-		e.hasRounded = true
+	_, err := strconv.ParseInt(string(whole), 10, 64)
+	isInteger := err == nil && len(whole) == len(cell)
+	digits := len(bytes.TrimLeft(slices.Concat(whole, bytes.TrimRight(fraction, "0")), "-0"))
+	if digits > exactSQLiteDigits && !isInteger {
+		return errTooExact
 	}
 	return nil
 }
@@ -313,35 +329,43 @@ func (e *encoder) appendGeometry(dst []byte, v connectapi.Value) ([]byte, error)
 
 // appendArray appends an array as PostgreSQL reads it.
 func (e *encoder) appendArray(dst []byte, v connectapi.Value) (_ []byte, err error) {
-	var cell []byte
 	in, schema := v.Reader(), v.Schema()
 
 	dst = append(dst, '{')
 	for count := in.Block(schema); count > 0; count = in.Block(schema) {
 		for range count {
-			element := in.Value(schema.Elem())
-			if element.IsNull() {
-				dst = append(dst, "NULL,"...)
-				continue
-			}
-			if cell, err = e.element.append(cell[:0], element); err != nil {
+			if dst, err = e.appendElement(dst, in.Value(schema.Elem())); err != nil {
 				return nil, err
-			}
-
-			switch e.element.column.kind {
-			case arrayKind:
-				dst = append(dst, cell...)
-			case bytesKind:
-				dst = appendQuoted(dst, hex.AppendEncode([]byte(`\x`), cell))
-			default:
-				dst = appendQuoted(dst, cell)
-			}
-			if dst = append(dst, ','); len(dst) > maxDocumentBytes {
-				return nil, fmt.Errorf("its text has more than %d MiB", maxDocumentBytes>>20)
 			}
 		}
 	}
 	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), in.Err()
+}
+
+// appendElement appends an element of an array, and a comma.
+func (e *encoder) appendElement(dst []byte, element connectapi.Value) (_ []byte, err error) {
+	if element.IsNull() {
+		return append(dst, "NULL,"...), nil
+	}
+	if e.cell, err = e.element.append(e.cell[:0], element); err != nil {
+		return nil, err
+	}
+
+	switch e.element.column.kind {
+	case arrayKind:
+		dst = append(dst, e.cell...)
+	case bytesKind:
+		dst = appendQuoted(dst, hex.AppendEncode([]byte(`\x`), e.cell))
+	default:
+		dst = appendQuoted(dst, e.cell)
+	}
+	if cap(e.cell) > maxKeptElement {
+		e.cell = nil
+	}
+	if len(dst) >= maxDocumentBytes {
+		return nil, fmt.Errorf("its text has more than %d MiB", maxDocumentBytes>>20)
+	}
+	return append(dst, ','), nil
 }
 
 // appendHstore appends a map as PostgreSQL's extension hstore reads it.

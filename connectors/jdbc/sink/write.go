@@ -29,6 +29,12 @@ func (t *task) writeBatch(ctx context.Context) error {
 		return nil
 	}
 
+	if t.batch.isInDoubt {
+		if err := t.checkUnchanged(ctx); err != nil {
+			return err
+		}
+	}
+
 	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
 	changes := t.batch.writable()
 	isWhole := len(changes) == len(t.batch.changes)

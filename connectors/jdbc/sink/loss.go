@@ -1,0 +1,234 @@
+package sink
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// The databases cut and round some values without an error. This file finds those values. One that would be cut fails,
+// and one that is rounded gets a warning. Before either, writeBatch asks whether the column is still the same.
+
+// fit says how well a column holds a number.
+type fit uint8
+
+const (
+	fitsExactly fit = iota
+	fitsAsText      // it reads the same, as 0.1 does in a REAL, but a wider column would hold another number
+	isRounded
+)
+
+// float64Digits is the number of digits that a float64 always keeps.
+const float64Digits = 15
+
+var (
+	errTimeOfDay = errors.New("its time of day would be lost; give the column a type with a time")
+	errDate      = errors.New("its date would be lost; give the column a type with a date")
+	errTooLong   = errors.New("it is too long, and its last spaces would be lost")
+
+	timeAfterDate = regexp.MustCompile(`\d[ T]+\d\d?:[\d:.]+`)
+	leadingDate   = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
+)
+
+// checkUncut returns an error if the database would drop a part of a cell that is no number.
+func (e *encoder) checkUncut(cell []byte) error {
+	switch c := e.column; {
+	case e.dialect == sqldb.SQLite: // it stores any text
+	case c.kind == dateKind && e.field.unit == 0:
+		if clock := timeAfterDate.Find(cell); clock != nil && bytes.ContainsAny(clock[1:], "123456789") {
+			return errTimeOfDay
+		}
+	case (c.kind == timeKind || c.kind == zonedTimeKind) && e.field.kind != timeKind:
+		if date := leadingDate.Find(cell); date != nil && string(date) != "1970-01-01" {
+			return errDate
+		}
+	case c.Size >= 0 && len(cell) > c.Size && (c.Type == "varchar" || c.Type == "character varying"):
+		if bytes.HasSuffix(cell, []byte(" ")) && utf8.RuneCount(cell) > c.Size {
+			return errTooLong
+		}
+	}
+	return nil
+}
+
+// fitOf returns how well the column holds the cell for a number.
+func (e *encoder) fitOf(v connectapi.Value, cell []byte) fit {
+	c := e.column
+	hasScale := c.Scale >= 0 || c.kind == decimalKind && c.Size > 0 && e.dialect == sqldb.PostgreSQL
+	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell) { // SQLite does not heed a scale
+		return isRounded
+	}
+
+	bits := floatBits(e.dialect, c)
+	if e.dialect == sqldb.SQLite && e.field.kind == float64Kind { // it stays a float in a column of decimals
+		bits = 64
+	}
+	switch {
+	case bits == 0, e.field.kind == float32Kind:
+		return fitsExactly
+	case bits == 64 && e.field.kind == float64Kind && v.Schema() != nil:
+		return fitsExactly
+	case bits == 64 && len(cell) <= float64Digits && !bytes.ContainsAny(cell, "eE"):
+		return fitsExactly
+	}
+	return fitInFloat(cell, bits)
+}
+
+// exceedsScale reports whether a number has digits that the scale of the column has no place for.
+func (e *encoder) exceedsScale(cell []byte) bool {
+	if e.field.kind == float32Kind { // its cell may have the digits of a float64
+		f, _ := strconv.ParseFloat(string(cell), 32)
+		cell = strconv.AppendFloat(nil, f, 'e', -1, 32)
+	}
+
+	var buffer [40]byte
+	digits, exponent := appendDigits(buffer[:0], cell)
+	return len(digits) > 0 && -exponent > e.column.Scale
+}
+
+// floatBits returns the size of the floats in a column, or 0 if it holds none.
+func floatBits(d sqldb.Dialect, c *column) int {
+	switch {
+	case c.kind != float64Kind:
+		return 0
+	case d == sqldb.SQLite: // all its floats are doubles
+		return 64
+	case c.Type == "real", c.Type == "binary_float", d.IsMySQL() && strings.HasPrefix(c.Type, "float"):
+		return 32
+	}
+	return 64
+}
+
+// fitInFloat returns how well a float holds a number. Nothing is lost if the float gives the same digits back.
+func fitInFloat(cell []byte, bits int) fit {
+	f, _ := strconv.ParseFloat(string(cell), bits)
+	if math.IsNaN(f) || math.IsInf(f, 0) { // the database refuses a number that is too large
+		return fitsExactly
+	}
+
+	digits, exponent := appendDigits(nil, cell)
+	readsTheSame := func(precision int) bool {
+		stored, storedExponent := appendDigits(nil, strconv.AppendFloat(nil, f, 'e', precision, bits))
+		return bytes.Equal(stored, digits) && storedExponent == exponent
+	}
+	if len(digits) > 0 && !readsTheSame(-1) && !readsTheSame(len(digits)-1) {
+		return isRounded
+	}
+	if wide, _ := strconv.ParseFloat(string(cell), 64); wide != f {
+		return fitsAsText
+	}
+	return fitsExactly
+}
+
+// appendDigits appends the digits of a number without the zeros at both ends. The exponent is the power of ten of the
+// last digit.
+func appendDigits(dst, number []byte) (digits []byte, exponent int) {
+	if i := bytes.IndexAny(number, "eE"); i >= 0 {
+		exponent, _ = strconv.Atoi(string(number[i+1:]))
+		number = number[:i]
+	}
+
+	whole, fraction, _ := bytes.Cut(number, []byte("."))
+	all := bytes.TrimLeft(append(append(dst, whole...), fraction...), "+-0")
+	digits = bytes.TrimRight(all, "0")
+	return digits, exponent - len(fraction) + len(all) - len(digits)
+}
+
+// takeFit returns the worst fit since the last call, also of the elements of arrays.
+func (e *encoder) takeFit() fit {
+	worst := e.fit
+	if e.fit = fitsExactly; e.element != nil {
+		worst = max(worst, e.element.takeFit())
+	}
+	return worst
+}
+
+// hasLongNumber reports whether JSON may have a number that is no integer, and has more digits than a float64 keeps.
+func hasLongNumber(text []byte) bool {
+	digits, hasPoint := 0, false
+	for _, b := range text {
+		switch {
+		case '0' <= b && b <= '9':
+			digits++
+		case b == '.' || digits > 0 && (b == 'e' || b == 'E'):
+			hasPoint = true
+		default:
+			digits, hasPoint = 0, false
+		}
+		if hasPoint && digits > float64Digits {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreDigits replaces those values of a key or a row whose numbers may have lost digits when they got a schema.
+// They become their JSON again. original is the key or the value of the record, and path leads to the row within it.
+func restoreDigits(values []connectapi.Value, converted, original connectapi.Value, path ...string) error {
+	if converted.IsNull() || !hasLongNumber(original.Encoded()) {
+		return nil
+	}
+	original, err := original.Field(path...)
+	if err != nil {
+		return err
+	}
+
+	restore := func(i int, text []byte) {
+		if s := values[i].Schema(); (s.Type() == connectapi.TypeFloat64 || !s.Type().Primitive()) && hasLongNumber(text) {
+			values[i] = connectapi.NewValue(nil, bytes.TrimSpace(text))
+		}
+	}
+	if !hasFields(converted.Schema()) {
+		restore(0, original.Encoded())
+		return nil
+	}
+
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(original.Encoded(), &members); err != nil {
+		return fmt.Errorf("reading the numbers of a value without a schema: %w", err)
+	}
+	for i, f := range converted.Schema().Fields() {
+		restore(i, members[f.Name])
+	}
+	return nil
+}
+
+// appendRestored appends a value that restoreDigits has made.
+func (e *encoder) appendRestored(dst, text []byte) ([]byte, error) {
+	if e.element == nil {
+		return append(dst, text...), nil
+	}
+
+	var elements []json.RawMessage
+	if err := json.Unmarshal(text, &elements); err != nil {
+		return nil, err
+	}
+	dst = append(dst, '{')
+	for _, element := range elements {
+		var err error
+		if dst, err = e.appendElement(dst, restoredElement(element)); err != nil {
+			return nil, err
+		}
+	}
+	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), nil
+}
+
+// restoredElement returns an element of a JSON array as a value. A string is one without its quotes.
+func restoredElement(element json.RawMessage) connectapi.Value {
+	var text string
+	switch {
+	case string(element) == "null":
+		return connectapi.Value{}
+	case json.Unmarshal(element, &text) == nil:
+		return connectapi.NewValue(nil, append([]byte{}, text...))
+	}
+	return connectapi.NewValue(nil, element)
+}

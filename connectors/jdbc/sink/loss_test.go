@@ -1,0 +1,143 @@
+package sink
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+func rowWith(schema *connectapi.Schema, value any) record {
+	return rowOf(structOf("id", integer, "v", schema), 1, value)
+}
+
+func jsonRow(value string) record { return jsonRecord(`{"id":1}`, `{"a":null,"v":`+value+`}`) }
+
+var (
+	double    = connectapi.Float64Schema
+	timestamp = connectapi.NewTimestamp().MustBuild()
+	midnight  = time.Date(2024, 1, 2, 0, 0, 0, 0, time.UTC)
+)
+
+func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
+	const fails, warns, fits = "fails", "warns", "fits"
+	const long = "1234567890123456.78"
+	const postgres, onServers, everywhere = "PostgreSQL", "PostgreSQL MySQL MariaDB", "PostgreSQL MySQL MariaDB SQLite"
+	float, decimal := connectapi.Float32Schema, connectapi.NewDecimal(2).MustBuild()
+	doubles := connectapi.NewArray(double).MustBuild()
+	event := jsonRecord(`{"id":1}`, `{"op":"c","before":null,"after":{"id":1,"v":`+long+`},`+
+		`"source":{"connector":"mysql","db":"shop","ts_ms":1}}`)
+
+	cases := []struct {
+		in, column    string
+		record        record
+		outcome, cell string
+	}{
+		{everywhere, "DATE", rowWith(timestamp, midnight.Add(time.Millisecond)), fails, ""},
+		{everywhere, "DATE", rowWith(timestamp, midnight), fits, "2024-01-02"},
+		{onServers, "DATE", row(1, "2024-01-02T10:00:00"), fails, ""},
+		{onServers, "DATE", row(1, "2024-01-02 00:00:00.0"), fits, "2024-01-02"},
+		{onServers, "TIME", rowWith(timestamp, midnight), fails, ""},
+		{onServers, "TIME", rowWith(timestamp, int64(1000)), fits, "00:00:01"},
+		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
+		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},
+		{"SQLite", "INTEGER", row(1, "18446744073709551615"), fails, ""},
+
+		{onServers, "DECIMAL(10,2)", rowWith(double, 1.234), warns, "1.23"},
+		{onServers, "DECIMAL(10,2)", rowWith(double, 1e-9), warns, "0.00"},
+		{onServers, "DECIMAL(10,2)", jsonRow("1.234"), warns, "1.23"},
+		{onServers, "DECIMAL(10,2)", row(1, "1234e-3"), warns, "1.23"},
+		{onServers, "DECIMAL(10,2)", rowWith(double, 0.1), fits, "0.10"},
+		{onServers, "DECIMAL(10,2)", rowWith(float, float32(0.1)), fits, "0.10"},
+		{postgres, "numeric(5,-1)", rowWith(integer, int64(15)), warns, "20"},
+		{postgres, "numeric(5,1)[]", rowWith(doubles, []any{1.25}), warns, "{1.3}"},
+		{"MySQL MariaDB", "DOUBLE(10,2)", rowWith(double, 1.234), warns, "1.23"},
+		{"MySQL MariaDB", "DOUBLE(10,2)", rowWith(float, float32(0.1)), fits, "0.10"},
+
+		{onServers, "FLOAT4", rowWith(double, 123456789.125), warns, ""},
+		{onServers, "FLOAT4", rowWith(integer, int64(1<<24+1)), warns, ""},
+		{onServers, "FLOAT4", rowWith(double, float64(float32(0.1))), fits, "0.1"},
+		{onServers, "FLOAT4", rowWith(float, float32(0.1)), fits, "0.1"},
+		{onServers, "FLOAT4", jsonRow("0.1"), fits, "0.1"},
+		{postgres, "real[]", rowWith(doubles, []any{123456789.125}), warns, ""},
+		{everywhere, "DOUBLE PRECISION", jsonRow("9007199254740993"), warns, ""},
+		{everywhere, "DOUBLE PRECISION", jsonRow(long), warns, ""},
+		{everywhere, "DOUBLE PRECISION", rowWith(decimal, decimalOf(long)), warns, ""},
+		{everywhere, "DOUBLE PRECISION", jsonRow("9007199254740994"), fits, ""},
+		{everywhere, "DOUBLE PRECISION", jsonRow("0.10000000000000001"), fits, "0.1"},
+
+		{onServers, "DECIMAL(30,2)", jsonRow(long), fits, long},
+		{onServers, "DECIMAL(30,2)", event, fits, long},
+		{"SQLite", "NUMERIC", jsonRow(long), warns, ""},
+		{everywhere, "TEXT", jsonRow(long), fits, long},
+		{postgres, "numeric[]", jsonRow("[null, " + long + "]"), fits, "{NULL," + long + "}"},
+		{postgres, "text[]", jsonRow(`["` + long + `"]`), fits, "{" + long + "}"},
+		{postgres, "jsonb", jsonRow(`{"n":` + long + `}`), fits, `{"n": ` + long + `}`},
+	}
+
+	onEach(t, func(t *testing.T, db *database) {
+		tables := map[string]string{} // by the type of the column
+		for i, c := range cases {
+			if !strings.Contains(c.in, db.Dialect.String()) {
+				continue
+			}
+			if tables[c.column] == "" {
+				tables[c.column] = fmt.Sprint("t", i)
+				db.exec("CREATE TABLE " + tables[c.column] + " (id BIGINT PRIMARY KEY, v " + c.column + ")")
+			}
+			r := db.start(replica)
+
+			must(t, r.try(inTopic(tables[c.column], c.record)))
+			must(t, r.task.Close(t.Context()))
+
+			outcome := fits
+			if len(r.failed) > 0 {
+				outcome = fails
+			} else if strings.Contains(r.activity, connectapi.LastingPrefix+"column v") {
+				outcome = warns
+			}
+			if outcome != c.outcome {
+				t.Errorf("case %d for %s %s, want that it %s: %v", i, c.column, outcome, c.outcome, r.failed)
+			} else if c.cell != "" {
+				if _, cells := db.column(tables[c.column], "v"); cells[0] != c.cell {
+					t.Errorf("case %d for %s: got %q, want %q", i, c.column, cells[0], c.cell)
+				}
+			}
+		}
+	})
+}
+
+func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		alter, withTime := "ALTER TABLE t%d MODIFY v %s", "DATETIME"
+		if db.Dialect == sqldb.PostgreSQL {
+			alter, withTime = "ALTER TABLE t%d ALTER v TYPE %s", "TIMESTAMP"
+		}
+		r := db.start(replica)
+
+		for i, c := range []struct {
+			narrow, wide string
+			record       record
+			want         string
+		}{
+			{"FLOAT4", "FLOAT8", rowWith(double, 123456789.125), "123456789.125"},
+			{"FLOAT4", "FLOAT8", rowWith(double, 0.1), "0.1"},
+			{"DECIMAL(9,1)", "DECIMAL(9,2)", rowWith(double, 0.25), "0.25"},
+			{"DATE", withTime, rowWith(timestamp, midnight.Add(time.Hour)), "2024-01-02 01:00:00"},
+		} {
+			name := fmt.Sprint("t", i)
+			db.exec("CREATE TABLE " + name + " (id BIGINT PRIMARY KEY, v " + c.narrow + ")")
+			r.write(inTopic(name, row(1, nil)))
+
+			db.exec(fmt.Sprintf(alter, i, c.wide))
+			r.write(inTopic(name, c.record))
+
+			if _, cells := db.column(name, "v"); cells[0] != c.want || r.activity != "" {
+				t.Errorf("%s: got %q and the activity %q, want %q", c.wide, cells[0], r.activity, c.want)
+			}
+		}
+	}, servers...)
+}
