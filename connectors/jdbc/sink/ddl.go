@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -8,13 +9,35 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// createTable returns the statement that creates a table for the fields.
-func createTable(db *sqldb.DB, name sqldb.TableName, fields []field) string {
+// keyCharacterSet ends the type of a string in a key of MySQL.
+const keyCharacterSet = "CHARACTER SET utf8mb4"
+
+// MySQL and MariaDB have other names for the collation that heeds spaces at the end. MySQL before 8.0.17 has none.
+const keyCollationQuery = `
+SELECT COALESCE(MAX(collation_name), 'utf8mb4_bin') FROM information_schema.collations
+WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`
+
+// keyCollation returns the collation under which MySQL compares the bytes of strings, and "" for other databases.
+func keyCollation(ctx context.Context, db *sqldb.DB) (collation string, err error) {
+	if !db.Dialect.IsMySQL() {
+		return "", nil
+	}
+	if err := db.QueryRowContext(ctx, keyCollationQuery).Scan(&collation); err != nil {
+		return "", fmt.Errorf("reading the collations of the server: %w", err)
+	}
+	return collation, nil
+}
+
+// createTable returns the statement that creates a table for the fields. The collation is that of keyCollation.
+func createTable(db *sqldb.DB, name sqldb.TableName, fields []field, collation string) string {
 	d, keys := db.Dialect, countKeys(fields)
 
 	var parts, key []string
 	for _, f := range fields {
 		definition, _ := defineColumn(db, f, keys)
+		if strings.HasSuffix(definition, keyCharacterSet) {
+			definition += " COLLATE " + collation
+		}
 		if f.isKey || !f.schema.Optional() {
 			definition += " NOT NULL"
 		}

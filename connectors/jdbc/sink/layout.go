@@ -74,7 +74,7 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 	l := &layout{}
 	var columns []*column
 	for _, f := range fields {
-		c := target.column(f.name)
+		c := t.columnOf(target, f)
 		switch {
 		case c == nil && !f.isKey: // its type is not known, since it is null or empty
 			continue
@@ -141,6 +141,9 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 			f.name = original
 		}
 		f.name = s.identifier(t.db.Dialect, f.name)
+		if err := checkLength(t.db.Dialect, f.name); err != nil {
+			return nil, fmt.Errorf("%w. Rename the field with the transform ReplaceField, or leave it out", err)
+		}
 	}
 	return fields, nil
 }

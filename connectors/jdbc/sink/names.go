@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -89,6 +88,10 @@ func (s *settings) tableName(d sqldb.Dialect, text string) (sqldb.TableName, err
 
 	for _, part := range []*string{&name.Catalog, &name.Schema, &name.Table} {
 		*part = s.identifier(d, *part)
+		if err := checkLength(d, *part); err != nil {
+			return name, configError(tableFormatKey,
+				"%w. Choose a shorter one with topics.to.tables.mapping, or the transform RegexRouter", err)
+		}
 	}
 	return name, nil
 }
@@ -96,14 +99,16 @@ func (s *settings) tableName(d sqldb.Dialect, text string) (sqldb.TableName, err
 // identifier returns the name that the database gives to a new table or column.
 func (s *settings) identifier(d sqldb.Dialect, name string) string {
 	if !s.quotes {
-		name = d.Fold(name)
-	}
-	if d == sqldb.PostgreSQL && len(name) > maxPostgreSQLName {
-		end := maxPostgreSQLName
-		for end > 0 && !utf8.RuneStart(name[end]) {
-			end--
-		}
-		return name[:end]
+		return d.Fold(name)
 	}
 	return name
+}
+
+// checkLength returns an error if the database would cut a name, so that two could become one. The others refuse it.
+func checkLength(d sqldb.Dialect, name string) error {
+	if d == sqldb.PostgreSQL && len(name) > maxPostgreSQLName {
+		return fmt.Errorf("the name %.300q has %d bytes, and PostgreSQL keeps only %d", name, len(name),
+			maxPostgreSQLName)
+	}
+	return nil
 }

@@ -68,7 +68,7 @@ func offsetFields() []field {
 // offsetTableName returns the name of the table. It has the case of names without quotes, so that it is easy to query.
 func (s *settings) offsetTableName(d sqldb.Dialect) (sqldb.TableName, error) {
 	name, err := d.ParseTableName(d.Fold(s.OffsetTable))
-	if err != nil {
+	if err := cmp.Or(err, checkLength(d, name.Schema), checkLength(d, name.Table)); err != nil {
 		return name, connectapi.ConfigError(offsetTableKey, err)
 	}
 	return name, nil
@@ -102,7 +102,11 @@ func (o *offsets) createTable(ctx context.Context) error {
 	for i := range fields {
 		fields[i].name = o.db.Dialect.Fold(fields[i].name)
 	}
-	statement := createTable(o.db, o.table, fields)
+	collation, err := keyCollation(ctx, o.db)
+	if err != nil {
+		return err
+	}
+	statement := createTable(o.db, o.table, fields, collation)
 	_, createErr := o.db.ExecContext(ctx, statement)
 	if description, err = o.db.Describe(ctx, o.db, o.table); err != nil || description != nil {
 		return err

@@ -388,7 +388,34 @@ func TestKeysThatAreNearlyEqualStayApart(t *testing.T) {
 		r.write(record{key: keyed("b", 0, 0).key})
 
 		db.expect("SELECT v FROM t ORDER BY s = 'A', s, n, d", "a0 1 a1 0 b0 1 A0 0")
+
+		r.write(keyed("d", 0, 0), keyed("d ", 0, 0))
+		db.expect("SELECT count(*) FROM t WHERE s LIKE 'd%'", "2")
 	})
+}
+
+func TestNamesThatPostgreSQLWouldCutAreRefused(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	longest := strings.Repeat("ü", 31) + "a"
+	withField := func(name string) record { return rowOf(structOf("id", integer, name, integer), 1, int64(2)) }
+	r := db.start(replica)
+
+	r.writeWithFailures([]int{1}, inTopic(longest, withField(longest)), inTopic(longest, withField(longest+"b")))
+
+	expectText(t, r.failed[1], "PostgreSQL keeps only 63")
+	expectKind(t, r.try(inTopic(longest+"b", row(1, "a"))), connectapi.Config, "PostgreSQL keeps only 63")
+	expectText(t, db.findings(exactlyOnce+"offsets.table.name=b"+longest), "error at offsets.table.name")
+}
+
+func TestFieldWithAnotherCaseGetsItsOwnColumn(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	upper := func(v string) record { return rowOf(structOf("id", integer, "V", optionalText), 1, v) }
+	db.start(replica).write(row(1, "a"))
+
+	db.start(replica + "auto.evolve=false").write(upper("b"))
+	db.start(replica).write(upper("c"))
+
+	db.expect(`SELECT v, "V" FROM t`, "b,c")
 }
 
 func TestRecordsWithoutSchemas(t *testing.T) {
@@ -466,10 +493,6 @@ func TestKeysOfTheJavaConnectors(t *testing.T) {
 			"1970-01-01 09:00:01.5",
 		},
 		{"", plain, `SELECT record_value FROM t`, "line"},
-		{
-			"table.name.format=t", rowOf(structOf("id", integer, strings.Repeat("ü", 40), integer), 1, int64(2)),
-			`TABLE t`, "1,2",
-		},
 	} {
 		db := newDatabase(t, sqldb.PostgreSQL)
 

@@ -32,12 +32,17 @@ type shape struct {
 	key     *shape // with only the columns of the key
 }
 
-// column returns the column for a field, or nil. It stays the same when the table gets more columns.
-func (t *table) column(name string) *column {
-	if c := t.description.Column(name); c != nil {
-		return t.columns[c.Name]
+// columnOf returns the column for a field, or nil. It stays the same when the table gets more columns. Its name may
+// have another case, unless the field can get a column of its own.
+func (t *task) columnOf(target *table, f field) *column {
+	heedsCase := t.db.Dialect == sqldb.PostgreSQL || t.db.Dialect == sqldb.Oracle
+	getsOwnColumn := heedsCase && t.settings.quotes && t.settings.Evolves && !f.isKey
+
+	c := target.description.Column(f.name)
+	if c == nil || c.Name != f.name && getsOwnColumn {
+		return nil
 	}
-	return nil
+	return target.columns[c.Name]
 }
 
 // shapeOf returns the same shape whenever it gets the same columns.
@@ -160,14 +165,18 @@ func (t *task) prepareTable(ctx context.Context, target *table, fields []field, 
 		if len(fields) == 0 {
 			return blame(errNoFields)
 		}
+		collation, err := keyCollation(ctx, t.db)
+		if err != nil {
+			return err
+		}
 		isDone := func() bool { return target.description != nil }
-		if err := t.alter(ctx, target, createTable(t.db, target.name, fields), isDone); err != nil {
+		if err := t.alter(ctx, target, createTable(t.db, target.name, fields, collation), isDone); err != nil {
 			return err
 		}
 	}
 
 	for _, f := range fields {
-		isDone := func() bool { return target.column(f.name) != nil }
+		isDone := func() bool { return t.columnOf(target, f) != nil }
 		switch {
 		case isDone() || f.isKey || v == remove:
 			continue
@@ -179,7 +188,7 @@ func (t *task) prepareTable(ctx context.Context, target *table, fields []field, 
 		if err := t.alter(ctx, target, addColumn(t.db, target.name, f), isDone); err != nil {
 			return err
 		}
-		if !f.schema.Optional() && target.column(f.name).IsNullable {
+		if !f.schema.Optional() && t.columnOf(target, f).IsNullable {
 			t.host.Log().Warn("the column of a required field allows null, since older rows have no value for it",
 				"table", target.name.String(), "column", f.name)
 		}

@@ -206,11 +206,11 @@ func isBitVarying(f field) bool {
 }
 
 // keyType returns a type that can be in a key, in place of one that has no limit. Strings that differ in their case
-// are different keys.
+// are different keys; in MySQL createTable adds the collation for that.
 func keyType(d sqldb.Dialect, usual string, keyColumns int) string {
 	switch {
 	case usual == "LONGTEXT": // a key has at most 3,072 bytes, and a character four
-		return fmt.Sprintf("VARCHAR(%d) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", min(255, 766/keyColumns))
+		return fmt.Sprintf("VARCHAR(%d) %s", min(255, 766/keyColumns), keyCharacterSet)
 	case usual == "LONGBLOB":
 		return "VARBINARY(255)"
 	case usual == "nvarchar(max)":

@@ -270,7 +270,7 @@ func TestStatements(t *testing.T) {
 		whole := target.shapeOf(columns, 2)
 
 		lines := []string{
-			strings.ReplaceAll(createTable(db, target.name, fields), ", ", ",\n\t"),
+			strings.ReplaceAll(createTable(db, target.name, fields, "utf8mb4_0900_bin"), ", ", ",\n\t"),
 			addColumn(db, target.name, newField("n", integer)),
 			addColumn(db, target.name, newField("s",
 				connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
