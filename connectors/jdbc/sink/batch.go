@@ -23,6 +23,8 @@ type batch struct {
 
 	// The records that were left out:
 	skippedDeletes, skippedTruncations, repeated int
+
+	recovered int // records below the committed offsets that the database lacks
 }
 
 // change is a record that is ready for the database, or has failed.

@@ -294,9 +294,20 @@ func (db *database) start(pairs string) *run {
 	r.task = opened.(*task)
 	db.t.Cleanup(func() { r.task.Close(context.Background()) })
 
-	_, err = r.task.Assigned(db.t.Context(), connectapi.Offsets{testPartition: -1})
-	must(db.t, err)
+	r.assign(-1)
 	return r
+}
+
+// assign gives the task its partition with a committed offset. The next record has the offset at which it begins.
+func (r *run) assign(committed int64) {
+	r.t.Helper()
+	starts, err := r.task.Assigned(r.t.Context(), connectapi.Offsets{testPartition: committed})
+	must(r.t, err)
+
+	r.next = max(committed, 0)
+	if start, ok := starts[testPartition]; ok {
+		r.next = start
+	}
 }
 
 // try calls Write. After an error, the next call has the same offsets.

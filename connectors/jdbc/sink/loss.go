@@ -182,7 +182,8 @@ func restoreDigits(values []connectapi.Value, converted, original connectapi.Val
 	}
 
 	restore := func(i int, text []byte) {
-		if s := values[i].Schema(); (s.Type() == connectapi.TypeFloat64 || !s.Type().Primitive()) && hasLongNumber(text) {
+		typ := values[i].Schema().Type()
+		if (typ == connectapi.TypeFloat64 || !typ.Primitive()) && hasLongNumber(text) {
 			values[i] = connectapi.NewValue(nil, bytes.TrimSpace(text))
 		}
 	}

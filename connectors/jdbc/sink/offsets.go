@@ -45,8 +45,9 @@ type offsets struct {
 	table     sqldb.TableName
 	connector string
 
-	claims  map[connectapi.TopicPartition]claim
-	pending map[connectapi.TopicPartition]position // after the current batch
+	claims    map[connectapi.TopicPartition]claim
+	committed connectapi.Offsets                     // in Kafka, when the partitions were assigned
+	pending   map[connectapi.TopicPartition]position // after the current batch
 }
 
 // offsetFields returns the columns of the table.
@@ -192,12 +193,18 @@ func (t *task) reloadOffsets(ctx context.Context) error {
 	})
 }
 
-// lostTransactionsError ends the task for good. Once it had written behind the gap, that could not be filled any more.
+// lostTransactionsError ends the task for good, so that the user learns of the loss. The next task fills the gap.
 func lostTransactionsError(tp connectapi.TopicPartition, from, to int64) error {
 	return connectapi.DataError(fmt.Errorf("the database has lost the records from offset %d to %d of topic %s, "+
-		"partition %d, as after a failover or a restore. Stop the connector, reset its offsets, and resume it: "+
-		"records that the database still has are left out. To go on without the lost ones, restart the task",
-		from, to-1, tp.Topic, tp.Partition))
+		"partition %d, as after a failover or a restore. %s", from, to-1, tp.Topic, tp.Partition, adviceForLoss(from)))
+}
+
+func adviceForLoss(stored int64) string {
+	if stored > 0 {
+		return "Restart the task, which then writes them again"
+	}
+	return "Stop the connector, reset its offsets, and resume it: records that the database still has are left out. " +
+		"A task that starts without that goes on without the lost records"
 }
 
 // fencedError means that another task has got a partition.
@@ -213,14 +220,24 @@ func (e *fencedError) Error() string {
 }
 
 // admit reports whether a record has yet to be written. If so, the offset after it is stored with the batch.
-func (o *offsets) admit(origin connectapi.Origin) (bool, error) {
-	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
+func (t *task) admit(origin connectapi.Origin) (bool, error) {
+	o, tp := t.offsets, connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	c, isClaimed := o.claims[tp]
 	if !isClaimed {
 		return false, fmt.Errorf("partition %d of topic %s is not assigned to this task", tp.Partition, tp.Topic)
 	}
 	if c.stored.covers(origin) {
+		t.batch.repeated++
 		return false, nil
+	}
+
+	// The task has gone back to the stored offset. If that is one of a deleted topic, it says nothing about this one.
+	if committed := o.committed[tp]; origin.Offset < committed {
+		if c.stored.next > 0 && !connectapi.IsSameTopic(origin.History, c.stored.history) {
+			t.status.warnOfUnwrittenRecords(tp, committed)
+			return false, nil
+		}
+		t.batch.recovered++
 	}
 
 	o.pending[tp] = position{origin.Offset + 1, origin.History}

@@ -67,6 +67,67 @@ func TestDatabaseThatLosesTransactionsEndsTheTask(t *testing.T) {
 	})
 }
 
+func TestTaskThatStartsWritesWhatTheDatabaseHasLost(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		topic := numbered(0, 5)
+		db.start(exactlyOnce).write(topic[:4]...)
+		db.exec("DELETE FROM t WHERE id >= 2", "UPDATE penstock_offsets SET next_offset = 2")
+
+		r := db.start(exactlyOnce)
+		r.assign(4)
+		r.write(topic[r.next:]...)
+
+		db.expect("SELECT id FROM t ORDER BY id", "0 1 2 3 4")
+		expectText(t, r.activity, "went back for 2 records")
+	})
+}
+
+func TestCommittedOffsetThatIsAheadForAnotherReason(t *testing.T) {
+	topic := numbered(0, 5)
+	for name, c := range map[string]struct {
+		act            func(db *database, r *run)
+		want, activity string
+	}{
+		"a transform has dropped records": {
+			act: func(_ *database, r *run) {
+				r.assign(4)
+				r.next = 4
+			},
+			want: "0 1 4",
+		},
+		"the user skips records": {
+			act: func(db *database, r *run) {
+				db.exec("DELETE FROM penstock_offsets")
+				r.assign(4)
+				r.assign(4) // now it has a row without an offset
+			},
+			want: "0 1 4",
+		},
+		"the topic is another one": {
+			act: func(_ *database, r *run) {
+				r.history = "second"
+				r.assign(4)
+			},
+			want:     "0 1 4",
+			activity: "lacks its records below offset 4",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db := newDatabase(t, sqldb.SQLite)
+			db.start(exactlyOnce).write(topic[:2]...)
+			r := db.start(exactlyOnce)
+
+			c.act(db, r)
+			r.write(topic[r.next:]...)
+
+			db.expect("SELECT id FROM t ORDER BY id", c.want)
+			if expectText(t, r.activity, c.activity); c.activity == "" && r.activity != "" {
+				t.Errorf("got the activity %q", r.activity)
+			}
+		})
+	}
+}
+
 // proxy stands between a task and its server.
 type proxy struct {
 	keys       string       // that lead a connector to it

@@ -15,7 +15,8 @@ func inTopic(topic string, r record) record {
 
 func TestForeignKeysSeeTheOrderOfRecords(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		const child = "CREATE TABLE %s (id BIGINT PRIMARY KEY, v BIGINT, FOREIGN KEY (v) REFERENCES %s (id) ON DELETE %s)"
+		const child = "CREATE TABLE %s (id BIGINT PRIMARY KEY, v BIGINT, " +
+			"FOREIGN KEY (v) REFERENCES %s (id) ON DELETE %s)"
 		db.exec(fmt.Sprintf(child, "t", "t", "CASCADE"), "CREATE TABLE p (id BIGINT PRIMARY KEY, v BIGINT)",
 			fmt.Sprintf(child, "c", "p", "SET NULL"))
 		if db.Dialect == sqldb.SQLite {

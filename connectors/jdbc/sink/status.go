@@ -25,6 +25,8 @@ type status struct {
 	host     connectapi.SinkContext
 	counts   map[string]float64 // by the name of the metric
 	warnings []string           // all of them are lasting
+
+	recovered int // see batch
 }
 
 // count adds a batch that is committed to the metrics.
@@ -45,6 +47,7 @@ func (s *status) count(b *batch) {
 	s.counts["skipped_deletes"] += float64(b.skippedDeletes)
 	s.counts["skipped_truncations"] += float64(b.skippedTruncations)
 	s.counts["repeated"] += float64(b.repeated)
+	s.recovered += b.recovered
 	if len(b.changes) > 0 {
 		s.counts["transactions"]++
 	}
@@ -61,6 +64,10 @@ func (s *status) report() {
 		if n := s.counts[skipped.metric]; n > 0 {
 			parts = append(parts, fmt.Sprintf("left out %.0f %s", n, skipped.text))
 		}
+	}
+	if s.recovered > 0 {
+		parts = append(parts, fmt.Sprintf("went back for %d records that Kafka counts as written, "+
+			"but the table of offsets does not", s.recovered))
 	}
 
 	activity := strings.Join(parts, "; ")
@@ -89,6 +96,12 @@ func (s *status) warnOfLeftOutValues(t *table, columns string) {
 		"and take a new snapshot", t.name, columns)
 }
 
+func (s *status) warnOfUnwrittenRecords(tp connectapi.TopicPartition, committed int64) {
+	s.warn("topic %s was created again, and the database lacks its records below offset %d of partition %d. "+
+		"Unless you have skipped them, fill the tables anew, as docs/connectors/jdbc-sink.md describes",
+		tp.Topic, committed, tp.Partition)
+}
+
 // warnOfRounding is called for a batch that is committed.
 func (s *status) warnOfRounding(b *batch) {
 	warned := map[*column]bool{}
@@ -98,7 +111,8 @@ func (s *status) warnOfRounding(b *batch) {
 			if c.err == nil && c.verb != remove && !warned[rounding] {
 				warned[rounding] = true
 				s.warn("column %s of table %s has the type %s, and rounds numbers with more digits. "+
-					"Give it a wider type, and write the records again", rounding.Name, c.table.name, rounding.Declaration)
+					"Give it a wider type, and write the records again",
+					rounding.Name, c.table.name, rounding.Declaration)
 			}
 		}
 	}

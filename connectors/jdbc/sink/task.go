@@ -74,6 +74,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 		db:        db,
 		connector: cfg.Raw["name"],
 		claims:    map[connectapi.TopicPartition]claim{},
+		committed: connectapi.Offsets{},
 		pending:   map[connectapi.TopicPartition]position{},
 	}
 	if t.offsets.table, err = s.offsetTableName(db.Dialect); err != nil {
@@ -82,19 +83,37 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 	return t, nil
 }
 
-// Assigned claims partitions for exactly_once. They begin at their committed offsets, and not at the stored ones: only
-// a record tells whether those belong to the topic as it is now.
+// Assigned claims partitions for exactly_once. One whose stored offset is below the committed one begins there, since
+// the database may have lost records. None begins after its committed offset: only a record tells whether the stored
+// one belongs to the topic as it is now.
 func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
 	if !t.settings.isExactlyOnce || len(committed) == 0 {
 		return nil, nil
 	}
-	return nil, t.useDatabase(ctx, func(ctx context.Context) error { return t.claimPartitions(ctx, committed) })
+	err := t.useDatabase(ctx, func(ctx context.Context) error { return t.claimPartitions(ctx, committed) })
+	if err != nil {
+		return nil, err
+	}
+
+	// Without a stored offset, the connector may have worked without exactly_once so far.
+	starts := connectapi.Offsets{}
+	for tp, offset := range committed {
+		t.offsets.committed[tp] = offset
+		if stored := t.offsets.claims[tp].stored.next; 0 < stored && stored < offset {
+			starts[tp] = stored
+			t.host.Log().Info("a partition begins at the offset in the table of offsets, which is below the "+
+				"committed one; to skip records, delete its row there", "table", t.offsets.table.String(),
+				"topic", tp.Topic, "partition", tp.Partition, "stored", stored, "committed", offset)
+		}
+	}
+	return starts, nil
 }
 
 // Revoked forgets partitions.
 func (t *task) Revoked(_ context.Context, partitions []connectapi.TopicPartition, _ bool) error {
 	for _, tp := range partitions {
 		delete(t.offsets.claims, tp)
+		delete(t.offsets.committed, tp)
 	}
 	return nil
 }
@@ -164,8 +183,7 @@ func (t *task) forgetTables() {
 func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 	t.batch.records++
 	if t.settings.isExactlyOnce {
-		if isNew, err := t.offsets.admit(record.Original); !isNew {
-			t.batch.repeated++
+		if isNew, err := t.admit(record.Original); !isNew {
 			return err
 		}
 	}
