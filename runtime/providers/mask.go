@@ -29,10 +29,12 @@ var (
 		`(?:\s*=|"\s*:)\s*["']?([^\s;&,"']+)` +
 		`|authorization"?\s*[=:]\s*"?(?:\w+ )?([^\s;&,"]+)`)
 
-	// enclosedPassword matches the places in which a password may have any punctuation: the query of a URL, quotes, the braces
-	// of SQL Server, and the URLs of Oracle.
-	enclosedPassword = regexp.MustCompile(`(?i)[?&][\w.]*password=([^&\s]+)|password\s*=\s*(?:"([^"]+)"|'([^']+)'|\{([^}]+)\})` +
-		`|jdbc:oracle:\w+:[^/@\s]*/(?:"([^"]+)"|([^@]+))@`)
+	// These match the places in which a password may have any punctuation: the query of a URL, quotes, the braces of SQL
+	// Server, and the URLs of Oracle. They are apart for the same reason.
+	queryPassword  = regexp.MustCompile(`(?i)[?&][\w.]*password=([^&\s]+)`)
+	quotedPassword = regexp.MustCompile(`(?i)password\s*=\s*(?:"([^"]+)"|'([^']+)')`)
+	bracedPassword = regexp.MustCompile(`(?i)password\s*=\s*\{([^}]+)\}`)
+	oraclePassword = regexp.MustCompile(`(?i)jdbc:oracle:\w+:[^/@\s]*/(?:"([^"]+)"|([^@]+))@`)
 
 	// shownReference is narrower than reference, so that few passwords are mistaken for one.
 	shownReference = regexp.MustCompile(`\$\{[\w.-]+:[^}]*\}`)
@@ -56,7 +58,7 @@ func hasSecretName(key string, keys *connectapi.ConfigDef) bool {
 // findSecretParts returns the submatches of all secrets that are a part of a value.
 func findSecretParts(value string) [][]string {
 	var parts [][]string
-	for _, pattern := range []*regexp.Regexp{userInfo, secretParameter, enclosedPassword} {
+	for _, pattern := range []*regexp.Regexp{userInfo, secretParameter, queryPassword, quotedPassword, bracedPassword, oraclePassword} {
 		parts = append(parts, pattern.FindAllStringSubmatch(value, -1)...)
 	}
 	return parts

@@ -137,3 +137,12 @@ func TestHidingDoesNotMultiplyAText(t *testing.T) {
 		}
 	}
 }
+
+// With quadratic time each of these would take many minutes.
+func TestUnclosedPasswordsTakeLinearTime(t *testing.T) {
+	for _, text := range []string{"jdbc:oracle:a:/?password=x ", "password={ ?password=x "} {
+		if masked := Mask(map[string]string{"x": strings.Repeat(text, 10_000)}, nil); masked["x"] != "[hidden]" {
+			t.Errorf("%s is shown", text)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func (u *jdbcURL) addHost(address string) error {
 	if err != nil {
 		host, port = strings.Trim(address, "[]"), defaultPorts[u.dialect]
 	}
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil || strings.ContainsAny(host, "=()&; '\\") {
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil || strings.ContainsAny(host, "=()&;%/@?#, '\\") {
 		return errors.New("the server in the URL must have the form host or host:port")
 	}
 
