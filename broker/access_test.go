@@ -345,15 +345,18 @@ func TestChangesAndDenialsAreAudited(t *testing.T) {
 
 func TestWhatAWorkerChangesForAConnectorCountsForItsOwner(t *testing.T) {
 	b := startSecuredBroker(t, nil)
-	long := new(strings.Repeat("0", 32_000) + "16000000")
-	settings := map[string]*string{"retention.ms": long, "retention.bytes": long, "segment.ms": long, "flush.ms": long}
+	long := new(strings.Repeat("0:1,", 8000) + "0:1")
+	settings := map[string]*string{
+		"leader.replication.throttled.replicas":   long,
+		"follower.replication.throttled.replicas": long,
+	}
 	create := func(owner string, round int) error {
 		var names []string
-		for i := range 30 { // they take almost a quarter of a share
+		for i := range 60 { // they take almost a quarter of a share
 			names = append(names, fmt.Sprintf("%s-%d-%d", owner, round, i))
 		}
 		worker := kadm.NewClient(b.client(t, "SASL_PLAINTEXT", as("admin"), kgo.ClientID(access.ClientIDFor(owner, "task"))))
-		for some := range slices.Chunk(names, 6) {
+		for some := range slices.Chunk(names, 12) {
 			created, err := worker.CreateTopics(t.Context(), 1, 1, settings, some...)
 			if err := cmp.Or(err, created.Error()); err != nil {
 				return err

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"cmp"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,6 +19,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/twmb/franz-go/pkg/kgo"
+	_ "modernc.org/sqlite"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -30,6 +33,7 @@ type configurationCase struct {
 	Table    string   // for a database source: the table that gets the sample row
 	Input    string   // for a sink: which of sampleRecords its topic gets
 	Target   string   // where the sample arrives: a topic, an index, or the beginning of an object's name
+	Awaited  string   // what arrives there, if it is not the sample
 	Contains []string // what arrives with it
 	Refusal  []string // if the configuration is refused: the key and the reason in the answer
 }
@@ -75,11 +79,14 @@ func TestPublishedConfigurations(t *testing.T) {
 func TestConfigurationsOnConnectorPages(t *testing.T) {
 	t.Parallel()
 	cases := map[string]configurationCase{
+		"blackhole.md":     {Input: "row", Awaited: `"kafka_offset":1`},
+		"datagen.md":       {Target: "orders", Awaited: "orderid"},
 		"elasticsearch.md": {Input: "event", Target: "shop.inventory.customers", Contains: []string{`"_id":"7"`}},
 		"file-sink.md":     {Input: "row"},
 		"file-source.md":   {Target: "lines"},
 		"iceberg.md":       {Input: "event", Target: "shop_inventory/customers", Contains: []string{"7|" + sampleName}},
 		"jdbc-sink.md":     {Input: "event", Contains: []string{"shop_inventory_customers"}},
+		"jdbc-source.md":   {Target: "shop.orders"},
 		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
 		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
 	}
@@ -126,13 +133,7 @@ func decodeStrictly(t *testing.T, text string, v any) {
 
 func (c *configurationCase) run(t *testing.T) {
 	// The worker has the converters of Kafka's connect-distributed.properties.
-	plugins := []string{"mysql", "elasticsearch", "lake", "file"}
-	if c.has("iceberg.catalog.warehouse") {
-		plugins = []string{"iceberg"}
-	} else if c.has("pk.mode") {
-		plugins = []string{"jdbc"}
-	}
-	s := newServer(t, plugins...)
+	s := newServer(t, c.plugins()...)
 	add(t, filepath.Join(s.Dir, "penstock.properties"), "key.converter=JsonConverter\nvalue.converter=JsonConverter\n")
 	s.Start(t)
 
@@ -141,10 +142,7 @@ func (c *configurationCase) run(t *testing.T) {
 	c.replace("bootstrap.servers", s.Broker)
 	readTarget := c.prepare(t, s)
 
-	name := "example"
-	if c.has("name") {
-		name = c.get("name")
-	}
+	name := c.name()
 	body, err := json.Marshal(map[string]any{"name": name, "config": c.Config})
 	if err != nil {
 		t.Fatal(err)
@@ -164,9 +162,28 @@ func (c *configurationCase) run(t *testing.T) {
 	testenv.Eventually(t, 30*time.Second, "the sample arrives", func() bool {
 		s.AwaitRunning(t, name)
 		delivered = readTarget()
-		return strings.Contains(delivered, sampleName)
+		return strings.Contains(delivered, cmp.Or(c.Awaited, sampleName))
 	})
 	checkContainsAll(t, delivered, c.Contains)
+}
+
+func (c *configurationCase) plugins() []string {
+	switch class := c.get("connector.class"); {
+	case c.has("iceberg.catalog.warehouse"):
+		return []string{"iceberg"}
+	case c.has("pk.mode") || class == "jdbc-source":
+		return []string{"jdbc"}
+	case class == "datagen" || class == "blackhole":
+		return []string{"datagen"}
+	}
+	return []string{"mysql", "elasticsearch", "lake", "file"}
+}
+
+func (c *configurationCase) name() string {
+	if c.has("name") {
+		return c.get("name")
+	}
+	return "example"
 }
 
 func checkContainsAll(t *testing.T, text string, parts []string) {
@@ -199,9 +216,12 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 	}
 
 	if c.Input == "" {
-		if c.Table != "" {
+		switch {
+		case c.Table != "":
 			c.prepareTable(t)
-		} else {
+		case c.has("connection.url"):
+			c.prepareSQLiteTable(t, path)
+		default:
 			write(t, path, sampleName+"\n")
 		}
 		return func() string { return string(newTap(t, s, c.Target).count(t, 30*time.Second, 1)[0].Value) }
@@ -209,6 +229,8 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 
 	c.produceSamples(t, s)
 	switch {
+	case c.get("connector.class") == "blackhole":
+		return func() string { return call(t, s, "GET", "/connectors/"+c.name()+"/offsets", "").body }
 	case c.has("pk.mode"):
 		c.Config["connection.url"] = "jdbc:sqlite:" + path
 		return func() string {
@@ -263,6 +285,20 @@ func (c *configurationCase) prepareTable(t *testing.T) {
 	c.replace("database.port", strconv.Itoa(db.Port))
 	c.replace("database.user", user)
 	c.replace("database.password", "example-password")
+}
+
+func (c *configurationCase) prepareSQLiteTable(t *testing.T, path string) {
+	db, err := sql.Open("sqlite", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+
+	_, err = db.Exec("CREATE TABLE orders (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO orders VALUES (7, ?)", sampleName)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Config["connection.url"] = "jdbc:sqlite:" + path
 }
 
 func (c *configurationCase) prepareIndex(t *testing.T) (readTarget func() string) {
