@@ -194,7 +194,7 @@ func (f Format) appendArray(dst []byte, s *connectapi.Schema, r *connectapi.Read
 
 // appendMap appends an object if the keys are strings, and otherwise an array of pairs.
 func (f Format) appendMap(dst []byte, s *connectapi.Schema, r *connectapi.Reader) ([]byte, error) {
-	if hasStringKeys(s) {
+	if f.isObject(s) {
 		return f.appendObject(dst, s, r)
 	}
 
@@ -225,16 +225,27 @@ func (f Format) appendObject(dst []byte, s *connectapi.Schema, r *connectapi.Rea
 		if !isFirst {
 			dst = append(dst, ',')
 		}
-		dst = append(appendString(dst, r.Bytes(), f.escapes()), ':')
-		dst, err = f.appendPart(dst, s.Elem(), r)
+		dst = appendString(dst, f.readMemberName(s.Keys(), r), f.escapes())
+		dst, err = f.appendPart(append(dst, ':'), s.Elem(), r)
 		return err
 	})
 	return append(dst, '}'), err
 }
 
-// hasStringKeys reports whether a map is an object in JSON.
-func hasStringKeys(s *connectapi.Schema) bool {
-	return s.Keys().Type() == connectapi.TypeString && !s.Keys().Optional()
+// readMemberName reads a key of a map that is an object. A null becomes the name "null", as in Kafka Connect.
+func (f Format) readMemberName(keys *connectapi.Schema, r *connectapi.Reader) []byte {
+	switch {
+	case !keys.Optional() || r.Union():
+		return r.Bytes()
+	case f.NullsToDefaults && keys.HasDefault():
+		return keys.EncodedDefault()
+	}
+	return []byte("null")
+}
+
+// isObject reports whether a map is written as an object.
+func (f Format) isObject(s *connectapi.Schema) bool {
+	return s.Keys().Type() == connectapi.TypeString && !(f.IsJSONSchema && s.Keys().Optional())
 }
 
 // eachElement calls do for each element of an array, or for each entry of a map, which do has to read.

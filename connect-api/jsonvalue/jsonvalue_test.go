@@ -116,6 +116,19 @@ func TestMismatchesNameTheFieldAndTheValue(t *testing.T) {
 	}
 }
 
+func TestMapsWithOptionalStringKeysAreObjects(t *testing.T) {
+	s := connectapi.NewMap(connectapi.OptionalStringSchema, connectapi.Int32Schema).MustBuild()
+
+	for text, want := range map[string]string{
+		`{"a":1,"b":2}`:       `{"a":1,"b":2}`,
+		` [["a",1],[null,2]]`: `{"a":1,"null":2}`,
+	} {
+		if got, err := parse(t, s, text); err != nil || got != want {
+			t.Errorf("%s was written as %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
 func TestAnEmptyStringIsNoDecimal(t *testing.T) {
 	decimal := connectapi.NewDecimal(2).MustBuild()
 

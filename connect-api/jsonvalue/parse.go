@@ -124,7 +124,7 @@ func (p *Parser) present(dst []byte, s *connectapi.Schema) ([]byte, error) {
 	case connectapi.TypeArray:
 		return p.list(dst, '[', ']', s, func(dst []byte) ([]byte, error) { return p.part(dst, s.Elem()) })
 	case connectapi.TypeMap:
-		if hasStringKeys(s) {
+		if p.Format.isObject(s) && !p.hasPairsOfEarlierVersion(s) {
 			return p.list(dst, '{', '}', s, func(dst []byte) ([]byte, error) { return p.member(dst, s) })
 		}
 		if p.Format.IsJSONSchema {
@@ -249,11 +249,21 @@ func (p *Parser) member(dst []byte, s *connectapi.Schema) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
+	if s.Keys().Optional() {
+		dst = connectapi.AppendNotNull(dst)
+	}
 	dst = connectapi.AppendBytes(dst, key)
 	if !p.symbol(':') {
 		return dst, p.syntaxError()
 	}
 	return p.part(dst, s.Elem())
+}
+
+// hasPairsOfEarlierVersion reports whether a map with optional strings as its keys follows as an array of pairs.
+// Earlier versions of Penstock wrote that, and topics may still hold it.
+func (p *Parser) hasPairsOfEarlierVersion(s *connectapi.Schema) bool {
+	p.skipSpace()
+	return s.Keys().Optional() && p.pos < len(p.src) && p.src[p.pos] == '['
 }
 
 // pair reads an entry of any other map, which is an array of its key and its value.

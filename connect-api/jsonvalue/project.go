@@ -75,7 +75,7 @@ func (c *projection) present(s *connectapi.Schema) error {
 	case connectapi.TypeArray:
 		return c.array(s, s.Elem())
 	case connectapi.TypeMap:
-		if hasStringKeys(s) {
+		if c.parser.Format.isObject(s) {
 			return c.object(s)
 		}
 		entry, err := c.parser.entrySchema(s)

@@ -75,6 +75,12 @@ var jsonCases = []struct {
 		`{"type":"map","keys":{"type":"string","optional":false},"values":{"type":"int32","optional":false},"optional":false}`,
 	},
 	{
+		"map with optional keys", connectapi.NewMap(connectapi.OptionalStringSchema, connectapi.Int32Schema).MustBuild(),
+		map[any]any{"k": int32(1)},
+		`{"k":1}`,
+		`{"type":"map","keys":{"type":"string","optional":true},"values":{"type":"int32","optional":false},"optional":false}`,
+	},
+	{
 		"map with int keys", connectapi.NewMap(connectapi.Int32Schema, connectapi.StringSchema).MustBuild(),
 		map[any]any{int32(2): "x"},
 		`[[2,"x"]]`,
