@@ -71,6 +71,52 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 	sh.await("topic consume replica.failed", "Twin")
 }
 
+func TestSinkThatAsksForRemovedRecordsGoesOnWithAWarning(t *testing.T) {
+	t.Parallel()
+	s := server(t, "jdbc")
+	sh := newShell(t, s.REST, s.Broker)
+	db, err := sql.Open("sqlite", sh.path("shop.db")+"?_pragma=busy_timeout(10000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	awaitRows := func(want string) {
+		testenv.Eventually(t, time.Minute, "the table has "+want, func() bool {
+			var got string
+			return db.QueryRow("SELECT group_concat(n) FROM t").Scan(&got) == nil && got == want
+		})
+	}
+	for n := range 4 {
+		produce(t, s, &kgo.Record{Topic: "t", Value: fmt.Appendf(nil, `{"n":%d}`, n)})
+	}
+	s.Create(t, "once", config{
+		"connector.class":                "jdbc-sink",
+		"topics":                         "t",
+		"connection.url":                 "jdbc:sqlite:" + sh.path("shop.db"),
+		"auto.create":                    "true",
+		"delivery.guarantee":             "exactly_once",
+		"value.converter":                "org.apache.kafka.connect.json.JsonConverter",
+		"value.converter.schemas.enable": "false",
+	})
+	awaitRows("0,1,2,3")
+	sh.expect(0, "connector stop once")
+	sh.await("connector status once", "STOPPED")
+
+	// The database is restored to its state after one record, and the topic removes two.
+	if _, err := db.Exec("DELETE FROM t WHERE n > 0; UPDATE penstock_offsets SET next_offset = 1"); err != nil {
+		t.Fatal(err)
+	}
+	var removed kadm.Offsets
+	removed.AddOffset("t", 0, 2, -1)
+	if _, err := kadm.NewClient(client(t, s)).DeleteRecords(t.Context(), removed); err != nil {
+		t.Fatal(err)
+	}
+	sh.expect(0, "connector resume once")
+
+	awaitRows("0,2,3")
+	sh.await("connector status once", "the records below offset 2 were removed")
+}
+
 // TestJDBCSinkSurvivesKills kills the server or the database while three tasks write exactly once into a table without
 // a key. PENSTOCK_KILLS is the number of kills. The tests of the connector kill its plugin.
 func TestJDBCSinkSurvivesKills(t *testing.T) {

@@ -44,10 +44,7 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 	}
 	corrected, err := t.checkCommittedOffsets(ctx, offsets) // for topics that were recreated, trimmed or restored
 	if err != nil {
-		if errors.As(err, new(*positionError)) {
-			t.endWork(err)
-		}
-		return offsets, err
+		return offsets, t.endIfFinal(err)
 	}
 	byAge, err := t.startsByAge(ctx, proposed)
 	if err != nil {
@@ -64,6 +61,10 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		return offsets, err
 	}
 
+	if err := t.skipRemovedRecords(ctx, start, proposed); err != nil {
+		return offsets, t.endIfFinal(err)
+	}
+
 	t.partitions.start(start)
 	for tp, offset := range start {
 		proposal, isAssigned := proposed[tp]
@@ -74,6 +75,14 @@ func (t *Task) onAssigned(ctx context.Context, offsets map[string]map[int32]kgo.
 		}
 	}
 	return offsets, nil
+}
+
+// endIfFinal ends the task for an error that another rebalance would not mend. It returns the error.
+func (t *Task) endIfFinal(err error) error {
+	if errors.As(err, new(*positionError)) {
+		t.endWork(err)
+	}
+	return err
 }
 
 // assign tells the plugin from which offsets the task would read, and returns those that the plugin wants.

@@ -140,6 +140,45 @@ func (t *Task) checkCommittedOffsets(ctx context.Context, committed map[string]m
 	return changed, nil
 }
 
+// skipRemovedRecords raises the offsets that the plugin wants to the start of their partitions, where the topic has
+// removed them. It leaves those alone that are among the checked ones.
+func (t *Task) skipRemovedRecords(ctx context.Context, wanted, checked connectapi.Offsets) error {
+	var topics []string
+	for tp, offset := range wanted {
+		known, isChecked := checked[tp]
+		isNew := offset >= 0 && (!isChecked || offset != known)
+		if isNew && !slices.Contains(topics, tp.Topic) {
+			topics = append(topics, tp.Topic)
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+
+	starts, err := kadm.NewClient(t.client).ListStartOffsets(ctx, topics...)
+	if err != nil {
+		return fmt.Errorf("comparing the offsets that the connector asks for with their topics: %w", err)
+	}
+
+	for tp, offset := range wanted {
+		start, isListed := starts.Lookup(tp.Topic, tp.Partition)
+		if !isListed || start.Err != nil || offset < 0 || offset >= start.Offset {
+			continue
+		}
+
+		problem := fmt.Sprintf("the connector asks for topic %s, partition %d, from offset %d, but the records below "+
+			"offset %d were removed", tp.Topic, tp.Partition, offset, start.Offset)
+		if t.resetPolicy == resetNone {
+			return &positionError{fmt.Errorf("%s. With auto.offset.reset=none the task does not go on by itself", problem)}
+		}
+		t.cfg.Log.Warn(problem)
+		t.missedRecords.CompareAndSwap(nil, new(connectapi.LastingPrefix+problem+
+			". If the target lacks them, have the source send the rows again"))
+		wanted[tp] = start.Offset
+	}
+	return nil
+}
+
 // startsByAge returns where to begin in the partitions without a committed offset, if auto.offset.reset is an age.
 func (t *Task) startsByAge(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
 	age, isAge := kafka.ResetAge(string(t.resetPolicy))

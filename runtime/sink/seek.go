@@ -64,6 +64,9 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 	if len(offsets) == 0 {
 		return nil
 	}
+	if err := t.skipRemovedRecords(ctx, offsets, nil); err != nil {
+		return err
+	}
 	t.partitions.start(offsets)
 
 	next := map[string]map[int32]kgo.EpochOffset{}
