@@ -135,8 +135,13 @@ func (f *forwardedCall) answerWorker(ctx context.Context) (response, error) {
 
 // answerUser makes attempts until one of them succeeds, one fails for good, or ctx ends.
 func (f *forwardedCall) answerUser(ctx context.Context) (response, error) {
+	isCreation := f.putsNewConnector()
 	for {
 		r, err := f.attempt(ctx)
+		if err == nil && isCreation && f.mayBeDone && r.status == http.StatusOK {
+			r.status, r.location = http.StatusCreated, connectorURL(f.c, pathParam(f.c, "name"))
+		}
+
 		var retry retryError
 		if !errors.As(err, &retry) {
 			return r, err

@@ -6,12 +6,23 @@ import (
 	"net/http"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
 )
 
 // When a worker dies after a call was forwarded to it, nobody knows whether it has done what the call asks for. A repeatable
 // call is then sent to another worker. If the first worker had created or deleted the connector, the second one answers with
 // an error, because the connector exists already, or exists no longer. The user's call has succeeded, though. So the user
-// gets the answer that was lost instead of that error.
+// gets the answer that was lost instead of that error. Likewise, a PUT that has created a connector is answered with 201,
+// although the second worker only finds one to update.
+
+// putsNewConnector reports whether the call puts the configuration of a connector that does not exist.
+func (f *forwardedCall) putsNewConnector() bool {
+	if f.c.Request.Method != http.MethodPut || f.c.FullPath() != "/connectors/:name/config" {
+		return false
+	}
+	_, err := f.server.worker.Info(pathParam(f.c, "name"))
+	return errs.KindOf(err) == errs.NotFound
+}
 
 // isDueToLostAnswer reports whether the reason for an error may be that an earlier attempt has succeeded.
 func (f *forwardedCall) isDueToLostAnswer(err *api.Error) bool {

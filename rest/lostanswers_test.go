@@ -69,6 +69,16 @@ func (m *memberOfGroup) Create(_ context.Context, request api.CreateRequest) (ap
 	return m.Info(request.Name)
 }
 
+func (m *memberOfGroup) PutConfig(_ context.Context, name string, config api.Config) (api.ConnectorInfo, bool, error) {
+	m.group.mu.Lock()
+	_, exists := m.group.connectors[name]
+	m.group.connectors[name] = config
+	m.group.mu.Unlock()
+
+	info, err := m.Info(name)
+	return info, !exists, err
+}
+
 func (m *memberOfGroup) Delete(_ context.Context, name string) error {
 	if _, err := m.Info(name); err != nil {
 		return err
@@ -102,6 +112,8 @@ func TestTheAnswerOfALeaderThatDiedIsFound(t *testing.T) {
 		"deleted":                       {"DELETE", "/connectors/x", "", false, wanted, none, 204, ""},
 		"not deleted":                   {"DELETE", "/connectors/x", "", false, wanted, wanted, 204, ""},
 		"not deleted by one that hangs": {"DELETE", "/connectors/x", "", true, wanted, wanted, 204, ""},
+		"created by PUT":                {"PUT", "/connectors/x/config", `{"a":"1"}`, false, none, wanted, 201, `"a":"1"`},
+		"changed":                       {"PUT", "/connectors/x/config", `{"a":"1"}`, false, wanted, wanted, 200, `"a":"1"`},
 		"not changed by one that hangs": {"PUT", "/connectors/x/config", `{"a":"1"}`, true, wanted, none, 201, `"a":"1"`},
 	} {
 		for where, nextIsHere := range map[string]bool{"here": true, "elsewhere": false} {

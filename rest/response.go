@@ -29,8 +29,11 @@ func success(body any) response { return response{status: http.StatusOK, body: b
 
 // created returns the answer to a call that has created a connector.
 func created(c *gin.Context, info api.ConnectorInfo) response {
-	location := schemeOf(c.Request) + c.Request.Host + "/connectors/" + url.PathEscape(info.Name)
-	return response{status: http.StatusCreated, location: location, body: info}
+	return response{status: http.StatusCreated, location: connectorURL(c, info.Name), body: info}
+}
+
+func connectorURL(c *gin.Context, name string) string {
+	return schemeOf(c.Request) + c.Request.Host + "/connectors/" + url.PathEscape(name)
 }
 
 // respond turns a handler into one for gin, which sends the answer.
