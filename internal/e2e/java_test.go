@@ -227,6 +227,19 @@ func TestJavaSinkUsesItsContext(t *testing.T) {
 	}
 }
 
+func TestJavaSinkThatRewindsToRemovedRecordsGoesOn(t *testing.T) {
+	t.Parallel()
+	s := scriptedServer(t)
+	produce(t, s, value("notes", "removed"), value("notes", "rewind"), value("notes", "last"))
+	removeRecordsBefore(t, s, "notes", 1)
+	cfg, calls := scripted(t, "Notes", "notes", config{"consumer.override.max.poll.records": "1"})
+
+	s.Create(t, "notes", cfg)
+
+	calls.await(t, "put rewind", "put rewind", "put last")
+	newShell(t, s.REST, s.Broker).await("connector status notes", "the records below offset 1 were removed")
+}
+
 func TestJavaFailuresThatComeLateOrWithPausesAreNotLost(t *testing.T) {
 	t.Parallel()
 	s := scriptedServer(t)

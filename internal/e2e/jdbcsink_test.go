@@ -106,15 +106,20 @@ func TestSinkThatAsksForRemovedRecordsGoesOnWithAWarning(t *testing.T) {
 	if _, err := db.Exec("DELETE FROM t WHERE n > 0; UPDATE penstock_offsets SET next_offset = 1"); err != nil {
 		t.Fatal(err)
 	}
-	var removed kadm.Offsets
-	removed.AddOffset("t", 0, 2, -1)
-	if _, err := kadm.NewClient(client(t, s)).DeleteRecords(t.Context(), removed); err != nil {
-		t.Fatal(err)
-	}
+	removeRecordsBefore(t, s, "t", 2)
 	sh.expect(0, "connector resume once")
 
 	awaitRows("0,2,3")
 	sh.await("connector status once", "the records below offset 2 were removed")
+}
+
+// removeRecordsBefore does to the first partition of a topic what retention does.
+func removeRecordsBefore(t *testing.T, s *testenv.Penstock, topic string, offset int64) {
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, offset, -1)
+	if _, err := kadm.NewClient(client(t, s)).DeleteRecords(t.Context(), offsets); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // TestJDBCSinkSurvivesKills kills the server or the database while three tasks write exactly once into a table without

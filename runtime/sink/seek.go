@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -64,13 +65,16 @@ func (t *Task) seek(ctx context.Context, offsets connectapi.Offsets) error {
 	if len(offsets) == 0 {
 		return nil
 	}
-	if err := t.skipRemovedRecords(ctx, offsets, nil); err != nil {
-		return err
-	}
 	t.partitions.start(offsets)
 
+	// The plugin waits for the very offsets that it has asked for, even if its records begin later.
+	available := maps.Clone(offsets)
+	if err := t.skipRemovedRecords(ctx, available, nil); err != nil {
+		return err
+	}
+
 	next := map[string]map[int32]kgo.EpochOffset{}
-	for tp, offset := range offsets {
+	for tp, offset := range available {
 		if next[tp.Topic] == nil {
 			next[tp.Topic] = map[int32]kgo.EpochOffset{}
 		}
