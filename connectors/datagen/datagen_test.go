@@ -158,6 +158,14 @@ func TestWrongConfigurationsAreRefusedWithAReason(t *testing.T) {
 		schemaWith(`["int", "string"]`):      "null and one other type",
 		schemaWith(strings.Repeat("[", 200)): "nested more than",
 
+		schemaWith(`"int", "arg.properties": {}`):           "belong to its type",
+		with("int", `{"regex": "[1-5]"}`):                   "regex is not for the type int",
+		with("string", `{"odds": 1}`):                       "odds is not for the type string",
+		with("int", `{"range": {}, "iteration": {}}`):       "iteration and range do not go together",
+		with("string", `{"options": ["a"], "prefix": "p"}`): "options and prefix do not go together",
+		with("boolean", `{"odds": 90}`):                     "between 0 and 1",
+		with("double", `{"range": {"max": 1e999}}`):         "too large",
+
 		with("int", `{"options": ["a"]}`):                     `option "a"`,
 		with("int", `{"options": []}`):                        "is empty",
 		with("int", `{"range": {"max": 3000000000}}`):         "not an integer of 32 bits",

@@ -27,8 +27,9 @@ type avroType struct {
 	Name      string
 	Namespace string
 	Fields    []struct {
-		Name string
-		Type *avroType
+		Name       string
+		Type       *avroType
+		Properties json.RawMessage `json:"arg.properties"` // only a mistake puts them here
 	}
 	Items       *avroType
 	Values      *avroType
@@ -40,6 +41,8 @@ type avroType struct {
 
 	branches []*avroType // of a union
 }
+
+func (t *avroType) isDecimal() bool { return t.Type == "bytes" && t.LogicalType == "decimal" }
 
 // UnmarshalJSON reads a type in any of its three forms: a name, a union or an object.
 func (t *avroType) UnmarshalJSON(text []byte) error {
@@ -89,6 +92,9 @@ func newGenerator(t *avroType, namespace string) (g generator, err error) {
 	if t == nil {
 		return g, errors.New("a type is missing")
 	}
+	if err := checkProperties(t); err != nil {
+		return g, err
+	}
 
 	switch t.Type {
 	case "record":
@@ -135,6 +141,10 @@ func newRecord(t *avroType, namespace string) (generator, error) {
 	builder, size := connectapi.NewStruct(name), 0
 	var fields []generator
 	for _, field := range t.Fields {
+		if field.Properties != nil {
+			return generator{}, fmt.Errorf(`field %s: arg.properties belong to its type, as in `+
+				`"type": {"type": "int", "arg.properties": {...}}`, field.Name)
+		}
 		g, err := newGenerator(field.Type, namespace)
 		if err != nil {
 			return g, fmt.Errorf("field %s: %w", field.Name, err)

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
@@ -26,7 +28,7 @@ type properties struct {
 	Suffix    string
 }
 
-// UnmarshalJSON refuses properties that would have no effect.
+// UnmarshalJSON refuses unknown properties.
 func (p *properties) UnmarshalJSON(text []byte) error {
 	type object properties
 	decoder := json.NewDecoder(bytes.NewReader(text))
@@ -34,6 +36,76 @@ func (p *properties) UnmarshalJSON(text []byte) error {
 	if err := decoder.Decode((*object)(p)); err != nil {
 		return fmt.Errorf("arg.properties may have options, range, iteration, length, odds, regex, prefix and "+
 			"suffix: %w", err)
+	}
+	return nil
+}
+
+// names returns the names of the properties that are set.
+func (p *properties) names() (names []string) {
+	for name, isSet := range map[string]bool{
+		"options":   p.Options != nil,
+		"range":     p.Range != nil,
+		"iteration": p.Iteration != nil,
+		"length":    p.Length != nil,
+		"odds":      p.Odds != nil,
+		"regex":     p.Regex != "",
+		"prefix":    p.Prefix != "",
+		"suffix":    p.Suffix != "",
+	} {
+		if isSet {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// numbers returns the numbers that are given for the range and the iteration.
+func (p *properties) numbers() (numbers []json.Number) {
+	if p.Range != nil {
+		numbers = append(numbers, p.Range.Min, p.Range.Max)
+	}
+	if p.Iteration != nil {
+		numbers = append(numbers, p.Iteration.Start, p.Iteration.Step, p.Iteration.Restart)
+	}
+	return slices.DeleteFunc(numbers, func(n json.Number) bool { return n == "" })
+}
+
+// propertiesOf returns the properties that a type can have.
+func propertiesOf(t *avroType) []string {
+	switch {
+	case t.Type == "boolean":
+		return []string{"options", "odds"}
+	case slices.Contains([]string{"int", "long", "float", "double"}, t.Type) || t.isDecimal():
+		return []string{"options", "range", "iteration"}
+	case t.Type == "string" || t.Type == "bytes":
+		return []string{"options", "range", "iteration", "regex", "length", "prefix", "suffix"}
+	case t.Type == "array" || t.Type == "map":
+		return []string{"options", "length"}
+	}
+	return []string{"options"}
+}
+
+// checkProperties refuses properties that would have no effect.
+func checkProperties(t *avroType) error {
+	p, allowed := t.Properties, propertiesOf(t)
+	for _, name := range p.names() {
+		if !slices.Contains(allowed, name) {
+			return fmt.Errorf("the property %s is not for the type %s, which takes %s",
+				name, t.Type, strings.Join(allowed, ", "))
+		}
+	}
+
+	// Only a prefix and a suffix go together with another property.
+	rivals := slices.DeleteFunc(p.names(), func(name string) bool {
+		return p.Options == nil && (name == "prefix" || name == "suffix")
+	})
+	if len(rivals) > 1 {
+		return fmt.Errorf("the properties %s and %s do not go together; remove one", rivals[0], rivals[1])
+	}
+
+	if p.Odds != nil && (*p.Odds < 0 || *p.Odds > 1) {
+		return fmt.Errorf("the odds must lie between 0 and 1, and not at %v", *p.Odds)
 	}
 	return nil
 }
@@ -114,11 +186,16 @@ func newInteger(t *avroType) (generator, error) {
 
 // integers returns a function that gives the numbers of an iteration or a range. Without either they are from 0 to end.
 func integers(p properties, bits int, end int64) (next func(*random) int64, err error) {
-	parse := func(number json.Number, otherwise int64) int64 {
-		value, parseErr := strconv.ParseInt(cmp.Or(number.String(), strconv.FormatInt(otherwise, 10)), 10, bits)
-		if parseErr != nil {
-			err = fmt.Errorf("%s is not an integer of %d bits", number, bits)
+	for _, number := range p.numbers() {
+		if _, err := strconv.ParseInt(number.String(), 10, bits); err != nil {
+			return nil, fmt.Errorf("%s is not an integer of %d bits", number, bits)
 		}
+	}
+	parse := func(number json.Number, otherwise int64) int64 {
+		if number == "" {
+			return otherwise
+		}
+		value, _ := number.Int64() // it was checked above
 		return value
 	}
 
@@ -126,10 +203,10 @@ func integers(p properties, bits int, end int64) (next func(*random) int64, err 
 		start, step := parse(p.Iteration.Start, 0), parse(p.Iteration.Step, 1)
 		restart := parse(p.Iteration.Restart, math.MaxInt64>>(64-bits))
 		if step == 0 || restart == start || (restart > start) != (step > 0) {
-			return nil, cmp.Or(err, errors.New("the step of an iteration must lead from start towards restart"))
+			return nil, errors.New("the step of an iteration must lead from start towards restart")
 		}
 		count := (distance(start, restart)-1)/distance(0, step) + 1
-		return func(r *random) int64 { return start + int64(uint64(r.record)%count)*step }, err
+		return func(r *random) int64 { return start + int64(uint64(r.record)%count)*step }, nil
 	}
 
 	var low int64
@@ -137,9 +214,9 @@ func integers(p properties, bits int, end int64) (next func(*random) int64, err 
 		low, end = parse(p.Range.Min, 0), parse(p.Range.Max, end)
 	}
 	if low >= end {
-		return nil, cmp.Or(err, errors.New("the min of a range must be below its max"))
+		return nil, errors.New("the min of a range must be below its max")
 	}
-	return func(r *random) int64 { return low + int64(r.Uint64N(distance(low, end))) }, err
+	return func(r *random) int64 { return low + int64(r.Uint64N(distance(low, end))) }, nil
 }
 
 func distance(a, b int64) uint64 { return uint64(max(a, b) - min(a, b)) }
@@ -158,11 +235,17 @@ func newFloat(t *avroType) (generator, error) {
 
 // floats is like integers, for numbers with fractions.
 func floats(p properties, end float64) (next func(*random) float64, err error) {
-	parse := func(number json.Number, otherwise float64) float64 {
-		if value, err := number.Float64(); err == nil {
-			return value
+	for _, number := range p.numbers() {
+		if _, err := number.Float64(); err != nil {
+			return nil, fmt.Errorf("%s is too large for a double", number)
 		}
-		return otherwise
+	}
+	parse := func(number json.Number, otherwise float64) float64 {
+		if number == "" {
+			return otherwise
+		}
+		value, _ := number.Float64() // it was checked above
+		return value
 	}
 
 	if p.Iteration != nil {
@@ -200,18 +283,20 @@ func newDecimal(t *avroType) (generator, error) {
 
 // newText returns the generator for a string or for bytes.
 func newText(t *avroType) (generator, error) {
+	if t.isDecimal() {
+		return newDecimal(t)
+	}
 	schema := connectapi.StringSchema
 	if t.Type == "bytes" {
-		if t.LogicalType == "decimal" {
-			return newDecimal(t)
-		}
 		schema = connectapi.BytesSchema
 	}
 
 	p := t.Properties
 	middle, err := textOfProperties(p)
 	return generator{schema, len(p.Prefix) + middle.size + len(p.Suffix), func(dst []byte, r *random) []byte {
-		r.text = append(middle.append(append(r.text[:0], p.Prefix...), r), p.Suffix...)
+		r.text = append(r.text[:0], p.Prefix...)
+		r.text = middle.append(r.text, r)
+		r.text = append(r.text, p.Suffix...)
 		return connectapi.AppendBytes(dst, r.text)
 	}}, err
 }
