@@ -2,6 +2,7 @@ package connectapi
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"time"
 )
@@ -56,6 +57,11 @@ func (e *Error) Unwrap() error {
 // ConfigError returns an error for a configuration key with a wrong value.
 func ConfigError(key string, err error) error {
 	return &Error{Kind: Config, Key: key, Err: err}
+}
+
+// ConfigErrorf is like [ConfigError], with an error that [fmt.Errorf] makes.
+func ConfigErrorf(key, format string, args ...any) error {
+	return ConfigError(key, fmt.Errorf(format, args...))
 }
 
 // Retry returns an error for something that may succeed later. If Read, Write, Commit or Assigned returns it, the method

@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/journal"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
@@ -216,7 +217,7 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 	for id := range specs {
 		if spec := t.Metadata().PartitionSpecByID(id); spec != nil {
 			if err := checkEqualityDeletes(*spec, c.buffer.key.Layout.IDs()); err != nil {
-				return nil, configError("iceberg.tables.delete-mode", "table %s: %w", t.Name, err)
+				return nil, connectapi.ConfigErrorf("iceberg.tables.delete-mode", "table %s: %w", t.Name, err)
 			}
 		}
 

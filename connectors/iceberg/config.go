@@ -171,7 +171,7 @@ func (s *settings) catalogOptions() (tables.Options, error) {
 	}
 	if name := cmp.Or(s.CatalogKind, s.CatalogClass[strings.LastIndex(s.CatalogClass, ".")+1:]); name != "" {
 		if o.Kind = catalogKinds[name]; o.Kind == "" {
-			return o, configError("iceberg.catalog.catalog-impl",
+			return o, connectapi.ConfigErrorf("iceberg.catalog.catalog-impl",
 				"%s is not supported. Glue, Hive and Nessie can be reached through their REST interface, with iceberg.catalog.type=rest", name)
 		}
 	}
@@ -186,23 +186,26 @@ func (s *settings) checkURI(kind string) error {
 	const key = "iceberg.catalog.uri"
 	uri, err := url.Parse(strings.TrimPrefix(s.CatalogURI, "jdbc:"))
 	if err != nil {
-		return configError(key, "the value is not a URI") // its text may have a password
+		return connectapi.ConfigErrorf(key, "the value is not a URI") // its text may have a password
 	}
 	_, hasPassword := uri.User.Password()
 
 	switch {
 	case hasPassword || uri.Query().Has("password"):
-		return configError(key, "the URI has a password, which would not be hidden: use iceberg.catalog.jdbc.password")
+		return connectapi.ConfigErrorf(key,
+			"the URI has a password, which would not be hidden: use iceberg.catalog.jdbc.password")
 	case kind == tables.REST && uri.Scheme != "http" && uri.Scheme != "https":
-		return configError(key, "a REST catalog needs an address such as https://host:8181")
+		return connectapi.ConfigErrorf(key, "a REST catalog needs an address such as https://host:8181")
 	case kind == tables.Folder && s.CatalogURI != "":
-		return configError(key, "a catalog in a folder has no address: leave the key out")
+		return connectapi.ConfigErrorf(key, "a catalog in a folder has no address: leave the key out")
 	case kind != tables.SQL:
 	case s.CatalogURI == "" && strings.HasPrefix(s.Warehouse, "s3"):
-		return configError(key, "a warehouse in S3 can't hold the catalog: set the address of a REST catalog, "+
-			"postgresql://host/database, or sqlite:/path/to/file")
+		return connectapi.ConfigErrorf(key,
+			"a warehouse in S3 can't hold the catalog: set the address of a REST catalog, "+
+				"postgresql://host/database, or sqlite:/path/to/file")
 	case s.CatalogURI != "" && !strings.HasPrefix(uri.Scheme, "postgres") && (uri.Scheme != "sqlite" || uri.Path == ""):
-		return configError(key, "%q is neither postgresql://host/database nor sqlite:/path/to/file", s.CatalogURI)
+		return connectapi.ConfigErrorf(key,
+			"%q is neither postgresql://host/database nor sqlite:/path/to/file", s.CatalogURI)
 	}
 	return nil
 }
@@ -215,13 +218,16 @@ func (s *settings) checkWarehouse(kind string) error {
 	switch {
 	case kind == tables.REST:
 	case kind == tables.Folder && isS3:
-		return configError(key, "a catalog in a folder can't be in S3, where commits could overwrite each other: "+
-			"use a SQL or a REST catalog")
+		return connectapi.ConfigErrorf(key,
+			"a catalog in a folder can't be in S3, where commits could overwrite each other: "+
+				"use a SQL or a REST catalog")
 	case folder == "" && !isS3:
-		return configError(key, "%q is neither the absolute path of a folder nor s3://bucket/prefix", s.Warehouse)
+		return connectapi.ConfigErrorf(key,
+			"%q is neither the absolute path of a folder nor s3://bucket/prefix", s.Warehouse)
 	case (&url.URL{Path: folder}).EscapedPath() != folder:
-		return configError(key, "%q has characters such as blanks, which readers of Iceberg decode differently: "+
-			"use another folder", s.Warehouse)
+		return connectapi.ConfigErrorf(key,
+			"%q has characters such as blanks, which readers of Iceberg decode differently: "+
+				"use another folder", s.Warehouse)
 	}
 	return nil
 }
@@ -251,11 +257,13 @@ func (s *settings) checkKeysOfTables() error {
 
 		switch name := match[1]; {
 		case len(s.Tables) > 0 && !slices.Contains(s.Tables, name):
-			errs = append(errs, configError(key, "table %s is not in iceberg.tables, which has %s", name, strings.Join(s.Tables, ", ")))
+			errs = append(errs, connectapi.ConfigErrorf(key,
+				"table %s is not in iceberg.tables, which has %s", name, strings.Join(s.Tables, ", ")))
 		case tables.CheckName(name) != nil:
 			errs = append(errs, connectapi.ConfigError(key, tables.CheckName(name)))
 		case s.Namespace != "" && !strings.HasPrefix(name, s.Namespace+"."):
-			errs = append(errs, configError(key, "table %s is not in the namespace %s, as all tables are", name, s.Namespace))
+			errs = append(errs, connectapi.ConfigErrorf(key,
+				"table %s is not in the namespace %s, as all tables are", name, s.Namespace))
 		}
 	}
 	return errors.Join(errs...)
@@ -267,14 +275,15 @@ func (s *settings) checkCodec() error {
 	const property = "write.parquet.compression-codec"
 	codec, isSet := s.catalog.WriteProperties[property]
 	if _, isKnown := rows.Codecs[strings.ToLower(codec)]; isSet && !isKnown {
-		return configError(writePropsPrefix+property, "%q can't be written: use zstd, snappy, gzip or uncompressed", codec)
+		return connectapi.ConfigErrorf(writePropsPrefix+property,
+			"%q can't be written: use zstd, snappy, gzip or uncompressed", codec)
 	}
 	return nil
 }
 
 func checkMode(cfg Config) error {
 	if cfg.Mode == appendMode && (cfg.IsUpsert || cfg.CDCField != "") {
-		return configError("iceberg.tables.write-mode",
+		return connectapi.ConfigErrorf("iceberg.tables.write-mode",
 			"append contradicts iceberg.tables.upsert-mode-enabled and iceberg.tables.cdc-field: leave one out")
 	}
 	return nil
@@ -309,8 +318,4 @@ func withPrefix(values map[string]string, prefix string) map[string]string {
 		}
 	}
 	return found
-}
-
-func configError(key, format string, args ...any) error {
-	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
 }

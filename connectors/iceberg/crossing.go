@@ -131,9 +131,10 @@ func (w *writer) checkNameClash(p *progress) error {
 	for tp, s := range w.buffer.spans {
 		i := slices.IndexFunc(topics, func(other string) bool { return other != tp.Topic && router.tableOfTopic(other) == w.name })
 		if i >= 0 && !s.isRouted {
-			return configError("iceberg.tables.namespace", "the topics %s and %s both lead to table %s, where their rows would "+
-				"replace each other. Leave the key out, or rename one with the transform RegexRouter. To merge them, "+
-				"name the table in iceberg.tables", topics[i], tp.Topic, w.name)
+			return connectapi.ConfigErrorf("iceberg.tables.namespace",
+				"the topics %s and %s both lead to table %s, where their rows would "+
+					"replace each other. Leave the key out, or rename one with the transform RegexRouter. To merge them, "+
+					"name the table in iceberg.tables", topics[i], tp.Topic, w.name)
 		}
 	}
 	return nil

@@ -177,10 +177,11 @@ func readOwnProgress(t *tables.Table, s *settings) (*progress, error) {
 
 func rollbackError(table string, lost *progress) error {
 	offsets, _ := json.Marshal(lost.Topics) // can't fail for this type
-	return configError("iceberg.tables.on-rollback", "table %s was rolled back or restored, and has lost the records up to %s. "+
-		"To get them back: stop the connector, reset its offsets, set iceberg.tables.on-rollback=continue, and resume; "+
-		"records that the table still has are left out. To go on without them, only set that key. "+
-		"Remove it once the table has had a commit", table, offsets)
+	return connectapi.ConfigErrorf("iceberg.tables.on-rollback",
+		"table %s was rolled back or restored, and has lost the records up to %s. "+
+			"To get them back: stop the connector, reset its offsets, set iceberg.tables.on-rollback=continue, and resume; "+
+			"records that the table still has are left out. To go on without them, only set that key. "+
+			"Remove it once the table has had a commit", table, offsets)
 }
 
 func parseProgress(t *tables.Table, name, text string) (*progress, error) {

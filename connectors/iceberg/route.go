@@ -34,15 +34,20 @@ func newRouter(cfg *Config) (*router, error) {
 
 	switch {
 	case r.isDynamic && len(r.tables) > 0:
-		return nil, configError("iceberg.tables", "the tables can't be listed if iceberg.tables.dynamic-enabled is true")
+		return nil, connectapi.ConfigErrorf("iceberg.tables",
+			"the tables can't be listed if iceberg.tables.dynamic-enabled is true")
 	case r.isDynamic && r.field == nil:
-		return nil, configError("iceberg.tables.route-field", "iceberg.tables.dynamic-enabled needs the field that names the table")
+		return nil, connectapi.ConfigErrorf("iceberg.tables.route-field",
+			"iceberg.tables.dynamic-enabled needs the field that names the table")
 	case r.field != nil && !r.isDynamic && len(r.tables) == 0:
-		return nil, configError("iceberg.tables.route-field", "the field needs iceberg.tables or iceberg.tables.dynamic-enabled")
+		return nil, connectapi.ConfigErrorf("iceberg.tables.route-field",
+			"the field needs iceberg.tables or iceberg.tables.dynamic-enabled")
 	case r.namespace != "" && (r.isDynamic || len(r.tables) > 0):
-		return nil, configError("iceberg.tables.namespace", "it is only for tables that are named after their topic")
+		return nil, connectapi.ConfigErrorf("iceberg.tables.namespace",
+			"it is only for tables that are named after their topic")
 	case r.namespace != "" && tables.CheckName(r.namespace+".table") != nil:
-		return nil, configError("iceberg.tables.namespace", "%q has other characters than letters, digits, _ and -", r.namespace)
+		return nil, connectapi.ConfigErrorf("iceberg.tables.namespace",
+			"%q has other characters than letters, digits, _ and -", r.namespace)
 	}
 
 	var errs []error
@@ -60,11 +65,11 @@ func (r *router) addTable(cfg *Config, name string) error {
 	key := "iceberg.table." + name + ".route-regex"
 	switch text, isSet := cfg.Raw[key]; {
 	case r.field == nil && isSet:
-		return configError("iceberg.tables.route-field", "%s needs the field whose value it matches", key)
+		return connectapi.ConfigErrorf("iceberg.tables.route-field", "%s needs the field whose value it matches", key)
 	case r.field == nil:
 		return nil
 	case !isSet:
-		return configError("iceberg.tables", "table %s would get no records: set %s", name, key)
+		return connectapi.ConfigErrorf("iceberg.tables", "table %s would get no records: set %s", name, key)
 	default:
 		pattern, err := javaregexp.Compile(text)
 		if err != nil {

@@ -368,7 +368,7 @@ func (t *task) contentsOf(ctx context.Context, table *tables.Table) (*tables.Con
 func (t *task) openIndexes() (_ *keyindex.Store, err error) {
 	if t.indexes == nil {
 		if t.indexes, err = keyindex.Open(t.settings.IndexFolder, t.settings.connector); err != nil {
-			return nil, configError("iceberg.index.dir", "opening the index of keys: %w", err)
+			return nil, connectapi.ConfigErrorf("iceberg.index.dir", "opening the index of keys: %w", err)
 		}
 	}
 	return t.indexes, nil

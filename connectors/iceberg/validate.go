@@ -123,7 +123,7 @@ func (s *settings) checkAccess(ctx context.Context) error {
 
 	catalog, err := tables.Open(ctx, s.catalog)
 	if err != nil {
-		return configError(s.keyOfCatalogError(err), "%w", err)
+		return connectapi.ConfigErrorf(s.keyOfCatalogError(err), "%w", err)
 	}
 	defer func() { _ = catalog.Close() }()
 	return s.checkTables(ctx, catalog)
@@ -134,15 +134,16 @@ func (s *settings) checkFolders(ctx context.Context) error {
 	var errs []error
 	if s.catalog.Kind != tables.REST { // which may give out credentials only with a table
 		if err := tables.CheckStorage(ctx, s.Warehouse, s.catalog.Properties); err != nil {
-			errs = append(errs, configError("iceberg.catalog.warehouse", "%w", err))
+			errs = append(errs, connectapi.ConfigErrorf("iceberg.catalog.warehouse", "%w", err))
 		}
 	}
 
 	if s.Mode != appendMode && s.DeleteMode == "position" {
 		if tables.LocalFolder(s.IndexFolder) == "" {
-			errs = append(errs, configError("iceberg.index.dir", "%q is not an absolute path", s.IndexFolder))
+			errs = append(errs, connectapi.ConfigErrorf("iceberg.index.dir",
+				"%q is not an absolute path", s.IndexFolder))
 		} else if err := tables.CheckStorage(ctx, s.IndexFolder, nil); err != nil {
-			errs = append(errs, configError("iceberg.index.dir", "%w", err))
+			errs = append(errs, connectapi.ConfigErrorf("iceberg.index.dir", "%w", err))
 		}
 	}
 	return errors.Join(errs...)
@@ -175,14 +176,15 @@ func (s *settings) checkTables(ctx context.Context, catalog *tables.Catalog) err
 		case errors.Is(err, tables.ErrNoSuchTable) && !s.createsTables:
 			errs = append(errs, missingTableError(name))
 		case errors.Is(err, tables.ErrMisplaced):
-			errs = append(errs, configError("iceberg.catalog.warehouse", "%w", err))
+			errs = append(errs, connectapi.ConfigErrorf("iceberg.catalog.warehouse", "%w", err))
 		case err != nil && !errors.Is(err, tables.ErrNoSuchTable):
-			errs = append(errs, configError("iceberg.tables", "%w", err))
+			errs = append(errs, connectapi.ConfigErrorf("iceberg.tables", "%w", err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
 func missingTableError(name string) error {
-	return configError("iceberg.tables", "table %s does not exist. Create it, or set iceberg.tables.auto-create-enabled=true", name)
+	return connectapi.ConfigErrorf("iceberg.tables",
+		"table %s does not exist. Create it, or set iceberg.tables.auto-create-enabled=true", name)
 }

@@ -25,11 +25,13 @@ var logger = slog.New(slog.NewJSONHandler(os.Stderr, nil))
 // Watch stops it.
 type connector struct {
 	class
-	pool *machines
+	pool *pool
 
-	exactlyOnce atomic.Pointer[map[string]string] // the last configuration for which Validate has got that promise
+	// exactlyOnce is the last configuration for which the connector has promised exactly-once. Java answers that with
+	// the validation, and the API asks for it right afterwards.
+	exactlyOnce atomic.Pointer[map[string]string]
 
-	turn    *semaphore.Weighted // held while current is used; a lock that a context can stop waiting for
+	lock    *semaphore.Weighted // guards current; unlike with a mutex, a context can end the wait
 	current *instance           // nil: none
 }
 
@@ -42,8 +44,8 @@ type instance struct {
 	raised    chan error  // it has called raiseError
 }
 
-func newConnector(pool *machines, c class) *connector {
-	return &connector{class: c, pool: pool, turn: semaphore.NewWeighted(1)}
+func newConnector(pool *pool, c class) *connector {
+	return &connector{class: c, pool: pool, lock: semaphore.NewWeighted(1)}
 }
 
 // definition returns the connector without its version and keys, which only a JVM can tell.
@@ -90,10 +92,10 @@ var inheritedKeys = []string{
 }
 
 func (c *connector) tasks(ctx context.Context, cfg map[string]string, maxTasks int) ([]map[string]string, error) {
-	if err := c.turn.Acquire(ctx, 1); err != nil {
+	if err := c.lock.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer c.turn.Release(1)
+	defer c.lock.Release(1)
 
 	if !c.current.runsWith(cfg) {
 		if err := c.restart(ctx, cfg); err != nil {
@@ -143,10 +145,10 @@ func (c *connector) watch(ctx context.Context, cfg map[string]string, changed fu
 }
 
 func (c *connector) beginWatch(ctx context.Context, cfg map[string]string) (*instance, error) {
-	if err := c.turn.Acquire(ctx, 1); err != nil {
+	if err := c.lock.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer c.turn.Release(1)
+	defer c.lock.Release(1)
 
 	// If the instance is still watched, a user has restarted the connector, and the earlier watch is about to end.
 	isRestart := c.current != nil && c.current.isWatched
@@ -164,15 +166,15 @@ func (c *connector) beginWatch(ctx context.Context, cfg map[string]string) (*ins
 }
 
 func (c *connector) endWatch(watched *instance) {
-	_ = c.turn.Acquire(context.Background(), 1) // the calls that hold it end with their contexts
-	defer c.turn.Release(1)
+	_ = c.lock.Acquire(context.Background(), 1) // the calls that hold it end with their contexts
+	defer c.lock.Release(1)
 
 	if c.current == watched {
 		c.stopCurrent()
 	}
 }
 
-// restart replaces the current instance, if there is one. The caller has the turn.
+// restart replaces the current instance, if there is one. The caller holds the lock.
 func (c *connector) restart(ctx context.Context, cfg map[string]string) (err error) {
 	c.stopCurrent()
 
@@ -200,14 +202,14 @@ func (i *instance) runsWith(cfg map[string]string) bool {
 }
 
 func (i *instance) handle(e event) {
-	if e.Failure == nil {
+	switch e.Name {
+	case "changed":
 		i.changed.Set()
-		return
-	}
-
-	select {
-	case i.raised <- e.Failure.asError():
-	default: // the first error counts
+	case "error":
+		select {
+		case i.raised <- e.Failure.asError():
+		default: // the first error counts
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ type description struct {
 
 // describeAll returns all connectors in the jars, with their keys. A class that can't be loaded is among them, so that whoever
 // tries to use it learns why.
-func describeAll(ctx context.Context, pool *machines) ([]connectapi.Connector, error) {
+func describeAll(ctx context.Context, pool *pool) ([]connectapi.Connector, error) {
 	classes, err := findClasses(pool.options.jars)
 	if err != nil {
 		return nil, err
@@ -65,6 +65,7 @@ func (d *description) configDef() *connectapi.ConfigDef {
 	for _, k := range d.Keys {
 		key := connectapi.ConfigKey{
 			Name:       k.Name,
+			Type:       configTypeOf(k.Type),
 			Required:   k.Required,
 			Default:    k.Default,
 			Doc:        k.Doc,
@@ -75,13 +76,20 @@ func (d *description) configDef() *connectapi.ConfigDef {
 			Display:    k.Display,
 			Dependents: k.Dependents,
 		}
-		for key.Type < connectapi.PasswordConfig && key.Type.String() != k.Type {
-			key.Type++
-		}
 
 		if !workersKey.MatchString(k.Name) {
 			_ = definition.Define(key) // the connector checks its keys itself, so one that can't be shown still works
 		}
 	}
 	return definition
+}
+
+// configTypeOf returns the type with a name. One that is not known counts as a password, so that its value is not shown.
+func configTypeOf(name string) connectapi.ConfigType {
+	for t := range connectapi.PasswordConfig {
+		if t.String() == name {
+			return t
+		}
+	}
+	return connectapi.PasswordConfig
 }

@@ -1,16 +1,17 @@
 // Package java is the plugin that runs connectors of Kafka Connect, unchanged, in a Java virtual machine (JVM).
 //
-// The worker finds the folders with jars, and starts this plugin for one of them (package runtime/plugins). Without a class in
-// its arguments, the plugin finds the connectors in the jars (classes.go), and describes them (describe.go). With a class,
-// it runs that connector (connector.go) and its tasks (source.go, sink.go).
+// The worker finds the folders with jars, and starts this plugin for one of them (package runtime/plugins). Without a
+// class in its arguments, the plugin finds the connectors in the jars (classes.go), and describes them (describe.go).
+// With a class, it runs that connector (connector.go) and its tasks (source.go, sink.go).
 //
-// The plugin has two halves. This one is an ordinary user of the connector API, which deals with credit, retries and
-// acknowledgements. The other one, in the folder host, implements Kafka Connect's contexts, and converts between its records
-// and rows. It is compiled into host.jar, which is committed and embedded, so building Penstock needs no JDK. After a
-// change of it, run make java-host. The halves exchange the messages of docs/formats/java-host.md (machine.go).
+// The plugin has two halves. This one begins at [Connectors], and uses the connector API as any plugin does. That API
+// deals with credit, retries and acknowledgements. The other one, in the folder host, implements Kafka Connect's
+// contexts, and converts between its records and rows. It is compiled into host.jar, which is committed and embedded,
+// so building Penstock needs no JDK. After a change of it, run make java-host. The halves exchange the messages of
+// docs/formats/java-host.md (machine.go).
 //
-// A JVM starts when a call needs it, with the heap that the configuration asks for. The connector and its tasks on this
-// worker share it, and it ends with the last of them (machines.go).
+// A JVM starts when a call needs it, with the heap that the configuration asks for. The connector and its tasks on
+// this worker share it, and it ends with the last of them (pool.go).
 //
 // # Invariants
 //

@@ -46,11 +46,11 @@ func Connectors(ctx context.Context, args []string) ([]connectapi.Connector, err
 			"put it into plugin.path, and each connector's folder into the folder java beside it")
 	}
 
-	pool := &machines{options: o}
+	machines := &pool{options: o}
 	if name := cmp.Or(o.source, o.sink); name != "" {
-		return []connectapi.Connector{newConnector(pool, class{name, o.sink != ""}).definition()}, nil
+		return []connectapi.Connector{newConnector(machines, class{name: name, isSink: o.sink != ""}).definition()}, nil
 	}
-	return describeAll(ctx, pool)
+	return describeAll(ctx, machines)
 }
 
 // The keys of a connector that the host reads itself.

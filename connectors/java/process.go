@@ -22,12 +22,12 @@ var hostJar []byte
 
 // process is the process of a JVM.
 type process struct {
-	cmd       *exec.Cmd
-	heap      string
-	dir       string // for its temporary files
-	output    *io.PipeWriter
-	ownWords  chan []string // receives the result of copyOutput
-	killedFor atomic.Pointer[error]
+	cmd         *exec.Cmd
+	heap        string
+	dir         string // for its temporary files
+	output      *io.PipeWriter
+	jvmMessages chan []string // receives the result of copyOutput
+	killedFor   atomic.Pointer[error]
 }
 
 // startProcess starts a JVM. Its standard input is the other end of the returned socket.
@@ -52,7 +52,7 @@ func startProcess(o options, s machineSettings) (_ *process, _ net.Conn, err err
 	defer childEnd.Close() //nolint:errcheck // the child has its own
 
 	printed, output := io.Pipe()
-	p := &process{heap: s.heap, dir: dir, output: output, ownWords: make(chan []string, 1)}
+	p := &process{heap: s.heap, dir: dir, output: output, jvmMessages: make(chan []string, 1)}
 	p.cmd = exec.Command(o.java, arguments(o, s, dir)...)
 	p.cmd.Env = append([]string{"LC_ALL=C.UTF-8"}, os.Environ()...) // otherwise the names of files can only be ASCII
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = childEnd, output, output
@@ -61,7 +61,7 @@ func startProcess(o options, s machineSettings) (_ *process, _ net.Conn, err err
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 
-	go func() { p.ownWords <- copyOutput(printed) }()
+	go func() { p.jvmMessages <- copyOutput(printed) }()
 	return p, conn, nil
 }
 
@@ -108,7 +108,7 @@ func socketPair() (own net.Conn, child *os.File, err error) {
 
 // copyOutput copies what a JVM prints to stderr, and so to the worker's log. It returns the last lines that are no JSON. Those
 // come from the JVM itself, and say why it has ended.
-func copyOutput(printed io.Reader) (ownWords []string) {
+func copyOutput(printed io.Reader) (jvmMessages []string) {
 	const maxLines, maxLength = 12, 300
 
 	lines := bufio.NewReaderSize(printed, 64<<10)
@@ -118,10 +118,11 @@ func copyOutput(printed io.Reader) (ownWords []string) {
 
 		text := strings.Trim(string(line[:min(len(line), maxLength)]), "# \t\r\n")
 		if isAtStart && text != "" && line[0] != '{' {
-			ownWords = append(ownWords[max(len(ownWords)-maxLines+1, 0):], text)
+			jvmMessages = append(jvmMessages[max(len(jvmMessages)-maxLines+1, 0):], text)
 		}
-		if isAtStart = err == nil; err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			return ownWords
+		isAtStart = err == nil
+		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+			return jvmMessages
 		}
 	}
 }
@@ -135,7 +136,7 @@ func (p *process) kill(reason error) {
 func (p *process) wait() error {
 	_ = p.cmd.Wait()
 	_ = p.output.Close()
-	words := strings.Join(<-p.ownWords, "; ")
+	words := strings.Join(<-p.jvmMessages, "; ")
 	_ = os.RemoveAll(p.dir)
 
 	switch reason := p.killedFor.Load(); {

@@ -39,7 +39,7 @@ type routeKey struct {
 	key, value      *connectapi.Schema
 }
 
-func (p *machines) openSink(
+func (p *pool) openSink(
 	ctx context.Context, cfg map[string]string, worker connectapi.SinkContext,
 ) (_ connectapi.SinkTask, err error) {
 	t := &sinkTask{worker: worker, catalog: connectapi.NewCatalog(), routes: map[routeKey]*connectapi.Route{}}
@@ -77,7 +77,8 @@ func (t *sinkTask) Write(ctx context.Context, records *connectapi.Records) error
 	}
 
 	_, err := t.call(ctx, r, nil)
-	if t.isRetrying = connectapi.KindOf(err) == connectapi.Transient; err != nil {
+	t.isRetrying = connectapi.KindOf(err) == connectapi.Transient
+	if err != nil {
 		return err
 	}
 	return t.worker.AwaitFailures() // the task may store its offsets itself, at any time

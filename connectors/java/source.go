@@ -75,7 +75,7 @@ type sourceTask struct {
 // trackingSourceTask is a sourceTask that has a method commitRecord.
 type trackingSourceTask struct{ *sourceTask }
 
-func (p *machines) openSource(
+func (p *pool) openSource(
 	ctx context.Context, cfg map[string]string, worker connectapi.SourceContext,
 ) (connectapi.SourceTask, error) {
 	var committed []connectapi.Position
@@ -102,7 +102,8 @@ func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 		announcements
 		Marks []position
 	}
-	encoded, err := t.call(ctx, request{Call: "read"}, &result) // it waits for records: an empty poll does not end a failure
+	// The call waits for records. If it returned without any, the worker would take a failing task for recovered.
+	encoded, err := t.call(ctx, request{Call: "read"}, &result)
 	if err != nil {
 		return err
 	}
@@ -148,7 +149,8 @@ func addRow(b *connectapi.Batch, row *connectapi.RawRow) error {
 // Ack calls the task's commit.
 func (t *sourceTask) Ack(ctx context.Context, durable []connectapi.Position) error {
 	r := request{Call: "commit", Positions: encodePositions(durable)}
-	if isStopping := (*t.reading.Load()).Err() != nil; isStopping {
+	isStopping := (*t.reading.Load()).Err() != nil // there is nothing to acknowledge before the first Read
+	if isStopping {
 		r.LastRows = new(t.rows.Load()) // I5
 	}
 

@@ -55,7 +55,7 @@ func (c *Config) checkAivenKeys() error {
 	var errs []error
 	refuseIf := func(isChanged bool, key string) {
 		if isChanged {
-			errs = append(errs, keyErrorf(key, "can't be used with the keys of Aiven's S3 sink: "+
+			errs = append(errs, connectapi.ConfigErrorf(key, "can't be used with the keys of Aiven's S3 sink: "+
 				"use format.output.type and file.name.template, or s3.bucket.name without them"))
 		}
 	}
@@ -64,20 +64,21 @@ func (c *Config) checkAivenKeys() error {
 	refuseIf(c.FolderDelimiter != "/", "directory.delim")
 
 	if len(c.OutputFields) == 0 {
-		errs = append(errs, keyErrorf("format.output.fields", "names no field"))
+		errs = append(errs, connectapi.ConfigErrorf("format.output.fields", "names no field"))
 	}
 	for i, field := range c.OutputFields {
 		if !slices.Contains(envelopeFields, field) || slices.Contains(c.OutputFields[:i], field) {
-			errs = append(errs, keyErrorf("format.output.fields",
+			errs = append(errs, connectapi.ConfigErrorf("format.output.fields",
 				"%q is there twice, or is none of key, value, offset, timestamp and headers", field))
 		}
 	}
 
 	if !c.HasEnvelope && c.outputType() != "csv" && !slices.Equal(c.OutputFields, []string{valueField}) {
-		errs = append(errs, keyErrorf("format.output.envelope", "false needs format.output.fields=value"))
+		errs = append(errs, connectapi.ConfigErrorf("format.output.envelope", "false needs format.output.fields=value"))
 	}
 	if c.FileCompression == "snappy" && c.OutputType != "parquet" {
-		errs = append(errs, keyErrorf("file.compression.type", "snappy is only for Parquet: use gzip, zstd or none"))
+		errs = append(errs, connectapi.ConfigErrorf("file.compression.type",
+			"snappy is only for Parquet: use gzip, zstd or none"))
 	}
 	return errors.Join(errs...)
 }

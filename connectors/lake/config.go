@@ -3,7 +3,6 @@ package lake
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 	_ "time/tzdata" // for containers without zone files
@@ -82,11 +81,6 @@ type Config struct {
 func (c *Config) isSet(key string) bool {
 	_, isSet := c.Raw[key]
 	return isSet
-}
-
-// keyErrorf returns an error that concerns one key of the configuration.
-func keyErrorf(key, format string, args ...any) error {
-	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
 }
 
 // class returns the last part of a class name without its suffix, in lower case.

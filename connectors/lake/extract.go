@@ -29,12 +29,13 @@ func newExtractor(c *Config, zone *time.Location, now func() time.Time) (extract
 		return recordTime, nil
 	case "recordfield":
 		if c.TimestampField == "" {
-			return nil, keyErrorf("timestamp.field", "is needed by the RecordField extractor")
+			return nil, connectapi.ConfigErrorf("timestamp.field", "is needed by the RecordField extractor")
 		}
 		field := newFieldPath(c.TimestampField)
 		return func(r *connectapi.Record) (time.Time, error) { return field.time(r, zone) }, nil
 	}
-	return nil, keyErrorf("timestamp.extractor", "%q is none of Wallclock, Record and RecordField", c.Extractor)
+	return nil, connectapi.ConfigErrorf("timestamp.extractor",
+		"%q is none of Wallclock, Record and RecordField", c.Extractor)
 }
 
 func recordTime(r *connectapi.Record) (time.Time, error) {

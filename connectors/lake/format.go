@@ -76,7 +76,8 @@ func newFormats(c *Config) ([]*format, error) {
 	if c.StoresHeaders {
 		addSideFile("headers.format.class", c.HeadersFormat, ".headers")
 		if formatName(class(c.HeadersFormat, "Format")) == bytesFormat {
-			errs = append(errs, keyErrorf("headers.format.class", "headers are not bytes: use JsonFormat or AvroFormat"))
+			errs = append(errs, connectapi.ConfigErrorf("headers.format.class",
+				"headers are not bytes: use JsonFormat or AvroFormat"))
 		}
 	}
 
@@ -90,14 +91,16 @@ func newValueFormat(c *Config) (*format, error) {
 	if c.isAiven() {
 		f := newAivenFormat(c)
 		if c.NullValues == "write" && f.hasColumns() {
-			return nil, keyErrorf("behavior.on.null.values", "write needs format.output.type=csv, json or jsonl")
+			return nil, connectapi.ConfigErrorf("behavior.on.null.values",
+				"write needs format.output.type=csv, json or jsonl")
 		}
 		return f, nil
 	}
 
 	f, err := newFormat(c, "format.class", c.Format)
 	if err == nil && c.NullValues == "write" && f.name == bytesFormat {
-		return nil, keyErrorf("behavior.on.null.values", "write is not possible with ByteArrayFormat: use ignore or fail")
+		return nil, connectapi.ConfigErrorf("behavior.on.null.values",
+			"write is not possible with ByteArrayFormat: use ignore or fail")
 	}
 	return f, err
 }
@@ -121,7 +124,7 @@ func newFormat(c *Config, key, className string) (*format, error) {
 		syntax := lineSyntax{appendLine: appendBytes, between: c.bytesSeparator(), end: c.bytesSeparator()}
 		f = newLineFormat(bytesFormat, c.BytesExtension, syntax)
 	default:
-		return nil, keyErrorf(key, "%s is not written by this connector: "+
+		return nil, connectapi.ConfigErrorf(key, "%s is not written by this connector: "+
 			"use ParquetFormat, AvroFormat, JsonFormat, CsvFormat or ByteArrayFormat", className)
 	}
 

@@ -38,7 +38,7 @@ func (s *localStore) check(_ context.Context, options checkOptions) error {
 
 	f, err := os.CreateTemp(dir, ".penstock-check-*")
 	if err != nil {
-		return keyErrorf(s.key, "writing in folder %s: %w", dir, err)
+		return connectapi.ConfigErrorf(s.key, "writing in folder %s: %w", dir, err)
 	}
 
 	var warning error

@@ -6,6 +6,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // location is where the files go: a local folder, or a bucket.
@@ -26,7 +28,7 @@ func (c *Config) location() (location, error) {
 	dir := c.topicsDir()
 	for part := range strings.SplitSeq(dir, "/") {
 		if dir != "" && (part == "" || part == "." || part == "..") {
-			return location{}, keyErrorf("topics.dir", "%q has the part %q", dir, part)
+			return location{}, connectapi.ConfigErrorf("topics.dir", "%q has the part %q", dir, part)
 		}
 	}
 
@@ -57,11 +59,12 @@ func (c *Config) baseLocation() (location, error) {
 
 	switch {
 	case c.Location == "" && bucket.bucket == "":
-		return location{}, keyErrorf("location", "is needed: file:///folder or s3://bucket/prefix")
+		return location{}, connectapi.ConfigErrorf("location", "is needed: file:///folder or s3://bucket/prefix")
 	case c.Location != "" && bucket.bucket != "":
-		return location{}, keyErrorf("location", "set location or %s, not both", bucket.key)
+		return location{}, connectapi.ConfigErrorf("location", "set location or %s, not both", bucket.key)
 	case c.Bucket != "" && c.AivenBucket != "":
-		return location{}, keyErrorf("aws.s3.bucket.name", "set s3.bucket.name or aws.s3.bucket.name, not both")
+		return location{}, connectapi.ConfigErrorf("aws.s3.bucket.name",
+			"set s3.bucket.name or aws.s3.bucket.name, not both")
 	case bucket.bucket != "":
 		return bucket, nil
 	}
@@ -77,7 +80,7 @@ func parseLocation(text string) (location, error) {
 
 	u, err := url.Parse(text)
 	if err != nil {
-		return location{}, keyErrorf(key, "is no URL: %w", err)
+		return location{}, connectapi.ConfigErrorf(key, "is no URL: %w", err)
 	}
 
 	isLocalHost := u.Host == "" || u.Host == "localhost"
@@ -87,5 +90,5 @@ func parseLocation(text string) (location, error) {
 	case u.Scheme == "s3" && u.Host != "":
 		return location{bucket: u.Host, prefix: strings.Trim(u.Path, "/"), key: key}, nil
 	}
-	return location{}, keyErrorf(key, "%q is neither file:///folder nor s3://bucket/prefix", text)
+	return location{}, connectapi.ConfigErrorf(key, "%q is neither file:///folder nor s3://bucket/prefix", text)
 }

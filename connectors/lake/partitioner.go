@@ -48,7 +48,7 @@ func (c *Config) zone() (*time.Location, error) {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "" || name == "Local" {
-		return nil, keyErrorf(key, "%q is no time zone known here, such as UTC or Europe/Berlin", name)
+		return nil, connectapi.ConfigErrorf(key, "%q is no time zone known here, such as UTC or Europe/Berlin", name)
 	}
 	return zone, nil
 }
@@ -77,8 +77,9 @@ func (p *partitioner) chooseFolders(c *Config) error {
 	case "timebased":
 		return p.useTimeFolders(c.PartitionSpan, c.PathFormat, c.Locale)
 	}
-	return keyErrorf("partitioner.class", "%q is none of DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, "+
-		"DailyPartitioner and HourlyPartitioner", c.Partitioner)
+	return connectapi.ConfigErrorf("partitioner.class",
+		"%q is none of DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, "+
+			"DailyPartitioner and HourlyPartitioner", c.Partitioner)
 }
 
 // partitionFolders names folders by the number of the topic partition. It remembers the names.
@@ -102,14 +103,14 @@ type fieldFolders struct {
 
 func (p *partitioner) useFieldFolders(names []string) error {
 	if len(names) == 0 {
-		return keyErrorf("partition.field.name", "is needed by FieldPartitioner")
+		return connectapi.ConfigErrorf("partition.field.name", "is needed by FieldPartitioner")
 	}
 
 	f := &fieldFolders{}
 	for _, name := range names {
 		field := newFieldPath(name)
 		if slices.Contains(field.parts, "") {
-			return keyErrorf("partition.field.name", "%q is no field and no path of fields", name)
+			return connectapi.ConfigErrorf("partition.field.name", "%q is no field and no path of fields", name)
 		}
 		f.fields = append(f.fields, field)
 	}
@@ -211,7 +212,8 @@ type timeFolders struct {
 func (p *partitioner) useTimeFolders(span time.Duration, pathFormat, locale string) error {
 	var spanErr error
 	if span < time.Millisecond {
-		spanErr = keyErrorf("partition.duration.ms", "is needed by TimeBasedPartitioner: milliseconds above 0")
+		spanErr = connectapi.ConfigErrorf("partition.duration.ms",
+			"is needed by TimeBasedPartitioner: milliseconds above 0")
 	}
 	pattern, patternErr := parsePathFormat(pathFormat, locale)
 
@@ -228,7 +230,7 @@ func (p *partitioner) useTimeFolders(span time.Duration, pathFormat, locale stri
 
 func parsePathFormat(pathFormat, locale string) (*joda, error) {
 	if pathFormat == "" {
-		return nil, keyErrorf("path.format", "is needed by TimeBasedPartitioner, e.g. %s", dailyPattern)
+		return nil, connectapi.ConfigErrorf("path.format", "is needed by TimeBasedPartitioner, e.g. %s", dailyPattern)
 	}
 
 	pattern, err := parseJoda(pathFormat)
@@ -237,13 +239,14 @@ func parsePathFormat(pathFormat, locale string) (*joda, error) {
 	}
 	example := time.Unix(0, 0).UTC()
 	if err := checkPath(pattern.format(example, example)); err != nil {
-		return nil, keyErrorf("path.format", "%q: %w", pathFormat, err)
+		return nil, connectapi.ConfigErrorf("path.format", "%q: %w", pathFormat, err)
 	}
 
 	// Many configurations have the locale US. It is no language, so Java takes English.
 	language, _, _ := strings.Cut(strings.ReplaceAll(strings.ToLower(cmp.Or(locale, "en")), "_", "-"), "-")
 	if language != "en" && language != "us" && pattern.hasWords() {
-		return nil, keyErrorf("locale", "%q is not offered: names of months and days are English (en)", locale)
+		return nil, connectapi.ConfigErrorf("locale",
+			"%q is not offered: names of months and days are English (en)", locale)
 	}
 	return pattern, nil
 }

@@ -139,7 +139,7 @@ func checkPath(path string) error {
 // checkNamePart returns an error if the value of a key can't be a part of a file's name.
 func checkNamePart(key, value string) error {
 	if value == "" || strings.ContainsAny(value, "/\\\x00") {
-		return keyErrorf(key, "%q can't be a part of a name: it must not be empty or have a slash", value)
+		return connectapi.ConfigErrorf(key, "%q can't be a part of a name: it must not be empty or have a slash", value)
 	}
 	return nil
 }

@@ -67,10 +67,11 @@ type role struct {
 func newRole(c *Config) (*role, error) {
 	key, arn := c.roleARN()
 	if c.ConfluentRoleARN != "" && c.ConfluentRoleARN != arn {
-		return nil, keyErrorf(key, "and s3.credentials.provider.sts.role.arn name different roles: take one away")
+		return nil, connectapi.ConfigErrorf(key,
+			"and s3.credentials.provider.sts.role.arn name different roles: take one away")
 	}
 	if u, err := url.Parse(c.STSEndpoint); c.STSEndpoint != "" && (err != nil || !isBareHTTPAddress(u)) {
-		return nil, keyErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", c.STSEndpoint)
+		return nil, connectapi.ConfigErrorf("aws.sts.config.endpoint", "%q is not http(s)://host:port", c.STSEndpoint)
 	}
 
 	address, region := c.sts()

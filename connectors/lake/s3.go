@@ -63,10 +63,10 @@ func (s *s3Store) checkBucket(ctx context.Context) error {
 
 	exists, err := s.client.BucketExists(ctx, bucket)
 	if err != nil {
-		return keyErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, err)
+		return connectapi.ConfigErrorf(s.keyAtFault(err), "asking %s for bucket %s: %w", host, bucket, err)
 	}
 	if !exists {
-		return keyErrorf(s.location.key, "there is no bucket %s at %s", bucket, host)
+		return connectapi.ConfigErrorf(s.location.key, "there is no bucket %s at %s", bucket, host)
 	}
 	return nil
 }
@@ -81,8 +81,9 @@ func (s *s3Store) checkRightToWrite(ctx context.Context) error {
 		return s.checkHeadersAreImplemented(ctx, err)
 	}
 	if err != nil {
-		return keyErrorf(s.keyAtFault(err), "writing %s into bucket %s: %w; the connector needs s3:PutObject, "+
-			"and the bucket must allow its encryption, ACL and tags", name, s.location.bucket, err)
+		return connectapi.ConfigErrorf(s.keyAtFault(err),
+			"writing %s into bucket %s: %w; the connector needs s3:PutObject, "+
+				"and the bucket must allow its encryption, ACL and tags", name, s.location.bucket, err)
 	}
 
 	_ = client.AbortMultipartUpload(ctx, s.location.bucket, name, id) // an upload without parts takes no space
@@ -109,7 +110,8 @@ func (s *s3Store) checkHeadersAreImplemented(ctx context.Context, refusal error)
 	case s.cfg.TagsObjects:
 		key = "s3.object.tagging"
 	}
-	return keyErrorf(key, "bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their keys",
+	return connectapi.ConfigErrorf(key,
+		"bucket %s does not take the encryption, ACL or tags: %w; set the store up for them, or remove their keys",
 		s.location.bucket, refusal)
 }
 
@@ -161,7 +163,8 @@ func (s *s3Store) classify(err error) error {
 		return connectapi.Retry(err, 0)
 	case status == http.StatusForbidden, status == http.StatusUnauthorized:
 		key := s.keyAtFault(answer)
-		return keyErrorf(key, "%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", err, key)
+		return connectapi.ConfigErrorf(key,
+			"%w; check %s, and that it may do s3:PutObject, s3:GetObject and s3:ListBucket", err, key)
 	}
 	return err
 }

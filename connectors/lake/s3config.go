@@ -12,6 +12,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 var cannedACLs = []string{
@@ -27,7 +29,7 @@ func newS3Store(c *Config, l location) (*s3Store, error) {
 
 	var aclErr error
 	if c.ACL != "" && !slices.Contains(cannedACLs, c.ACL) {
-		aclErr = keyErrorf("s3.acl.canned", "%q is none of %s", c.ACL, strings.Join(cannedACLs, ", "))
+		aclErr = connectapi.ConfigErrorf("s3.acl.canned", "%q is none of %s", c.ACL, strings.Join(cannedACLs, ", "))
 	}
 
 	s := &s3Store{cfg: c, client: client, credentials: creds, location: l, encryption: encryption, stalls: stalls}
@@ -54,7 +56,7 @@ func newS3Client(c *Config, l location, creds *credentials.Credentials, stalls *
 	if key, address := c.endpoint(); address != "" {
 		u, err := url.Parse(address)
 		if err != nil || !isBareHTTPAddress(u) {
-			return nil, keyErrorf(key, "%q is not http(s)://host:port", address)
+			return nil, connectapi.ConfigErrorf(key, "%q is not http(s)://host:port", address)
 		}
 
 		host, options.Secure, options.BucketLookup = u.Host, u.Scheme == "https", minio.BucketLookupDNS
@@ -65,13 +67,13 @@ func newS3Client(c *Config, l location, creds *credentials.Credentials, stalls *
 
 	transport, err := minio.DefaultTransport(options.Secure)
 	if err != nil {
-		return nil, keyErrorf(l.key, "making a client of %s: %w", host, err)
+		return nil, connectapi.ConfigErrorf(l.key, "making a client of %s: %w", host, err)
 	}
 	stalls.next, options.Transport = transport, stalls
 
 	client, err := minio.New(host, options)
 	if err != nil {
-		return nil, keyErrorf(l.key, "making a client of %s: %w", host, err)
+		return nil, connectapi.ConfigErrorf(l.key, "making a client of %s: %w", host, err)
 	}
 	return client, nil
 }
@@ -84,10 +86,11 @@ func isBareHTTPAddress(u *url.URL) bool {
 
 func (c *Config) checkCredentials() error {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
-		return keyErrorf("aws.secret.access.key", "and aws.access.key.id go together: set both or neither")
+		return connectapi.ConfigErrorf("aws.secret.access.key",
+			"and aws.access.key.id go together: set both or neither")
 	}
 	if (c.AivenAccessKey == "") != (c.AivenSecretKey == "") {
-		return keyErrorf("s3.credentials.provider.secret_access_key",
+		return connectapi.ConfigErrorf("s3.credentials.provider.secret_access_key",
 			"and s3.credentials.provider.access_key_id go together: set both or neither")
 	}
 	return nil
@@ -129,15 +132,15 @@ func (c *Config) serverSideEncryption() (encrypt.ServerSide, error) {
 
 	switch {
 	case c.Encryption != "" && !isKMS && !isAES:
-		return nil, keyErrorf("s3.ssea.name", "%q is neither AES256 nor aws:kms", c.Encryption)
+		return nil, connectapi.ConfigErrorf("s3.ssea.name", "%q is neither AES256 nor aws:kms", c.Encryption)
 	case c.KMSKey != "" && !isKMS:
-		return nil, keyErrorf("s3.sse.kms.key.id", "needs s3.ssea.name=aws:kms")
+		return nil, connectapi.ConfigErrorf("s3.sse.kms.key.id", "needs s3.ssea.name=aws:kms")
 	case c.CustomerKey != "" && !isAES:
-		return nil, keyErrorf("s3.sse.customer.key", "needs s3.ssea.name=AES256")
+		return nil, connectapi.ConfigErrorf("s3.sse.customer.key", "needs s3.ssea.name=AES256")
 	case c.CustomerKey != "":
 		key, err := base64.StdEncoding.DecodeString(string(c.CustomerKey))
 		if err != nil || len(key) != 32 {
-			return nil, keyErrorf("s3.sse.customer.key", "is not 32 bytes in base64")
+			return nil, connectapi.ConfigErrorf("s3.sse.customer.key", "is not 32 bytes in base64")
 		}
 		return encrypt.NewSSEC(key)
 	case isKMS:

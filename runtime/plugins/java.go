@@ -63,7 +63,8 @@ func (r *Registry) javaPlugins() map[string]fileState {
 
 		for _, path := range paths {
 			var state fileState
-			if !slices.Contains(dirs, path) || filepath.Ext(path) == ".jar" {
+			holdsOtherPlugins := slices.Contains(dirs, path) && filepath.Ext(path) != ".jar"
+			if !holdsOtherPlugins {
 				state.addJars(path, maxJarDepth)
 			}
 			if state.jars > 0 && filepath.Base(path) != javaLibrariesName {

@@ -19,7 +19,7 @@ type batch struct {
 	data    []byte
 	records int // including those that ask for nothing
 
-	isInDoubt bool // a number would be stored better if its column has been widened
+	dependsOnWidths bool // a number does not quite fit, so the task checks whether its column was widened
 
 	// The records that were left out:
 	skippedDeletes, skippedTruncations, repeated int
@@ -30,13 +30,13 @@ type batch struct {
 // change is a record that is ready for the database, or has failed.
 type change struct {
 	statement
-	record connectapi.Record
-	place  int    // among the changes of the batch
-	first  int    // of its cells, of which it has one for each column of its shape
-	key    cell   // all cells of its key, each followed by its length
-	size   int    // of its cells
-	lacks  string // the columns whose values the source has left out
-	err    error  // why it can't be written; the shape may then be nil
+	record   connectapi.Record
+	place    int    // among the changes of the batch
+	first    int    // of its cells, of which it has one for each column of its shape
+	keyCells cell   // all cells of its key, each followed by its length
+	size     int    // of its cells
+	lacks    string // the columns whose values the source has left out
+	err      error  // why it can't be written; the shape may then be nil
 
 	rounded     []*column // those that round its numbers
 	hasLooseKey bool      // a key with other cells may belong to the same row
@@ -99,7 +99,7 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 	b, s := &t.batch, t.settings
 	replacesNulls := s.ReplacesNulls || s.replacesNullsUnwrapped && e.source.IsNull()
 	start := len(b.data)
-	c.shape, c.first, c.key = l.shape, len(b.cells), cell{start, start}
+	c.shape, c.first, c.keyCells = l.shape, len(b.cells), cell{start, start}
 
 	var leftOut []*column
 	for _, encoder := range l.encoders {
@@ -123,7 +123,8 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 		}
 	}
 
-	if c.size = len(b.data) - start; c.table.maxRowBytes > 0 && c.size > c.table.maxRowBytes {
+	c.size = len(b.data) - start
+	if c.table.maxRowBytes > 0 && c.size > c.table.maxRowBytes {
 		return fmt.Errorf("the row has %d bytes, which is more than max_allowed_packet of %s allows", c.size, t.db)
 	}
 	if len(leftOut) > 0 {
@@ -164,9 +165,9 @@ func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 	}
 	switch fit {
 	case isRounded:
-		c.rounded, b.isInDoubt = append(c.rounded, e.column), true
+		c.rounded, b.dependsOnWidths = append(c.rounded, e.column), true
 	case fitsAsText:
-		b.isInDoubt = true
+		b.dependsOnWidths = true
 	}
 
 	at := cell{len(b.data), len(data)}
@@ -174,7 +175,7 @@ func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 	if e.field.isKey {
 		c.hasLooseKey = c.hasLooseKey || !e.isExact(data[at.from:at.to])
 		b.data = binary.BigEndian.AppendUint32(b.data, uint32(at.to-at.from))
-		c.key.to = len(b.data)
+		c.keyCells.to = len(b.data)
 	}
 	return nil
 }
@@ -188,7 +189,7 @@ func (c *change) leaveOut(columns []*column) error {
 		return errNoFields
 	}
 
-	c.shape, c.lacks = c.table.shapeOf(rest, c.keys), strings.Join(namesOf(columns), ", ")
+	c.shape, c.lacks = c.table.shapeOf(rest, c.keyCount), strings.Join(namesOf(columns), ", ")
 	if c.verb == upsert {
 		c.verb = patch
 	}

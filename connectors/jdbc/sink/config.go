@@ -28,6 +28,7 @@ type Config struct {
 	TableMap    []string `connect:"topics.to.tables.mapping,default=,importance=low,affects=topics" doc:"Pairs topic:table for topics whose table is not named by table.name.format. Aiven's key."`
 	Normalizes  bool     `connect:"table.name.normalize,default=false,importance=low,affects=topics" doc:"Whether all characters of a table's name but ASCII letters and digits become underscores. Aiven's key."`
 	Quoting     string   `connect:"quote.sql.identifiers,default=always,one_of=always|never,importance=low" doc:"With never, names get the case that the database gives to names without quotes. That is the default under Debezium's class name."`
+	QuotesNames bool     `connect:"quote.identifiers,old_name=sql.quote.identifiers,default=false,importance=low" doc:"If it is set, true stands for quote.sql.identifiers=always, and false for never. Debezium's key; the old name is Aiven's."`
 	Creates     bool     `connect:"auto.create,default=false,importance=high" doc:"Whether a table that is missing is created."`
 	Evolves     bool     `connect:"auto.evolve,default=false,importance=high" doc:"Whether a column that is missing is added."`
 	Evolution   string   `connect:"schema.evolution,default=none,one_of=none|basic,importance=low" doc:"basic sets both auto.create and auto.evolve. Debezium's key."`
@@ -37,6 +38,7 @@ type Config struct {
 	Excluded        []string `connect:"field.exclude.list,default=,selects,affects=columns" doc:"The fields of the value that are not written, each as field or topic:field. Debezium's key."`
 	ValueColumn     string   `connect:"string.output.value.column.name,default=record_value,importance=low" doc:"Column for a value that has no fields, such as a string."`
 	ReplacesNulls   bool     `connect:"replace.null.with.default,default=false,importance=low,affects=values" doc:"Whether a null becomes the default of its field. It is true by default under the class names of Confluent and Aiven, except in an envelope."`
+	InsertsIdentity bool     `connect:"dialect.sqlserver.identity.insert,default=false,importance=low" doc:"Whether SQL Server takes the values of a column that it would count itself. Debezium's key."`
 	TimestampFields []string `connect:"timestamp.fields.list,default=,importance=low,affects=values" doc:"Fields whose integers or strings are timestamps."`
 	TimestampUnit   string   `connect:"timestamp.precision.mode,default=microseconds,one_of=milliseconds|microseconds|nanoseconds,importance=low,affects=values" doc:"Unit of the integers in timestamp.fields.list."`
 
@@ -49,8 +51,6 @@ type Config struct {
 }
 
 var otherKeys = slices.Concat(sqldb.OtherKeys, []connectapi.OtherKey{
-	{Pattern: `quote\.identifiers|sql\.quote\.identifiers`},
-	{Pattern: `dialect\.sqlserver\.identity\.insert`},
 	{Pattern: `(column|table|collection)\.naming\.strategy`},
 	{Pattern: `database\.time_zone`, Refused: "use db.timezone"},
 	{Pattern: `date\.timezone`, Ignored: "a date is written as it is, whatever db.timezone says"},

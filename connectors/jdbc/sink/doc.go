@@ -2,7 +2,7 @@
 //
 // A record goes this way:
 //
-//  1. The task (task.go) finds out what it asks for, and its key (record.go), and the name of its table (names.go).
+//  1. The task (task.go) reads the record's operation and key (record.go), and names its table (names.go).
 //  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not
 //     seen, the task first creates or alters the table (table.go, types.go).
 //  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,

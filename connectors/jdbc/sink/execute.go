@@ -66,7 +66,7 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 		found, err = t.runCopy(ctx, tx, s, rows)
 	case d == sqldb.PostgreSQL:
 		found, err = t.runWithArrays(ctx, tx, s, rows)
-	case d == sqldb.SQLServer && t.settings.insertsIdentity && s.writesIdentity():
+	case d == sqldb.SQLServer && t.settings.InsertsIdentity && s.writesIdentity():
 		found, err = t.runWithIdentity(ctx, tx, s, rows)
 	default:
 		found, err = t.runPrepared(ctx, tx, s, rows)
@@ -100,13 +100,15 @@ func (t *task) blameRows(err error) error {
 // isGuardError reports whether the subquery of onDuplicateKey has run.
 func isGuardError(err error) bool {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && e.Number == 1242
+	const subqueryHasSeveralRows = 1242
+	return ok && e.Number == subqueryHasSeveralRows
 }
 
 // lacksUniqueKey reports whether PostgreSQL or SQLite has found no index for the key of an upsert.
 func lacksUniqueKey(err error) bool {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return e.Code == "42P10"
+		const invalidColumnReference = "42P10"
+		return e.Code == invalidColumnReference
 	}
 	return strings.Contains(err.Error(), "ON CONFLICT clause does not match")
 }
@@ -171,7 +173,7 @@ func (t *task) rowsPerStatement(s statement, rows []*change) int {
 func (t *task) appendArguments(args []any, s statement, row *change) []any {
 	first := 0
 	if s.verb == update { // its key is last
-		first = s.keys
+		first = s.keyCount
 	}
 	for i := range s.columns {
 		index := (first + i) % len(s.columns)

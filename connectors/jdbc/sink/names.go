@@ -24,11 +24,12 @@ var (
 
 func (s *settings) checkTableFormat() error {
 	if s.TableFormat == "" {
-		return configError(tableFormatKey, "it is empty; ${topic} names a table after its topic")
+		return connectapi.ConfigErrorf(tableFormatKey, "it is empty; ${topic} names a table after its topic")
 	}
 	for _, v := range variable.FindAllString(s.TableFormat, -1) {
 		if !knownVariable.MatchString(v) {
-			return configError(tableFormatKey, "%s is not known; use ${topic}, or a field such as ${source.table}", v)
+			return connectapi.ConfigErrorf(tableFormatKey,
+				"%s is not known; use ${topic}, or a field such as ${source.table}", v)
 		}
 	}
 	return nil
@@ -39,7 +40,7 @@ func (s *settings) readTableMap() error {
 	for _, pair := range s.TableMap {
 		topic, table, _ := strings.Cut(pair, ":")
 		if topic, table = strings.TrimSpace(topic), strings.TrimSpace(table); topic == "" || table == "" {
-			return configError("topics.to.tables.mapping", "%q must have the form topic:table", pair)
+			return connectapi.ConfigErrorf("topics.to.tables.mapping", "%q must have the form topic:table", pair)
 		}
 		s.tableOfTopic[topic] = table
 	}
@@ -83,13 +84,13 @@ func (s *settings) tableText(topic string, source connectapi.Value) (text string
 func (s *settings) tableName(d sqldb.Dialect, text string) (sqldb.TableName, error) {
 	name, err := d.ParseTableName(text)
 	if err != nil {
-		return name, configError(tableFormatKey, "%w. Name the table without the topic's dots", err)
+		return name, connectapi.ConfigErrorf(tableFormatKey, "%w. Name the table without the topic's dots", err)
 	}
 
 	for _, part := range []*string{&name.Catalog, &name.Schema, &name.Table} {
 		*part = s.identifier(d, *part)
 		if err := checkLength(d, *part); err != nil {
-			return name, configError(tableFormatKey,
+			return name, connectapi.ConfigErrorf(tableFormatKey,
 				"%w. Choose a shorter one with topics.to.tables.mapping, or the transform RegexRouter", err)
 		}
 	}

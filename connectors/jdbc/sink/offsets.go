@@ -79,7 +79,7 @@ func (s *settings) offsetTableName(d sqldb.Dialect) (sqldb.TableName, error) {
 func checkOffsetTable(description *sqldb.Table) error {
 	for _, f := range offsetFields() {
 		if description.Column(f.name) == nil {
-			return configError(offsetTableKey,
+			return connectapi.ConfigErrorf(offsetTableKey,
 				"table %s has no column %s; name a table that is not used for anything else", description.Name, f.name)
 		}
 	}

@@ -106,8 +106,8 @@ func (t *task) describeOrder(ctx context.Context, target *table) (err error) {
 	return nil
 }
 
-// isExact reports whether the database takes no other exact cell for the same value. It takes "bob" for "Bob" under
-// many collations, and 1.0 for 1.00.
+// isExact reports whether comparing the bytes of this cell tells what the database takes for equal. That is not so
+// for "Bob", which equals "bob" under many collations, or for 1.0, which equals 1.00.
 func (e *encoder) isExact(cell []byte) bool {
 	switch c := e.column; {
 	case c.kind == int64Kind:

@@ -11,14 +11,14 @@ import (
 // step is a statement with its rows.
 type step struct {
 	statement
-	round int // steps of a lower round run first
+	round int // orders the changes of one key: steps of a lower round run first
 	rows  []*change
 }
 
 // plan returns few steps that leave the tables as the changes would, one after the other. It does not know about other
 // unique keys. If the steps break one, the caller makes plans for fewer changes.
 func (b *batch) plan(d sqldb.Dialect, changes []*change) (steps []step) {
-	// A trigger can use any table, so the others keep their order, too.
+	// A trigger or a foreign key can involve any table. So one linked table makes all changes keep their order.
 	if slices.ContainsFunc(changes, func(c *change) bool { return c.table.isLinked }) {
 		return b.planInOrder(d, changes)
 	}
@@ -37,7 +37,7 @@ func (b *batch) plan(d sqldb.Dialect, changes []*change) (steps []step) {
 			// Changes can only be collapsed if their keys have the same columns, and no truncation is between them.
 			first := rest[0]
 			n := slices.IndexFunc(rest, func(c *change) bool {
-				return c.verb == truncate || c.shape.key != first.shape.key
+				return c.verb == truncate || c.keyShape != first.keyShape
 			})
 			if n < 0 {
 				n = len(rest)
@@ -68,7 +68,7 @@ func (b *batch) lengthOfRun(d sqldb.Dialect, changes []*change) int {
 
 	seen := map[string]bool{}
 	for n, c := range changes {
-		key := b.data[c.key.from:c.key.to]
+		key := b.data[c.keyCells.from:c.keyCells.to]
 		if c.statement != first.statement || seen[string(key)] || needsExactKeys && c.hasLooseKey {
 			return max(n, 1)
 		}
@@ -92,7 +92,8 @@ func (b *batch) planTable(d sqldb.Dialect, changes []*change) (steps []step) {
 	if slices.ContainsFunc(changes, func(c *change) bool { return c.hasLooseKey }) {
 		return b.planInOrder(d, changes)
 	}
-	if !slices.ContainsFunc(changes, func(c *change) bool { return c.verb != insert }) {
+	hasOnlyInserts := !slices.ContainsFunc(changes, func(c *change) bool { return c.verb != insert })
+	if hasOnlyInserts {
 		for _, c := range changes {
 			add(c, 0)
 		}
@@ -136,7 +137,7 @@ func collapse(changes []*change, add func(c *change, round int)) {
 
 // compareKeys orders keys by their length first, so that integers are in their own order.
 func (b *batch) compareKeys(x, y *change) int {
-	first, second := b.data[x.key.from:x.key.to], b.data[y.key.from:y.key.to]
+	first, second := b.data[x.keyCells.from:x.keyCells.to], b.data[y.keyCells.from:y.keyCells.to]
 	if len(first) != len(second) {
 		return len(first) - len(second)
 	}

@@ -1,9 +1,7 @@
 package sink
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,12 +13,11 @@ import (
 
 // The values of pk.mode.
 const (
-	noKey       = "none"
-	kafkaKey    = "kafka"
-	recordKey   = "record_key"
-	valueKey    = "record_value"
-	headerKey   = "record_header"
-	keyModeName = "pk.mode"
+	noKey     = "none"
+	kafkaKey  = "kafka"
+	recordKey = "record_key"
+	valueKey  = "record_value"
+	headerKey = "record_header"
 )
 
 // verbs has the values of insert.mode.
@@ -30,32 +27,26 @@ var verbs = map[string]verb{"insert": insert, "multi": insert, "upsert": upsert,
 type settings struct {
 	Config
 
-	verb            verb // for a row that is not deleted
-	isExactlyOnce   bool
-	tableOfTopic    map[string]string
-	placeholders    changeevent.Placeholders
-	timestampUnit   time.Duration
-	insertsIdentity bool // on SQL Server
+	verb          verb // for a row that is not deleted
+	isExactlyOnce bool
+	tableOfTopic  map[string]string
+	placeholders  changeevent.Placeholders
+	timestampUnit time.Duration
 
 	// These depend on the class name.
 	isDebezium             bool
-	keepsDots              bool // those of a topic separate catalog, schema and table
+	keepsDots              bool // the dots in a topic's name separate catalog, schema and table
 	quotes                 bool
-	replacesNullsUnwrapped bool // in rows without an envelope
-}
-
-func configError(key, format string, args ...any) error {
-	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
+	replacesNullsUnwrapped bool // nulls become defaults in rows without an envelope
 }
 
 // newSettings returns the settings of a configuration, and everything that is wrong with it.
 func newSettings(cfg Config) (*settings, error) {
 	s := &settings{
-		Config:          cfg,
-		verb:            verbs[cfg.InsertMode],
-		isExactlyOnce:   cfg.Guarantee == "exactly_once",
-		placeholders:    changeevent.PlaceholdersOf(cfg.Placeholder),
-		insertsIdentity: strings.EqualFold(cfg.Raw["dialect.sqlserver.identity.insert"], "true"),
+		Config:        cfg,
+		verb:          verbs[cfg.InsertMode],
+		isExactlyOnce: cfg.Guarantee == "exactly_once",
+		placeholders:  changeevent.PlaceholdersOf(cfg.Placeholder),
 	}
 	s.timestampUnit = map[string]time.Duration{
 		"milliseconds": time.Millisecond, "microseconds": time.Microsecond, "nanoseconds": time.Nanosecond,
@@ -67,44 +58,58 @@ func newSettings(cfg Config) (*settings, error) {
 		s.KeyFields = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
 	}
 	s.applyClass()
+	mapErr := s.readTableMap()
 
-	return s, errors.Join(s.checkKey(), s.readTableMap(), s.checkTableFormat(), s.checkStrategies())
+	return s, errors.Join(mapErr, s.checkKey(), s.checkTableFormat(), s.checkQuoting(), s.checkStrategies())
 }
 
 // applyClass sets the defaults in which the Java connectors differ.
 func (s *settings) applyClass() {
 	class := strings.TrimSpace(s.Raw["connector.class"])
-	isConfluent := class == confluentClass || class == aivenClass || class == shortClass
-	s.isDebezium, s.keepsDots = class == debeziumClass, isConfluent
+	isLikeConfluent := class == confluentClass || class == aivenClass || class == shortClass
+	s.isDebezium, s.keepsDots = class == debeziumClass, isLikeConfluent
 
-	switch other := cmp.Or(s.Raw["quote.identifiers"], s.Raw["sql.quote.identifiers"]); {
-	case s.Raw["quote.sql.identifiers"] != "":
+	switch {
+	case s.isSet("quote.sql.identifiers"):
 		s.quotes = s.Quoting == "always"
-	case other != "":
-		s.quotes = strings.EqualFold(strings.TrimSpace(other), "true")
+	case s.isSet("quote.identifiers", "sql.quote.identifiers"):
+		s.quotes = s.QuotesNames
 	default:
 		s.quotes = !s.isDebezium
 	}
 
-	s.replacesNullsUnwrapped = s.ReplacesNulls || isConfluent && s.Raw["replace.null.with.default"] == ""
+	s.replacesNullsUnwrapped = s.ReplacesNulls || isLikeConfluent && !s.isSet("replace.null.with.default")
+}
+
+// isSet reports whether the user has written one of the keys.
+func (s *settings) isSet(keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return strings.TrimSpace(s.Raw[key]) != "" })
+}
+
+func (s *settings) checkQuoting() error {
+	if s.isSet("quote.identifiers", "sql.quote.identifiers") && s.QuotesNames != s.quotes {
+		return connectapi.ConfigErrorf("quote.identifiers",
+			"it contradicts quote.sql.identifiers=%s; remove one of them", s.Quoting)
+	}
+	return nil
 }
 
 func (s *settings) checkKey() error {
 	var problems []error
 	if s.verb != insert && s.KeyMode == noKey {
-		problems = append(problems, configError(keyModeName,
+		problems = append(problems, connectapi.ConfigErrorf("pk.mode",
 			"insert.mode=%s needs a key to find a row by; set pk.mode, for example to record_key", s.InsertMode))
 	}
 	if s.Deletes && s.KeyMode != recordKey {
-		problems = append(problems, configError("delete.enabled",
+		problems = append(problems, connectapi.ConfigErrorf("delete.enabled",
 			"a tombstone has nothing but its key, so deletes need pk.mode=record_key, and not %s", s.KeyMode))
 	}
 	if s.KeyMode == kafkaKey && len(s.KeyFields) != 3 {
-		problems = append(problems, configError("pk.fields",
+		problems = append(problems, connectapi.ConfigErrorf("pk.fields",
 			"with pk.mode=kafka it must be empty, or name three columns: for the topic, the partition and the offset"))
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(s.KeyFields)))) < len(s.KeyFields) {
-		problems = append(problems, configError("pk.fields", "it has a name twice"))
+		problems = append(problems, connectapi.ConfigErrorf("pk.fields", "it has a name twice"))
 	}
 	return errors.Join(problems...)
 }
@@ -115,7 +120,7 @@ func (s *settings) checkStrategies() error {
 	for _, subject := range []string{"column", "table", "collection"} {
 		key := subject + ".naming.strategy"
 		if class := s.Raw[key]; class != "" && !strings.Contains(class, ".naming.Default") {
-			problems = append(problems, configError(key,
+			problems = append(problems, connectapi.ConfigErrorf(key,
 				"the class %s can't be loaded; use table.name.format, or the transform ReplaceField", class))
 		}
 	}
@@ -139,6 +144,8 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 	return []idlekeys.Condition{
 		when(s.KeyMode == noKey, "with pk.mode=none", "pk.fields"),
 		when(!s.isExactlyOnce, "without delivery.guarantee=exactly_once", "offsets.table.name"),
+		when(!strings.Contains(s.Raw["connection.url"], "sqlserver:"), "in other databases than SQL Server",
+			"dialect.sqlserver.identity.insert"),
 		when(len(s.TimestampFields) == 0, "without timestamp.fields.list", "timestamp.precision.mode"),
 		when(idlekeys.LacksSchemas(s.Raw), idlekeys.WithoutSchemas, "replace.null.with.default"),
 	}

@@ -48,9 +48,9 @@ type sqlWriter struct {
 	parameters int    // so far
 }
 
-func (w *sqlWriter) keyColumns() []*column { return w.columns[:w.keys] }
+func (w *sqlWriter) keyColumns() []*column { return w.columns[:w.keyCount] }
 
-func (w *sqlWriter) otherColumns() []*column { return w.columns[w.keys:] }
+func (w *sqlWriter) otherColumns() []*column { return w.columns[w.keyCount:] }
 
 // list returns the pattern for each column, with a separator between them. In the pattern, # stands for the name of
 // the column, and ? for its value.

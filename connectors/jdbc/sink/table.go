@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/infer"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
@@ -26,10 +27,10 @@ type table struct {
 
 // shape is a list of columns of a table. Changes with the same shape and verb can be in one statement.
 type shape struct {
-	table   *table
-	columns []*column // those of the key are first
-	keys    int
-	key     *shape // with only the columns of the key
+	table    *table
+	columns  []*column // those of the key are first
+	keyCount int
+	keyShape *shape // with only the columns of the key
 }
 
 // columnOf returns the column for a field, or nil. It stays the same when the table gets more columns. Its name may
@@ -50,9 +51,9 @@ func (t *table) shapeOf(columns []*column, keys int) *shape {
 	id := strconv.Itoa(keys) + "\x00" + strings.Join(namesOf(columns), "\x00")
 	s, ok := t.shapes[id]
 	if !ok {
-		s = &shape{table: t, columns: slices.Clone(columns), keys: keys}
+		s = &shape{table: t, columns: slices.Clone(columns), keyCount: keys}
 		t.shapes[id] = s
-		s.key = t.shapeOf(columns[:keys], keys)
+		s.keyShape = t.shapeOf(columns[:keys], keys)
 	}
 	return s
 }
@@ -128,7 +129,7 @@ func (t *task) describe(ctx context.Context, target *table) error {
 func (s *settings) checkTable(name sqldb.TableName, description *sqldb.Table) error {
 	switch {
 	case description == nil && !s.Creates:
-		return configError("auto.create",
+		return connectapi.ConfigErrorf("auto.create",
 			"table %s does not exist, or the user may not see it. Create it, or set auto.create=true", name)
 	case description != nil && s.isExactlyOnce && !description.HasTransactions:
 		return withoutTransactionsError(name)
@@ -137,7 +138,7 @@ func (s *settings) checkTable(name sqldb.TableName, description *sqldb.Table) er
 }
 
 func withoutTransactionsError(name sqldb.TableName) error {
-	return configError("delivery.guarantee",
+	return connectapi.ConfigErrorf("delivery.guarantee",
 		"exactly_once needs transactions, which the engine of table %s does not have. Alter it to ENGINE=InnoDB", name)
 }
 
@@ -212,7 +213,7 @@ func (t *task) alter(ctx context.Context, target *table, statement string, isDon
 	case alterErr == nil:
 		return fmt.Errorf("running %.1000s: the table does not show the change", statement)
 	case class == sqldb.BadValue || class == sqldb.Exists || class == sqldb.Missing:
-		return configError(tableFormatKey, "running %.1000s: %w", statement, alterErr)
+		return connectapi.ConfigErrorf(tableFormatKey, "running %.1000s: %w", statement, alterErr)
 	}
 	return fmt.Errorf("running %.1000s: %w", statement, alterErr)
 }
@@ -225,7 +226,7 @@ WHERE table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND table_name = ?
 // checkUniqueKey returns an error if an upsert on MySQL would always insert. The other databases refuse such a
 // statement.
 func (t *task) checkUniqueKey(ctx context.Context, s *shape) error {
-	key, description := namesOf(s.key.columns), s.table.description
+	key, description := namesOf(s.keyShape.columns), s.table.description
 	if !t.db.Dialect.IsMySQL() || description.IsView || hasSameNames(key, description.Key) {
 		return nil
 	}
@@ -257,9 +258,9 @@ func (t *task) checkUniqueKey(ctx context.Context, s *shape) error {
 }
 
 func noUniqueKeyError(s *shape) error {
-	return configError("pk.fields", "an upsert needs a primary key or a unique index on exactly (%s), "+
+	return connectapi.ConfigErrorf("pk.fields", "an upsert needs a primary key or a unique index on exactly (%s), "+
 		"which table %s does not have. Add one, or change pk.mode and pk.fields",
-		strings.Join(namesOf(s.key.columns), ", "), s.table.name)
+		strings.Join(namesOf(s.keyShape.columns), ", "), s.table.name)
 }
 
 func hasSameNames(a, b []string) bool {

@@ -293,7 +293,7 @@ func (t *task) explain(err error) error {
 	case sqldb.Conflict:
 		return connectapi.Retry(fmt.Errorf("other transactions in %s hold locks since %s: %w", t.db, since, err), 0)
 	case sqldb.LoginRefused:
-		return configError("connection.password", "logging in to %s: %w", t.db, err)
+		return connectapi.ConfigErrorf("connection.password", "logging in to %s: %w", t.db, err)
 	case sqldb.Refused:
 		return fmt.Errorf("%s has refused: %w", t.db, err)
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // A truncate event is in one partition, and the records of the others have no order with it. So it may remove rows
-// that were written after it, or older rows may follow it. The times of records tell, as far as this task gets them.
+// that were written after it, or older rows may follow it. The task notices that by comparing the timestamps of
+// the records. It can't notice it for partitions that other tasks have.
 
 // maxTimelines bounds the tables that are watched.
 const maxTimelines = 10_000
@@ -25,7 +26,7 @@ func (t *task) checkTruncations() {
 		return
 	}
 	if len(t.timelines) > maxTimelines {
-		clear(t.timelines)
+		clear(t.timelines) // a truncation that is out of order right now gets no warning
 	}
 
 	for i := range t.batch.changes {

@@ -276,9 +276,9 @@ func TestStatements(t *testing.T) {
 				connectapi.NewSchema(connectapi.TypeString).Default(`it's \`).MustBuild())),
 		}
 		for _, s := range []statement{
-			{insert, whole}, {upsert, whole}, {upsert, whole.key}, {update, whole}, {update, whole.key}, {
+			{insert, whole}, {upsert, whole}, {upsert, whole.keyShape}, {update, whole}, {update, whole.keyShape}, {
 				remove,
-				whole.key,
+				whole.keyShape,
 			}, {truncate, whole},
 		} {
 			lines = append(lines, s.sql(d, 1))

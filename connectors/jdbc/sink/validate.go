@@ -64,10 +64,11 @@ func (s *settings) warnings() error {
 // checkNewFile checks the path of a SQLite database that does not exist. Connecting would create it.
 func (s *settings) checkNewFile(path string) error {
 	if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
-		return configError(sqldb.URLKey, "the folder %s does not exist; create it", filepath.Dir(path))
+		return connectapi.ConfigErrorf(sqldb.URLKey, "the folder %s does not exist; create it", filepath.Dir(path))
 	}
 	if !s.Creates {
-		return configError(sqldb.URLKey, "the file %s does not exist; correct the path, or set auto.create=true", path)
+		return connectapi.ConfigErrorf(sqldb.URLKey,
+			"the file %s does not exist; correct the path, or set auto.create=true", path)
 	}
 	return nil
 }
@@ -110,7 +111,7 @@ func (s *settings) checkTableOf(ctx context.Context, db *sqldb.DB, topic string)
 
 	for _, keyField := range s.KeyFields {
 		if description.Column(s.identifier(db.Dialect, keyField)) == nil {
-			return configError("pk.fields", "table %s has no column %s", name, keyField)
+			return connectapi.ConfigErrorf("pk.fields", "table %s has no column %s", name, keyField)
 		}
 	}
 	return nil
@@ -132,7 +133,8 @@ func (s *settings) checkOffsets(ctx context.Context, db *sqldb.DB) error {
 // describeAt describes a table, and reports a problem at the key that names it.
 func describeAt(ctx context.Context, db *sqldb.DB, name sqldb.TableName, key string) (*sqldb.Table, error) {
 	if db.Dialect.IsMySQL() && name.Catalog == "" && db.Database() == "" {
-		return nil, configError(key, "table %s is in no database; name one here, or in connection.url", name)
+		return nil, connectapi.ConfigErrorf(key,
+			"table %s is in no database; name one here, or in connection.url", name)
 	}
 
 	description, err := db.Describe(ctx, db, name)

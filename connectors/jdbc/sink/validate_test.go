@@ -58,6 +58,8 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 		"insert.mode=insert":                "warning at insert.mode: the guarantee is at least once",
 		"offsets.table.name=t":              "warning at offsets.table.name",
 
+		"quote.identifiers=false quote.sql.identifiers=always":        "error at quote.identifiers: it contradicts",
+		"dialect.sqlserver.identity.insert=true":                      "identity.insert has no effect",
 		"topics=a.b.c connector.class=" + confluentClass:              "error at table.name.format",
 		"topics=u auto.create=false transforms=route":                 "",
 		"insert.mode=insert delivery.guarantee=exactly_once":          "",
@@ -92,8 +94,8 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
 		connection.url connection.user connection.password dialect.name db.timezone insert.mode pk.mode delete.enabled
 		truncate.enabled unavailable.value.placeholder delivery.guarantee table.name.format topics.to.tables.mapping
-		table.name.normalize quote.sql.identifiers auto.create auto.evolve schema.evolution fields.whitelist
-		field.exclude.list string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms
+		table.name.normalize quote.sql.identifiers quote.identifiers auto.create auto.evolve schema.evolution
+		fields.whitelist field.exclude.list string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms
 		max.retries retry.backoff.ms trim.sensitive.log`
 
 	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)

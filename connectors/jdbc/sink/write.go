@@ -18,9 +18,9 @@ const maxIdleInTransaction = time.Minute
 type attempt uint8
 
 const (
-	allAtOnce   attempt = iota
-	inHalves            // so that the records which the database refuses are found
-	checkingNow         // like inHalves, but with no constraint deferred, since one of those has failed
+	allAtOnce          attempt = iota
+	inHalves                   // so that the records which the database refuses are found
+	inHalvesUndeferred         // like inHalves, but with no constraint deferred, since one of those has failed
 )
 
 // writeBatch writes the batch in one transaction.
@@ -29,7 +29,7 @@ func (t *task) writeBatch(ctx context.Context) error {
 		return nil
 	}
 
-	if t.batch.isInDoubt {
+	if t.batch.dependsOnWidths {
 		if err := t.checkUnchanged(ctx); err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func (t *task) writeBatch(ctx context.Context) error {
 		for _, c := range changes {
 			c.err = nil // it may have been refused because of the row that breaks the deferred constraint
 		}
-		err = t.write(ctx, changes, checkingNow)
+		err = t.write(ctx, changes, inHalvesUndeferred)
 	}
 	if isRecordError(err) {
 		return connectapi.DataError(fmt.Errorf("%w; to find the record, make the constraint immediate", err))
@@ -74,7 +74,7 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 			return t.apply(ctx, tx, changes)
 		}
 
-		if how == checkingNow {
+		if how == inHalvesUndeferred {
 			if err := t.checkConstraints(ctx, tx); err != nil {
 				return err
 			}

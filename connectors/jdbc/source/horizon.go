@@ -116,8 +116,8 @@ func (h *horizon) timeBound(delay time.Duration, zone *time.Location) time.Time 
 	return wall
 }
 
-// sighting is the highest id at a time. Lower ids that were missing then belong to transactions that began earlier.
-type sighting struct {
+// seenID is the highest id at a time. Lower ids that were missing then belong to transactions that began earlier.
+type seenID struct {
 	position
 	at time.Time // by the database's clock
 }
@@ -128,10 +128,10 @@ func waitsForGaps(cfg Config, d sqldb.Dialect) bool {
 }
 
 // idBound returns the id up to which no more rows will appear. isFound is false if nothing can be read. Then
-// r.sighting is set if there are rows that have to wait.
+// r.seenID is set if there are rows that have to wait.
 func (r *reader) idBound(ctx context.Context, s *session) (bound position, isFound bool, err error) {
 	var last position
-	if r.sighting == nil {
+	if r.seenID == nil {
 		if last, err = r.plan.queryPosition(ctx, s, r.plan.lastIDStatement(r.at)); err != nil || !last.hasID {
 			return bound, false, err
 		}
@@ -140,12 +140,12 @@ func (r *reader) idBound(ctx context.Context, s *session) (bound position, isFou
 	if err := r.horizon.refresh(ctx, s, r.cfg); err != nil {
 		return bound, false, err
 	}
-	if r.sighting == nil {
-		r.sighting = &sighting{last, r.horizon.now.Add(max(seenAt.Sub(r.horizon.askedAt), 0))}
+	if r.seenID == nil {
+		r.seenID = &seenID{last, r.horizon.now.Add(max(seenAt.Sub(r.horizon.askedAt), 0))}
 	}
 
-	bound = r.sighting.position
-	isFound = !r.horizon.settled.Before(r.sighting.at) && r.horizon.now.Sub(r.sighting.at) >= r.cfg.GapWait
+	bound = r.seenID.position
+	isFound = !r.horizon.settled.Before(r.seenID.at) && r.horizon.now.Sub(r.seenID.at) >= r.cfg.GapWait
 	if count := bound.id - r.at.id; !isFound && count > 0 && count <= maxCountedIDs {
 		row, err := s.queryRow(ctx, r.plan.countStatement(r.at.id, bound.id))
 		if err != nil {
@@ -155,7 +155,7 @@ func (r *reader) idBound(ctx context.Context, s *session) (bound position, isFou
 	}
 
 	if isFound {
-		r.sighting = nil
+		r.seenID = nil
 	}
 	return bound, isFound, nil
 }

@@ -20,7 +20,7 @@ type plan struct {
 	table    *sqldb.Table   // nil for a query
 	columns  []sqldb.Column // as results have them; nil for a query in bulk mode
 	idColumn *sqldb.Column  // nil if the mode has none
-	zone     *time.Location // of the time
+	zone     *time.Location // in which the timestamp columns are read
 }
 
 // makePlan finds the columns of a table, or of the query if the name is empty.
@@ -70,7 +70,7 @@ func (p *plan) column(key, name string) (sqldb.Column, error) {
 		names = append(names, c.Name)
 	}
 	nearest, _ := connectapi.Nearest(name, names)
-	return sqldb.Column{}, keyError(key, "there is no column %s; the most similar is %s", name, nearest)
+	return sqldb.Column{}, connectapi.ConfigErrorf(key, "there is no column %s; the most similar is %s", name, nearest)
 }
 
 // refusesNull reports whether it is an error that a column may be null. For queries and views that is seldom known.
@@ -78,12 +78,8 @@ func (p *plan) refusesNull(cfg Config) bool {
 	return cfg.ValidatesNonNull && p.table != nil && !p.table.IsView
 }
 
-func keyError(key, format string, args ...any) error {
-	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
-}
-
 func nullError(key, columns string) error {
-	return keyError(key, "%s may be null, and such rows would never be read; make it NOT NULL, "+
+	return connectapi.ConfigErrorf(key, "%s may be null, and such rows would never be read; make it NOT NULL, "+
 		"or set validate.non.null=false", columns)
 }
 
@@ -97,7 +93,7 @@ func (p *plan) findTime(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 		key, names = "timestamp.column.name", slices.Clone(cfg.TimeColumns)
 	}
 	if len(names) == 0 {
-		return keyError(key, "mode=%s needs a column with the time of each change; name it", cfg.Mode)
+		return connectapi.ConfigErrorf(key, "mode=%s needs a column with the time of each change; name it", cfg.Mode)
 	}
 
 	isNullable := true
@@ -108,13 +104,15 @@ func (p *plan) findTime(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 		}
 		kind := kindOf(p.dialect, c)
 		if kind != localTimestamp && kind != zonedTimestamp && p.dialect != sqldb.SQLite {
-			return keyError(key, "column %s has the type %s; name one with a date and a time", c.Name, c.Type)
+			return connectapi.ConfigErrorf(key,
+				"column %s has the type %s; name one with a date and a time", c.Name, c.Type)
 		}
 
 		if i == 0 {
 			p.timeType, p.isZoned = c.Type, kind == zonedTimestamp
 		} else if p.isZoned != (kind == zonedTimestamp) && db.Zone != time.UTC {
-			return keyError(key, "only one of %s and %s has a time zone; name columns of one type", names[0], c.Name)
+			return connectapi.ConfigErrorf(key,
+				"only one of %s and %s has a time zone; name columns of one type", names[0], c.Name)
 		}
 		names[i], isNullable = c.Name, isNullable && c.IsNullable
 	}
@@ -144,7 +142,7 @@ func (p *plan) findID(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 		}
 	}
 	if name == "" {
-		return keyError(key, "there is no auto-increment column; name one with a number that grows")
+		return connectapi.ConfigErrorf(key, "there is no auto-increment column; name one with a number that grows")
 	}
 
 	c, err := p.column(key, name)
@@ -153,8 +151,9 @@ func (p *plan) findID(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 	}
 	kind := kindOf(p.dialect, c)
 	isInteger := kind.isInteger() || (kind == numeric || kind == decimal) && c.Scale <= 0
-	if !isInteger && (p.dialect != sqldb.SQLite || c.Type != "") {
-		return keyError(key, "column %s has the type %s; name one with integers", c.Name, c.Type)
+	hasNoType := p.dialect == sqldb.SQLite && c.Type == ""
+	if !isInteger && !hasNoType {
+		return connectapi.ConfigErrorf(key, "column %s has the type %s; name one with integers", c.Name, c.Type)
 	}
 	if c.IsNullable && !c.IsAutoIncrement && p.refusesNull(cfg) {
 		return nullError(key, c.Name)
@@ -164,7 +163,7 @@ func (p *plan) findID(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 	return nil
 }
 
-// positionOf returns the position that the values of some first keys stand for.
+// positionOf returns the position of a row, given the values of its first ordering columns.
 func (p *plan) positionOf(keys [][]byte) (at position, err error) {
 	at.zone = p.zone
 	if p.time != "" {

@@ -31,7 +31,7 @@ type reader struct {
 	tableID     int64 // see identityQuery; 0: not known
 	plan        *plan // nil: it has to be made
 	route       *connectapi.Route
-	sighting    *sighting
+	seenID      *seenID
 
 	// At the last look at the table's history, its newest row was at newest, and the reader at lookedFrom.
 	hasLooked          bool

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// marker begins all statements, so that no task waits for the query of another one.
+// marker begins all statements. A task waits for open transactions, and by the marker it leaves out those of other tasks.
 const marker = "/* penstock jdbc-source */ "
 
 // session is a connection whose results are text. No driver holds more of a result than it has to (I4).
@@ -139,10 +139,21 @@ func postgreSQLColumn(field pgconn.FieldDescription) sqldb.Column {
 		c.Type = otherType
 	case c.Type == "bit":
 		c.Size = modifier
-	case c.Type == "numeric" && modifier >= 4: // the scale has 11 bits, with a sign
-		c.Size, c.Scale = (modifier-4)>>16, ((modifier-4)&0x7ff^0x400)-0x400
+	case c.Type == "numeric" && modifier >= 4:
+		c.Size, c.Scale = numericSize(modifier)
 	}
 	return c
+}
+
+// numericSize decodes PostgreSQL's type modifier of a numeric. Less 4, it has the precision in its upper 16 bits, and
+// the scale as a signed number in its lowest 11.
+func numericSize(modifier int) (precision, scale int) {
+	bits := modifier - 4
+	precision, scale = bits>>16, bits&0x7ff
+	if scale >= 0x400 {
+		scale -= 0x800
+	}
+	return precision, scale
 }
 
 // readPrepared is for MySQL, which sends only six digits of a FLOAT unless the statement is prepared.

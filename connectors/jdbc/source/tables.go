@@ -119,7 +119,7 @@ func checkTopicsDiffer(cfg Config, tables []sqldb.TableName) error {
 	byName := map[string]sqldb.TableName{}
 	for _, table := range tables {
 		if other, exists := byName[table.Table]; exists {
-			return keyError("table.whitelist", "the tables %s and %s would both go to the topic "+
+			return connectapi.ConfigErrorf("table.whitelist", "the tables %s and %s would both go to the topic "+
 				"%s; list only one of them, with its whole name, and give the other a connector of its own",
 				other, table, cfg.TopicPrefix+table.Table)
 		}

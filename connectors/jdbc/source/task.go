@@ -92,7 +92,8 @@ func (t *task) newReader(name sqldb.TableName, committed map[connectapi.Partitio
 	}
 	r.tableID, _ = offset.Int64(tableIDField) // the Java connectors write none
 
-	if r.isAtInitial = !r.at.isSet(t.cfg); r.isAtInitial {
+	r.isAtInitial = !r.at.isSet(t.cfg)
+	if r.isAtInitial {
 		r.at = position{zone: time.UTC}
 		if t.cfg.usesID() && t.cfg.InitialID != -1 {
 			r.at.hasID, r.at.id = true, t.cfg.InitialID
@@ -177,7 +178,7 @@ func (t *task) endPoll() error {
 
 	r.dueAt = time.Now()
 	if err != nil {
-		r.plan, r.sighting = nil, nil
+		r.plan, r.seenID = nil, nil
 	}
 	if _, isOfConnecting := errors.AsType[connectError](err); isOfConnecting {
 		return connectapi.Retry(err, 0)
@@ -202,7 +203,7 @@ func (t *task) endPoll() error {
 	if t.cfg.MaxRetries >= 0 && r.failures > t.cfg.MaxRetries {
 		return fmt.Errorf("no more attempts are left (query.retry.attempts): %w", r.lastError)
 	}
-	if r.sighting != nil {
+	if r.seenID != nil {
 		r.dueAt = r.dueAt.Add(min(t.cfg.PollInterval, recheckInterval))
 	} else {
 		r.dueAt = r.dueAt.Add(t.cfg.PollInterval)
@@ -234,7 +235,7 @@ func (t *task) report(last *reader) {
 			warnings = append(warnings, line+". It is tried again at each poll")
 		}
 	}
-	if !t.cfg.usesTime() && !slices.ContainsFunc(t.readers, func(r *reader) bool { return r.sighting != nil }) {
+	if !t.cfg.usesTime() && !slices.ContainsFunc(t.readers, func(r *reader) bool { return r.seenID != nil }) {
 		waitsFor = ""
 	}
 

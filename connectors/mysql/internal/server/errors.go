@@ -129,13 +129,15 @@ func (c *Config) explain(err error) error {
 	attempt := fmt.Sprintf("connecting to MySQL at %s as user %s (database.ssl.mode=%s)", c.Address(), c.User, c.SSLMode)
 
 	if key, advice := c.tlsAdvice(err); key != "" {
-		return keyError(key, "%s: %s. %s", attempt, err.Error(), advice) // not wrapped, since it may look transient
+		return connectapi.ConfigErrorf(key,
+			"%s: %s. %s", attempt, err.Error(), advice) // not wrapped, since it may look transient
 	}
 
 	switch {
 	case unknownPlugin.MatchString(err.Error()):
-		return keyError("database.user", "%s: %s. Set database.user to an account with caching_sha2_password, "+
-			"mysql_native_password or ed25519", attempt, err.Error())
+		return connectapi.ConfigErrorf("database.user",
+			"%s: %s. Set database.user to an account with caching_sha2_password, "+
+				"mysql_native_password or ed25519", attempt, err.Error())
 	case hasPasswordExpired(err):
 		return connectapi.ConfigError("database.password", fmt.Errorf(
 			"%s: the password has expired: %w. Set a new one with ALTER USER, and put it into database.password", attempt, err))

@@ -50,7 +50,7 @@ func (c *Config) readClientCertificate() (*tls.Certificate, error) {
 
 func (s store) explain(err error) error {
 	if errors.Is(err, keystore.ErrPassword) && s.key != caKey {
-		return keyError(s.key+".password", "reading %s: %w; check %s.password", s.path, err, s.key)
+		return connectapi.ConfigErrorf(s.key+".password", "reading %s: %w; check %s.password", s.path, err, s.key)
 	}
-	return keyError(s.key, "reading %s=%s: %w", s.key, s.path, err)
+	return connectapi.ConfigErrorf(s.key, "reading %s=%s: %w", s.key, s.path, err)
 }

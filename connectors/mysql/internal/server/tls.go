@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"regexp"
@@ -66,9 +65,10 @@ func (c *Config) ApplyDriverKeys(raw map[string]string) error {
 		mode, isKnown := tlsModes[name]
 		switch {
 		case !isKnown:
-			return keyError(key, "%s=%s is not understood; use %s instead", key, raw[key], modeKey)
+			return connectapi.ConfigErrorf(key, "%s=%s is not understood; use %s instead", key, raw[key], modeKey)
 		case mode > tlsDisabled && c.mode() == tlsDisabled:
-			return keyError(key, "%s=%s contradicts %s=%s; remove one of them", key, raw[key], modeKey, c.SSLMode)
+			return connectapi.ConfigErrorf(key,
+				"%s=%s contradicts %s=%s; remove one of them", key, raw[key], modeKey, c.SSLMode)
 		case mode > c.mode():
 			c.SSLMode = name
 		}
@@ -192,8 +192,4 @@ func (c *Config) tlsAdvice(err error) (key, advice string) {
 		return modeKey, "The server must offer TLS 1.2 with ECDHE, or TLS 1.3, unless " + modeKey + " is disabled"
 	}
 	return "", ""
-}
-
-func keyError(key, format string, args ...any) error {
-	return connectapi.ConfigError(key, fmt.Errorf(format, args...))
 }

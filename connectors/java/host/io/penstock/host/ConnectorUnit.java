@@ -22,11 +22,15 @@ final class ConnectorUnit extends Unit implements SourceConnectorContext, SinkCo
 
     @Override
     Reply answer(Request request) throws ReflectiveOperationException {
-        if (request.call().equals("tasks")) {
-            return Reply.of("tasks", taskConfigs(Json.asInt(request.members().get("max"))));
-        }
+        return switch (request.call()) {
+            case "start" -> start(request.text("class"));
+            case "tasks" -> Reply.of("tasks", taskConfigs(Json.asInt(request.members().get("max"))));
+            default -> throw request.unknownCall();
+        };
+    }
 
-        connector = loader.newInstance(request.text("class"), Connector.class);
+    private Reply start(String className) throws ReflectiveOperationException {
+        connector = loader.newInstance(className, Connector.class);
         connector.initialize(this);
         connector.start(config);
         return Reply.EMPTY;

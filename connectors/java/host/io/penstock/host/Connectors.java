@@ -23,7 +23,7 @@ final class Connectors {
             case "describe" -> describe(connector);
             case "validate" -> validate(connector, request.config());
             case "alter" -> alterOffsets((SourceConnector) connector, request);
-            default -> throw new IllegalArgumentException("there is no call " + request.call());
+            default -> throw request.unknownCall();
         };
     }
 

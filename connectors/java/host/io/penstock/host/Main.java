@@ -74,7 +74,8 @@ public final class Main {
         return switch (request.text("kind")) {
             case "source" -> new SourceUnit(setup);
             case "sink" -> new SinkUnit(setup);
-            default -> new ConnectorUnit(setup);
+            case "connector" -> new ConnectorUnit(setup);
+            default -> throw new IllegalArgumentException("there is no kind " + request.text("kind"));
         };
     }
 

@@ -19,6 +19,10 @@ record Request(Map<String, Object> members, byte[] rows) {
         return text("call");
     }
 
+    IllegalArgumentException unknownCall() {
+        return new IllegalArgumentException("there is no call " + call());
+    }
+
     String text(String name) {
         return (String) members.get(name);
     }

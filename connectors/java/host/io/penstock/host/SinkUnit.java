@@ -23,13 +23,16 @@ import org.apache.kafka.connect.sink.SinkTaskContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** SinkUnit is a sink task, and its context. Only its own thread calls the task. */
+/**
+ * SinkUnit is a sink task, and its context. Only its own thread calls the task. The keys that it reads itself are listed in
+ * inheritedKeys of connector.go.
+ */
 final class SinkUnit extends Unit implements SinkTaskContext, ErrantRecordReporter {
     private static final Logger LOG = LoggerFactory.getLogger(SinkUnit.class);
     private static final long PAUSED_PUT_INTERVAL_MS = 50;
     private static final long PAUSED_COMMIT_INTERVAL_MS = 1000;
 
-    /** While all partitions are paused, a batch waits for a millisecond for so many of its bytes before it is dropped. */
+    /** How fast records are read and dropped while all partitions are paused. */
     private static final int PAUSED_BYTES_PER_MS = 1000;
 
     private final SinkPartitions partitions = new SinkPartitions(this::askWorkerToSeek);
@@ -64,7 +67,8 @@ final class SinkUnit extends Unit implements SinkTaskContext, ErrantRecordReport
                 rows = new Input(request.rows());
                 putRows();
             }
-            default -> putRows(); // again, after a RetriableException
+            case "putAgain" -> putRows(); // after a RetriableException
+            default -> throw request.unknownCall();
         }
         return Reply.EMPTY;
     }

@@ -66,9 +66,11 @@ final class SourceUnit extends Unit implements SourceTaskContext, OffsetStorageR
             case "produced":
                 commitRecords(request);
                 return Reply.EMPTY;
-            default:
+            case "commit":
                 commit(request);
                 return Reply.EMPTY;
+            default:
+                throw request.unknownCall();
         }
     }
 

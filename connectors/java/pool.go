@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// machines starts JVMs, and shares them among the calls and units with the same settings. There is more than one only
+// pool starts JVMs, and shares them among the calls and units with the same settings. There is more than one only
 // while the settings change.
-type machines struct {
+type pool struct {
 	options options
 
 	mu      sync.Mutex
@@ -21,7 +21,7 @@ type machines struct {
 var errUnused = errors.New("the connector's Java process was stopped")
 
 // acquire returns a running JVM for a configuration. The caller releases it.
-func (p *machines) acquire(cfg map[string]string) (*machine, error) {
+func (p *pool) acquire(cfg map[string]string) (*machine, error) {
 	settings, err := p.options.settingsFor(cfg)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func (p *machines) acquire(cfg map[string]string) (*machine, error) {
 }
 
 // release ends a JVM if nobody else uses it.
-func (p *machines) release(m *machine) {
+func (p *pool) release(m *machine) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -56,7 +56,7 @@ func (p *machines) release(m *machine) {
 }
 
 // call makes a single call about a class.
-func (p *machines) call(ctx context.Context, r request, result any) error {
+func (p *pool) call(ctx context.Context, r request, result any) error {
 	m, err := p.acquire(r.Config)
 	if err != nil {
 		return err
@@ -68,11 +68,11 @@ func (p *machines) call(ctx context.Context, r request, result any) error {
 }
 
 // stopTimeout is how long a connector or task may take to stop. Package serve waits 10 seconds for a task.
-var stopTimeout = 8 * time.Second
+const stopTimeout = 8 * time.Second
 
 // unit is a connector or a task that runs in a JVM.
 type unit struct {
-	pool    *machines
+	pool    *pool
 	machine *machine
 	id      int
 	kind    string // connector, source or sink
@@ -80,7 +80,7 @@ type unit struct {
 
 // start starts a connector or a task with a request that has its kind and its configuration. If it returns no error, the caller
 // stops the unit. handle gets its events, and must not call it.
-func (p *machines) start(ctx context.Context, r request, result any, handle func(event)) (*unit, error) {
+func (p *pool) start(ctx context.Context, r request, result any, handle func(event)) (*unit, error) {
 	m, err := p.acquire(r.Config)
 	if err != nil {
 		return nil, err
