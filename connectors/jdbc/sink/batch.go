@@ -19,8 +19,6 @@ type batch struct {
 	data    []byte
 	records int // including those that ask for nothing
 
-	dependsOnWidths bool // a number does not quite fit, so the task checks whether its column was widened
-
 	// The records that were left out:
 	skippedDeletes, skippedTruncations, repeated int
 
@@ -158,16 +156,17 @@ func (t *task) readValues(e *event, record *connectapi.Record) (err error) {
 func (t *task) encodeCell(c *change, e *encoder, v connectapi.Value) error {
 	b := &t.batch
 	data, err := e.append(b.data, v)
-	fit := e.takeFit()
+	isRounded := e.takeRounding()
 	if err != nil {
 		return fmt.Errorf("a value of type %s does not fit column %s of table %s, which has the type %s: %w",
 			e.field.typeName(), e.column.Name, c.table.name, e.column.Declaration, err)
 	}
-	switch fit {
-	case isRounded:
-		c.rounded, b.dependsOnWidths = append(c.rounded, e.column), true
-	case fitsAsText:
-		b.dependsOnWidths = true
+	if isRounded {
+		c.rounded = append(c.rounded, e.column)
+	}
+	if e.hasOldDate && e.field.isCalendarAssumed {
+		t.status.warnOfCalendar(c.table, e)
+		e.field.isCalendarAssumed = false // once is enough
 	}
 
 	at := cell{len(b.data), len(data)}

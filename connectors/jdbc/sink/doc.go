@@ -22,4 +22,6 @@
 //	I4  With exactly_once, rows and offsets commit together, and only for the task with the latest epoch.
 //	I5  Tables and columns are only added, and never within a transaction.
 //	I6  Values reach the database as parameters, and names in quotes. Only the defaults of new columns are literals.
+//	I7  A transaction commits only if its tables are as the task knows them. It asks after it has written, since from
+//	    then on its locks keep others from altering them.
 package sink

@@ -137,6 +137,9 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 		if isPlain && slices.Contains(s.TimestampFields, f.name) {
 			f.kind, f.unit = instantKind, s.timestampUnit
 		}
+		if name := f.schema.Name(); !e.isInEnvelope && (name == connectapi.DateName || name == connectapi.TimestampName) {
+			f.isJulian, f.isCalendarAssumed = s.isJulian, !s.isSet("date.calendar.system")
+		}
 		if original, ok := f.schema.Parameter("__debezium.source.column.name"); ok && s.isDebezium {
 			f.name = original
 		}

@@ -16,16 +16,7 @@ import (
 )
 
 // The databases cut and round some values without an error. This file finds those values. One that would be cut fails,
-// and one that is rounded gets a warning. Before either, writeBatch asks whether the column is still the same.
-
-// fit says how well a column holds a number.
-type fit uint8
-
-const (
-	fitsExactly fit = iota
-	fitsAsText      // it reads the same, as 0.1 does in a REAL, but a wider column would hold another number
-	isRounded
-)
+// and one that is rounded gets a warning.
 
 // float64Digits is the number of digits that a float64 always keeps.
 const float64Digits = 15
@@ -33,16 +24,21 @@ const float64Digits = 15
 var (
 	errTimeOfDay = errors.New("its time of day would be lost; give the column a type with a time")
 	errDate      = errors.New("its date would be lost; give the column a type with a date")
+	errZone      = errors.New("its time zone would be lost; give the column a type with a zone")
 	errTooLong   = errors.New("it is too long, and its last spaces would be lost")
 
-	timeAfterDate = regexp.MustCompile(`\d[ T]+\d\d?:[\d:.]+`)
-	leadingDate   = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
+	timeAfterDate  = regexp.MustCompile(`\d[ T]+\d\d?:[\d:.]+`)
+	zoneAfterTime  = regexp.MustCompile(`\d:\d\d(?:\.\d+)? *([+-][\d:]+|[A-Za-z][A-Za-z_/]*)`)
+	harmlessSuffix = regexp.MustCompile(`(?i)^([+-][0:]+|Z|UTC|GMT|AM|PM|AD|BC)$`)
+	leadingDate    = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
 )
 
 // checkUncut returns an error if the database would drop a part of a cell that is no number.
 func (e *encoder) checkUncut(cell []byte) error {
 	switch c := e.column; {
 	case e.dialect == sqldb.SQLite: // it stores any text
+	case (c.kind == localTimestampKind || c.kind == timeKind) && e.field.unit == 0 && hasOtherZone(cell):
+		return errZone
 	case c.kind == dateKind && e.field.unit == 0:
 		if clock := timeAfterDate.Find(cell); clock != nil && bytes.ContainsAny(clock[1:], "123456789") {
 			return errTimeOfDay
@@ -59,12 +55,22 @@ func (e *encoder) checkUncut(cell []byte) error {
 	return nil
 }
 
-// fitOf returns how well the column holds the cell for a number.
-func (e *encoder) fitOf(v connectapi.Value, cell []byte) fit {
+// hasOtherZone reports whether the text of a time names a zone other than UTC.
+func hasOtherZone(cell []byte) bool {
+	_, afterHour, _ := bytes.Cut(cell, []byte(":"))
+	if len(bytes.Trim(afterHour, "0123456789:.")) == 0 { // the usual case, which needs no pattern
+		return false
+	}
+	match := zoneAfterTime.FindSubmatch(cell)
+	return match != nil && !harmlessSuffix.Match(match[1])
+}
+
+// rounds reports whether the column rounds the cell for a number.
+func (e *encoder) rounds(v connectapi.Value, cell []byte) bool {
 	c := e.column
 	hasScale := c.Scale >= 0 || c.kind == decimalKind && c.Size > 0 && e.dialect == sqldb.PostgreSQL
 	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell) { // SQLite does not heed a scale
-		return isRounded
+		return true
 	}
 
 	bits := floatBits(e.dialect, c)
@@ -73,13 +79,13 @@ func (e *encoder) fitOf(v connectapi.Value, cell []byte) fit {
 	}
 	switch {
 	case bits == 0, e.field.kind == float32Kind:
-		return fitsExactly
+		return false
 	case bits == 64 && e.field.kind == float64Kind && v.Schema() != nil:
-		return fitsExactly
+		return false
 	case bits == 64 && len(cell) <= float64Digits && !bytes.ContainsAny(cell, "eE"):
-		return fitsExactly
+		return false
 	}
-	return fitInFloat(cell, bits)
+	return isRoundedInFloat(cell, bits)
 }
 
 // exceedsScale reports whether a number has digits that the scale of the column has no place for.
@@ -107,11 +113,11 @@ func floatBits(d sqldb.Dialect, c *column) int {
 	return 64
 }
 
-// fitInFloat returns how well a float holds a number. Nothing is lost if the float gives the same digits back.
-func fitInFloat(cell []byte, bits int) fit {
+// isRoundedInFloat reports whether a float rounds a number. Nothing is lost if the float gives the same digits back.
+func isRoundedInFloat(cell []byte, bits int) bool {
 	f, _ := strconv.ParseFloat(string(cell), bits)
 	if math.IsNaN(f) || math.IsInf(f, 0) { // the database refuses a number that is too large
-		return fitsExactly
+		return false
 	}
 
 	digits, exponent := appendDigits(nil, cell)
@@ -119,13 +125,7 @@ func fitInFloat(cell []byte, bits int) fit {
 		stored, storedExponent := appendDigits(nil, strconv.AppendFloat(nil, f, 'e', precision, bits))
 		return bytes.Equal(stored, digits) && storedExponent == exponent
 	}
-	if len(digits) > 0 && !readsTheSame(-1) && !readsTheSame(len(digits)-1) {
-		return isRounded
-	}
-	if wide, _ := strconv.ParseFloat(string(cell), 64); wide != f {
-		return fitsAsText
-	}
-	return fitsExactly
+	return len(digits) > 0 && !readsTheSame(-1) && !readsTheSame(len(digits)-1)
 }
 
 // appendDigits appends the digits of a number without the zeros at both ends. The exponent is the power of ten of the
@@ -142,13 +142,11 @@ func appendDigits(dst, number []byte) (digits []byte, exponent int) {
 	return digits, exponent - len(fraction) + len(all) - len(digits)
 }
 
-// takeFit returns the worst fit since the last call, also of the elements of arrays.
-func (e *encoder) takeFit() fit {
-	worst := e.fit
-	if e.fit = fitsExactly; e.element != nil {
-		worst = max(worst, e.element.takeFit())
-	}
-	return worst
+// takeRounding reports whether the column rounds a number since the last call, or an element of an array.
+func (e *encoder) takeRounding() bool {
+	isRounded := e.element != nil && e.element.takeRounding() || e.isRounded
+	e.isRounded = false
+	return isRounded
 }
 
 // hasLongNumber reports whether JSON may have a number that is no integer, and has more digits than a float64 keeps.

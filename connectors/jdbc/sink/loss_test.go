@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func rowWith(schema *connectapi.Schema, value any) record {
@@ -42,6 +43,9 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{onServers, "DATE", row(1, "2024-01-02 00:00:00.0"), fits, "2024-01-02"},
 		{onServers, "TIME", rowWith(timestamp, midnight), fails, ""},
 		{onServers, "TIME", rowWith(timestamp, int64(1000)), fits, "00:00:01"},
+		{postgres, "TIME", row(1, "10:00:00-08:00"), fails, ""},
+		{postgres, "TIME", row(1, "10:00:00 PM"), fits, "22:00:00"},
+		{postgres, "TIMESTAMP", row(1, "2024-01-02 10:00:00 PST"), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},
 		{"SQLite", "INTEGER", row(1, "18446744073709551615"), fails, ""},
@@ -140,4 +144,73 @@ func TestColumnThatIsWidenedGetsWholeValuesAtOnce(t *testing.T) {
 			}
 		}
 	}, servers...)
+}
+
+func TestColumnThatIsAlteredWhileABatchWaitsGetsValuesForItsNewType(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP)")
+	r := db.start(replica + "db.timezone=Asia/Tokyo")
+	r.write(rowWith(timestamp, midnight))
+	altering, err := db.Begin()
+	must(t, err)
+	_, err = altering.Exec("ALTER TABLE t ALTER v TYPE TIMESTAMPTZ USING v AT TIME ZONE 'Asia/Tokyo'")
+	must(t, err)
+
+	written := make(chan error)
+	go func() { written <- r.try(rowWith(timestamp, midnight.Add(time.Hour))) }()
+	testenv.Eventually(t, time.Minute, "the task waits", func() bool {
+		return db.text("SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass AND NOT granted") == "1"
+	})
+	must(t, altering.Commit())
+
+	must(t, <-written)
+	db.expect("SELECT v::text FROM t", "2024-01-02 01:00:00+00")
+}
+
+func TestColumnThatIsNarrowedCutsNothing(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		withTime, alter := "DATETIME", "ALTER TABLE t MODIFY v DATE"
+		if db.Dialect == sqldb.PostgreSQL {
+			withTime, alter = "TIMESTAMP", "ALTER TABLE t ALTER v TYPE DATE"
+		}
+		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v " + withTime + ")")
+		r := db.start(replica)
+		r.write(rowWith(timestamp, midnight))
+
+		db.exec(alter)
+
+		r.writeWithFailures([]int{0}, rowWith(timestamp, midnight.Add(time.Hour)))
+	}, servers...)
+}
+
+func TestOldDatesFollowTheirCalendar(t *testing.T) {
+	date := connectapi.NewDate().MustBuild()
+	for _, c := range []struct {
+		keys   string
+		record record
+		want   string
+		warns  bool
+	}{
+		{"date.calendar.system=LEGACY", rowWith(date, int32(-719164)), "0001-01-01", false},
+		{"date.calendar.system=LEGACY", rowWith(date, int32(-171596)), "1500-02-29", false},
+		{"date.calendar.system=LEGACY", rowWith(date, int32(-141428)), "1582-10-04", false},
+		{"date.calendar.system=LEGACY", rowWith(date, int32(-141427)), "1582-10-15", false},
+		{"date.calendar.system=LEGACY", rowWith(timestamp, int64(-141428*86400000+1000)), "1582-10-04 00:00:01", false},
+		{"date.calendar.system=PROLEPTIC_GREGORIAN", rowWith(date, int32(-719162)), "0001-01-01", false},
+		{"connector.class=" + confluentClass, rowWith(date, int32(-719164)), "0001-01-01", true},
+		{"connector.class=" + confluentClass, inEnvelope("c", rowWith(date, int32(-719162))), "0001-01-01", false},
+		{"", rowWith(date, int32(-719162)), "0001-01-01", true},
+		{"", rowWith(date, int32(0)), "1970-01-01", false},
+	} {
+		db := newDatabase(t, sqldb.SQLite)
+		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)")
+		r := db.start(replica + c.keys)
+
+		r.write(c.record)
+
+		db.expect("SELECT v FROM t", c.want)
+		if strings.Contains(r.activity, "date.calendar.system") != c.warns {
+			t.Errorf("%s, %s: the activity is %q", c.keys, c.want, r.activity)
+		}
+	}
 }

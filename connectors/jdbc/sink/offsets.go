@@ -179,6 +179,7 @@ func (t *task) reloadOffsets(ctx context.Context) error {
 			known := o.claims[tp]
 			now, err := o.lock(ctx, tx, tp, 0)
 			isComparable := now.stored.history == known.stored.history || now.stored.next == 0
+			isOwnCommit := now.stored.history == o.pending[tp].history
 			switch {
 			case err != nil:
 				return fmt.Errorf("reading table %s: %w", o.table, err)
@@ -186,6 +187,9 @@ func (t *task) reloadOffsets(ctx context.Context) error {
 				return &fencedError{tp, o.table}
 			case isComparable && now.stored.next < known.stored.next:
 				return lostTransactionsError(tp, now.stored.next, known.stored.next)
+			case !isComparable && !isOwnCommit && known.stored.next > 0:
+				return connectapi.DataError(fmt.Errorf("the database is back at a time before topic %s was created again "+
+					"or restored, and has lost the records of its partition %d. %s", tp.Topic, tp.Partition, adviceForLoss(0)))
 			}
 			o.claims[tp] = now
 		}
@@ -231,10 +235,15 @@ func (t *task) admit(origin connectapi.Origin) (bool, error) {
 		return false, nil
 	}
 
-	// The task has gone back to the stored offset. If that is one of a deleted topic, it says nothing about this one.
-	if committed := o.committed[tp]; origin.Offset < committed {
-		if c.stored.next > 0 && !connectapi.IsSameTopic(origin.History, c.stored.history) {
-			t.status.warnOfUnwrittenRecords(tp, committed)
+	// The task may have gone back to the stored offset. If that is one of a deleted topic, it says nothing about this
+	// one, of which the database has no record at all.
+	committed := o.committed[tp]
+	isOfOtherTopic := c.stored.next > 0 && !connectapi.IsSameTopic(origin.History, c.stored.history)
+	if isOfOtherTopic && committed > 0 {
+		t.status.warnOfUnwrittenRecords(tp, committed)
+	}
+	if origin.Offset < committed {
+		if isOfOtherTopic {
 			return false, nil
 		}
 		t.batch.recovered++
@@ -256,6 +265,10 @@ func (o *offsets) store(ctx context.Context, tx *transaction) error {
 			" AND epoch = ? AND next_offset = ?")
 		result, err := tx.ExecContext(ctx, statement,
 			to.next, to.history, o.connector, tp.Topic, tp.Partition, c.epoch, c.stored.next)
+		if sqldb.Classify(err) == sqldb.Missing {
+			return connectapi.DataError(fmt.Errorf("table %s with the offsets is gone, as after the database was emptied. "+
+				"%s: %w", o.table, adviceForLoss(0), err))
+		}
 		if err != nil {
 			return fmt.Errorf("writing table %s: %w", o.table, err)
 		}

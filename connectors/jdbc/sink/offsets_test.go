@@ -82,6 +82,47 @@ func TestTaskThatStartsWritesWhatTheDatabaseHasLost(t *testing.T) {
 	})
 }
 
+func TestBackupFromBeforeTheTopicWasCreatedAgainIsNoticed(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+	db.start(exactlyOnce).write(numbered(0, 5)...)
+	r := db.start(exactlyOnce)
+	r.history = "second"
+	r.write(row(10, "a"))
+
+	db.exec("DELETE FROM t WHERE id = 10", "UPDATE penstock_offsets SET next_offset = 5, history = 'first', epoch = 1")
+
+	expectKind(t, r.try(row(11, "b")), connectapi.Data, "back at a time before topic t was created again")
+	restarted := db.start(exactlyOnce)
+	restarted.history = "second"
+	restarted.assign(1)
+	restarted.write(row(11, "b"))
+	expectText(t, restarted.activity, "lacks its records below offset 1")
+}
+
+func TestTablesThatHaveVanishedAreNoticed(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		const warning = "table t did not exist and was created"
+		running := db.start(replica)
+		running.write(row(1, "a"))
+		if running.activity != "" {
+			t.Errorf("the first table gives the activity %q", running.activity)
+		}
+
+		db.exec("DROP TABLE t")
+		running.write(row(2, "b"))
+		expectText(t, running.activity, warning)
+
+		db.exec("DROP TABLE t")
+		restarted := db.start(exactlyOnce)
+		restarted.assign(2)
+		restarted.write(row(3, "c"))
+		expectText(t, restarted.activity, warning)
+
+		db.exec("DROP TABLE penstock_offsets")
+		expectKind(t, restarted.try(row(4, "d")), connectapi.Data, "with the offsets is gone")
+	})
+}
+
 func TestCommittedOffsetThatIsAheadForAnotherReason(t *testing.T) {
 	topic := numbered(0, 5)
 	for name, c := range map[string]struct {
@@ -174,7 +215,7 @@ func (p *proxy) serve(client net.Conn, address string) {
 		if err != nil || p.isDown.Load() {
 			return
 		}
-		isCommit := n < 20 && bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit"))
+		isCommit := n < 32 && bytes.Contains(bytes.ToLower(buffer[:n]), []byte("commit"))
 		if isCommit && p.lostCommit.Add(-1) == 0 {
 			client.Close()
 			server.Write(buffer[:n])

@@ -36,6 +36,7 @@ type settings struct {
 	// These depend on the class name.
 	isDebezium             bool
 	keepsDots              bool // the dots in a topic's name separate catalog, schema and table
+	isJulian               bool // see date.calendar.system
 	quotes                 bool
 	replacesNullsUnwrapped bool // nulls become defaults in rows without an envelope
 }
@@ -78,6 +79,7 @@ func (s *settings) applyClass() {
 		s.quotes = !s.isDebezium
 	}
 
+	s.isJulian = s.Calendar == "LEGACY" || isLikeConfluent && !s.isSet("date.calendar.system")
 	s.replacesNullsUnwrapped = s.ReplacesNulls || isLikeConfluent && !s.isSet("replace.null.with.default")
 }
 

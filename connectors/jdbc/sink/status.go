@@ -102,6 +102,20 @@ func (s *status) warnOfUnwrittenRecords(tp connectapi.TopicPartition, committed 
 		tp.Topic, committed, tp.Partition)
 }
 
+func (s *status) warnOfCalendar(t *table, e *encoder) {
+	assumed := "PROLEPTIC_GREGORIAN"
+	if e.field.isJulian {
+		assumed = "LEGACY"
+	}
+	s.warn("column %s of table %s gets dates before 1582, which are some days off unless their source has the calendar "+
+		"%s. Set date.calendar.system as in the source", e.column.Name, t.name, assumed)
+}
+
+func (s *status) warnOfLostTable(t *table) {
+	s.warn("table %s did not exist and was created, although the connector had written or skipped records for it before. "+
+		"If it should have those, fill it anew, as docs/connectors/jdbc-sink.md describes", t.name)
+}
+
 // warnOfRounding is called for a batch that is committed.
 func (s *status) warnOfRounding(b *batch) {
 	warned := map[*column]bool{}

@@ -143,9 +143,9 @@ func withoutTransactionsError(name sqldb.TableName) error {
 }
 
 // checkUnchanged returns errOutdated if somebody else has altered one of the tables in the batch.
-func (t *task) checkUnchanged(ctx context.Context) error {
+func (t *task) checkUnchanged(ctx context.Context, q sqldb.Querier) error {
 	for _, target := range t.batch.tables() {
-		now, err := t.db.Describe(ctx, t.db, target.name)
+		now, err := t.db.Describe(ctx, q, target.name)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"time"
 
@@ -12,11 +13,14 @@ import (
 )
 
 const (
-	// maxCacheAge is how long a task believes what it knows about tables, unless an error makes it ask.
+	// maxCacheAge is how long a task believes what it knows about tables. Each transaction checks their columns.
 	maxCacheAge = time.Minute
 
 	// maxCachedBytes bounds what a task knows about tables and schemas.
 	maxCachedBytes = 16 << 20
+
+	// maxWrittenTables bounds the names of tables that a task remembers.
+	maxWrittenTables = 10_000
 
 	// slowAfter is when the status begins to say that the task waits for an answer.
 	slowAfter = 3 * time.Second
@@ -37,6 +41,8 @@ type task struct {
 	offsets   *offsets
 	status    *status
 	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
+
+	writtenTables map[sqldb.TableName]bool // so that the task notices if one is gone
 
 	tables       map[sqldb.TableName]*table
 	tableOfTopic map[string]*table
@@ -69,6 +75,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 
 	t := &task{settings: s, host: host, db: db, events: newEventReader(s)}
 	t.timelines = map[sqldb.TableName]*timeline{}
+	t.writtenTables = map[sqldb.TableName]bool{}
 	t.status = &status{host: host, counts: map[string]float64{}}
 	t.offsets = &offsets{
 		db:        db,
@@ -87,6 +94,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 // the database may have lost records. None begins after its committed offset: only a record tells whether the stored
 // one belongs to the topic as it is now.
 func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (connectapi.Offsets, error) {
+	maps.Copy(t.offsets.committed, committed)
 	if !t.settings.isExactlyOnce || len(committed) == 0 {
 		return nil, nil
 	}
@@ -98,7 +106,6 @@ func (t *task) Assigned(ctx context.Context, committed connectapi.Offsets) (conn
 	// Without a stored offset, the connector may have worked without exactly_once so far.
 	starts := connectapi.Offsets{}
 	for tp, offset := range committed {
-		t.offsets.committed[tp] = offset
 		if stored := t.offsets.claims[tp].stored.next; 0 < stored && stored < offset {
 			starts[tp] = stored
 			t.host.Log().Info("a partition begins at the offset in the table of offsets, which is below the "+
@@ -157,6 +164,7 @@ func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) er
 			t.status.count(&t.batch)
 			t.status.warnOfRounding(&t.batch)
 			t.checkTruncations()
+			t.noteWrittenTables()
 			t.done = seen
 			t.beginBatch()
 		}
@@ -222,11 +230,33 @@ func (t *task) fill(ctx context.Context, c *change) error {
 	if err := t.events.readKey(&e, &c.record); err != nil {
 		return blame(err)
 	}
+	wasMissing := target.description == nil
 	l, err := t.layoutOf(ctx, target, &e)
 	if err != nil {
 		return err
 	}
+	if wasMissing && t.hadEarlierRecords(target, &c.record) {
+		t.status.warnOfLostTable(target)
+	}
 	return blame(t.encode(c, l, &e))
+}
+
+// hadEarlierRecords reports whether records before this one were meant for its table.
+func (t *task) hadEarlierRecords(target *table, record *connectapi.Record) bool {
+	origin := record.Original
+	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
+	hasOneTable := record.Topic == origin.Topic && !t.settings.needsSource(record.Topic)
+	hasOffset := t.offsets.committed[tp] > 0 || t.offsets.claims[tp].stored.next > 0
+	return t.writtenTables[target.name] || hasOneTable && hasOffset
+}
+
+// noteWrittenTables is called for a batch that is committed.
+func (t *task) noteWrittenTables() {
+	for _, target := range t.batch.tables() {
+		if target.description != nil && len(t.writtenTables) < maxWrittenTables {
+			t.writtenTables[target.name] = true
+		}
+	}
 }
 
 // skips reports whether an event is left out, and counts it if the user should know.

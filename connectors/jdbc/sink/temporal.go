@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -37,7 +38,7 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 	case k == durationKind, k == timeKind && e.column.kind != localTimestampKind:
 		return appendClock(dst, n, e.field.unit), nil
 	case k == dateKind:
-		return e.appendTimestamp(dst, time.Unix(n*int64(day/time.Second), 0).UTC())
+		return e.appendTimestamp(dst, time.Unix(n*int64(day/time.Second), 0).UTC(), e.field.kind)
 	case n == positiveInfinity:
 		return append(dst, "infinity"...), nil
 	case n == negativeInfinity:
@@ -45,7 +46,7 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 	}
 
 	perSecond := int64(time.Second / e.field.unit)
-	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC())
+	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC(), e.field.kind)
 }
 
 // appendTemporalText appends a time in the form of ISO 8601. What is not understood is left to the database.
@@ -54,9 +55,64 @@ func (e *encoder) appendTemporalText(dst, text []byte) ([]byte, error) {
 		return append(dst, text...), nil
 	}
 	if t, err := time.Parse(time.RFC3339Nano, string(text)); err == nil {
-		return e.appendTimestamp(dst, t.UTC())
+		return e.appendTimestamp(dst, t.UTC(), e.field.kind)
 	}
 	return append(dst, bytes.TrimSuffix(text, []byte("Z"))...), nil
+}
+
+// The forms of ISO 8601 and of SQL, after a T was replaced by a space. Each may have a fraction of a second.
+var (
+	localLayouts = []string{time.DateTime, "2006-01-02 15:04", time.DateOnly}
+	zonedLayouts = []string{
+		time.DateTime + "Z07:00", time.DateTime + "Z0700", time.DateTime + "Z07", time.DateTime + " Z07:00",
+		time.DateTime + " Z0700", "2006-01-02 15:04Z07:00",
+	}
+)
+
+// appendTimestampText appends a plain string for a column of timestamps. The databases would drop its offset, or would
+// not know db.timezone. What is not understood is left to them.
+func (e *encoder) appendTimestampText(dst, text []byte) ([]byte, error) {
+	spaced := strings.Replace(string(text), "T", " ", 1)
+	for _, layout := range localLayouts {
+		if t, err := time.Parse(layout, spaced); err == nil {
+			return e.appendTimestamp(dst, t, localTimestampKind)
+		}
+	}
+	for _, layout := range zonedLayouts {
+		if t, err := time.Parse(layout, spaced); err == nil {
+			return e.appendTimestamp(dst, t.UTC(), instantKind)
+		}
+	}
+	return append(dst, text...), nil
+}
+
+var firstGregorianDay = time.Date(1582, time.October, 15, 0, 0, 0, 0, time.UTC)
+
+// dateOf returns the date of a time in the calendar of the field.
+func (e *encoder) dateOf(t time.Time) (year int, month time.Month, dayOfMonth int) {
+	year, month, dayOfMonth = t.Date()
+	if year > firstGregorianDay.Year() {
+		return year, month, dayOfMonth
+	}
+
+	midnight := time.Date(year, month, dayOfMonth, 0, 0, 0, 0, time.UTC)
+	isOld := midnight.Before(firstGregorianDay)
+	e.hasOldDate = e.hasOldDate || isOld
+	if isOld && e.field.isJulian {
+		return julianDate(midnight)
+	}
+	return year, month, dayOfMonth
+}
+
+// julianDate returns the date of a day in the Julian calendar, in which every fourth year is a leap year.
+func julianDate(midnight time.Time) (year int, month time.Month, dayOfMonth int) {
+	const daysInFourYears = 4*365 + 1
+	const gregorianLead = 13 // in 1970
+
+	// From 1901 to 2099 both calendars have the same leap years. So the date is found there, and then moved back.
+	days := int(midnight.Unix()/int64(day/time.Second)) - gregorianLead
+	year, month, dayOfMonth = time.Date(1970, time.January, 1+days%daysInFourYears, 0, 0, 0, 0, time.UTC).Date()
+	return year + 4*(days/daysInFourYears), month, dayOfMonth
 }
 
 // appendClock appends a time of day, or a duration. It may be negative, or have more than 24 hours.
@@ -77,9 +133,9 @@ func appendClock(dst []byte, n int64, unit time.Duration) []byte {
 	return dst
 }
 
-// appendTimestamp appends a time in UTC. That of a field without a zone is what a clock showed, in whatever zone.
-func (e *encoder) appendTimestamp(dst []byte, t time.Time) ([]byte, error) {
-	isInstant := e.field.kind == instantKind || e.field.kind == zonedTimestampKind
+// appendTimestamp appends a time in UTC. For a kind without a zone that is what a clock showed, in whatever zone.
+func (e *encoder) appendTimestamp(dst []byte, t time.Time, k kind) ([]byte, error) {
+	isInstant := k == instantKind || k == zonedTimestampKind
 	hasZone := e.column.kind == zonedTimestampKind
 	switch {
 	case isInstant && !hasZone:
@@ -88,7 +144,7 @@ func (e *encoder) appendTimestamp(dst []byte, t time.Time) ([]byte, error) {
 		t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), e.zone).UTC()
 	}
 
-	year, month, dayOfMonth := t.Date()
+	year, month, dayOfMonth := e.dateOf(t)
 	era := ""
 	switch {
 	case e.dialect == sqldb.PostgreSQL && year < 1:

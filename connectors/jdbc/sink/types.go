@@ -57,6 +57,10 @@ type field struct {
 	index  int // among the values of the key and the row
 
 	isInferred bool // the record has no schema
+
+	// These are for Kafka Connect's own dates and timestamps.
+	isJulian          bool // before 15 October 1582
+	isCalendarAssumed bool // the user has not said whether that is so
 }
 
 // logicalType is a schema whose name gives it a meaning.
@@ -270,3 +274,5 @@ func kindOfColumn(d sqldb.Dialect, typeName string) kind {
 	}
 	return columnKinds[typeName[strings.LastIndexByte(typeName, '.')+1:]] // PostGIS may be in another schema
 }
+
+func (k kind) isTimestamp() bool { return k == localTimestampKind || k == zonedTimestampKind }

@@ -96,7 +96,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		truncate.enabled unavailable.value.placeholder delivery.guarantee table.name.format topics.to.tables.mapping
 		table.name.normalize quote.sql.identifiers quote.identifiers auto.create auto.evolve schema.evolution
 		fields.whitelist field.exclude.list string.output.value.column.name timestamp.fields.list batch.size query.timeout.ms
-		max.retries retry.backoff.ms trim.sensitive.log`
+		max.retries retry.backoff.ms trim.sensitive.log date.calendar.system`
 
 	undecided, err := idlekeys.Undecided[Config](new(settings).keyConditions(), always)
 

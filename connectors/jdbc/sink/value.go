@@ -69,7 +69,8 @@ type encoder struct {
 	cell    []byte           // of the current element
 	json    jsonvalue.Format // of a document
 
-	fit fit // the worst since takeFit
+	isRounded  bool // since takeRounding
+	hasOldDate bool // it has got a date from before the Gregorian calendar
 }
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
@@ -104,7 +105,7 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 		err = cmp.Or(err, e.checkSQLiteDigits(cell))
 	case e.column.kind.isNumber():
 		if err = e.checkNumber(cell); err == nil {
-			e.fit = max(e.fit, e.fitOf(v, cell))
+			e.isRounded = e.isRounded || e.rounds(v, cell)
 		}
 	case !utf8.Valid(cell):
 		err = errNoUTF8
@@ -132,6 +133,8 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 		return e.appendDecimal(dst, v)
 	case k.isTemporal(), k == durationKind:
 		return e.appendTemporal(dst, v)
+	case k == textKind && e.column.kind.isTimestamp() && e.dialect != sqldb.SQLite:
+		return e.appendTimestampText(dst, v.Encoded())
 	case k == bitsKind && e.column.kind != bytesKind:
 		return e.appendBits(dst, v.Encoded()), nil
 	case k == pointKind, k == geometryKind:

@@ -29,12 +29,6 @@ func (t *task) writeBatch(ctx context.Context) error {
 		return nil
 	}
 
-	if t.batch.dependsOnWidths {
-		if err := t.checkUnchanged(ctx); err != nil {
-			return err
-		}
-	}
-
 	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
 	changes := t.batch.writable()
 	isWhole := len(changes) == len(t.batch.changes)
@@ -44,7 +38,7 @@ func (t *task) writeBatch(ctx context.Context) error {
 		}
 	}
 
-	if err := t.checkUnchanged(ctx); err != nil {
+	if err := t.checkUnchanged(ctx, t.db); err != nil {
 		return err
 	}
 	err := t.write(ctx, changes, inHalves)
@@ -71,7 +65,10 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 			return err
 		}
 		if how == allAtOnce {
-			return t.apply(ctx, tx, changes)
+			if err := t.apply(ctx, tx, changes); err != nil {
+				return err
+			}
+			return t.checkUnchanged(ctx, tx) // I7
 		}
 
 		if how == inHalvesUndeferred {
@@ -84,6 +81,11 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 		}
 		if err := t.checkConstraints(ctx, tx); err != nil {
 			return err
+		}
+		if canRollBack(changes) {
+			if err := t.checkUnchanged(ctx, tx); err != nil { // I7
+				return err
+			}
 		}
 		return t.reportFailures()
 	})
