@@ -8,8 +8,15 @@ import (
 	"strconv"
 )
 
+// MaxValues limits the members and elements into which a value is taken apart. Each of them takes 50 to 400 bytes of
+// memory, and a nested struct takes no encoded byte at all. JSON of one megabyte is always within the limit.
+const MaxValues = 500_000
+
+// ErrTooManyValues is the error for more than [MaxValues].
+var ErrTooManyValues = fmt.Errorf("it has more than %d members and elements; split it into several records", MaxValues)
+
 // DecodeBytes returns an encoded value as a Go value, which has its own memory. Nil data is null. Without a schema,
-// the value is JSON.
+// the value is JSON. With one it may have up to [MaxValues] parts; a [Reader] can go through a larger value.
 func DecodeBytes(s *Schema, data []byte) (any, error) {
 	if data == nil {
 		return nil, nil
@@ -33,8 +40,13 @@ func DecodeBytes(s *Schema, data []byte) (any, error) {
 	return value, nil
 }
 
-// Decode reads a value that is part of another one, as a Go value.
+// Decode reads a value that is part of another one, as a Go value. A reader decodes at most [MaxValues] until its Reset.
 func (r *Reader) Decode(s *Schema) any {
+	r.decodedValues++
+	if r.decodedValues > MaxValues && r.err == nil {
+		r.err = DataError(ErrTooManyValues)
+	}
+
 	if s.optional && !r.Union() {
 		return nil
 	}

@@ -11,10 +11,11 @@ import (
 // After the first error, all methods return zero values, and Err returns the error. So it can be checked once
 // at the end. A copy of a Reader continues at the same place.
 type Reader struct {
-	buf         []byte
-	off         int
-	err         error
-	emptyValues int // see countEmptyValues
+	buf           []byte
+	off           int
+	err           error
+	emptyValues   int // see countEmptyValues
+	decodedValues int // see Decode
 }
 
 // NewReader returns a reader for an encoded value, or for a part of one. A whole value of type string or
@@ -25,7 +26,7 @@ func NewReader(encoded []byte) Reader {
 
 // Reset makes the reader read another value.
 func (r *Reader) Reset(encoded []byte) {
-	r.buf, r.off, r.err, r.emptyValues = encoded, 0, nil, 0
+	*r = Reader{buf: encoded}
 }
 
 // Err returns the first error.

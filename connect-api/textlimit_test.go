@@ -1,6 +1,7 @@
 package connectapi
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -14,5 +15,25 @@ func TestTextOfAValueIsBounded(t *testing.T) {
 
 	if KindOf(err) != Data || len(text) > 0 {
 		t.Errorf("got %d bytes, %v", len(text), err)
+	}
+}
+
+func TestNestedStructsCountAgainstTheLimitOfValues(t *testing.T) {
+	const depth, count = 25, MaxValues / 20
+	element := BooleanSchema
+	for range depth {
+		element = NewStruct("").Field("a", element).MustBuild()
+	}
+	encoded := AppendEnd(append(AppendBlock(nil, count), make([]byte, count)...))
+	value := NewValue(NewArray(element).MustBuild(), encoded)
+
+	_, decodeErr := value.Decode()
+	_, textErr := value.AppendText(nil)
+	_, defaultErr := NewArray(element).BuildWithDefault(encoded)
+
+	for _, err := range []error{decodeErr, textErr, defaultErr} {
+		if !errors.Is(err, ErrTooManyValues) {
+			t.Errorf("got %v", err)
+		}
 	}
 }

@@ -1,13 +1,12 @@
 package jsonvalue
 
-import "fmt"
+import connectapi "github.com/penstockio/penstock/connect-api"
 
-// MaxValues limits the members and elements into which a record is taken apart. Each of them takes 50 to 400 bytes of
-// memory, and may have only two in the record. So JSON of one megabyte is always within the limit.
-const MaxValues = 500_000
+// MaxValues is the limit of package connectapi, which holds for JSON, too.
+const MaxValues = connectapi.MaxValues
 
 // ErrTooManyValues is the error for more than [MaxValues].
-var ErrTooManyValues = fmt.Errorf("it has more than %d members and elements; split it into several records", MaxValues)
+var ErrTooManyValues = connectapi.ErrTooManyValues
 
 // CountValues returns how many values a JSON text has at all depths. An empty object or array counts twice. It takes no
 // memory, so it can be called before the text is decoded.

@@ -150,28 +150,16 @@ func parseSchema(text []byte) (*connectapi.Schema, error) {
 	if err != nil {
 		return nil, fmt.Errorf("a schema must be a JSON object: %w", err)
 	}
-	return parsed.build(&defaultsRoom{left: defaultsPerSchemaByte*len(text) + freeDefaultsSize}, 0)
+	return parsed.build(&jsonvalue.Defaults{MaxBytes: defaultsPerSchemaByte*len(text) + freeDefaultsSize}, 0)
 }
 
-// A default gets the defaults of the fields that it leaves out, so it can be much longer than its text.
+// These limit the bytes of all defaults in a schema.
 const (
 	defaultsPerSchemaByte = 8
 	freeDefaultsSize      = 64 << 10
 )
 
-// defaultsRoom limits the bytes of all defaults in a schema.
-type defaultsRoom struct{ left int }
-
-func (r *defaultsRoom) parse(s *connectapi.Schema, text []byte) ([]byte, error) {
-	parser := jsonvalue.Parser{Format: jsonvalue.Format{}.Limited(r.left)}
-	encoded, err := parser.Parse([]byte{}, s, text)
-	if r.left -= len(encoded); r.left < 0 {
-		return nil, fmt.Errorf("the defaults are more than %d times as long as their schema", defaultsPerSchemaByte)
-	}
-	return encoded, err
-}
-
-func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, error) {
+func (t *schemaText) build(defaults *jsonvalue.Defaults, depth int) (*connectapi.Schema, error) {
 	if t == nil {
 		return nil, errors.New("a part of the schema is missing (items, keys, values or a field)")
 	}
@@ -179,7 +167,7 @@ func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, e
 		return nil, fmt.Errorf("a schema nested deeper than %d", connectapi.MaxSchemaDepth)
 	}
 
-	builder, err := t.newBuilder(room, depth)
+	builder, err := t.newBuilder(defaults, depth)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +180,7 @@ func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, e
 		return s, err
 	}
 
-	encoded, err := room.parse(s, t.Default)
+	encoded, err := defaults.Parse(s, t.Default)
 	if err != nil {
 		return nil, fmt.Errorf("default of %s: %w", s, err)
 	}
@@ -200,7 +188,7 @@ func (t *schemaText) build(room *defaultsRoom, depth int) (*connectapi.Schema, e
 }
 
 // newBuilder returns a builder that has the type and its parts.
-func (t *schemaText) newBuilder(room *defaultsRoom, depth int) (*connectapi.Builder, error) {
+func (t *schemaText) newBuilder(defaults *jsonvalue.Defaults, depth int) (*connectapi.Builder, error) {
 	schemaType, ok := parseJSONTypeName(t.Type)
 	if !ok {
 		return nil, fmt.Errorf("unknown schema type %q", t.Type)
@@ -208,18 +196,18 @@ func (t *schemaText) newBuilder(room *defaultsRoom, depth int) (*connectapi.Buil
 
 	switch schemaType {
 	case connectapi.TypeArray:
-		items, err := t.Items.build(room, depth+1)
+		items, err := t.Items.build(defaults, depth+1)
 		if err != nil {
 			return nil, err
 		}
 		return connectapi.NewArray(items), nil
 
 	case connectapi.TypeMap:
-		keys, err := t.Keys.build(room, depth+1)
+		keys, err := t.Keys.build(defaults, depth+1)
 		if err != nil {
 			return nil, err
 		}
-		values, err := t.Values.build(room, depth+1)
+		values, err := t.Values.build(defaults, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -228,7 +216,7 @@ func (t *schemaText) newBuilder(room *defaultsRoom, depth int) (*connectapi.Buil
 	case connectapi.TypeStruct:
 		builder := connectapi.NewStruct(t.Name)
 		for _, field := range t.Fields {
-			schema, err := field.build(room, depth+1)
+			schema, err := field.build(defaults, depth+1)
 			if err != nil {
 				return nil, err
 			}

@@ -54,50 +54,10 @@ func (c *stringConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.
 		return v.Encoded(), nil
 	case s != nil && s.Name() == connectapi.DecimalName:
 		c.text, err = javatext.Append(c.text[:0], v)
-	case hasTooManyValues(v):
-		return nil, connectapi.DataError(fmt.Errorf("writing a value as text: %w", jsonvalue.ErrTooManyValues))
 	default:
 		c.text, err = v.AppendText(c.text[:0])
 	}
 	return c.text, err
-}
-
-// hasTooManyValues reports whether a value with a schema is too large to be decoded into a tree, as for its text.
-func hasTooManyValues(v connectapi.Value) bool {
-	const harmlessSize = jsonvalue.MaxValues / connectapi.MaxSchemaDepth // each byte may be in nested structs
-	if s := v.Schema(); s == nil || s.Type().Primitive() || len(v.Encoded()) < harmlessSize {
-		return false
-	}
-	r := v.Reader()
-	return countValues(v.Schema(), &r, 0) > jsonvalue.MaxValues
-}
-
-// countValues reads a value that is not null, and adds its parts to count. It stops when there are too many.
-func countValues(s *connectapi.Schema, r *connectapi.Reader, count int) int {
-	countPart := func(s *connectapi.Schema) {
-		if count++; count <= jsonvalue.MaxValues && (!s.Optional() || r.Union()) {
-			count = countValues(s, r, count)
-		}
-	}
-
-	switch s.Type() {
-	case connectapi.TypeStruct:
-		for _, f := range s.Fields() {
-			countPart(f.Schema)
-		}
-	case connectapi.TypeArray, connectapi.TypeMap:
-		for n := r.Block(s); n > 0 && count <= jsonvalue.MaxValues; n = r.Block(s) {
-			for range n {
-				if s.Type() == connectapi.TypeMap {
-					countPart(s.Keys())
-				}
-				countPart(s.Elem())
-			}
-		}
-	default:
-		r.SkipPresent(s)
-	}
-	return count
 }
 
 func (c *stringConverter) Decode(_ context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {

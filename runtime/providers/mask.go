@@ -29,9 +29,10 @@ var (
 		`(?:\s*=|"\s*:)\s*["']?([^\s;&,"']+)` +
 		`|authorization"?\s*[=:]\s*"?(?:\w+ )?([^\s;&,"]+)`)
 
-	// These match the places in which a password may have any punctuation: the query of a URL, quotes, the braces of SQL
-	// Server, and the URLs of Oracle. They are apart for the same reason.
+	// These match the places in which a password may have any punctuation: the query of a URL, quotes, the lists and braces
+	// of SQL Server, and the URLs of Oracle. They are apart for the same reason.
 	queryPassword  = regexp.MustCompile(`(?i)[?&][\w.]*password=([^&\s]+)`)
+	listedPassword = regexp.MustCompile(`(?i)(?:^|;)\s*\w*(?:password|pwd)\s*=\s*([^;]+)`)
 	quotedPassword = regexp.MustCompile(`(?i)password\s*=\s*(?:"([^"]+)"|'([^']+)')`)
 	bracedPassword = regexp.MustCompile(`(?i)password\s*=\s*\{([^}]+)\}`)
 	oraclePassword = regexp.MustCompile(`(?i)jdbc:oracle:\w+:[^/@\s]*/(?:"([^"]+)"|([^@]+))@`)
@@ -58,7 +59,9 @@ func hasSecretName(key string, keys *connectapi.ConfigDef) bool {
 // findSecretParts returns the submatches of all secrets that are a part of a value.
 func findSecretParts(value string) [][]string {
 	var parts [][]string
-	for _, pattern := range []*regexp.Regexp{userInfo, secretParameter, queryPassword, quotedPassword, bracedPassword, oraclePassword} {
+	for _, pattern := range []*regexp.Regexp{
+		userInfo, secretParameter, queryPassword, listedPassword, quotedPassword, bracedPassword, oraclePassword,
+	} {
 		parts = append(parts, pattern.FindAllStringSubmatch(value, -1)...)
 	}
 	return parts

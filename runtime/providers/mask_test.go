@@ -28,6 +28,8 @@ var maskCases = []struct{ key, value, shown string }{
 	{"g.url", `jdbc:oracle:oci:scott/"@canary"@orcl`, "[hidden]"},
 	{"h.url", "jdbc:oracle:thin:@//host:1521/orcl", ""},
 	{"i.url", "jdbc:oracle:thin:scott/${env:A}@orcl", ""},
+	{"k.url", "jdbc:sqlserver://host;user=u;password=&canary", "[hidden]"},
+	{"l.url", "jdbc:sqlserver://host;trustStorePassword=,canary;user=u", "[hidden]"},
 	{"j.options", `user=u password=" canary"`, "[hidden]"},
 	{"d.url", "https://${env:USER}:canary@host/", "[hidden]${env:USER}[hidden]"},
 	{"a.password", "canary${env:A}", "[hidden]${env:A}"},
@@ -140,7 +142,7 @@ func TestHidingDoesNotMultiplyAText(t *testing.T) {
 
 // With quadratic time each of these would take many minutes.
 func TestUnclosedPasswordsTakeLinearTime(t *testing.T) {
-	for _, text := range []string{"jdbc:oracle:a:/?password=x ", "password={ ?password=x "} {
+	for _, text := range []string{"jdbc:oracle:a:/?password=x ", "password={ ?password=x ", "; ;password=&"} {
 		if masked := Mask(map[string]string{"x": strings.Repeat(text, 10_000)}, nil); masked["x"] != "[hidden]" {
 			t.Errorf("%s is shown", text)
 		}

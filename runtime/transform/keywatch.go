@@ -331,7 +331,12 @@ func fieldText(v connectapi.Value, name string) string {
 	return textOf(field)
 }
 
+// textOf returns a value in a form for comparisons. One with parts stays encoded, since its text may be far longer.
 func textOf(v connectapi.Value) string {
+	if s := v.Schema(); s != nil && !s.Type().Primitive() {
+		return string(v.Encoded())
+	}
+
 	text, err := v.AppendText(nil)
 	if err != nil {
 		return string(v.Encoded())

@@ -109,3 +109,15 @@ func TestChainDoesNotWarnOfKeysThatTheSinkIgnores(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyWithLongNamesIsComparedWithoutItsText(t *testing.T) {
+	element := connectapi.NewStruct("").Field(strings.Repeat("n", 1000), connectapi.Int32Schema).MustBuild()
+	schema := connectapi.NewStruct("").Field("id", connectapi.NewArray(element).MustBuild()).MustBuild()
+	encoded := connectapi.AppendEnd(append(connectapi.AppendBlock(nil, 1000), make([]byte, 1000)...))
+
+	texts := fieldTexts(connectapi.NewValue(schema, encoded))
+
+	if size := len(texts["id"]); size == 0 || size > len(encoded) {
+		t.Errorf("a key of %d bytes has a text of %d", len(encoded), size)
+	}
+}

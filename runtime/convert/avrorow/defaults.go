@@ -14,7 +14,7 @@ import (
 
 const (
 	maxDefaultsSize = 16 << 20 // of all defaults in a schema
-	valueOverhead   = 32       // the bytes that are counted for each value beside its text
+	valueOverhead   = 40       // counted for each value beside its text, so that there are fewer than connectapi.MaxValues
 )
 
 // defaultsSize estimates the memory that the defaults of a schema take. A short text can need very much, because the

@@ -29,6 +29,7 @@ func ReadSchemaAndProperties(s *jsonschema.Schema) (*connectapi.Schema, jsonvalu
 		texts:      jsonschema.NewTexts(s),
 		known:      map[*compiler.Schema]keywords{},
 		properties: jsonvalue.Properties{},
+		defaults:   jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes},
 	}
 	converted, err := r.schema(s.Root)
 	if err != nil {
@@ -37,10 +38,14 @@ func ReadSchemaAndProperties(s *jsonschema.Schema) (*connectapi.Schema, jsonvalu
 	return converted, r.properties, nil
 }
 
+// maxDefaultsBytes limits all defaults of a schema together.
+const maxDefaultsBytes = 1 << 20
+
 type schemaReader struct {
 	texts      *jsonschema.Texts
 	known      map[*compiler.Schema]keywords // of every schema that was added to a conjunction
 	properties jsonvalue.Properties
+	defaults   jsonvalue.Defaults
 	open       []*compiler.Schema // what is being read, from the outermost to the innermost
 	count      int
 }
@@ -159,8 +164,7 @@ func (r *schemaReader) build(builder *connectapi.Builder, s *compiler.Schema) (*
 	if err != nil || known.Default == nil || string(known.Default) == "null" {
 		return built, err
 	}
-	parser := jsonvalue.Parser{Format: jsonvalue.Format{IsJSONSchema: true}}
-	encoded, err := parser.Parse([]byte{}, built, known.Default)
+	encoded, err := r.defaults.Parse(built, known.Default)
 	if err != nil {
 		return nil, fmt.Errorf("the default of %s: %w", built, err)
 	}

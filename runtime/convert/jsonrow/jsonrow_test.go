@@ -191,3 +191,18 @@ func TestSchemasThatKafkaConnectCantHave(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultsThatRepeatOtherDefaultsAreBounded(t *testing.T) {
+	nulls := "[" + strings.Repeat("null,", 2000) + "null]"
+	text := `{"type":"array","default":` + nulls + `,"items":{"type":"string","default":"` + strings.Repeat("x", 2000) + `"}}`
+	parsed, err := jsonschema.Parse(text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = ReadSchema(parsed)
+
+	if err == nil || !strings.Contains(err.Error(), "is longer than") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -48,8 +48,14 @@ const maxMessages = 10_000
 
 // planner builds the plans of messages.
 type planner struct {
-	open  []protoreflect.FullName
-	count int
+	open     []protoreflect.FullName
+	count    int
+	defaults jsonvalue.Defaults
+}
+
+func newPlanner() *planner {
+	const maxDefaultsBytes = 1 << 20 // of a schema, together
+	return &planner{defaults: jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}}
 }
 
 func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
@@ -130,8 +136,7 @@ func (p *planner) field(d protoreflect.FieldDescriptor) (field, error) {
 	if f.schema, err = builder.Build(); err != nil || params[defaultParameter] == "" {
 		return f, err
 	}
-	parser := jsonvalue.Parser{Format: jsonvalue.Format{IsJSONSchema: true}}
-	encoded, err := parser.Parse([]byte{}, f.schema, []byte(params[defaultParameter]))
+	encoded, err := p.defaults.Parse(f.schema, []byte(params[defaultParameter]))
 	if err != nil {
 		return f, fmt.Errorf("%s: %w", defaultParameter, err)
 	}

@@ -34,7 +34,7 @@ func (t fieldType) isStruct() bool {
 
 // schema returns the schema that says what the values mean.
 func (t fieldType) schema() (*connectapi.Schema, error) {
-	v, err := (&planner{}).value(t.FieldDescriptor, t.params)
+	v, err := newPlanner().value(t.FieldDescriptor, t.params)
 	if err != nil {
 		return nil, err
 	}
