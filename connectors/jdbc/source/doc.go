@@ -6,7 +6,7 @@
 //
 //  1. From time to time it makes a new plan: it finds the columns that order the rows (plan.go), and looks whether
 //     the table has gone back behind the position (history.go).
-//  2. It asks the database up to where no more rows can appear (horizon.go).
+//  2. It asks the database up to where no more rows can appear (horizon.go, innodb.go).
 //  3. It selects the rows between its position and that bound (statements.go). They arrive as text, one after the
 //     other (session.go), and are encoded (columns.go, values.go, times.go) into the batch of the current Read.
 //

@@ -13,9 +13,14 @@ import (
 )
 
 const (
-	// innoDBMargin is how old InnoDB's list of transactions may be. It is only renewed when nobody has read it for
-	// 0.1 seconds, so a task must not ask more often than this either.
+	// innoDBMargin is how long a statement may take until InnoDB lists its transaction.
 	innoDBMargin = time.Second
+
+	// innoDBInterval is how seldom a task asks for that list. Other transactions wait while it is made.
+	innoDBInterval = time.Second
+
+	// maxStartError is by how much two answers about the start of one transaction may differ. MySQL only tells its age.
+	maxStartError = 3 * time.Second
 
 	// longWait is how long a transaction must have been open until the status names it.
 	longWait = time.Minute
@@ -30,13 +35,14 @@ type horizon struct {
 	now     time.Time // by the database's clock
 	settled time.Time // all known transactions that began before this time have ended
 	session string    // that has the oldest transaction
+	err     error     // errIncompleteList, if that was the last answer
 }
 
 // refresh asks the database again.
 func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
 	d := s.db.Dialect
-	if d.IsMySQL() && cfg.WaitsForOldest && time.Since(h.askedAt) < innoDBMargin {
-		return nil
+	if d.IsMySQL() && cfg.WaitsForOldest && time.Since(h.askedAt) < innoDBInterval {
+		return h.err
 	}
 
 	next := horizon{askedAt: time.Now()}
@@ -51,8 +57,18 @@ func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
 	next.settled = next.now
 	if cfg.WaitsForOldest && oldestStatement(d) != "" {
 		if err := next.findOldest(ctx, s); err != nil && !lacksProcessPrivilege(err) {
-			return fmt.Errorf("looking for open transactions: %w", err)
+			err = fmt.Errorf("looking for open transactions: %w", err)
+			if errors.Is(err, errIncompleteList) {
+				h.askedAt, h.err = next.askedAt, err
+			}
+			return err
 		}
+	}
+
+	// The status must not change while the task waits for one transaction.
+	isSameWait := h.waitsFor() != "" && next.session == h.session && next.settled.Sub(h.settled).Abs() < maxStartError
+	if isSameWait {
+		next.settled = h.settled
 	}
 	*h = next
 	return nil
@@ -69,14 +85,29 @@ func (h *horizon) findOldest(ctx context.Context, s *session) error {
 		if err != nil {
 			return err
 		}
-		if start.Before(h.settled) {
-			h.settled, h.session = start, row[1]
-		}
+		h.holdAt(start, row[1])
 	}
-	if s.db.Dialect.IsMySQL() {
-		h.settled = h.settled.Add(-innoDBMargin)
+	if !s.db.Dialect.IsMySQL() {
+		return nil
 	}
+
+	// InnoDB is asked second, so that a statement which ends meanwhile is seen at least once.
+	writers, err := listInnoDBWriters(ctx, s)
+	if err != nil {
+		return err
+	}
+	for _, w := range writers {
+		h.holdAt(h.now.Add(-w.maxAge), w.session)
+	}
+	h.settled = h.settled.Add(-innoDBMargin)
 	return nil
+}
+
+// holdAt notes the start of an open transaction.
+func (h *horizon) holdAt(start time.Time, session string) {
+	if start.Before(h.settled) {
+		h.settled, h.session = start, session
+	}
 }
 
 func lacksProcessPrivilege(err error) bool {

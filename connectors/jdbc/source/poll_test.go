@@ -161,11 +161,16 @@ func TestARowThatIsCommittedLateIsRead(t *testing.T) {
 			runs = append(runs, db.start(nil, mode))
 		}
 		careless := db.start(nil, "mode=timestamp", noWait, "timestamp.delay.interval.ms=1000")
+		if db.Dialect.IsMySQL() {
+			db.keepInnoDBTrxStale()
+		}
 
 		late := db.begin("INSERT INTO events (note) VALUES ('late')")
 		db.exec("INSERT INTO events (note) VALUES ('early')")
 		careless.await(1)
+		passedAt := careless.task.horizon.now
 		for _, r := range runs {
+			r.until("a later horizon", func() bool { return r.task.horizon.now.After(passedAt) })
 			r.expect()
 		}
 		if err := late.Commit(); err != nil {
@@ -195,6 +200,19 @@ func TestTheStatusNamesALongTransaction(t *testing.T) {
 		if atFirst != "" {
 			t.Errorf("at first the task waits for %s", atFirst)
 		}
+	})
+}
+
+func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
+	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, "2020-01-01 00:00:00")
+		r := db.start(nil, "mode=incrementing", "connection.sessionVariables=autocommit=0", noWait)
+		r.expect(1)
+
+		db.insert(2, 2, "2020-01-01 00:00:00")
+
+		r.expect(1, 2)
 	})
 }
 
@@ -379,7 +397,7 @@ func TestAStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
 
 		all := strings.TrimSuffix(oldestStatement(db.Dialect), "LIMIT 1") // other tests have transactions, too
 		testenv.Eventually(t, patience, "the statement is seen", func() bool {
-			return db.QueryRow("SELECT 1 FROM ("+all+") t WHERE trx_mysql_thread_id = "+session).Scan(new(int)) == nil
+			return db.QueryRow("SELECT 1 FROM ("+all+") t WHERE id = "+session).Scan(new(int)) == nil
 		})
 
 		if _, err := lock.Exec("DO RELEASE_LOCK('horizon')"); err != nil || <-inserted != nil {

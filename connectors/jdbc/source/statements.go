@@ -18,8 +18,10 @@ func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
 		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3"}
 		setIsolation = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
 	case sqldb.MySQL, sqldb.MariaDB:
-		// The server must wait for a slow reader, and MySQL must not answer with an old AUTO_INCREMENT.
-		statements = []string{"SET net_write_timeout = 3600 /*!80003 , information_schema_stats_expiry = 0 */"}
+		// The server must wait for a slow reader. It must not answer from an old snapshot or with an old AUTO_INCREMENT.
+		statements = []string{
+			"SET net_write_timeout = 3600, autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */",
+		}
 		setIsolation = "SET SESSION TRANSACTION ISOLATION LEVEL "
 	case sqldb.SQLServer:
 		setIsolation = "SET TRANSACTION ISOLATION LEVEL "
@@ -70,7 +72,8 @@ func clockStatement(d sqldb.Dialect) string {
 }
 
 // oldestStatement returns a query for the start, in UTC, and the session of the oldest transaction that may still
-// commit rows. It returns "" if the database can't tell.
+// commit rows. In MySQL it finds only running statements, and listInnoDBWriters finds the rest. It returns "" if the
+// database can't tell.
 func oldestStatement(d sqldb.Dialect) string {
 	switch d {
 	case sqldb.PostgreSQL:
@@ -84,9 +87,7 @@ WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS
 ORDER BY 1 LIMIT 1`
 	case sqldb.MySQL, sqldb.MariaDB:
 		// A statement has its time from its start, but may compute or wait for long before InnoDB sees it write.
-		return `SELECT CONVERT_TZ(trx_started, 'SYSTEM', '+00:00'), trx_mysql_thread_id
-FROM information_schema.innodb_trx WHERE trx_rows_modified > 0 OR trx_lock_structs > 0
-UNION ALL SELECT UTC_TIMESTAMP() - INTERVAL (time + 1) SECOND, id FROM information_schema.processlist
+		return `SELECT UTC_TIMESTAMP() - INTERVAL (time + 1) SECOND, id FROM information_schema.processlist
 WHERE command IN ('Query', 'Execute')
 	AND info REGEXP '^[[:space:]]*(/[*][^*]*[*]/[[:space:]]*)*(INSERT|REPLACE|UPDATE|LOAD|CALL)'
 ORDER BY 1 LIMIT 1`

@@ -213,7 +213,8 @@ func (t *task) endPoll() error {
 
 // hideQuery replaces an error of the database, which may repeat a part of a masked query.
 func hideQuery(cfg Config, err error) error {
-	isOurs := connectapi.KindOf(err) == connectapi.Config || errors.Is(err, errTimeout)
+	isOurs := connectapi.KindOf(err) == connectapi.Config || errors.Is(err, errTimeout) ||
+		errors.Is(err, errIncompleteList)
 	if cfg.MaskedQuery == "" || err == nil || isOurs {
 		return err
 	}

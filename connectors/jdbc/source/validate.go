@@ -193,8 +193,11 @@ func whyTransactionsAreUnknown(ctx context.Context, s *session, cfg Config) (rea
 	case !cfg.WaitsForOldest:
 		return "set timestamp.xmin.wait=true", nil
 	case d.IsMySQL():
-		if _, err = s.queryRow(ctx, oldestStatement(d)); lacksProcessPrivilege(err) {
+		if _, err = listInnoDBWriters(ctx, s); lacksProcessPrivilege(err) {
 			return "grant PROCESS to the user", nil
+		}
+		if errors.Is(err, errIncompleteList) { // tasks wait while that lasts, and say so
+			return "", nil
 		}
 		return "", err
 	}
