@@ -2,6 +2,7 @@ package source
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -325,6 +326,24 @@ func TestATableThatWasCreatedAnewIsNoticedOnce(t *testing.T) {
 		if strings.Contains(third.activity, connectapi.WarningPrefix) {
 			t.Errorf("the status is still %q", third.activity)
 		}
+	})
+}
+
+func TestAFileThatReplacesTheDatabaseIsRead(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		newer := newDatabase(t, sqldb.SQLite)
+		newer.createEvents()
+		newer.insert(1, 2, "2020-01-01 00:00:00")
+		db.createEvents()
+		db.insert(1, 1, "2020-01-01 00:00:00")
+		r := db.start(nil, "mode=incrementing")
+		r.expect(1)
+
+		if err := os.Rename(newer.Database(), db.Database()); err != nil {
+			t.Fatal(err)
+		}
+
+		r.expect(1, 2)
 	})
 }
 

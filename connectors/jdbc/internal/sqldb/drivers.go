@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	mssql "github.com/microsoft/go-mssqldb"
 	"github.com/microsoft/go-mssqldb/msdsn"
-	_ "modernc.org/sqlite" // registers the driver sqlite
+	"modernc.org/sqlite"
 )
 
 const applicationName = "penstock"
@@ -139,7 +139,11 @@ func openSQLite(u *jdbcURL) (*sql.DB, error) {
 	}
 
 	file := url.URL{Scheme: "file", Path: filepath.Clean(u.database), RawQuery: settings.Encode()}
-	return sql.Open("sqlite", file.String())
+	connector, err := sqlite.NewConnector(file.String())
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(sqliteConnector{connector, file.Path}), nil
 }
 
 func openSQLServer(u *jdbcURL, as login) (*sql.DB, error) {
