@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -21,11 +20,6 @@ const (
 	maxProblems  = 10
 )
 
-var (
-	limitingSuffix = regexp.MustCompile(`(?i)\b(LIMIT|FETCH)\b`)
-	limitedQuery   = regexp.MustCompile(`(?is)^\s*SELECT\s+TOP\b|\bLIMIT\s+\d+(\s*,\s*\d+|\s+OFFSET\s+\d+)?$|\bROWS\s+ONLY$`)
-)
-
 func validate(ctx context.Context, cfg Config) error {
 	db, err := openDatabase(cfg)
 	if err != nil {
@@ -34,7 +28,8 @@ func validate(ctx context.Context, cfg Config) error {
 	defer func() { _ = db.Close() }()
 
 	warnings := errors.Join(db.Warnings(), idlekeys.Warnings[Config](cfg.Raw, idleKeys(cfg, db.Dialect)))
-	if err := checkKeys(cfg); err != nil {
+	warnings = errors.Join(warnings, warnOfLimitedSubquery(cfg, db.Dialect))
+	if err := errors.Join(checkKeys(cfg), checkLimits(cfg, db.Dialect)); err != nil {
 		return errors.Join(err, warnings)
 	}
 
@@ -75,10 +70,6 @@ func checkKeys(cfg Config) error {
 	refuse(len(cfg.Whitelist) > 0 && len(cfg.Blacklist) > 0, "table.blacklist", "set either this or table.whitelist")
 	refuse(hasNames && hasPatterns, "table.include.list",
 		"table.include.list and table.exclude.list can't be used with table.whitelist or table.blacklist")
-	refuse(cfg.Mode == "timestamp" && limitingSuffix.MatchString(cfg.QuerySuffix), "query.suffix",
-		"a limit may end among rows with one timestamp, and the others would be lost; use mode=timestamp+incrementing")
-	refuse(!cfg.isBulk() && limitedQuery.MatchString(cfg.query()), cfg.queryKey(),
-		"its limit would apply before the new rows are selected, so later ones would be lost; move it to query.suffix")
 
 	_, includeErr := compilePatterns("table.include.list", cfg.IncludeList...)
 	_, excludeErr := compilePatterns("table.exclude.list", cfg.ExcludeList...)
