@@ -56,6 +56,12 @@ type moment struct {
 	isZero   bool          // its month or its day is 0, as MySQL allows
 }
 
+// isEndOfDay reports whether a time of day is 24:00:00, and stays so in UTC. A Time may have that value.
+func (m moment) isEndOfDay(k kind, zone *time.Location) bool {
+	isInUTC := m.offset == 0 && (k == zonedTime || instantOf(m.wall, zone).Equal(m.wall))
+	return isInUTC && m.wall.Equal(time.Unix(0, 0).Add(day))
+}
+
 // scanner reads the parts of a moment.
 type scanner struct {
 	rest      []byte
@@ -178,6 +184,9 @@ func temporalEncoder(cfg Config, db *sqldb.DB, k kind) encoder {
 		m, err := parseMoment(text)
 		if err != nil {
 			return nil, err
+		}
+		if (k == localTime || k == zonedTime) && m.isEndOfDay(k, zone) {
+			return connectapi.AppendInt(dst, day.Milliseconds()), nil
 		}
 		if k == localTime { // some drivers add a date
 			m.wall = time.Unix(0, int64(m.wall.Sub(m.wall.Truncate(day)))).UTC()
