@@ -106,6 +106,22 @@ func TestValidateNamesLateCommitsOnlyIfTheyLoseRows(t *testing.T) {
 	})
 }
 
+func TestValidateWarnsOfASequenceWithACache(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.exec(`CREATE TABLE "A" ("Id" int GENERATED ALWAYS AS IDENTITY (CACHE 20), changed timestamp NOT NULL)`,
+			"CREATE SEQUENCE shared CACHE 5", "CREATE TABLE b (id int NOT NULL DEFAULT nextval('shared'))",
+			"CREATE TABLE c (id serial, other int DEFAULT nextval('shared'))", "CREATE VIEW d AS SELECT * FROM c")
+		db.settings = db.values("mode=incrementing", "incrementing.column.name=id", "table.types=TABLE,VIEW")
+
+		checkContains(t, db.findings(), "mode: warning", `ALTER SEQUENCE "A_Id_seq" CACHE 1`, "5 ids of table public.b")
+		got := db.findings("table.whitelist=c,d") +
+			db.findings("table.whitelist=A", "mode=timestamp+incrementing", "timestamp.column.name=changed")
+		if got != "" {
+			t.Errorf("false alarm: %s", got)
+		}
+	})
+}
+
 func TestListsSelectTables(t *testing.T) {
 	for _, c := range []struct{ url, tables, settings, want string }{
 		{"postgresql", "public.a public.b x.c", "", "public.a public.b x.c"},

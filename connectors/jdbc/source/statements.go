@@ -115,6 +115,15 @@ WHERE table_schema = ? AND table_name = ?`, []any{column, table.Catalog, table.T
 	return "", nil
 }
 
+// cachedSequenceQuery asks PostgreSQL for the name and the cache of the sequence of a table's column, if each session
+// takes several numbers from it at once. The column may own the sequence, or only name it in its default.
+const cachedSequenceQuery = `SELECT seqrelid::regclass::text, seqcache FROM pg_sequence
+WHERE seqcache > 1 AND (seqrelid = pg_get_serial_sequence($1, $2)::regclass OR seqrelid IN (
+	SELECT d.refobjid FROM pg_attribute a
+	JOIN pg_attrdef f ON f.adrelid = a.attrelid AND f.adnum = a.attnum
+	JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass
+	WHERE a.attrelid = to_regclass($1) AND a.attname = $2))`
+
 // order writes the statements that read a table or a query in the order of a time and an id.
 type order struct {
 	dialect  sqldb.Dialect

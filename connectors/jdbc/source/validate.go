@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -92,16 +93,45 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		return errors.Join(problemsOf(err, "table.include.list", "the lists")...)
 	}
 
-	var problems []error
+	var problems, warnings []error
 	start := time.Now()
 	for _, table := range tables {
 		if len(problems) >= maxProblems || time.Since(start) > checkingTime {
 			break
 		}
-		_, err := makePlan(ctx, s, cfg, table)
+		p, err := makePlan(ctx, s, cfg, table)
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
+		if err == nil && len(warnings) < maxProblems {
+			if warning := warnOfCachedIDs(ctx, s, cfg, table, p); warning != nil {
+				warnings = append(warnings, warning)
+			}
+		}
 	}
-	return errors.Join(append(problems, warnOfMissingTables(cfg, s.db, all, tables))...)
+	warnings = append(warnings, warnOfMissingTables(cfg, s.db, all, tables))
+	return errors.Join(append(problems, warnings...)...)
+}
+
+// warnOfCachedIDs warns if the ids of a table are not given out in their order.
+func warnOfCachedIDs(ctx context.Context, s *session, cfg Config, table sqldb.TableName, p *plan) error {
+	d := s.db.Dialect
+	if d != sqldb.PostgreSQL || cfg.Mode != "incrementing" {
+		return nil
+	}
+
+	var sequence string
+	var cache int64
+	err := s.conn.QueryRowContext(ctx, cachedSequenceQuery, d.QuoteTable(table), p.idColumn.Name).Scan(&sequence, &cache)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+
+	text := fmt.Sprintf("each session takes %d ids of table %s at once, so if several insert, a new row can have a "+
+		"lower id than one that was read, and is lost. Run ALTER SEQUENCE %s CACHE 1, or use mode=timestamp+incrementing",
+		cache, table, sequence)
+	if err != nil {
+		text = fmt.Sprintf("looking for the sequence of table %s: %v; make sure that it has CACHE 1", table, err)
+	}
+	return &connectapi.ConfigWarning{Key: "mode", Text: text}
 }
 
 // problemsOf returns a connectapi.ConfigError for each of the joined errors about a subject. Those without a
