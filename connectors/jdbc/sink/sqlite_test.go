@@ -9,7 +9,7 @@ import (
 
 func TestRowsGoIntoTheFileThatHasReplacedTheDatabase(t *testing.T) {
 	t.Parallel()
-	for _, journal := range []string{"delete", "wal"} {
+	for _, journal := range []string{"wal", "delete"} {
 		for _, guarantee := range []string{"at_least_once", "exactly_once"} {
 			db := newDatabase(t, sqldb.SQLite)
 			db.SetMaxIdleConns(0)

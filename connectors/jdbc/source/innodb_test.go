@@ -40,7 +40,8 @@ func TestWritersAreFoundInTheStatusOfInnoDB(t *testing.T) {
 		{list + "(0x7f31), ACTIVE 70 sec" + none + "\nMariaDB thread id 3,\nSELECT '1 lock struct(s)'" + end, ""},
 		{list + "7, ACTIVE 0 sec" + none + ", undo log entries 1\nMariaDB thread id 3," + end, "3:1s"},
 		{list + "7, ACTIVE 2 sec inserting\nmysql tables in use 1, locked 1\nLOCK WAIT " + some +
-			"\nMySQL thread id 4,\n---TRANSACTION 6, ACTIVE 9 sec\n" + some + "\nMySQL thread id 5," + end, "4:3s 5:10s"},
+			"\nMySQL thread id 4,\n---TRANSACTION 6, ACTIVE 9 sec\n" + some +
+			"\nMySQL thread id 5," + end, "4:3s 5:10s"},
 		{list + "7, ACTIVE (PREPARED) 59 sec recovered trx\n" + some + end, "0:1m0s"},
 		{start + "... truncated...\n---TRANSACTION 7, ACTIVE 1 sec\n" + some + end, "incomplete"},
 		{start + "FAIL TO OBTAIN LOCK MUTEX, SKIP LOCK INFO PRINTING" + end, "incomplete"},

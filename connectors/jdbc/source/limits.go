@@ -26,8 +26,8 @@ func checkLimits(cfg Config, d sqldb.Dialect) error {
 		suffixErr = connectapi.ConfigErrorf("query.suffix",
 			"an offset would skip new rows at each poll, and they would be lost; remove it")
 	case suffix.hasLimit && !cfg.usesID():
-		suffixErr = connectapi.ConfigErrorf("query.suffix",
-			"a limit may end among rows with one timestamp, and the others would be lost; use mode=timestamp+incrementing")
+		suffixErr = connectapi.ConfigErrorf("query.suffix", "a limit may end among rows with one timestamp, "+
+			"and the others would be lost; use mode=timestamp+incrementing")
 	}
 	return errors.Join(queryErr, suffixErr)
 }

@@ -18,7 +18,7 @@ func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
 		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3"}
 		setIsolation = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
 	case sqldb.MySQL, sqldb.MariaDB:
-		// The server must wait for a slow reader. It must not answer from an old snapshot or with an old AUTO_INCREMENT.
+		// The server must wait for a slow reader. It must not use an old snapshot or an old AUTO_INCREMENT.
 		statements = []string{
 			"SET net_write_timeout = 3600, autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */",
 		}

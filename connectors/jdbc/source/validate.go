@@ -120,14 +120,15 @@ func warnOfCachedIDs(ctx context.Context, s *session, cfg Config, table sqldb.Ta
 
 	var sequence string
 	var cache int64
-	err := s.conn.QueryRowContext(ctx, cachedSequenceQuery, d.QuoteTable(table), p.idColumn.Name).Scan(&sequence, &cache)
+	row := s.conn.QueryRowContext(ctx, cachedSequenceQuery, d.QuoteTable(table), p.idColumn.Name)
+	err := row.Scan(&sequence, &cache)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
 
 	text := fmt.Sprintf("each session takes %d ids of table %s at once, so if several insert, a new row can have a "+
-		"lower id than one that was read, and is lost. Run ALTER SEQUENCE %s CACHE 1, or use mode=timestamp+incrementing",
-		cache, table, sequence)
+		"lower id than one that was read, and is lost. Run ALTER SEQUENCE %s CACHE 1, "+
+		"or use mode=timestamp+incrementing", cache, table, sequence)
 	if err != nil {
 		text = fmt.Sprintf("looking for the sequence of table %s: %v; make sure that it has CACHE 1", table, err)
 	}
