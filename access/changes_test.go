@@ -127,7 +127,7 @@ func TestSessionsEndWithTheirPasswordOrTheirUser(t *testing.T) {
 		"another password": {func(t *testing.T, s *access.Store) { accesstest.PutUser(t, s, access.User{Name: "ann"}) }, true, false},
 		"deleted": {func(t *testing.T, s *access.Store) {
 			accesstest.Change(t, s, func(c *access.Changes) error { return c.DeleteUser("ann") })
-		}, true, false},
+		}, true, true},
 		"disabled": {func(t *testing.T, s *access.Store) {
 			accesstest.EditUser(t, s, "ann", func(u *access.User) { u.IsDisabled = true })
 		}, true, true},
@@ -278,7 +278,7 @@ func TestLintNamesRulesThatDoMoreOrLessThanTheySeemTo(t *testing.T) {
 	}))
 
 	findings := strings.Join(store.Lint(), "\n")
-	for _, want := range []string{"read topic:orders) has no effect", "includes the topics of the workers", "User:anne has rules"} {
+	for _, want := range []string{"read topic:orders) has no effect", "includes the dead letters", "User:anne has rules"} {
 		if !strings.Contains(findings, want) {
 			t.Errorf("%q is not among\n%s", want, findings)
 		}

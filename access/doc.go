@@ -6,7 +6,7 @@
 //  1. A session that has ended, because its user was disabled or got another password, may do nothing.
 //  2. A super user may do everything.
 //  3. If a rule for one of the session's subjects denies the operation, it is denied.
-//  4. If one allows it, it is allowed.
+//  4. If one allows it, it is allowed. For the workers' own group and topics that must be a rule with the exact name.
 //  5. Otherwise it is denied.
 //
 // A store without any record is open: everybody may do everything. Servers accept that only on loopback addresses.

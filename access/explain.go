@@ -52,6 +52,8 @@ func (s *Session) Explain(op Operation, t ResourceType, name string) Decision {
 		d.Reason = problem.Error()
 	case denial >= 0:
 		d.Rule, d.Reason = &d.Matching[denial], "a rule denies it, which wins over any that allows it"
+	case len(d.Matching) > 0 && !d.IsAllowed:
+		d.Reason = "it belongs to the workers, so only a rule with its exact name allows that"
 	case len(d.Matching) > 0:
 		d.Rule, d.Reason = &d.Matching[0], "a rule allows it, and none denies it"
 	case r.allowsByDefault:
@@ -130,7 +132,7 @@ func lintRule(rule Rule, ownDenials, denialsForAll *ruleIndex) string {
 	case rule.Subject == UserPrefix+Any || rule.Subject == UserPrefix+Anonymous:
 		return "also applies to Kafka clients that have not logged in"
 	case rule.Type == Topic && rule.isForAnyName():
-		return "includes the topics of the workers, which hold the configurations and offsets of all connectors"
+		return "includes the dead letters of all connectors, and the topics of workers that this server does not know"
 	case rule.Type == Cluster && rule.operations().has(Alter):
 		return "allows to change rules, and so to get any other right"
 	}

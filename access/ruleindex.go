@@ -41,11 +41,15 @@ type addressGrant struct {
 }
 
 // verdict is what some rules allow and deny.
-type verdict struct{ allowed, denied operationSet }
+type verdict struct {
+	allowed, denied operationSet
+	allowedExactly  operationSet // by rules with the exact name
+}
 
 func (v *verdict) add(other verdict) {
 	v.allowed |= other.allowed
 	v.denied |= other.denied
+	v.allowedExactly |= other.allowedExactly
 }
 
 func newRuleIndex(rules []Rule) *ruleIndex {
@@ -108,9 +112,14 @@ func commonPrefix(a, b string) string {
 }
 
 func (x *ruleIndex) addRule(n *node, rule Rule) {
-	v := verdict{allowed: rule.operations()}
-	if rule.IsDenial {
-		v = verdict{denied: rule.operations()}
+	var v verdict
+	switch {
+	case rule.IsDenial:
+		v.denied = rule.operations()
+	case rule.IsPrefix:
+		v.allowed = rule.operations()
+	default:
+		v.allowed, v.allowedExactly = rule.operations(), rule.operations()
 	}
 
 	switch from, _ := rule.addresses(); {

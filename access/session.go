@@ -38,6 +38,7 @@ type Session struct {
 	store     *Store
 	isLocal   bool   // see LocalSession
 	connector string // see ConnectorSession
+	wasStored bool   // its user was in the store when it began
 	current   atomic.Pointer[rights]
 }
 
@@ -57,7 +58,11 @@ type rights struct {
 // NewSession returns the session of a client that has logged in, or whose User is Anonymous.
 func (s *Store) NewSession(origin Origin, identity Identity) *Session {
 	origin.Address = origin.Address.Unmap().WithZone("")
-	return &Session{Origin: origin, Identity: identity, store: s}
+
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	_, isStored := s.users[identity.User]
+	return &Session{Origin: origin, Identity: identity, store: s, wasStored: isStored}
 }
 
 // LocalSession returns a session that may do everything. It is for the server itself, and for whoever owns its data
@@ -99,7 +104,7 @@ func (s *Store) rightsOf(session *Session) *rights {
 	defer s.mu.RUnlock()
 
 	r := &rights{version: s.version.Load(), isOpen: s.isOpenLocked()}
-	user := s.users[session.User]
+	user, isStored := s.users[session.User]
 	switch {
 	case session.isLocal:
 		r.isSuper = true
@@ -109,7 +114,7 @@ func (s *Store) rightsOf(session *Session) *rights {
 	case user.IsDisabled:
 		r.ended = errDisabled
 		return r
-	case session.Epoch != "" && session.Epoch != user.Epoch:
+	case session.Epoch != "" && session.Epoch != user.Epoch, session.wasStored && !isStored:
 		r.ended = errPasswordChanged
 		return r
 	}
@@ -161,6 +166,9 @@ func (s *Session) IsAllowed(op Operation, t ResourceType, name string) bool {
 	var v verdict
 	for _, index := range r.indexes {
 		v.add(index.lookUp(t, name, s.Address))
+	}
+	if v.allowed != v.allowedExactly && s.store.needsExactRule(op, t, name) {
+		v.allowed = v.allowedExactly
 	}
 	return (v.allowed.has(op) || r.allowsByDefault) && !v.denied.has(op)
 }
@@ -309,6 +317,9 @@ func (s *Session) Record(kind audit.Kind, resource, why string) {
 func (s *Session) event(kind audit.Kind) audit.Event {
 	event := s.Origin.Event(kind)
 	event.Who, event.Mechanism = s.Principal(), s.Mechanism
+	if s.connector != "" && s.User != "" {
+		event.Owner = UserPrefix + s.User
+	}
 	return event
 }
 

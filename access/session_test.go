@@ -198,6 +198,32 @@ func TestOnlySuperUsersTouchTheTopicOfTheStore(t *testing.T) {
 	}
 }
 
+func TestOnlyExactRulesOpenWhatBelongsToTheWorkers(t *testing.T) {
+	const group, topic = "connect-cluster", "connect-configs"
+	store, _ := accesstest.NewStore(access.Config{SuperUsers: []string{"root"}, WorkerGroup: group, WorkerTopics: []string{topic}})
+	for kind, name := range map[access.ResourceType]string{access.Group: group, access.Topic: topic} {
+		accesstest.Allow(t, store, "User:*", kind, "*", access.All)
+		accesstest.Allow(t, store, "User:ann", kind, "connect-*", access.All)
+		accesstest.Allow(t, store, "User:worker", kind, name, access.All)
+		ann := sessionOf(store, "ann", "10.0.0.1")
+
+		for _, op := range kind.Operations() {
+			onlyLooks := op == access.Describe || op == access.DescribeConfigs
+			for _, s := range []*access.Session{ann, store.ConnectorSession("c", ann.Identity)} {
+				if s.IsAllowed(op, kind, name) != onlyLooks || !s.IsAllowed(op, kind, "connect-other") {
+					t.Errorf("for %s, %s on %s is wrong", s.Principal(), op, name)
+				}
+			}
+			if !sessionOf(store, "worker", "10.0.0.1").IsAllowed(op, kind, name) {
+				t.Errorf("the worker may not %s %s", op, name)
+			}
+		}
+		if reason := ann.Explain(access.Read, kind, name).Reason; !strings.Contains(reason, "exact name") {
+			t.Errorf("the reason is %q", reason)
+		}
+	}
+}
+
 func TestAConnectorHasTheRightsOfItsOwnerAndItsOwn(t *testing.T) {
 	store, _ := newSecuredStore()
 	accesstest.Allow(t, store, "User:ann", access.Topic, "ann", access.Read)

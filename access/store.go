@@ -32,6 +32,11 @@ type Config struct {
 	// Topic is the topic in which the store is kept; "" means DefaultTopic. Only super users have rights on it.
 	Topic string
 
+	// WorkerGroup and WorkerTopics are those of the workers. Whoever may use them can run any connector and read its secrets.
+	// So only a rule with the exact name allows more than to describe them.
+	WorkerGroup  string
+	WorkerTopics []string
+
 	Audit *audit.Log // nil: nothing is audited
 }
 
@@ -105,6 +110,12 @@ func (s *Store) SetLog(log Log) {
 
 // Topic returns the name of the topic in which the store is kept.
 func (s *Store) Topic() string { return s.cfg.Topic }
+
+// needsExactRule reports whether rules for a prefix or for all names can't allow an operation.
+func (s *Store) needsExactRule(op Operation, t ResourceType, name string) bool {
+	isOfWorkers := t == Topic && slices.Contains(s.cfg.WorkerTopics, name) || t == Group && name == s.cfg.WorkerGroup && name != ""
+	return isOfWorkers && op != Describe && op != DescribeConfigs
+}
 
 // Audit returns the audit log, which may be nil.
 func (s *Store) Audit() *audit.Log { return s.cfg.Audit }

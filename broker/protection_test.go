@@ -4,6 +4,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // openWith opens a broker with listeners and settings, and closes it again.
@@ -75,6 +77,23 @@ func TestSettingsThatWouldProtectNothingAreRefused(t *testing.T) {
 	} {
 		if err := openWith(t, "127.0.0.1:0", map[string]string{name: value}); err != nil {
 			t.Errorf("%s=%s: %v", name, value, err)
+		}
+	}
+}
+
+func TestSettingsForClientCertificatesNeedAListenerThatAsksForThem(t *testing.T) {
+	authority := testenv.NewAuthority(t)
+	for name, value := range map[string]string{
+		"ssl.truststore.location":     authority.File,
+		"ssl.principal.source":        "san-dns",
+		"ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
+	} {
+		settings := map[string]string{"ssl.keystore.location": authority.Issue("broker").File, name: value}
+
+		err := openWith(t, "SSL://127.0.0.1:0", settings)
+
+		if err == nil || !strings.Contains(err.Error(), name+" would protect nothing") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

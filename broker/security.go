@@ -184,10 +184,17 @@ func (b *Broker) checkSettingsAreUsed(given map[string]string) error {
 				(needsTLS && l.served.TLS != nil || needsSASL && l.served.Mechanisms != nil)
 		}
 
-		asksForNothing := slices.Contains([]string{"", "none"}, strings.TrimSpace(given[name]))
+		asksForNothing := slices.Contains([]string{"", "none", "DEFAULT"}, strings.TrimSpace(given[name]))
 		if (needsTLS || needsSASL) && !asksForNothing && !slices.ContainsFunc(b.listeners, reads) {
 			return fmt.Errorf("broker.%s would protect nothing, since no listener reads it: give one the protocol for it, as in "+
 				"broker.listeners=SASL_SSL://:9093", name)
+		}
+
+		isAboutClients := strings.HasPrefix(key, "ssl.truststore.") || strings.HasPrefix(key, "ssl.principal.")
+		asksClients := func(l boundListener) bool { return reads(l) && l.served.TLS.AsksForCertificates() }
+		if needsTLS && isAboutClients && !asksForNothing && !slices.ContainsFunc(b.listeners, asksClients) {
+			return fmt.Errorf("broker.%s would protect nothing, since no client is asked for a certificate: set "+
+				"broker.ssl.client.auth, or remove it", name)
 		}
 	}
 	return nil

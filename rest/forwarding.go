@@ -203,7 +203,7 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 		return response{}, retryError{err}
 	}
 
-	answer, err := f.server.callPeer(request, f.body, f.c.GetHeader("Authorization"))
+	answer, err := f.server.callPeer(request, f.body)
 	if err != nil {
 		var operation *net.OpError
 		if errors.As(err, &operation) && operation.Op == "dial" || errors.Is(err, errNoSessionKey) {

@@ -412,22 +412,18 @@ func TestABodyWithoutLoginIsNotParsedBeforeItsSignatureIsChecked(t *testing.T) {
 	}
 }
 
-func TestOnlyAWorkerThatAsksGetsTheCallersPassword(t *testing.T) {
-	for name, asks := range map[string]bool{"ours": false, "Kafka Connect's": true} {
-		t.Run(name, func(t *testing.T) {
-			leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if asks && r.Header.Get("Authorization") == "" {
-					w.WriteHeader(http.StatusUnauthorized)
-				}
-				fmt.Fprintf(w, `{"has password":%t}`, r.Header.Get("Authorization") != "")
-			}))
-			defer leader.Close()
-			s := New(newSecuredConfig(t), &fakeWorker{isReady: true, leaderURL: leader.URL, sessionKey: peer.Default.NewKey(time.Now())})
-			defer s.peers.CloseIdleConnections()
+func TestNoWorkerGetsTheCallersPassword(t *testing.T) {
+	leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") == "" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, `{"error_code":401,"message":"log in"}`)
+	}))
+	defer leader.Close()
+	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, leaderURL: leader.URL, sessionKey: peer.Default.NewKey(time.Now())})
+	defer s.peers.CloseIdleConnections()
 
-			expectAnswer(t, s, requestAs("admin", "PUT /connectors/c/config", `{}`), 200, fmt.Sprint(asks))
-		})
-	}
+	expectAnswer(t, s, requestAs("admin", "PUT /connectors/c/config", `{}`), 401, "log in")
 }
 
 func TestTokensAndCertificatesLogInOverTLS(t *testing.T) {

@@ -2,10 +2,8 @@ package rest
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"time"
 
@@ -14,16 +12,11 @@ import (
 )
 
 // newPeerClient returns the client for calls to other workers.
-func newPeerClient(tlsConfig *tls.Config) *http.Client {
+func newPeerClient(tlsConfig peer.TLSConfig) *http.Client {
+	transport := peer.NewTransport(tlsConfig)
+	transport.ResponseHeaderTimeout = requestTimeout
 	return &http.Client{
-		Transport: &http.Transport{
-			DialContext:           (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
-			TLSClientConfig:       tlsConfig,
-			TLSHandshakeTimeout:   5 * time.Second,
-			MaxIdleConnsPerHost:   4,
-			IdleConnTimeout:       30 * time.Second,
-			ResponseHeaderTimeout: requestTimeout,
-		},
+		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
@@ -31,36 +24,24 @@ func newPeerClient(tlsConfig *tls.Config) *http.Client {
 // errNoSessionKey is the error of a call to another worker that was not sent.
 var errNoSessionKey = errors.New("the group's session key has not been read yet")
 
-// callPeer sends a request to another worker, in the name of the session in its context.
-//
-// Our workers believe the signature, and never answer a signed call with 401. A worker that does is one of Kafka Connect's, with
-// its own users. Only such a worker gets authorization, the caller's header of that name.
-func (s *Server) callPeer(request *http.Request, body []byte, authorization string) (*http.Response, error) {
+// callPeer sends a request to another worker, in the name of the session in its context. The other worker believes the
+// signature, so it never gets the caller's password or token.
+func (s *Server) callPeer(request *http.Request, body []byte) (*http.Response, error) {
 	session, key := access.FromContext(request.Context()), s.worker.Signer().Key
 	if key.Secret == nil && s.needsLogin() {
 		return nil, errNoSessionKey // unsigned, it would get the rights of this worker's certificate
 	}
 
-	send := func() (*http.Response, error) {
-		request := request.Clone(request.Context())
-		if len(body) > 0 {
-			request.ContentLength = int64(len(body))
-			request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
-			request.Body = io.NopCloser(bytes.NewReader(body))
-		}
-		if key.Secret != nil {
-			key.SignForwarded(request, body, callerOf(session), time.Now())
-		}
-		return s.peers.Do(request)
+	request = request.Clone(request.Context())
+	if len(body) > 0 {
+		request.ContentLength = int64(len(body))
+		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
+		request.Body = io.NopCloser(bytes.NewReader(body))
 	}
-
-	answer, err := send()
-	if err != nil || answer.StatusCode != http.StatusUnauthorized || authorization == "" {
-		return answer, err
+	if key.Secret != nil {
+		key.SignForwarded(request, body, callerOf(session), time.Now())
 	}
-	_ = answer.Body.Close()
-	request.Header.Set("Authorization", authorization)
-	return send()
+	return s.peers.Do(request)
 }
 
 func callerOf(session *access.Session) peer.Caller {
@@ -77,5 +58,5 @@ func callerOf(session *access.Session) peer.Caller {
 type peerTransport struct{ server *Server }
 
 func (t peerTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	return t.server.callPeer(request, nil, "")
+	return t.server.callPeer(request, nil)
 }

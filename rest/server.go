@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -58,8 +57,8 @@ type Config struct {
 	// TLS is for those of Listeners that are for https, and AdminTLS for those of AdminListeners.
 	TLS, AdminTLS *servertls.Server
 
-	IsAdvertisedHTTPS bool        // the workers of the group are called with https
-	PeerTLS           *tls.Config // of calls to other workers; nil: the system's authorities
+	IsAdvertisedHTTPS bool           // the workers of the group are called with https
+	PeerTLS           peer.TLSConfig // of calls to other workers; nil: the system's authorities
 
 	Registerer prometheus.Registerer // of the server's own metrics; nil: they are not shown
 	Warnings   func() []string       // of other parts of the node, for /health; it may be nil

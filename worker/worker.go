@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -28,6 +27,7 @@ import (
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
 	"github.com/penstockio/penstock/worker/herder"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // connectVersion is the version of Kafka Connect whose REST interface we serve. Clients use features depending on it.
@@ -39,8 +39,8 @@ type Options struct {
 	Version  string // of Penstock
 	Commit   string
 
-	IsHTTPS bool        // other workers call this one with https
-	PeerTLS *tls.Config // of calls to other workers; nil: the system's authorities
+	IsHTTPS bool           // other workers call this one with https
+	PeerTLS peer.TLSConfig // of calls to other workers; nil: the system's authorities
 
 	Dialer   kafka.Dialer // connects to brokers; nil: over the network
 	Log      *slog.Logger

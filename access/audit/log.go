@@ -1,10 +1,14 @@
 package audit
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/penstockio/penstock/internal/shorten"
 )
@@ -31,6 +35,7 @@ type Event struct {
 	Listener  string    `json:"lis,omitempty"`
 	Source    string    `json:"src,omitempty"`
 	Who       string    `json:"who,omitempty"`
+	Owner     string    `json:"for,omitempty"` // of the connector in Who
 	Mechanism string    `json:"mech,omitempty"`
 	Request   string    `json:"req,omitempty"`
 	Operation string    `json:"op,omitempty"`
@@ -61,6 +66,10 @@ const (
 
 	// maxNotesPerSource keeps one client from pushing out the events of all others.
 	maxNotesPerSource = 500
+
+	// These keep one client from pushing older lines out of the files. Its events are counted while its share is used up.
+	shareBytes          = 1 << 20
+	shareBytesPerSecond = 512
 )
 
 // Log is an audit log. It is safe for concurrent use. A nil Log writes nothing.
@@ -72,16 +81,18 @@ type Log struct {
 	files   files
 	problem error // of the last write
 
-	mu       sync.Mutex
-	notes    map[noteKey]*note
-	queue    []*note        // the same notes, the oldest first
-	bySource map[string]int // how many notes each address has
-	dropped  int
-	timer    *time.Timer // nil while there are no notes
-	isClosed bool
+	mu        sync.Mutex
+	notes     map[noteKey]*note
+	queue     []*note                  // the same notes, the oldest first
+	bySource  map[string]int           // how many notes each source has
+	shares    map[string]*rate.Limiter // by source
+	dropped   int
+	droppedAt time.Time   // when a line last said so
+	timer     *time.Timer // nil while there are no notes
+	isClosed  bool
 }
 
-// noteKey has what equal events have in common.
+// noteKey has what equal events have in common. Their source is the client's address, or else the owner of a connector.
 type noteKey struct {
 	kind                                  Kind
 	source, who, operation, resource, why string
@@ -93,6 +104,7 @@ type note struct {
 	event     Event
 	complete  func(*Event)
 	count     int
+	size      int // of its line, roughly
 	writtenAt time.Time
 }
 
@@ -104,6 +116,7 @@ func New(cfg Config, log *slog.Logger) *Log {
 		files:    newFiles(cfg),
 		notes:    map[noteKey]*note{},
 		bySource: map[string]int{},
+		shares:   map[string]*rate.Limiter{},
 	}
 }
 
@@ -143,7 +156,8 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	}
 	const maxTextBytes = 400 // a client may have chosen these texts
 	event.Resource, event.Why = shorten.End(event.Resource, maxTextBytes), shorten.End(event.Why, maxTextBytes)
-	key := noteKey{event.Kind, event.Source, event.Who, event.Operation, event.Resource, event.Why, event.OK}
+	event.Who = shorten.End(event.Who, maxTextBytes)
+	key := noteKey{event.Kind, cmp.Or(event.Source, event.Owner), event.Who, event.Operation, event.Resource, event.Why, event.OK}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,7 +170,7 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 		l.dropped++
 	default:
 		event.Time = time.Now()
-		n = &note{key: key, event: event, complete: complete, count: 1}
+		n = &note{key: key, event: event, complete: complete, count: 1, size: sizeOf(event)}
 		l.notes[key], l.queue = n, append(l.queue, n)
 		l.bySource[key.source]++
 	}
@@ -164,6 +178,29 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	if l.timer == nil {
 		l.timer = time.AfterFunc(noteInterval, l.writeDueNotes)
 	}
+}
+
+// sizeOf returns about how long the line for an event is.
+func sizeOf(event Event) int {
+	const addedLater = 200         // its number, its reason, and the hash of the line before
+	line, _ := json.Marshal(event) // a note has only texts and numbers
+	return len(line) + addedLater
+}
+
+// takeShare reports whether the source of a note may have another line now, and counts that.
+func (l *Log) takeShare(n *note, now time.Time) bool {
+	isWanted := l.cfg.RecordsAllows && n.key.kind == Check && n.key.ok
+	if isWanted || l.isClosed {
+		return true
+	}
+
+	if l.shares[n.key.source] == nil {
+		if len(l.shares) >= 2*maxNotes {
+			clear(l.shares)
+		}
+		l.shares[n.key.source] = rate.NewLimiter(shareBytesPerSecond, shareBytes)
+	}
+	return l.shares[n.key.source].AllowN(now, n.size)
 }
 
 func (l *Log) writeDueNotes() {
@@ -206,9 +243,9 @@ func (l *Log) takeNotes(maxLines int, minAge time.Duration) (due []note) {
 	defer l.mu.Unlock()
 
 	now := time.Now()
-	if l.dropped > 0 {
+	if l.dropped > 0 && now.Sub(l.droppedAt) >= minAge {
 		due = append(due, note{event: Event{Kind: Dropped}, count: l.dropped})
-		l.dropped = 0
+		l.dropped, l.droppedAt = 0, now
 	}
 
 	var kept, written []*note
@@ -219,7 +256,7 @@ func (l *Log) takeNotes(maxLines int, minAge time.Duration) (due []note) {
 			if l.bySource[n.key.source]--; l.bySource[n.key.source] == 0 {
 				delete(l.bySource, n.key.source)
 			}
-		case isOld && len(due) < maxLines:
+		case isOld && len(due) < maxLines && l.takeShare(n, now):
 			due, written = append(due, *n), append(written, n)
 			n.count, n.writtenAt, n.event.Time = 0, now, time.Time{}
 		default:

@@ -148,3 +148,35 @@ func TestAFloodIsCountedWholeInFewLinesAndHidesNoOtherClient(t *testing.T) {
 		}
 	})
 }
+
+func TestNoClientPushesOlderLinesOut(t *testing.T) {
+	for name, eventOf := range map[string]func(text string) Event{
+		"an address":  func(text string) Event { return Event{Kind: Check, Source: "10.0.0.1", Resource: text, Why: text} },
+		"a connector": func(text string) Event { return Event{Kind: Check, Who: text, Owner: "User:shop"} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			l := newLog(t, Config{Dir: dir})
+			defer l.Close()
+			const seconds = 40
+			long := strings.Repeat("<", 10_000)
+
+			for i := range seconds * 100 {
+				l.Note(eventOf(fmt.Sprint(i, long)), nil)
+				time.Sleep(10 * time.Millisecond)
+			}
+			l.Note(Event{Kind: Login, Source: "10.0.0.2"}, nil)
+			time.Sleep(time.Second)
+
+			written, size := readEvents(t, dir), 0
+			for _, event := range written {
+				line, _ := json.Marshal(event)
+				size += len(line)
+			}
+			hasOther := slices.ContainsFunc(written, func(e Event) bool { return e.Kind == Login })
+			if size > shareBytes+2*seconds*shareBytesPerSecond || !hasOther {
+				t.Errorf("%s has written %d bytes; the other client has a line: %v", name, size, hasOther)
+			}
+		})
+	}
+}

@@ -76,10 +76,11 @@ func isSafeAddress(address *url.URL) bool {
 	return address.Scheme == "https" || address.Scheme == "file" || address.Scheme == "http" && isLoopback
 }
 
-// find returns the keys with an id, or all keys for "". It waits for the issuer only if it knows none.
+// find returns the keys with an id, or all keys for "". It waits for the issuer if it knows none, or if they
+// are old and the issuer has answered the last time.
 func (s *keySet) find(ctx context.Context, id string) ([]jose.JSONWebKey, error) {
 	keys, fetching := s.findKnown(id)
-	if len(keys) == 0 && fetching != nil {
+	if fetching != nil && (len(keys) == 0 || s.expectsNewerKeys()) {
 		select {
 		case <-fetching:
 			keys, _ = s.findKnown(id)
@@ -91,6 +92,12 @@ func (s *keySet) find(ctx context.Context, id string) ([]jose.JSONWebKey, error)
 		return nil, errors.New("the key of the token is not among those from " + JWKSKey)
 	}
 	return keys, nil
+}
+
+func (s *keySet) expectsNewerKeys() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.fetchedAt) > s.maxAge && s.triedAt.Equal(s.fetchedAt)
 }
 
 // findKnown also begins a fetch if one is due.

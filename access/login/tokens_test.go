@@ -65,7 +65,8 @@ func TestNewKeysAreFetchedButNotForEachTokenAndOldOnesOutlastTheIssuer(t *testin
 	letTimePass := func() {
 		tokens.keys.mu.Lock()
 		defer tokens.keys.mu.Unlock()
-		tokens.keys.triedAt, tokens.keys.fetchedAt = time.Now().Add(-2*time.Hour), time.Now().Add(-2*time.Hour)
+		earlier := time.Now().Add(-2 * time.Hour)
+		tokens.keys.triedAt, tokens.keys.fetchedAt = earlier, earlier
 	}
 	if !isAccepted() {
 		t.Fatal("the first token was refused")
@@ -78,6 +79,13 @@ func TestNewKeysAreFetchedButNotForEachTokenAndOldOnesOutlastTheIssuer(t *testin
 	letTimePass()
 	if !isAccepted() {
 		t.Error("the new key was not fetched")
+	}
+
+	ofRemovedKey := issuer.Token("bob", nil)
+	issuer.RotateKey()
+	letTimePass()
+	if _, err := tokens.verify(t.Context(), ofRemovedKey); err == nil {
+		t.Error("a key that the issuer has removed serves after its time")
 	}
 
 	issuer.Close()

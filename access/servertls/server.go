@@ -68,6 +68,11 @@ func (s *Server) Verify(certificates []*x509.Certificate) error {
 	return s.current.Load().verify(certificates)
 }
 
+// CheckRevoked returns an error if one of the certificates is on the list of revoked ones.
+func (s *Server) CheckRevoked(certificates []*x509.Certificate) error {
+	return s.current.Load().checkRevoked([][]*x509.Certificate{certificates})
+}
+
 // Watch reads the files again whenever they change, until ctx ends. After that it calls onChange, which should Verify the
 // clients that are connected.
 func (s *Server) Watch(ctx context.Context, onChange func()) {

@@ -155,6 +155,24 @@ func TestTheClientChoosesAmongCertificatesAndNotAnOldVersion(t *testing.T) {
 	}
 }
 
+func TestOnlyListedCipherSuitesAreServed(t *testing.T) {
+	authority := testenv.NewAuthority(t)
+	_, address := serve(t, map[string]string{
+		keystore.KeystoreKey: authority.Issue("a").File,
+		ciphersKey:           "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+	})
+
+	conn, err := tls.Dial("tcp", address, authority.ClientConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	if suite := tls.CipherSuiteName(conn.ConnectionState().CipherSuite); !strings.Contains(suite, "WITH_AES_256") {
+		t.Errorf("%s was served", suite)
+	}
+}
+
 func TestWrongSettingsAreRefusedByName(t *testing.T) {
 	authority := testenv.NewAuthority(t)
 	for want, wrong := range map[string]map[string]string{
@@ -163,6 +181,7 @@ func TestWrongSettingsAreRefusedByName(t *testing.T) {
 		clientAuthKey:          {clientAuthKey: "yes"},
 		protocolsKey:           {protocolsKey: "TLSv1.1"},
 		ciphersKey:             {ciphersKey: "TLS_RSA_WITH_RC4_128_SHA"},
+		"TLS 1.3":              {ciphersKey: "TLS_AES_256_GCM_SHA384"},
 		crlKey:                 {crlKey: authority.File, clientAuthKey: "required", keystore.TruststoreKey: authority.File},
 	} {
 		settings := map[string]string{keystore.KeystoreKey: authority.Issue("server").File}

@@ -114,17 +114,30 @@ func setProtocols(config *tls.Config, settings map[string]string) error {
 	return nil
 }
 
-// setCiphers limits the cipher suites of TLS 1.2. Those of TLS 1.3 are all safe, and can't be chosen.
+// suitesOfTLS13 are all safe. Package tls can only serve all of them, or none.
+var suitesOfTLS13 = []string{"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"}
+
+// setCiphers limits the cipher suites. As in Java, a list without those of TLS 1.3 turns that version off.
 func setCiphers(config *tls.Config, settings map[string]string) error {
-	safe := tls.CipherSuites()
-	for _, name := range splitList(settings[ciphersKey]) {
+	names, safe := splitList(settings[ciphersKey]), tls.CipherSuites()
+	for _, name := range names {
 		i := slices.IndexFunc(safe, func(suite *tls.CipherSuite) bool { return suite.Name == name })
 		if i < 0 {
 			return fmt.Errorf("%s: %s is not known, or not safe", ciphersKey, name)
 		}
 		config.CipherSuites = append(config.CipherSuites, safe[i].ID)
 	}
-	return nil
+
+	missing := slices.DeleteFunc(slices.Clone(suitesOfTLS13), func(name string) bool { return slices.Contains(names, name) })
+	switch {
+	case len(names) == 0 || len(missing) == 0 || config.MaxVersion == tls.VersionTLS12:
+		return nil
+	case len(missing) == len(suitesOfTLS13) && config.MinVersion < tls.VersionTLS13:
+		config.MaxVersion = tls.VersionTLS12
+		return nil
+	}
+	return fmt.Errorf("%s: the suites of TLS 1.3 can only be served all together. Add %s, or set %s=TLSv1.2",
+		ciphersKey, strings.Join(missing, " and "), protocolsKey)
 }
 
 // readRevoked reads certificate revocation lists: one in DER, or several in PEM. Their signatures are not checked. The file is

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
@@ -19,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/internal/keystore"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // The beginnings of the keys for TLS, as in Kafka Connect.
@@ -75,6 +77,13 @@ func (n *node) checkLoginMethods() error {
 	if slices.Contains(cfg.Security.Methods, rest.CertificateLogin) && !asks(cfg.TLS) && !asks(cfg.AdminTLS) {
 		return fmt.Errorf("rest.authentication: mtls needs a listener with https, and %sssl.client.auth=requested or required", httpsPrefix)
 	}
+
+	for _, key := range []string{httpsPrefix + login.MappingRulesKey, httpsPrefix + login.NameSourceKey} {
+		isSet := !slices.Contains([]string{"", "DEFAULT"}, strings.TrimSpace(n.settings.values[key]))
+		if isSet && !asks(cfg.TLS) && !asks(cfg.AdminTLS) {
+			return fmt.Errorf("%s has no effect, since no client is asked for a certificate: set %sssl.client.auth", key, httpsPrefix)
+		}
+	}
 	return nil
 }
 
@@ -115,30 +124,45 @@ func (n *node) readTLS() (err error) {
 	if len(settings) > 0 && !isUsed || len(adminSettings) > 0 && cfg.AdminTLS == nil {
 		n.log.Warn("there are keys for https, but their listeners serve plain HTTP: write them as https://host:port")
 	}
-	if cfg.PeerTLS, err = peerTLS(settings); err != nil {
+	if cfg.PeerTLS, err = peerTLS(settings, cfg.TLS); err != nil {
 		return fmt.Errorf("reading the keys that begin with %s: %w", httpsPrefix, err)
 	}
 	return nil
 }
 
-// peerTLS returns the configuration of calls to other workers. They trust the listener's truststore, and show its first
-// certificate. That is read for each connection, since certificates are renewed while the worker runs.
-func peerTLS(settings map[string]string) (*tls.Config, error) {
+// peerTLS returns the configuration of calls to other workers. They trust the listener's truststore, heed its list of
+// revoked certificates, and show its first certificate. The files are read for each connection. listener may be nil.
+func peerTLS(settings map[string]string, listener *servertls.Server) (peer.TLSConfig, error) {
 	settings = maps.Clone(settings)
 	settings[keystore.KeystoreKey], _, _ = strings.Cut(settings[keystore.KeystoreKey], ",")
-	config, err := kafka.TLSConfig(settings)
-	if err != nil || len(config.Certificates) == 0 {
-		return config, err
+	atStart, err := kafka.TLSConfig(settings)
+	if err != nil {
+		return nil, err
 	}
 
-	atStart := config.Certificates[0]
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		if current, err := keystore.Certificate(settings); err == nil && current != nil {
-			return current, nil
+	var lastGood atomic.Pointer[tls.Config]
+	lastGood.Store(atStart)
+	return func() *tls.Config {
+		if current, err := kafka.TLSConfig(settings); err == nil { // the listener reports a file that can't be used
+			lastGood.Store(current)
 		}
-		return &atStart, nil // the listener reports a file that can't be used
-	}
-	return config, nil
+		config := lastGood.Load().Clone()
+
+		verify := config.VerifyConnection
+		config.VerifyConnection = func(state tls.ConnectionState) (err error) {
+			if verify != nil {
+				err = verify(state)
+			}
+			if err == nil && listener != nil {
+				err = listener.CheckRevoked(state.PeerCertificates)
+			}
+			if err != nil {
+				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+			}
+			return nil
+		}
+		return config
+	}, nil
 }
 
 // ownHosts returns the names under which the REST interface may be called.

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -39,13 +40,30 @@ func (n *node) openAccess(p parts) error {
 	}
 
 	n.audit = audit.New(audit.Config{Dir: s.auditDir(), RecordsAllows: recordsAllows}, n.log.With(logging.NameKey, "audit"))
+	store := access.NewStore(access.Config{
+		SuperUsers:  superUsers,
+		Topic:       topic,
+		WorkerGroup: s.workerValue("group.id"),
+		WorkerTopics: []string{
+			s.workerValue("config.storage.topic"), s.workerValue("offset.storage.topic"),
+			s.workerValue("status.storage.topic"), s.workerValue("schema.storage.topic"),
+		},
+		Audit: n.audit,
+	})
 	n.security = broker.Security{
-		Access:                  access.NewStore(access.Config{SuperUsers: superUsers, Topic: topic, Audit: n.audit}),
+		Access:                  store,
 		BootstrapUser:           s.values["bootstrap.user"],
 		BootstrapPassword:       password,
 		AllowsInsecureListeners: allowsInsecure,
 	}
 	return nil
+}
+
+// workerValue returns the value of a worker's key, or its default.
+func (s *settings) workerValue(name string) string {
+	keys := worker.Keys()
+	key := keys[slices.IndexFunc(keys, func(key connectapi.ConfigKey) bool { return key.Name == name })]
+	return strings.TrimSpace(s.get(name, *key.Default))
 }
 
 // readBootstrapPassword returns the password of bootstrap.user, or "" if there is no such user.

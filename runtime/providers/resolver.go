@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,7 +35,7 @@ func (r Resolver) OwnedBy(owner *access.Session) Resolver {
 // Resolve is like [Providers.Resolve] for the configuration of a connector or of one of its tasks. It also opens sealed
 // secrets, and notes in the audit log which secrets it reads. keys are those of the plugin, and may be nil.
 func (r Resolver) Resolve(connector string, cfg map[string]string, keys *connectapi.ConfigDef) (*Resolved, error) {
-	session := r.Access.ConnectorSession(connector, access.Identity{})
+	session := cmp.Or(r.owner, r.Access.ConnectorSession(connector, access.Identity{}))
 	return r.resolve(connector, cfg, keys, func(secret string) { session.Record(audit.Secret, "secret:"+secret, "") })
 }
 

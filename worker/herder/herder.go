@@ -2,7 +2,6 @@ package herder
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,9 +30,9 @@ type Config struct {
 	Offsets  *topics.Offsets
 
 	Runtime      *runtime.Runtime
-	FencerClient *kgo.Client  // sends the requests that fence producers
-	Signing      peer.Signing // of calls between workers
-	PeerTLS      *tls.Config  // of calls to other workers; nil: the system's authorities
+	FencerClient *kgo.Client    // sends the requests that fence producers
+	Signing      peer.Signing   // of calls between workers
+	PeerTLS      peer.TLSConfig // of calls to other workers; nil: the system's authorities
 
 	// Secrets has the providers, the keyring, and the users and rules. The keyring seals secrets once there are users, or from
 	// the start with AlwaysSeals.

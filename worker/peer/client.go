@@ -26,15 +26,30 @@ type Client struct {
 	http *http.Client
 }
 
-// NewClient returns a client. Only connecting has a timeout; calls end with their contexts. tlsConfig is for workers
-// that are advertised with https; nil trusts the system's authorities.
-func NewClient(tlsConfig *tls.Config) *Client {
-	return &Client{&http.Client{Transport: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
-		TLSClientConfig:     tlsConfig,
-		MaxIdleConnsPerHost: 2,
+// NewClient returns a client. Only connecting has a timeout; calls end with their contexts.
+func NewClient(tlsConfig TLSConfig) *Client {
+	return &Client{&http.Client{Transport: NewTransport(tlsConfig)}}
+}
+
+// TLSConfig returns the configuration for a new connection to a worker that is advertised with https. It is a function,
+// since certificates and authorities change while a worker runs. Without one, the system's authorities are trusted.
+type TLSConfig func() *tls.Config
+
+// NewTransport returns the transport for calls to other workers.
+func NewTransport(tlsConfig TLSConfig) *http.Transport {
+	dialer := &net.Dialer{Timeout: 5 * time.Second}
+	return &http.Transport{
+		DialContext: dialer.DialContext,
+		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			secure := tls.Dialer{NetDialer: dialer}
+			if tlsConfig != nil {
+				secure.Config = tlsConfig()
+			}
+			return secure.DialContext(ctx, network, address)
+		},
+		MaxIdleConnsPerHost: 4,
 		IdleConnTimeout:     30 * time.Second,
-	}}}
+	}
 }
 
 // Close closes idle connections.
