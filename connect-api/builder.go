@@ -68,7 +68,7 @@ func (s *Schema) AsOptional() *Schema {
 	if s.optional {
 		return s
 	}
-	return s.Builder().Optional().MustBuild()
+	return s.withOptional(true)
 }
 
 // AsRequired returns the same schema, but one that does not allow null.
@@ -76,7 +76,18 @@ func (s *Schema) AsRequired() *Schema {
 	if !s.optional {
 		return s
 	}
-	return s.Builder().Required().MustBuild()
+	return s.withOptional(false)
+}
+
+// withOptional returns a copy of s that shares its fields and its default, whose encoding stays the same.
+func (s *Schema) withOptional(isOptional bool) *Schema {
+	c := *s
+	c.optional = isOptional
+	c.minSize = c.computeMinSize()
+	c.skipSteps, c.fieldSteps = nil, nil
+	c.addSkipSteps()
+	c.fingerprint = c.hash()
+	return &c
 }
 
 func (b *Builder) fail(format string, args ...any) {
@@ -158,7 +169,7 @@ func (b *Builder) Field(name string, s *Schema) *Builder {
 	return b
 }
 
-// Build returns the schema, or the first mistake that was made.
+// Build returns the schema, or the first mistake that was made. A schema above [MaxSchemaSize] is one.
 func (b *Builder) Build() (*Schema, error) {
 	s := b.schema // a copy, since the builder can be used again
 	s.fields = slices.Clone(s.fields)
@@ -175,6 +186,9 @@ func (b *Builder) Build() (*Schema, error) {
 	s.minSize = s.computeMinSize()
 	s.skipSteps, s.fieldSteps = nil, nil // of the schema that the builder comes from
 	s.addSkipSteps()
+	if err := s.setMemorySize(); err != nil {
+		return nil, err
+	}
 
 	if b.defaultValue != nil {
 		encoded, err := Append([]byte{}, &s, b.defaultValue)
@@ -182,9 +196,21 @@ func (b *Builder) Build() (*Schema, error) {
 			return nil, fmt.Errorf("building schema %q: default: %w", s.name, err)
 		}
 		s.defaultValue = encoded
+		if err := s.setMemorySize(); err != nil {
+			return nil, err
+		}
 	}
-	s.fingerprint, s.memorySize = s.hash(), s.computeMemorySize()
+	s.fingerprint = s.hash()
 	return &s, nil
+}
+
+// setMemorySize returns an error if the schema is too large.
+func (s *Schema) setMemorySize() error {
+	if s.memorySize = s.computeMemorySize(); s.memorySize > MaxSchemaSize {
+		return fmt.Errorf("building schema %.200q: it takes more than %d MiB if each part counts as often as it is used; "+
+			"use fewer fields or smaller defaults", s.name, MaxSchemaSize>>20)
+	}
+	return nil
 }
 
 // BuildWithDefault is like Build, for a default value that is already encoded. Nil is no default.
@@ -198,7 +224,10 @@ func (b *Builder) BuildWithDefault(encoded []byte) (*Schema, error) {
 		return nil, fmt.Errorf("building schema %q: default: %w", s.name, err)
 	}
 	s.defaultValue = append([]byte{}, encoded...)
-	s.fingerprint, s.memorySize = s.hash(), s.computeMemorySize()
+	if err := s.setMemorySize(); err != nil {
+		return nil, err
+	}
+	s.fingerprint = s.hash()
 	return s, nil
 }
 

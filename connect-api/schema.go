@@ -52,6 +52,11 @@ func ParseType(name string) (t Type, ok bool) {
 // MaxSchemaDepth is how deep schemas can be nested.
 const MaxSchemaDepth = 100
 
+// MaxSchemaSize limits [Schema.MemorySize]. It is enough for about 90,000 fields. A schema that uses its parts
+// several times can be small in memory and have billions of fields, so [Builder.Build] refuses it before anything
+// walks over them.
+const MaxSchemaSize = 32 << 20
+
 // Schema describes values. It never changes (I1), so it is safe for concurrent use. There are schemas for all
 // primitive types, such as [Int32Schema] and [OptionalStringSchema]. Others are made with [NewStruct],
 // [NewArray], [NewMap], [NewSchema] or [SchemaOf].
@@ -229,7 +234,7 @@ func (s *Schema) minElementSize() int {
 const MaxCacheMemory = 64 << 20
 
 // MemorySize returns about how many bytes of memory the schema takes, or 0 for nil. A part that is used several times counts
-// each time, since that is what it costs to send or to translate the schema. The result is 512 MiB at most.
+// each time, since that is what it costs to send or to translate the schema. The limit is [MaxSchemaSize].
 func (s *Schema) MemorySize() int {
 	if s == nil {
 		return 0
@@ -238,7 +243,7 @@ func (s *Schema) MemorySize() int {
 }
 
 func (s *Schema) computeMemorySize() int {
-	const maxSize = 512 << 20 // so that sums do not overflow
+	const maxSize = 2 * MaxSchemaSize // so that sums do not overflow
 
 	size := 250 + len(s.name) + len(s.doc) + len(s.defaultValue) + 24*len(s.skipSteps)
 	size += s.keys.MemorySize() + s.elem.MemorySize()

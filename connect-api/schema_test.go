@@ -1,6 +1,10 @@
 package connectapi
 
-import "testing"
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
 
 func TestSchemaBuiltAgainIsEqual(t *testing.T) {
 	again := everySchema.Builder().MustBuild()
@@ -56,5 +60,36 @@ func TestTheOrderOfParametersMakesNoSchemaDifferent(t *testing.T) {
 
 	if !first.Equal(second) || first.Parameters()[0].Key != "b" || second.Parameters()[0] != (Parameter{"a", "2"}) {
 		t.Errorf("the parameters are %v and %v, and Equal returns %v", first.Parameters(), second.Parameters(), first.Equal(second))
+	}
+}
+
+func TestSchemaThatIsTooLargeWhenWrittenOutIsRefused(t *testing.T) {
+	half := NewSchema(TypeString).Doc(strings.Repeat("x", MaxSchemaSize/2)).MustBuild()
+	withDefault := func() (*Schema, error) { return half.Builder().BuildWithDefault(make([]byte, MaxSchemaSize/2)) }
+
+	for name, build := range map[string]func() (*Schema, error){
+		"shared fields":      NewStruct("").Field("a", half).Field("b", half).Build,
+		"keys and values":    NewMap(half, half).Build,
+		"a default":          half.Builder().Default(half.Doc()).Build,
+		"an encoded default": withDefault,
+	} {
+		if _, err := build(); err == nil || !strings.Contains(err.Error(), "more than 32 MiB") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestOptionalCopyIsWhatABuilderMakes(t *testing.T) {
+	inner := NewStruct("inner").Field("a", Float64Schema).MustBuild()
+	for _, s := range []*Schema{
+		NewSchema(TypeFloat32).Default(float32(1)).MustBuild(),
+		NewSchema(TypeString).Parameter("a", "b").Default("").MustBuild(),
+		NewArray(Int8Schema).Default([]any{int8(1)}).MustBuild(),
+		NewStruct("outer").Field("inner", inner).Field("b", OptionalStringSchema).MustBuild(),
+	} {
+		optional := s.Builder().Optional().MustBuild()
+		if !reflect.DeepEqual(s.AsOptional(), optional) || !reflect.DeepEqual(optional.AsRequired(), s) {
+			t.Errorf("%s: got %#v, want %#v", s, s.AsOptional(), optional)
+		}
 	}
 }

@@ -22,9 +22,6 @@ func TestSchemasOfASinkAreBounded(t *testing.T) {
 		return batch.Append(route, 0, 0, nil, nil)
 	}
 
-	if err := appendWithSchema(1, 100); err == nil {
-		t.Error("a schema of 100 MiB was accepted")
-	}
 	for version := range int32(16) {
 		if s.IsFullOfSchemas() {
 			t.Fatalf("the stream is full after %d schemas", version)

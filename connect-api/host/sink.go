@@ -232,11 +232,6 @@ func (s *Sink) waitForCredit(ctx context.Context, bytes int) error {
 // That is enough for the change events of 10,000 tables with 20 columns.
 const MaxSinkSchemaMemory = 2 * wire.MaxAnnounced
 
-// maxSchemaSize bounds one schema. A short text can describe a huge one, by using its parts several times.
-const maxSchemaSize = MaxSinkSchemaMemory / 8
-
-var errSchemaTooLarge = connectapi.DataError(fmt.Errorf("its schema takes more than %d MiB of memory", maxSchemaSize>>20))
-
 // IsFullOfSchemas reports whether the batches have used more schemas and routes than a stream should keep. Only a new stream
 // forgets them, so the caller should finish the batch that it has begun and open the task again.
 func (s *Sink) IsFullOfSchemas() bool { return s.catalog.MemorySize() > MaxSinkSchemaMemory }

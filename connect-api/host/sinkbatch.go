@@ -54,16 +54,9 @@ func (b *SinkBatch) Reset() {
 func (b *SinkBatch) Append(
 	route *connectapi.Route, timestamp, offset int64, key, value []byte, headers ...connectapi.Header,
 ) error {
-	if max(route.Key.MemorySize(), route.Value.MemorySize()) > maxSchemaSize {
-		return errSchemaTooLarge
-	}
-
 	size := len(key) + len(value)
 	var encodedHeaders connectapi.Headers
 	for _, h := range headers {
-		if h.Value.Schema().MemorySize() > maxSchemaSize {
-			return errSchemaTooLarge
-		}
 		encodedHeaders = encodedHeaders.AppendHeader(b.sink.catalog, h.Name, h.Value)
 		size += len(h.Name) + len(h.Value.Encoded())
 	}

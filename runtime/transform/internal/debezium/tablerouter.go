@@ -118,7 +118,10 @@ func (t *tableRouter) eventSchema(event routedSchema) (*connectapi.Schema, error
 	renamed := smt.Basics(event.schema, connectapi.NewStruct("")).Name(t.schemaName(event.topic, "Envelope"))
 	for _, f := range event.schema.Fields() {
 		if f.Name == "before" || f.Name == "after" {
-			f.Schema = f.Schema.Builder().Name(t.schemaName(event.topic, "Value")).MustBuild()
+			var err error
+			if f.Schema, err = f.Schema.Builder().Name(t.schemaName(event.topic, "Value")).Build(); err != nil {
+				return nil, err
+			}
 		}
 		renamed.Field(f.Name, f.Schema)
 	}
