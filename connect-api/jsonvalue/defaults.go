@@ -1,13 +1,15 @@
 package jsonvalue
 
 import (
+	"cmp"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// Defaults parses the defaults of one schema, and limits their bytes together. A default gets the defaults of the fields
-// that it leaves out, so it can be far longer than its text.
+// Defaults parses or writes the defaults of one schema, and limits their bytes together. A parsed default gets the
+// defaults of the fields that it leaves out, and a written one repeats the names of fields. So either can be far
+// longer than before.
 type Defaults struct {
 	Format   Format
 	MaxBytes int
@@ -19,10 +21,18 @@ type Defaults struct {
 func (d *Defaults) Parse(s *connectapi.Schema, text []byte) ([]byte, error) {
 	parser := Parser{Format: d.Format.Limited(d.MaxBytes - d.bytes)}
 	encoded, err := parser.Parse([]byte{}, s, text)
+	return encoded, cmp.Or(d.count(encoded), err)
+}
 
-	d.bytes += len(encoded)
-	if d.bytes > d.MaxBytes {
-		return nil, fmt.Errorf("the defaults of the schema take more than %d KiB", d.MaxBytes>>10)
+// Text returns the JSON of a schema's default.
+func (d *Defaults) Text(s *connectapi.Schema) ([]byte, error) {
+	text, err := d.Format.Limited(d.MaxBytes-d.bytes).Append(nil, connectapi.NewValue(s, s.EncodedDefault()))
+	return text, cmp.Or(d.count(text), err)
+}
+
+func (d *Defaults) count(data []byte) error {
+	if d.bytes += len(data); d.bytes > d.MaxBytes {
+		return fmt.Errorf("the defaults of the schema take more than %d KiB", d.MaxBytes>>10)
 	}
-	return encoded, err
+	return nil
 }

@@ -31,6 +31,7 @@ type Parser struct {
 func (p *Parser) Parse(dst []byte, s *connectapi.Schema, text []byte) ([]byte, error) {
 	p.src, p.pos, p.isKnownValid, p.isUnordered = text, 0, false, false
 	p.valueStarts = p.valueStarts[:0]
+	defer p.forgetText()
 
 	encoded, err := p.whole(dst, s)
 	if err != nil {
@@ -40,6 +41,17 @@ func (p *Parser) Parse(dst []byte, s *connectapi.Schema, text []byte) ([]byte, e
 		return nil, p.syntaxError()
 	}
 	return encoded, nil
+}
+
+// maxKeptBuffer is the size up to which a parser uses a buffer again. A converter may have a parser for each schema.
+const maxKeptBuffer = 16 << 10
+
+// forgetText lets go of the last text, which may point into a large fetch, and of the buffers that it has made large.
+func (p *Parser) forgetText() {
+	p.src = nil
+	if cap(p.scratch) > maxKeptBuffer || cap(p.binary) > maxKeptBuffer {
+		p.scratch, p.binary = nil, nil
+	}
 }
 
 // whole reads a value that is not part of another one. The encodings of these differ, see package connectapi.
@@ -302,6 +314,8 @@ func (p *Parser) Elements(text []byte) ([]Member, error) { return p.split(text, 
 
 func (p *Parser) split(text []byte, open, end byte) ([]Member, error) {
 	p.src, p.pos, p.isKnownValid = text, 0, true
+	defer p.forgetText()
+
 	if !json.Valid(text) {
 		return nil, p.syntaxError()
 	}

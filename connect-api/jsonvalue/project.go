@@ -32,6 +32,8 @@ type Properties map[*connectapi.Schema]Property
 // not fit the schema. Numbers and strings are copied as they are. properties must not be nil.
 func (p *Parser) Project(dst []byte, s *connectapi.Schema, properties Properties, text []byte) ([]byte, error) {
 	p.src, p.pos, p.isKnownValid = text, 0, false
+	defer p.forgetText()
+
 	if err := p.checkSyntax(); err != nil {
 		return dst, err
 	}

@@ -3,15 +3,21 @@ package convert
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
 	"testing"
+	"weak"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
+	"github.com/penstockio/penstock/runtime/convert/avrorow"
+	"github.com/penstockio/penstock/runtime/convert/jsonrow"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
@@ -85,5 +91,171 @@ func TestAHeaderThatWouldGrowMuchStaysBytes(t *testing.T) {
 
 	if v := c.Decode(t.Context(), &kgo.Record{}, data); !bytes.Equal(v.Encoded(), data) {
 		t.Errorf("%d bytes became %d", len(data), len(v.Encoded()))
+	}
+}
+
+// numbered returns n texts, in which # stands for the number of each.
+func numbered(text, separator string, n int) string {
+	texts := make([]string, n)
+	for i := range texts {
+		texts[i] = strings.ReplaceAll(text, "#", fmt.Sprint(i+1))
+	}
+	return strings.Join(texts, separator)
+}
+
+// allocatedBy returns how many bytes a function allocates, and its error.
+func allocatedBy(run func() error) (uint64, error) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err := run()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc, err
+}
+
+func TestTypeThatIsUsedVeryOftenIsRefusedEarly(t *testing.T) {
+	const count, symbols = 2000, 100
+	symbol := strings.Repeat("s", 500) + "#"
+	quoted := numbered(`"`+symbol+`"`, ",", symbols)
+	for format, text := range map[schemaFormat]string{
+		avroFormat{}: `{"type":"record","name":"r","fields":[{"name":"a","type":{"type":"enum","name":"e","symbols":[` +
+			quoted + `]}},` + numbered(`{"name":"a#","type":["null","e"]}`, ",", count) + `]}`,
+		jsonSchemaFormat{}: `{"type":"object","definitions":{"e":{"type":"string","enum":[` + quoted +
+			`]}},"properties":{` + numbered(`"a#":{"$ref":"%/definitions/e"}`, ",", count) + `}}`,
+		protobufFormat{}: `syntax = "proto3"; message M {` + numbered("E a# = #;", " ", count) +
+			`} enum E { Z = 0; ` + numbered(symbol+" = #;", " ", symbols) + `}`,
+	} {
+		allocated, err := allocatedBy(func() error {
+			d, err := format.newDecoder(strings.ReplaceAll(text, "%", "#"), nil)
+			if err == nil {
+				_, err = d.Decode(new([]byte), []byte{0})
+			}
+			return err
+		})
+
+		if allocated > 200<<20 || !strings.Contains(fmt.Sprint(err), "the schema takes more than 32 MiB") {
+			t.Errorf("%s: got %.200v after %d MiB", format.schemaType(), err, allocated>>20)
+		}
+	}
+}
+
+func TestDefaultsThatRepeatLongNamesAreNotWritten(t *testing.T) {
+	element := connectapi.NewStruct("").Field(strings.Repeat("x", 5000), connectapi.BooleanSchema).MustBuild()
+	list, err := connectapi.NewArray(element).BuildWithDefault(append(binary.AppendVarint(nil, 100), make([]byte, 101)...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	builder := connectapi.NewStruct("")
+	for i := range 40 {
+		builder.Field(fmt.Sprint("a", i), list)
+	}
+	s := builder.MustBuild()
+
+	_, avroErr := avrorow.SchemaText(s, avrorow.Options{})
+	_, jsonErr := jsonrow.SchemaText(s, jsonrow.Options{})
+	_, protobufErr := protorow.SchemaText(s, protorow.Options{})
+
+	for _, err := range []error{avroErr, jsonErr, protobufErr} {
+		if !strings.Contains(fmt.Sprint(err), "the defaults of the schema take more than") {
+			t.Errorf("got %.200v", err)
+		}
+	}
+}
+
+func TestManyStructsWithOneNameAreWrittenQuickly(t *testing.T) {
+	builder := connectapi.NewStruct("")
+	for i := range 3000 {
+		name := fmt.Sprint("a", i)
+		builder.Field(name, connectapi.NewStruct("same").Field(name, connectapi.BooleanSchema).Optional().MustBuild())
+	}
+	s := builder.MustBuild()
+
+	allocated, err := allocatedBy(func() error {
+		_, avroErr := avrorow.SchemaText(s, avrorow.Options{})
+		_, protobufErr := protorow.SchemaText(s, protorow.Options{})
+		return errors.Join(avroErr, protobufErr)
+	})
+
+	if err != nil || allocated > 100<<20 {
+		t.Errorf("got %v after %d MiB", err, allocated>>20)
+	}
+}
+
+func TestConvertersKeepNothingLargeThatIsNotCharged(t *testing.T) {
+	account, err := budget.New(budget.Config{Bytes: 8 << 20}, prometheus.NewRegistry()).OpenTask("u", 0, func(error) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer account.Close()
+	long, ctx, record := strings.Repeat("x", 4<<20), t.Context(), &kgo.Record{}
+	decode := func(text string) func(Converter) error {
+		return func(c Converter) error {
+			_, err := c.Decode(ctx, record, []byte(text))
+			return err
+		}
+	}
+	encode := func(c Converter) error {
+		for range 20 {
+			s := connectapi.NewStruct("").Field(strings.Clone(long[:200<<10]), connectapi.BooleanSchema).MustBuild()
+			if _, err := c.Encode(ctx, record, connectapi.NewValue(s, []byte{0})); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	encodeText := func(c Converter) error {
+		_, err := c.Encode(ctx, record, connectapi.NewValue(connectapi.BytesSchema, []byte(long)))
+		return err
+	}
+
+	for name, c := range map[string]struct {
+		class, hasSchemas string
+		use               func(Converter) error
+	}{
+		"text":        {"StringConverter", "", encodeText},
+		"plans":       {jsonClass, "false", encode},
+		"escapes":     {jsonClass, "true", decode(`{"schema":{"type":"string"},"payload":"\n` + long + `"}`)},
+		"white space": {jsonClass, "true", decode(`{"schema":null,` + strings.Repeat(" ", len(long)) + `"payload":1}`)},
+	} {
+		cfg := map[string]string{"schemas.enable": c.hasSchemas}
+		converter, err := New(c.class, Options{Kind: Value, Account: account}, cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		before := liveBytes()
+
+		err = c.use(converter)
+
+		if kept := liveBytes() - before; err != nil || kept > 3<<20 {
+			t.Errorf("%s: the converter keeps %d bytes (%v)", name, kept, err)
+		}
+		runtime.KeepAlive(converter)
+	}
+}
+
+func liveBytes() int {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
+}
+
+func TestDecodersDoNotKeepTheirLastData(t *testing.T) {
+	for format, c := range map[schemaFormat]struct{ schema, data string }{
+		jsonSchemaFormat{}: {`{"type":"string"}`, `"abc"`},
+		protobufFormat{}:   {`syntax = "proto3"; message M { string a = 1; }`, "\x00\x0a\x03abc"},
+	} {
+		d, err := format.newDecoder(c.schema, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fetch := new([1 << 20]byte)
+		reference := weak.Make(fetch)
+
+		_, err = d.Decode(new([]byte), fetch[:copy(fetch[:], c.data)])
+
+		if runtime.GC(); err != nil || reference.Value() != nil {
+			t.Errorf("%s: the decoder keeps the data (%v)", format.schemaType(), err)
+		}
+		runtime.KeepAlive(d)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -119,6 +120,9 @@ func RepeatsSchemas(c Converter) bool {
 	return ok && j.hasSchemas
 }
 
+// maxPlannedSchemas bounds the schemas for which a converter keeps plans if it does not write schemas.
+const maxPlannedSchemas = 10_000
+
 func newJSON(options Options, cfg map[string]any) (Converter, error) {
 	format := jsonvalue.Format{
 		NumericDecimals: strings.EqualFold(cfg["decimal.format"].(string), "NUMERIC"),
@@ -142,6 +146,10 @@ func newJSON(options Options, cfg map[string]any) (Converter, error) {
 		passesEnvelopes: cfg["envelopes.pass"].(bool) || options.Kind == Key, // many sinks do not use their keys
 		maxKept:         keptBufferSize(options),
 	}
+	if !c.hasSchemas {
+		c.prefixes.limit = maxPlannedSchemas
+	}
+	c.prefixes.onEmpty = func() { c.format = format.LikeJackson() }
 	c.schemas.onEmpty = func() { c.envelopes, c.parser = nil, jsonvalue.Parser{Format: format.Remembering()} }
 	return c, nil
 }
@@ -177,6 +185,8 @@ func (c *jsonConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Va
 			return nil, err
 		}
 		encoded = append(encoded, prefix...)
+	} else if s := v.Schema(); s != nil && s != c.prefixes.lastKey {
+		c.chargePlans(s)
 	}
 	encoded, err := c.appendPayload(encoded, v)
 	if err != nil {
@@ -197,6 +207,13 @@ func (c *jsonConverter) appendPayload(dst []byte, v connectapi.Value) ([]byte, e
 		return jsonvalue.AppendLikeJackson(dst, v), nil
 	}
 	return c.format.Append(dst, v)
+}
+
+// chargePlans puts a schema that is not written into the cache, which charges it. The plans of the format keep it.
+func (c *jsonConverter) chargePlans(s *connectapi.Schema) {
+	if _, ok := c.prefixes.get(s); !ok {
+		c.prefixes.put(s, nil, s.MemorySize())
+	}
 }
 
 // prefix returns what comes before the payload of values with a schema.
@@ -315,7 +332,7 @@ func (c *jsonConverter) decodeEnvelope(data []byte) (connectapi.Value, error) {
 	if err != nil {
 		return connectapi.Value{}, fmt.Errorf("its schema: %w", err)
 	}
-	if isUsualOrder {
+	if isUsualOrder && payload.Start <= len(schemaMember.Value)+maxPrefixOverhead {
 		c.envelopes.add(data[:payload.Start], schema)
 	}
 	return c.decodePayload(schema, payload.Value)
@@ -378,6 +395,10 @@ type envelope struct {
 
 const maxRecentEnvelopes = 8
 
+// maxPrefixOverhead limits what a remembered prefix has beside its schema. That can be any amount of white space, and
+// only the schema is charged.
+const maxPrefixOverhead = 1 << 10
+
 // find returns the envelope with which data begins, and the payload, which is not checked. It returns nil if the
 // envelope is not known.
 func (r recentEnvelopes) find(data []byte) (_ *envelope, payload []byte) {
@@ -397,7 +418,9 @@ func (r recentEnvelopes) find(data []byte) (_ *envelope, payload []byte) {
 	return nil, nil
 }
 
+// add remembers an envelope, in place of another one with the same schema.
 func (r *recentEnvelopes) add(prefix []byte, s *connectapi.Schema) {
+	*r = slices.DeleteFunc(*r, func(e *envelope) bool { return e.schema == s })
 	if len(*r) == maxRecentEnvelopes {
 		*r = (*r)[:maxRecentEnvelopes-1]
 	}

@@ -35,12 +35,13 @@ func encodingKey(name string, importance connectapi.Importance) connectapi.Confi
 
 // stringConverter writes any value as text, and reads optional strings.
 type stringConverter struct {
-	kind Kind
-	text []byte
+	kind    Kind
+	text    []byte
+	maxKept int // see keptBufferSize
 }
 
 func newString(options Options, _ map[string]any) (Converter, error) {
-	return &stringConverter{kind: options.Kind, text: []byte{}}, nil // not nil, because an empty text is not null
+	return &stringConverter{kind: options.Kind, maxKept: keptBufferSize(options)}, nil
 }
 
 func (c *stringConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.Value) ([]byte, error) {
@@ -48,16 +49,22 @@ func (c *stringConverter) Encode(_ context.Context, _ *kgo.Record, v connectapi.
 		return nil, nil
 	}
 
+	text := c.text[:0]
+	if text == nil {
+		text = []byte{} // an empty text is not null
+	}
+
 	var err error
 	switch s := v.Schema(); {
 	case s != nil && s.Type() == connectapi.TypeString:
 		return v.Encoded(), nil
 	case s != nil && s.Name() == connectapi.DecimalName:
-		c.text, err = javatext.Append(c.text[:0], v)
+		text, err = javatext.Append(text, v)
 	default:
-		c.text, err = v.AppendText(c.text[:0])
+		text, err = v.AppendText(text)
 	}
-	return c.text, err
+	c.text = reusable(text, c.maxKept)
+	return text, err
 }
 
 func (c *stringConverter) Decode(_ context.Context, record *kgo.Record, data []byte) (connectapi.Value, error) {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
@@ -21,6 +22,7 @@ type schemaReader struct {
 	open  []*avro.Schema         // what is being read, from the outermost to the innermost
 	built map[*avro.Schema]*step // as they are without a field around them
 
+	pending      schemasize.Pending
 	defaultsSize defaultsSize
 	defaultSizes map[*connectapi.Schema]int // what the default of each schema has added to defaultsSize
 }
@@ -69,6 +71,15 @@ func (r *schemaReader) schema(a *avro.Schema, field fieldInfo) (*step, error) {
 	return &s, err
 }
 
+// field is like schema, for a field of a struct that is not built yet.
+func (r *schemaReader) field(a *avro.Schema, field fieldInfo) (*step, error) {
+	s, err := r.schema(a, field)
+	if err != nil {
+		return nil, err
+	}
+	return s, r.pending.Add(s.schema)
+}
+
 // plainSchema returns the step for a schema that is no union, without regard to the field that has it.
 func (r *schemaReader) plainSchema(a *avro.Schema) (*step, error) {
 	if slices.Contains(r.open, a) {
@@ -114,13 +125,14 @@ func (r *schemaReader) union(a *avro.Schema, field fieldInfo) (*step, error) {
 
 	builder := connectapi.NewStruct(unionName)
 	s := &step{kind: unionStep}
+	defer r.pending.Restore(r.pending)
 	for _, branch := range a.Branches {
 		if branch.Kind == avro.Null {
 			builder.Optional()
 			s.parts = append(s.parts, nil)
 			continue
 		}
-		part, err := r.schema(branch, fieldInfo{isOptional: true})
+		part, err := r.field(branch, fieldInfo{isOptional: true})
 		if err != nil {
 			return nil, err
 		}
@@ -161,8 +173,9 @@ func (r *schemaReader) step(a *avro.Schema) (*step, *connectapi.Builder, error) 
 
 	case avro.Record:
 		s, builder := &step{kind: structStep}, connectapi.NewStruct("")
+		defer r.pending.Restore(r.pending)
 		for _, f := range a.Fields {
-			part, err := r.schema(f.Type, newFieldInfo(f))
+			part, err := r.field(f.Type, newFieldInfo(f))
 			if err != nil {
 				return nil, nil, fmt.Errorf("field %s: %w", f.Name, err)
 			}

@@ -25,7 +25,7 @@ var mapsWithDefaults = []string{
 func TestMapsWithAnyKeysCanHaveDefaults(t *testing.T) {
 	for _, text := range mapsWithDefaults {
 		s := newDecoder(t, text).Schema()
-		s.Fields()[0].Schema.AsOptional() // encodes the default again
+		s.Fields()[0].Schema.Builder().MustBuild() // encodes the default again
 
 		if back := newDecoder(t, newEncoder(t, s).SchemaText()).Schema(); !back.Equal(s) {
 			t.Errorf("%s came back as %s", text, back)
@@ -34,12 +34,10 @@ func TestMapsWithAnyKeysCanHaveDefaults(t *testing.T) {
 }
 
 func TestDefaultsThatExpandAreRefused(t *testing.T) {
-	text := `{"type":"record","name":"R0","fields":[{"name":"a","type":"string","default":"` +
+	element := `{"type":"record","name":"E","fields":[{"name":"a","type":"string","default":"` +
 		strings.Repeat("x", 60_000) + `"}]}`
-	for i := range 9 {
-		text = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s,"default":{}},
-			{"name":"b","type":"R%d","default":{}}]}`, i+1, text, i)
-	}
+	text := fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"array","items":%s},
+		"default":[%s{}]}]}`, element, strings.Repeat("{},", 500))
 	parsed, err := avro.Parse(text, nil)
 	if err != nil {
 		t.Fatal(err)

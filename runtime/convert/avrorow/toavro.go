@@ -52,7 +52,12 @@ type Options struct {
 
 // SchemaText returns the Avro schema for a schema of Kafka Connect.
 func SchemaText(s *connectapi.Schema, options Options) (string, error) {
-	w := schemaWriter{options: options, records: map[string]*connectapi.Schema{}}
+	w := schemaWriter{
+		options:     options,
+		records:     map[string]*connectapi.Schema{},
+		names:       map[uint64]namedRecord{},
+		lastNumbers: map[string]int{},
+	}
 	if err := w.schema(s); err != nil {
 		return "", err
 	}
@@ -63,7 +68,16 @@ type schemaWriter struct {
 	strings.Builder
 	options      Options
 	records      map[string]*connectapi.Schema // the records that were defined, by their Avro names
+	names        map[uint64]namedRecord        // by the fingerprints of their schemas
+	lastNumbers  map[string]int                // that were put after each name to make it unique
 	unnamedCount int
+	defaultsSize defaultsSize
+}
+
+// namedRecord is a struct that is not optional, with its Avro name.
+type namedRecord struct {
+	name   string
+	schema *connectapi.Schema
 }
 
 // schema writes a schema. One that is optional becomes a union with null. The default of a union belongs to its first
@@ -228,11 +242,23 @@ func (w *schemaWriter) recordName(s *connectapi.Schema) (string, error) {
 		parts[i] = part
 	}
 	name := strings.Join(parts, ".")
-	unique := name
-	for i := 2; w.records[unique] != nil && !w.records[unique].AsRequired().Equal(s.AsRequired()); i++ {
-		unique = name + strconv.Itoa(i)
+	return w.uniqueName(name, s.AsRequired()), nil
+}
+
+// uniqueName returns the name of an equal struct, or else a name with the first number that is free. It takes the
+// same time even if thousands of structs have the name.
+func (w *schemaWriter) uniqueName(name string, required *connectapi.Schema) string {
+	if known, ok := w.names[required.Fingerprint()]; ok && known.schema.Equal(required) {
+		return known.name
 	}
-	return unique, nil
+
+	unique := name
+	for w.records[unique] != nil {
+		w.lastNumbers[name] = max(w.lastNumbers[name], 1) + 1
+		unique = name + strconv.Itoa(w.lastNumbers[name])
+	}
+	w.names[required.Fingerprint()] = namedRecord{unique, required}
+	return unique
 }
 
 // name returns a name that is possible in Avro.
@@ -424,6 +450,9 @@ func (w *schemaWriter) avroDefault(s *connectapi.Schema, value any) (any, error)
 	case *connectapi.Struct:
 		members := map[string]any{}
 		for i, f := range v.Schema().Fields() {
+			if err := w.defaultsSize.add(len(f.Name)); err != nil { // it is repeated for each element of an array
+				return nil, err
+			}
 			name, err := w.name(f.Name)
 			if err != nil {
 				return nil, err

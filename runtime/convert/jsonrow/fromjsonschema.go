@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 )
 
@@ -48,6 +49,7 @@ type schemaReader struct {
 	defaults   jsonvalue.Defaults
 	open       []*compiler.Schema // what is being read, from the outermost to the innermost
 	count      int
+	pending    schemasize.Pending
 }
 
 // keywords are those that the compiler leaves out, or whose order it does not keep.
@@ -287,6 +289,7 @@ func (r *schemaReader) union(described *compiler.Schema, c conjunction) (*connec
 
 // branches returns a schema for each alternative of the first choice that allows more than null.
 func (r *schemaReader) branches(c conjunction) (branches []*connectapi.Schema, isOptional bool, err error) {
+	defer r.pending.Restore(r.pending)
 	for _, alternative := range c.choices[0].alternatives {
 		r.count += len(c.schemas) - 1 // add checks the limit
 		chosen := conjunction{schemas: slices.Clone(c.schemas), choices: slices.Clone(c.choices[1:])}
@@ -299,6 +302,9 @@ func (r *schemaReader) branches(c conjunction) (branches []*connectapi.Schema, i
 		}
 
 		branch, err := r.convert(alternative, chosen)
+		if err == nil {
+			err = r.pending.Add(branch)
+		}
 		if err != nil {
 			return nil, false, err
 		}

@@ -59,8 +59,12 @@ func (r *schemaReader) structure(c conjunction) (*connectapi.Builder, error) {
 	}
 
 	builder := connectapi.NewStruct("")
+	defer r.pending.Restore(r.pending)
 	for _, p := range properties {
 		field, err := r.schema(p.combined())
+		if err == nil {
+			err = r.pending.Add(field)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("property %s: %w", p.name, err)
 		}

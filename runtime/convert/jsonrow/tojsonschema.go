@@ -32,9 +32,13 @@ type Options struct {
 	AllowsOtherProperties bool
 }
 
+// maxWrittenDefaults limits the JSON of all defaults of a schema together.
+const maxWrittenDefaults = 16 << 20
+
 // SchemaText returns the JSON Schema for a schema of Kafka Connect.
 func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 	w := schemaWriter{options: options}
+	w.defaults = jsonvalue.Defaults{Format: options.Format, MaxBytes: maxWrittenDefaults}
 	if err := w.schema(s, -1); err != nil {
 		return "", fmt.Errorf("making a JSON Schema of %s: %w", s, err)
 	}
@@ -43,7 +47,8 @@ func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 
 type schemaWriter struct {
 	strings.Builder
-	options Options
+	options  Options
+	defaults jsonvalue.Defaults
 }
 
 // schema writes a schema. One that is optional may also be null. index is the position of its field, or -1.
@@ -101,7 +106,7 @@ func (w *schemaWriter) required(s *connectapi.Schema, end string) error {
 	}
 	w.parameters(s)
 	if s.HasDefault() {
-		encoded, err := w.options.Format.Append(nil, connectapi.NewValue(s, s.EncodedDefault()))
+		encoded, err := w.defaults.Text(s)
 		if err != nil {
 			return fmt.Errorf("the default of %s: %w", s, err)
 		}

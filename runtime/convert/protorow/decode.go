@@ -65,8 +65,12 @@ func (d *Decoder) Schema() *connectapi.Schema {
 // maxSize bounds a decoded value. Fields without a value can make it many times as long as the data.
 const maxSize = 64 << 20
 
-// maxKeptOccurrences bounds the memory that a decoder keeps for the next value.
-const maxKeptOccurrences = 4096
+// A decoder keeps room for the occurrences of the next value: some for free, and as many as take the memory of its
+// schema. Only the schema is charged, and a converter may have a thousand decoders.
+const (
+	freeOccurrences = 512
+	occurrenceSize  = 48
+)
 
 // maxIndexes bounds how deep a message is nested in others.
 const maxIndexes = 100
@@ -107,9 +111,7 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 	d.found, d.merged = d.found[:0], 0
 
 	encoded, err := d.message((*buffer)[:0], root.message, data[end:], 0)
-	if cap(d.found) > maxKeptOccurrences {
-		d.found = nil
-	}
+	d.forgetData()
 	if err != nil {
 		return nil, err
 	}
@@ -122,6 +124,14 @@ func (d *Decoder) Decode(buffer *[]byte, data []byte) ([]byte, error) {
 		return r.Bytes(), r.Err()
 	}
 	return encoded, nil
+}
+
+// forgetData lets go of the last data, which may point into a large fetch.
+func (d *Decoder) forgetData() {
+	if cap(d.found) > freeOccurrences+d.current.schema.MemorySize()/occurrenceSize {
+		d.found = nil
+	}
+	clear(d.found[:cap(d.found)])
 }
 
 func (d *Decoder) newRoot(indexes []int) (*rootMessage, error) {

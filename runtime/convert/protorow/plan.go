@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 )
 
 // message says how the values of a Protobuf message are read as a struct, and written.
@@ -46,15 +47,18 @@ type value struct {
 // times.
 const maxMessages = 10_000
 
+// maxDefaultsBytes limits all defaults of a schema together.
+const maxDefaultsBytes = 1 << 20
+
 // planner builds the plans of messages.
 type planner struct {
 	open     []protoreflect.FullName
 	count    int
+	pending  schemasize.Pending
 	defaults jsonvalue.Defaults
 }
 
 func newPlanner() *planner {
-	const maxDefaultsBytes = 1 << 20 // of a schema, together
 	return &planner{defaults: jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}}
 }
 
@@ -79,8 +83,12 @@ func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 	}
 	builder := connectapi.NewStruct(name).Doc(doc)
 	describe(builder, params)
+	defer p.pending.Restore(p.pending)
 	for i := range d.Fields().Len() {
 		f, err := p.field(d.Fields().Get(i))
+		if err == nil {
+			err = p.pending.Add(f.schema)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("field %s: %w", d.Fields().Get(i).Name(), err)
 		}

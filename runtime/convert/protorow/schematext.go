@@ -67,6 +67,7 @@ var logicalTypes = map[string]struct{ name, file string }{
 // SchemaText returns the Protobuf schema for a schema of Kafka Connect. Its first message is the one for the values.
 func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 	w := schemaWriter{options: options, imports: map[string]bool{}}
+	w.defaults = jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}
 	name, err := w.fullName(s.Name())
 	if err != nil {
 		return "", err
@@ -75,7 +76,7 @@ func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 	var body string
 	switch {
 	case s.Type() == connectapi.TypeStruct:
-		message := messageWriter{schemaWriter: &w, indent: "  ", types: map[string]definedMessage{}}
+		message := w.newMessageWriter("  ", nil)
 		if options.Earlier != nil {
 			message.earlier = earlierRoot(options.Earlier.File, name)
 		}
@@ -113,6 +114,8 @@ func SchemaText(s *connectapi.Schema, options Options) (string, error) {
 func simpleName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
 type schemaWriter struct {
+	defaults     jsonvalue.Defaults
+	messageCount int
 	options      Options
 	imports      map[string]bool
 	unnamedCount int
@@ -167,18 +170,33 @@ func scrub(name string) string {
 // messageWriter writes one message. The messages of its fields are defined in it.
 type messageWriter struct {
 	*schemaWriter
-	indent string
-	types  map[string]definedMessage // the messages that were defined in this one, by their names
-	nested string                    // their text
+	indent      string
+	types       map[string]*connectapi.Schema // the messages that were defined in this one, by their names
+	nested      []string                      // their text
+	shared      map[messageKey]string         // their names
+	lastNumbers map[string]int                // that were put after each name to make it unique
 
 	earlier protoreflect.MessageDescriptor // this message in the schema that is replaced, or nil
 }
 
-// definedMessage says from what a message was made. Structs with the same schema can share it, unless their fields had
+// messageKey says from what a message was made. Structs with the same schema can share it, unless their fields had
 // different numbers before.
-type definedMessage struct {
-	schema  *connectapi.Schema
-	earlier protoreflect.MessageDescriptor
+type messageKey struct {
+	name        string // without the number that makes it unique
+	fingerprint uint64
+	earlier     protoreflect.MessageDescriptor
+}
+
+// newMessageWriter returns a writer for a message that replaces an earlier one, which may be nil.
+func (w *schemaWriter) newMessageWriter(indent string, earlier protoreflect.MessageDescriptor) *messageWriter {
+	return &messageWriter{
+		schemaWriter: w,
+		indent:       indent,
+		types:        map[string]*connectapi.Schema{},
+		shared:       map[messageKey]string{},
+		lastNumbers:  map[string]int{},
+		earlier:      earlier,
+	}
 }
 
 // definition returns the definition of a struct's message.
@@ -205,6 +223,7 @@ func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, e
 
 	numbers := newFieldNumbers(w.earlier)
 	text += numbers.reserved(w.indent, names)
+	var lines []string
 	for i, f := range s.Fields() {
 		number, err := numbers.of(fieldNames[i])
 		if err != nil {
@@ -214,9 +233,9 @@ func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, e
 		if err != nil {
 			return "", fmt.Errorf("field %s: %w", f.Name, err)
 		}
-		text += line
+		lines = append(lines, line)
 	}
-	return text + w.nested + outer + "}\n", nil
+	return text + strings.Join(lines, "") + strings.Join(w.nested, "") + outer + "}\n", nil
 }
 
 // field returns the line for a field, which has the given name in Protobuf.
@@ -257,7 +276,7 @@ func (w *messageWriter) field(f connectapi.Field, name string, number protowire.
 		}
 	}
 	if s.HasDefault() {
-		encoded, err := jsonvalue.Format{IsJSONSchema: true}.Append(nil, connectapi.NewValue(s, s.EncodedDefault()))
+		encoded, err := w.defaults.Text(s)
 		if err != nil {
 			return "", fmt.Errorf("its default: %w", err)
 		}
@@ -322,24 +341,25 @@ func (w *messageWriter) message(s *connectapi.Schema, field string) (string, err
 	if name == field {
 		name += "Message" // a field and a message can't have the same name
 	}
-	unique := name
-	for i := 2; w.types[unique].schema != nil; i++ {
-		defined := w.types[unique]
-		if defined.earlier == earlier && defined.schema.AsRequired().Equal(s.AsRequired()) {
-			return unique, nil
-		}
-		unique = name + strconv.Itoa(i)
+	required := s.AsRequired()
+	key := messageKey{name, required.Fingerprint(), earlier}
+	if known, ok := w.shared[key]; ok && w.types[known].Equal(required) {
+		return known, nil
 	}
-	w.types[unique] = definedMessage{s, earlier}
 
-	inner := messageWriter{
-		schemaWriter: w.schemaWriter,
-		indent:       w.indent + "  ",
-		types:        map[string]definedMessage{},
-		earlier:      earlier,
+	if w.messageCount++; w.messageCount > maxMessages {
+		return "", fmt.Errorf("it consists of more than %d messages", maxMessages)
 	}
+	unique := name
+	for w.types[unique] != nil {
+		w.lastNumbers[name] = max(w.lastNumbers[name], 1) + 1
+		unique = name + strconv.Itoa(w.lastNumbers[name])
+	}
+	w.types[unique], w.shared[key] = required, unique
+
+	inner := w.newMessageWriter(w.indent+"  ", earlier)
 	definition, err := inner.definition(s, unique)
-	w.nested += definition
+	w.nested = append(w.nested, definition)
 	return unique, err
 }
 
