@@ -89,7 +89,7 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	record := &t.converter.record
 	record.Topic, record.Partition = r.Topic, r.Partition
 	record.Origin.Topic, record.Origin.Partition, record.Origin.Offset = r.Topic, r.Partition, r.Offset
-	record.Headers = record.Headers[:0]
+	record.ClearHeaders()
 	record.Millis = connectapi.NoTime
 	if !r.Timestamp.IsZero() {
 		record.Millis = r.Timestamp.UnixMilli()
@@ -101,12 +101,14 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	if record.Value, err = t.cfg.ValueConverter.Decode(ctx, r, r.Value); err != nil {
 		return t.handleUnconverted(policy.ValueConverter, r, err)
 	}
-	for _, h := range r.Headers {
-		if convert.OwnsHeader(t.cfg.ValueConverter, h.Key) || convert.OwnsHeader(t.cfg.KeyConverter, h.Key) {
-			continue
+	if len(r.Headers) > 0 {
+		err := t.decodeHeaders(ctx, record, r)
+		if err != nil && ctx.Err() != nil {
+			return ctx.Err() // the next task gets the record again
 		}
-		value := t.cfg.HeaderConverter.Decode(ctx, r, h.Value)
-		record.Headers = append(record.Headers, connectapi.Header{Name: h.Key, Value: value})
+		if err != nil {
+			return t.handleUnconverted(policy.HeaderConverter, r, err)
+		}
 	}
 
 	keep, err := t.cfg.Transforms.Apply(ctx, record)
@@ -124,6 +126,27 @@ func (t *Task) tryConvert(ctx context.Context, batch *host.SinkBatch, r *kgo.Rec
 	err = batch.Append(route, record.Millis, r.Offset, record.Key.Encoded(), record.Value.Encoded(), record.Headers...)
 	if err != nil {
 		return t.handleUnconverted(policy.TaskPut, r, err)
+	}
+	return nil
+}
+
+// decodeHeaders adds the headers of r to a record that has its key and value. It stops when they take too much
+// memory, or when ctx ends: each header may have a schema that takes long to read.
+func (t *Task) decodeHeaders(ctx context.Context, record *transform.Record, r *kgo.Record) error {
+	totals := transform.NewTotals(record)
+	for _, h := range r.Headers {
+		if convert.OwnsHeader(t.cfg.ValueConverter, h.Key) || convert.OwnsHeader(t.cfg.KeyConverter, h.Key) {
+			continue
+		}
+
+		value := t.cfg.HeaderConverter.Decode(ctx, r, h.Value)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := totals.AddHeader(value); err != nil {
+			return err
+		}
+		record.AddHeader(h.Key, value)
 	}
 	return nil
 }

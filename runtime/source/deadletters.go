@@ -60,14 +60,17 @@ func (t *Task) handleFailed(work context.Context, row *connectapi.RawRow, place 
 		return nil, fmt.Errorf("a record failed (%w), and %s is its own topic: name another one", failed.err, policy.DeadLetterTopicKey)
 	}
 
-	letter := t.newDeadLetter(work, row, deadletter.Failure{
+	letter, err := t.newDeadLetter(work, row, deadletter.Failure{
 		Origin:    origin,
 		Connector: t.cfg.Connector,
 		Task:      t.cfg.Task,
 		Stage:     failed.stage,
 		Message:   t.cfg.ErrorPolicy.Describe(failed.err),
 	})
-	if err := t.ensureTopicAndCheck(work, letter, time.Now()); err != nil {
+	if err == nil {
+		err = t.ensureTopicAndCheck(work, letter, time.Now())
+	}
+	if err != nil {
 		return nil, fmt.Errorf("a record of topic %s failed (%w), and the dead letter queue does not take it: %w",
 			origin.Topic, failed.err, err)
 	}
@@ -91,6 +94,10 @@ func (t *Task) markOrder(record *kgo.Record) {
 	}
 }
 
+// maxLoggedHeaderBytes is the size from which no more headers are turned into text. The log only shows their
+// beginning.
+const maxLoggedHeaderBytes = 64 << 10
+
 // loggedContent returns the attributes that show a row in the log, if the user has asked for them.
 func (t *Task) loggedContent(row *connectapi.RawRow) []any {
 	if !t.cfg.ErrorPolicy.LogsContent() {
@@ -105,13 +112,21 @@ func (t *Task) loggedContent(row *connectapi.RawRow) []any {
 	if row.Millis != connectapi.NoTime {
 		record.Timestamp = time.UnixMilli(row.Millis)
 	}
+	headerBytes := 0
 	for header := range row.Headers.All() {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: header.Name, Value: asText(header.Value)})
+		text, err := header.Value.AppendText([]byte{})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: header.Name, Value: text})
+		if headerBytes += len(header.Name) + len(text); err != nil || headerBytes > maxLoggedHeaderBytes {
+			break
+		}
 	}
 	return t.cfg.ErrorPolicy.Content(record)
 }
 
-func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failure deadletter.Failure) *kgo.Record {
+// newDeadLetter returns the dead letter for a row. It returns an error if its headers are too long, or if ctx ends.
+func (t *Task) newDeadLetter(
+	ctx context.Context, row *connectapi.RawRow, failure deadletter.Failure,
+) (*kgo.Record, error) {
 	now := time.Now()
 	t.lastFailure = failedRow{millis: row.Millis, sequence: strconv.AppendInt(nil, now.UnixNano(), 10)}
 	if row.Millis == connectapi.NoTime {
@@ -129,8 +144,17 @@ func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failur
 	}
 
 	letter.Key, letter.Value = encode(row.Key), encode(row.Value)
+	headerBytes := 0
 	for header := range row.Headers.All() {
-		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: header.Name, Value: encode(header.Value)})
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+
+		encoded := encode(header.Value)
+		if headerBytes += len(encoded); headerBytes > transform.MaxHeaderBytes {
+			return nil, transform.ErrHeadersTooLong
+		}
+		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: header.Name, Value: encoded})
 	}
 
 	letter.Headers = append(letter.Headers, failure.Headers()...)
@@ -138,7 +162,7 @@ func (t *Task) newDeadLetter(ctx context.Context, row *connectapi.RawRow, failur
 		kgo.RecordHeader{Key: deadletter.HeaderPrefix + timestampHeader, Value: strconv.AppendInt(nil, row.Millis, 10)},
 		kgo.RecordHeader{Key: deadletter.HeaderPrefix + deadletter.SequenceHeader, Value: t.lastFailure.sequence},
 		kgo.RecordHeader{Key: deadletter.HeaderPrefix + formatHeader, Value: []byte(format)})
-	return letter
+	return letter, nil
 }
 
 // newLetterConverter returns a converter that loses nothing of a value or its schema.
@@ -181,8 +205,17 @@ func decodeLetter(ctx context.Context, letter *kgo.Record) (*transform.Record, e
 	row := &transform.Record{Topic: origin.Topic, Partition: origin.Partition}
 	row.Millis, err = strconv.ParseInt(deadletter.Header(letter, timestampHeader), 10, 64)
 	row.Key, row.Value = decode(letter.Key), decode(letter.Value)
-	for _, header := range deadletter.OwnHeaders(letter) {
-		row.Headers = append(row.Headers, connectapi.Header{Name: header.Key, Value: decode(header.Value)})
+	if err != nil {
+		return nil, err
 	}
-	return row, err
+
+	totals := transform.NewTotals(row) // whoever can write to the queue can make up dead letters
+	for _, header := range deadletter.OwnHeaders(letter) {
+		value := decode(header.Value)
+		if err := cmp.Or(err, ctx.Err(), totals.AddHeader(value)); err != nil {
+			return nil, err
+		}
+		row.AddHeader(header.Key, value)
+	}
+	return row, nil
 }

@@ -80,7 +80,7 @@ func (t *Task) convert(
 	in := &t.record
 	in.Topic, in.Partition, in.Millis = row.Route.Topic, row.Route.Partition, row.Millis
 	in.Key, in.Value = row.Key, row.Value
-	in.Headers = in.Headers[:0]
+	in.ClearHeaders()
 	if row.Headers.Len() > 0 {
 		for h := range row.Headers.All() {
 			in.Headers = append(in.Headers, h)
@@ -96,9 +96,6 @@ type Pipeline struct {
 	ValueConverter  convert.Converter
 	HeaderConverter convert.HeaderConverter
 }
-
-// maxHeaderBytes limits all headers of a record. A converter only limits each, and transforms can add thousands.
-const maxHeaderBytes = 64 << 20
 
 // apply transforms a row and fills a record from it. Its errors are of the type *rowError, unless work has ended.
 func (p *Pipeline) apply(
@@ -135,9 +132,13 @@ func (p *Pipeline) apply(
 
 	headerBytes := 0
 	for _, h := range in.Headers {
+		if work.Err() != nil {
+			return false, work.Err()
+		}
+
 		encoded, err := p.HeaderConverter.Encode(work, record, h.Value)
-		if headerBytes += len(encoded); err == nil && headerBytes > maxHeaderBytes {
-			err = connectapi.DataError(fmt.Errorf("the headers are longer than %d MiB together", maxHeaderBytes>>20))
+		if headerBytes += len(encoded); err == nil && headerBytes > transform.MaxHeaderBytes {
+			err = transform.ErrHeadersTooLong
 		}
 		if err != nil {
 			err = fmt.Errorf("header %s: %w", h.Name, err)

@@ -109,6 +109,9 @@ func (c *Chain) Apply(ctx context.Context, r *Record) (keep bool, err error) {
 		if err == nil {
 			err = checkSize(r, firstSize)
 		}
+		if err == nil && len(r.Headers) > 0 {
+			err = checkSchemas(r)
+		}
 		if err != nil {
 			return false, connectapi.DataError(fmt.Errorf("transform %s: %w", s.alias, err))
 		}

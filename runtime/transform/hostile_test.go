@@ -105,7 +105,7 @@ func hostileRecords(size int) map[string]Record {
 
 	byteSchema := connectapi.NewStruct("").Field("b", connectapi.Int8Schema).MustBuild()
 	arraySchema := connectapi.NewStruct("").Field("a", connectapi.NewArray(byteSchema).MustBuild()).MustBuild()
-	withDefault := connectapi.OptionalStringSchema.Builder().Default(text[:60_000]).MustBuild()
+	withDefault := connectapi.OptionalStringSchema.Builder().Default(text[:3500]).MustBuild()
 	defaults := connectapi.NewStruct("")
 	for i := range 8000 {
 		defaults.Field(fmt.Sprint("a", i), withDefault)
@@ -210,7 +210,7 @@ func TestWhatIsTooLargeIsAnErrorThatSaysSo(t *testing.T) {
 	records := hostileRecords(3 << 20)
 	for _, c := range []struct{ setup, record, want string }{
 		{"InsertField$Value; static.field=a; static.value=b", "JSON members", "more than 500000 members"},
-		{"ValueToKey; fields=" + numbered("a#", 100), "defaults", "has grown to"},
+		{"ValueToKey; fields=" + numbered("a#", 1000), "defaults", "has grown to"},
 		{"EventRouter; table.fields.additional.placement=" + numbered("payload:envelope:a#", 10), "event", "has grown to"},
 		{filter + "size([value.a]) == 1", "JSON array", "limit of 500000 elements"},
 		{filter + "value.split('')[0] == ''", "text", "limit"},
@@ -249,4 +249,82 @@ func TestHeadersDoNotKeepTheValuesOfEarlierTransforms(t *testing.T) {
 		t.Errorf("the record keeps %d bytes more (%v)", kept, err)
 	}
 	runtime.KeepAlive(r)
+}
+
+func TestSchemasCannotGrowWithoutLimit(t *testing.T) {
+	names := numbered("h#", 100)
+	round := "Drop$Value; schema.behavior=force_optional >> HoistField$Value; field=a >> " +
+		"HeaderFrom$Value; operation=copy; fields=" + numbered("a", 100) + "; headers=" + names + " >> " +
+		"HeaderToValue; operation=move; fields=" + names + "; headers=" + names
+	copies := "HeaderFrom$Value; operation=copy; fields=" + numbered("a,b", 100) + "; headers=" + numbered("h#", 200)
+	large := connectapi.NewSchema(connectapi.TypeBoolean).Doc(strings.Repeat("x", 1<<20)).MustBuild()
+	row := connectapi.NewStruct("").Field("a", large).Field("b", connectapi.BooleanSchema).MustBuild()
+
+	for setup, want := range map[string]string{
+		round + " >> " + round: "more than 32 MiB",
+		copies:                 "64 MiB together",
+	} {
+		r := &Record{Value: connectapi.NewValue(row, []byte{0, 0})}
+		if _, err := newChain(t, setup).Apply(t.Context(), r); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%.60s: got %v, want %s", setup, err, want)
+		}
+	}
+}
+
+func TestAChainDoesNotKeepAKeyForEachTransform(t *testing.T) {
+	key := valueOf(nil, `{"a":"`+strings.Repeat("x", 256<<10)+`"}`)
+	deleted := eventOf(outboxSchema, "d", "null", "null")
+	for _, setup := range []string{
+		"InsertField$Key; topic.field=t",
+		"ExtractChangedRecordState; header.changed.name=a",
+	} {
+		chain := newChain(t, strings.Repeat(setup+" >> ", 40)+"Filter")
+		before := liveBytes()
+
+		_, err := chain.Apply(t.Context(), &Record{Topic: "t", Key: key, Value: deleted})
+
+		if kept := liveBytes() - before; err != nil || kept > 2<<20 {
+			t.Errorf("%s: the chain keeps %d bytes (%v)", setup, kept, err)
+		}
+		runtime.KeepAlive(chain)
+	}
+}
+
+func TestWhatIsRepeatedIsNotCopiedEachTime(t *testing.T) {
+	text := connectapi.NewStruct("").Field("a", connectapi.StringSchema).MustBuild()
+	withHeaders := &Record{Value: valueOf(text, `{"a":"`+strings.Repeat("x", 100_000)+`"}`)}
+	for i := range 1000 {
+		withHeaders.AddHeader("h", connectapi.NewValue(connectapi.StringSchema, fmt.Append(nil, i)))
+	}
+	columns := strings.ReplaceAll(numbered("a#:int32?", 2000), ",", " ")
+	wide := &Record{Value: eventOf(eventSchemaOf(columns), "c", "null", "{}")}
+
+	for setup, r := range map[string]*Record{
+		"HeaderToValue; operation=move; headers=h; fields=h":               withHeaders,
+		"ExtractNewRecordState; add.headers=" + numbered("before:h#", 200): wide,
+	} {
+		chain := newChain(t, setup)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := chain.Apply(t.Context(), r)
+		runtime.ReadMemStats(&after)
+
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > 10<<20 {
+			t.Errorf("%.40s: got %v after %d MiB", setup, err, allocated>>20)
+		}
+	}
+	if h, _ := withHeaders.Value.Field("h"); string(h.Encoded()) != "999" {
+		t.Errorf("got the header %s, want the last one", h.Encoded())
+	}
+}
+
+func TestClearedHeadersAreNotKept(t *testing.T) {
+	headers := []connectapi.Header{{Name: "a", Value: valueOf(nil, "1")}}
+	r := &Record{Headers: headers}
+
+	r.ClearHeaders()
+
+	if len(r.Headers) > 0 || !headers[0].Value.IsNull() {
+		t.Errorf("the record has %v, and keeps %v", r.Headers, headers)
+	}
 }

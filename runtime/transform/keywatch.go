@@ -17,6 +17,9 @@ const (
 	maxWatchedSchemas = 32   // of the keys of one topic
 	maxWatchedTargets = 4096 // topics that routers send to
 	watchedTargetSize = 96   // bytes, without the texts
+
+	maxWatchedKeyBytes  = 64 << 10
+	maxWatchedKeySchema = 128 << 10 // bytes of memory
 )
 
 // tableField is the field that ByLogicalTableRouter adds to keys, unless it is given another name.
@@ -38,6 +41,8 @@ type keyWatch struct {
 	// These are of the current record, before the chain.
 	topic      string
 	key, value connectapi.Value
+
+	hasHugeKey bool // before any transform; then the steps do not keep the keys
 
 	mu               sync.Mutex
 	narrowed, merged []keyWarning
@@ -100,7 +105,11 @@ func (w *keyWatch) beforeStep(i int, r *Record) {
 	}
 
 	if i == 0 {
-		w.topic, w.key, w.value = r.Topic, r.Key, r.Value
+		w.topic, w.key, w.value, w.hasHugeKey = r.Topic, r.Key, r.Value, false
+	}
+	if len(r.Key.Encoded()) > maxWatchedKeyBytes || r.Key.Schema().MemorySize() > maxWatchedKeySchema {
+		w.hasHugeKey = true // each of a thousand transforms may make a new one
+		return
 	}
 	w.steps[i].key = r.Key
 }
@@ -110,7 +119,7 @@ func (w *keyWatch) afterChain(r *Record) {
 	if w == nil {
 		return
 	}
-	if !w.key.IsNull() && !w.value.IsNull() {
+	if !w.key.IsNull() && !w.value.IsNull() && !w.hasHugeKey {
 		w.checkIfFirst(r)
 	}
 	w.forgetRecord()
@@ -148,8 +157,8 @@ func (w *keyWatch) checkIfFirst(r *Record) {
 
 // isHugeKey reports whether a key is larger than that of any table. The time of the checks grows with the square of its fields.
 func isHugeKey(key connectapi.Value) bool {
-	const maxBytes, maxFields = 64 << 10, 100
-	return len(key.Encoded()) > maxBytes || len(fieldNames(key)) > maxFields
+	const maxFields = 100
+	return len(key.Encoded()) > maxWatchedKeyBytes || len(fieldNames(key)) > maxFields
 }
 
 // isChangeRecord reports whether a record is a row of a table or a change of one, so that its key identifies the row.

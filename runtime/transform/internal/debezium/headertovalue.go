@@ -17,6 +17,9 @@ type headerToValueConfig struct {
 	smt.Charged
 }
 
+// maxMovedHeaders limits how often the value is copied for one record.
+const maxMovedHeaders = 200
+
 type headerToValue struct {
 	cfg   headerToValueConfig
 	plans *smt.Cache[assignment, *smt.Plan]
@@ -38,6 +41,9 @@ var emptyStruct = connectapi.NewValue(connectapi.NewStruct("").Optional().MustBu
 func newHeaderToValue(cfg headerToValueConfig) (smt.Transform, error) {
 	if len(cfg.Fields) != len(cfg.Headers) {
 		return nil, smt.Invalid("fields", cfg.Fields, "it must have as many names as the key headers")
+	}
+	if len(cfg.Fields) > maxMovedHeaders {
+		return nil, smt.Invalid("fields", cfg.Fields[0]+",…", fmt.Sprintf("it may have %d names at most", maxMovedHeaders))
 	}
 	return &headerToValue{cfg: cfg, plans: smt.NewCache(cfg.Account, assignment.plan)}, nil
 }
@@ -67,11 +73,18 @@ func (t *headerToValue) Apply(r *smt.Record) (keep bool, err error) {
 		return false, errors.New("the value has no schema; use a converter that reads one")
 	}
 
+	// A header may occur a million times. The first gives the field its place, and the last its value.
+	var isSet [maxMovedHeaders]bool
 	for _, header := range r.Headers {
-		if i := slices.Index(t.cfg.Headers, header.Name); i >= 0 {
-			if r.Value, err = t.set(r.Value, t.cfg.Fields[i], header.Value); err != nil {
-				return false, fmt.Errorf("header %s: %w", header.Name, err)
-			}
+		i := slices.Index(t.cfg.Headers, header.Name)
+		if i < 0 || isSet[i] {
+			continue
+		}
+
+		isSet[i] = true
+		last, _ := r.Header(header.Name)
+		if r.Value, err = t.set(r.Value, t.cfg.Fields[i], last); err != nil {
+			return false, fmt.Errorf("header %s: %w", header.Name, err)
 		}
 	}
 

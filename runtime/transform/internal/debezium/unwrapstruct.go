@@ -70,6 +70,7 @@ func (t *unwrap) newLayout(s *connectapi.Schema) (*eventLayout, error) {
 // locate finds references in a schema. Like Debezium it leaves out those that are not there.
 func (t *unwrap) locate(s *connectapi.Schema, references []reference) []location {
 	var locations []location
+	optional := map[*connectapi.Schema]*connectapi.Schema{} // a wide struct may be named hundreds of times
 	for _, r := range references {
 		field, isFound := s.Field(r.field)
 		at := location{name: r.name, outer: field.Index, inner: -1}
@@ -83,7 +84,10 @@ func (t *unwrap) locate(s *connectapi.Schema, references []reference) []location
 			continue
 		}
 
-		at.schema = field.Schema.Builder().Optional().Default(nil).MustBuild()
+		if optional[field.Schema] == nil { // without its default it is no larger, so it can be built
+			optional[field.Schema] = field.Schema.Builder().Optional().Default(nil).MustBuild()
+		}
+		at.schema = optional[field.Schema]
 		locations = append(locations, at)
 	}
 	return locations

@@ -42,6 +42,14 @@ func (r *Record) AddHeader(name string, v connectapi.Value) {
 	r.Headers = append(r.Headers, connectapi.Header{Name: name, Value: v})
 }
 
+// ClearHeaders removes all headers. It keeps their slice for the next record, but not the memory of their values.
+func (r *Record) ClearHeaders() {
+	if len(r.Headers) > 0 {
+		clear(r.Headers)
+		r.Headers = r.Headers[:0]
+	}
+}
+
 // DropHeaders removes all headers that have one of the names.
 func (r *Record) DropHeaders(names []string) {
 	r.Headers = slices.DeleteFunc(r.Headers, func(h connectapi.Header) bool { return slices.Contains(names, h.Name) })
