@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -31,6 +32,7 @@ type DeadLetters struct {
 	rt     *Runtime
 	config *providers.Resolved
 	rights *connectorRights
+	owner  string // of the connector; "" if it has none
 	isSink bool
 
 	// What Readable has returned:
@@ -76,6 +78,7 @@ func (r *Runtime) WithDeadLetters(ctx context.Context, connector string, cfg map
 		rt:     r,
 		config: resolved,
 		rights: rights,
+		owner:  OwnerOf(cfg).User,
 		isSink: r.isSink(cfg),
 	}))
 }
@@ -110,18 +113,29 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 			"a record that fails, and a replay would double it: restart the task instead, or use the option force"))
 	}
 
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+
 	target := deadletter.Target{
 		Restore:      d.restoreConsumed,
 		CheckTopic:   d.checkTarget,
 		CheckCompare: d.checkCompare,
-		Cluster:      d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer")),
 	}
-	if !d.isSink {
-		pipeline, err := d.rt.newPipeline(cfg, d.rights)
+	if d.isSink {
+		target.Cluster = d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer"))
+	} else {
+		account, err := d.openAccount(stop)
 		if err != nil {
 			return nil, err
 		}
-		target.Restore, target.Cluster = pipeline.Restore, d.rt.clientsFor(cfg).OfProducers(kafka.Overrides(cfg, "producer"))
+		defer account.Close()
+
+		pipeline, err := d.rt.newPipeline(cfg, d.rights, account)
+		if err != nil {
+			return nil, err
+		}
+		target.Restore = restoreInTurns(pipeline, account)
+		target.Cluster = d.rt.clientsFor(cfg).OfProducers(kafka.Overrides(cfg, "producer"))
 	}
 
 	producer, err := d.newProducer()
@@ -156,6 +170,29 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 	return outcomes, err
 }
 
+// openAccount charges the replay of a source to the owner of the connector, as if it were one more task.
+func (d *DeadLetters) openAccount(stop func(error)) (*budget.Account, error) {
+	account, err := d.rt.budgets.OpenTask(d.owner, taskSize+transform.MemorySize(d.config.Values), stop)
+	if err != nil {
+		return nil, fmt.Errorf("making the transforms and converters for a replay: %w", err)
+	}
+	return account, nil
+}
+
+// restoreInTurns returns a function for [deadletter.Target.Restore] that takes turns with the tasks of the owner.
+func restoreInTurns(
+	pipeline source.Pipeline, account *budget.Account,
+) func(context.Context, *kgo.Record) (*kgo.Record, error) {
+	return func(ctx context.Context, letter *kgo.Record) (*kgo.Record, error) {
+		if err := account.TakeTurn(ctx); err != nil {
+			return nil, err
+		}
+		defer account.EndTurn()
+
+		return pipeline.Restore(ctx, letter)
+	}
+}
+
 // requireForReplay checks the rights for a replay to a topic. A source writes there anyway. A sink only reads there, so it is
 // the caller who writes.
 func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error {
@@ -177,9 +214,12 @@ func (d *DeadLetters) checkCompare(ctx context.Context, topic string) error {
 }
 
 // newPipeline returns the transforms and converters of a source.
-func (r *Runtime) newPipeline(cfg map[string]string, rights *connectorRights) (source.Pipeline, error) {
-	transforms, transformsErr := transform.New(cfg)
-	converters, err := newConverters(cfg, r.cfg.Defaults, convert.Options{Registry: r.schemasFor(rights)})
+func (r *Runtime) newPipeline(
+	cfg map[string]string, rights *connectorRights, account *budget.Account,
+) (source.Pipeline, error) {
+	transforms, transformsErr := transform.NewCharged(cfg, account)
+	options := convert.Options{Registry: r.schemasFor(rights), Account: account}
+	converters, err := newConverters(cfg, r.cfg.Defaults, options)
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }
 

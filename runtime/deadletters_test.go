@@ -1,11 +1,15 @@
 package runtime
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/budget"
+	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/providers"
 )
 
@@ -24,5 +28,16 @@ func TestReplayWorksForTheOwnerOfItsConnector(t *testing.T) {
 			t.Errorf("the id of the producer is %q", id)
 		}
 		producer.Close()
+	}
+}
+
+func TestReplayOfASourceCountsForItsOwner(t *testing.T) {
+	rt := &Runtime{budgets: budget.New(budget.Config{Bytes: taskSize / 2}, prometheus.NewRegistry())}
+	letters := &DeadLetters{rt: rt, config: &providers.Resolved{}, owner: "alice"}
+
+	_, err := letters.Replay(t.Context(), deadletter.ReplayRequest{DryRun: true})
+
+	if err == nil || !strings.Contains(err.Error(), budget.Key) {
+		t.Errorf("got %v", err)
 	}
 }
