@@ -19,7 +19,7 @@ func TestTaskWithHostilePluginFails(t *testing.T) {
 	}{
 		{"two billion rows", "org.apache.kafka.connect.json.JsonConverter", "it says it has 2147483648 rows"},
 		{"arrays of nothing", "org.apache.kafka.connect.json.JsonConverter", "more than 65536 structs without fields"},
-		{"arrays of nothing", "org.apache.kafka.connect.storage.StringConverter", "more than 500000 members and elements"},
+		{"arrays of nothing", "org.apache.kafka.connect.storage.StringConverter", "more than 65536 structs without fields"},
 	} {
 		t.Run(c.mode+" for "+c.converter, func(t *testing.T) {
 			r.forgetReports()

@@ -271,7 +271,7 @@ func TestUsersAndRulesOfABrokerAloneAreManagedThroughItsSocket(t *testing.T) {
 	sh.expect(0, "acl test --user ann --topic orders --op read --from 10.1.2.3", "allowed")
 	sh.expect(0, "user show ann", "Role:operators read topic:*")
 	sh.expect(0, "acl list --match topic:orders", "10.0.0.0/8")
-	sh.expect(1, "access lint", "topics of the workers")
+	sh.expect(1, "access lint", "includes the dead letters")
 
 	export := sh.expect(0, "access export")
 	sh.expect(0, "acl remove --role operators --yes")

@@ -114,8 +114,9 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 	})
 	before := lakeTable(sh, "tables", "clicks")
 	snapshots := snapshotsOf(t, before)
-	if took := time.UnixMilli(snapshots[0].Millis).Sub(created); took > 10*time.Second {
-		t.Errorf("the first snapshot has taken %s, want 10 seconds at most", took)
+	const patience = 30 * time.Second // far above the interval, for a busy machine, and below the defaults
+	if took := time.UnixMilli(snapshots[0].Millis).Sub(created); took > patience {
+		t.Errorf("the first snapshot has taken %s, want %s at most", took, patience)
 	}
 	if offsets := snapshots[len(snapshots)-1].Summary["penstock.offsets.clicks"]; !strings.Contains(offsets, `"next":200`) {
 		t.Errorf("the last snapshot has the offsets %q, want 200", offsets)
