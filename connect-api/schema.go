@@ -2,6 +2,7 @@ package connectapi
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -290,7 +291,7 @@ func (s *Schema) String() string {
 	}
 	text := s.typ.String()
 	if s.name != "" {
-		text = s.name + ":" + text
+		text = fmt.Sprintf("%.300s:%s", s.name, text) // whoever writes a record chooses the name
 	}
 	return "Schema{" + text + "}"
 }

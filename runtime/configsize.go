@@ -15,6 +15,9 @@ const (
 	maxKeys    = 3000
 	maxSecrets = 10_000 // each line of a secret counts, since it is hidden by itself
 
+	maxKeyBytes   = 2000   // also of the connector's name, which is hashed with each secret
+	maxReferences = 10_000 // or whatever looks like one; the text between two is sealed by itself
+
 	// Of a list whose names become parts of other keys.
 	maxListNames = 200
 	maxListBytes = 16 << 10
@@ -33,6 +36,9 @@ var nameLists = []string{"transforms", "predicates", topicCreationPrefix + "grou
 func checkSize(cfg map[string]string, keys *connectapi.ConfigDef) error {
 	if len(cfg) > maxKeys {
 		return fmt.Errorf("%w: it has %d keys, and at most %d are allowed", ErrTooLarge, len(cfg), maxKeys)
+	}
+	if err := checkKeysAndReferences(cfg); err != nil {
+		return err
 	}
 	for _, key := range nameLists {
 		if len(cfg[key]) > maxListBytes || strings.Count(cfg[key], ",") >= maxListNames {
@@ -53,6 +59,24 @@ func checkSize(cfg map[string]string, keys *connectapi.ConfigDef) error {
 
 	if secrets := providers.LiteralSecrets(cfg, keys).Count(); secrets > maxSecrets {
 		return fmt.Errorf("%w: its secrets have %d lines, and at most %d are allowed", ErrTooLarge, secrets, maxSecrets)
+	}
+	return nil
+}
+
+func checkKeysAndReferences(cfg map[string]string) error {
+	if len(cfg["name"]) > maxKeyBytes {
+		return fmt.Errorf("%w: its name has %d bytes", ErrTooLarge, len(cfg["name"]))
+	}
+
+	references := 0
+	for key, value := range cfg {
+		if len(key) > maxKeyBytes {
+			return fmt.Errorf("%w: the key that begins with %.20q has more than %d bytes", ErrTooLarge, key, maxKeyBytes)
+		}
+		references += strings.Count(value, "${")
+	}
+	if references > maxReferences {
+		return fmt.Errorf("%w: it has ${ more than %d times", ErrTooLarge, maxReferences)
 	}
 	return nil
 }

@@ -11,6 +11,9 @@ func TestConfigurationsWhoseValidationWouldTakeLongAreRefused(t *testing.T) {
 	for name, cfg := range map[string]map[string]string{
 		"groups":     {"topic.creation.groups": strings.Repeat("a,", maxListNames)},
 		"a long one": {"predicates": strings.Repeat(" ", maxListBytes+1)},
+		"a key":      {strings.Repeat("k", maxKeyBytes+1): ""},
+		"the name":   {"name": strings.Repeat("n", maxKeyBytes+1)},
+		"references": {"x.password": strings.Repeat("x${a:}", maxReferences+1)},
 		"lines":      {"x.password": strings.Repeat("secret\n", maxSecrets+1)},
 		"patterns":   {OwnerKey: "user=eve", "topic.creation.default.include": patterns},
 	} {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -115,7 +115,7 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 func makeTaskConfigs(
 	ctx context.Context, process *host.Process, class string, config map[string]string,
 ) ([]map[string]string, error) {
-	maxTasks, err := strconv.Atoi(cmp.Or(strings.TrimSpace(config["tasks.max"]), "1"))
+	maxTasks, err := strconv.Atoi(cmp.Or(connectapi.TrimValue(config["tasks.max"]), "1"))
 	if err != nil {
 		return nil, err
 	}

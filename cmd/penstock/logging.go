@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/rest/logging"
 )
 
@@ -34,7 +35,7 @@ func newLogger(level, format string, ring *logging.Ring) (*slog.Logger, *logging
 	}
 	levels := logging.New(rootLevel, loggerNames...)
 
-	options := &slog.HandlerOptions{Level: logging.Trace, ReplaceAttr: nameLevel}
+	options := &slog.HandlerOptions{Level: logging.Trace, ReplaceAttr: tidyAttribute}
 	var stderr slog.Handler
 	switch strings.ToLower(format) {
 	case "text":
@@ -47,10 +48,18 @@ func newLogger(level, format string, ring *logging.Ring) (*slog.Logger, *logging
 	return slog.New(levels.Handler(slog.NewMultiHandler(stderr, ring.Handler()))), levels, nil
 }
 
-// nameLevel replaces the level of a line by its name in Java's loggers, since slog has no name for TRACE.
-func nameLevel(groups []string, a slog.Attr) slog.Attr {
-	if level, ok := a.Value.Any().(slog.Level); ok && len(groups) == 0 && a.Key == slog.LevelKey {
-		a.Value = slog.StringValue(logging.LevelName(level))
+// maxLoggedBytes limits each text in a line of the log. Clients and records choose parts of many.
+const maxLoggedBytes = 32 << 10
+
+// tidyAttribute shortens a long text. It also gives a level its name in Java's loggers, since slog has none for TRACE.
+func tidyAttribute(groups []string, a slog.Attr) slog.Attr {
+	switch value := a.Value.Any().(type) {
+	case slog.Level:
+		if len(groups) == 0 && a.Key == slog.LevelKey {
+			a.Value = slog.StringValue(logging.LevelName(value))
+		}
+	case string, error:
+		a.Value = slog.StringValue(shorten.Middle(fmt.Sprint(value), maxLoggedBytes, " […] "))
 	}
 	return a
 }

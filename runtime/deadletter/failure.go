@@ -45,12 +45,12 @@ func (f Failure) Headers() []kgo.RecordHeader {
 	add("stage", string(f.Stage))
 	add("class.name", "penstock")
 	add("exception.class.name", "org.apache.kafka.connect.errors.DataException")
-	add("exception.message", shorten(f.Message))
-	add("exception.stacktrace", shorten(f.Message))
+	add("exception.message", shortenMessage(f.Message))
+	add("exception.stacktrace", shortenMessage(f.Message))
 	return headers
 }
 
-func shorten(text string) string {
+func shortenMessage(text string) string {
 	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxMessageBytes)], "?"))
 }
 
@@ -81,7 +81,7 @@ func FailureOf(letter *kgo.Record) Failure {
 func Header(letter *kgo.Record, name string) string {
 	for _, header := range slices.Backward(letter.Headers) {
 		if header.Key == HeaderPrefix+name {
-			return shorten(string(header.Value))
+			return shortenMessage(string(header.Value))
 		}
 	}
 	return ""

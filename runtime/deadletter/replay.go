@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -105,7 +107,7 @@ func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Tar
 		case isWithheld:
 			byID[letter.ID] = outcome
 		default:
-			byID[letter.ID] = q.replayOne(ctx, record, request, target, found)
+			byID[letter.ID] = q.replayOne(ctx, record, request, target, found).shortened()
 		}
 	})
 
@@ -119,6 +121,16 @@ func (q *Queue) replayAll(ctx context.Context, request ReplayRequest, target Tar
 		outcomes[i] = outcome
 	}
 	return outcomes
+}
+
+// shortened returns an outcome that takes little memory. A dead letter chooses its topic, and parts of its error.
+func (o Outcome) shortened() Outcome {
+	const maxBytes = 4 << 10
+	if o.Err != nil { // it may also hold on to the record's schema
+		o.Err = errors.New(strings.Clone(shorten.Middle(o.Err.Error(), maxBytes, " […] ")))
+	}
+	o.Topic = strings.Clone(shorten.End(o.Topic, maxBytes))
+	return o
 }
 
 var errUnknownTopic = errors.New("the dead letter does not say from which of the connector's topics it came " +

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shorten"
 )
 
 // Stage is the step in which a record failed. The values are those of Kafka Connect.
@@ -82,10 +83,12 @@ func Is(value, word string) bool { return strings.EqualFold(strings.TrimSpace(va
 
 // Describe returns the text of a record's error as others may read it.
 func (p *Policy) Describe(err error) string {
-	if p.HideSecrets == nil {
-		return err.Error()
+	const maxBytes = 4 << 10 // an error may repeat names from a record
+	text := err.Error()
+	if p.HideSecrets != nil {
+		text = p.HideSecrets(text)
 	}
-	return p.HideSecrets(err.Error())
+	return shorten.Middle(text, maxBytes, " […] ")
 }
 
 // Handle decides what happens to a record that failed because of its own content: nil skips it, and an error must fail

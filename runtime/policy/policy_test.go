@@ -142,3 +142,15 @@ func TestRetriesAlwaysPause(t *testing.T) {
 		}
 	}
 }
+
+func TestHugeErrorIsShortenedInTheLog(t *testing.T) {
+	var log strings.Builder
+	cfg := map[string]string{"errors.tolerance": "all"}
+	p := New(cfg, slog.New(slog.NewTextHandler(&log, nil)), NewMetrics(prometheus.NewRegistry()), "c", "0")
+
+	_ = p.Handle(TaskPut, connectapi.Origin{}, errors.New("field "+strings.Repeat("x", 1<<20)+" is missing"))
+
+	if log.Len() > 5000 || !strings.Contains(log.String(), "x is missing") {
+		t.Errorf("the log has %d bytes: %.200s", log.Len(), log.String())
+	}
+}

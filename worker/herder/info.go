@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -92,7 +93,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	}
 
 	awaitsNewTasks := connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
-	limit, _ := strconv.Atoi(strings.TrimSpace(connector.Config["tasks.max"])) // it was validated
+	limit, _ := strconv.Atoi(connectapi.TrimValue(connector.Config["tasks.max"])) // it was validated
 	if len(connector.Tasks) == 1 && limit > 1 && !awaitsNewTasks {
 		info.Warnings = append(info.Warnings, fmt.Sprintf("tasks.max=%d has no effect: this connector works with one task", limit))
 	}

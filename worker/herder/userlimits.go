@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -57,6 +58,6 @@ func taskConfigBytes(config map[string]string) int {
 
 // maxTasksOf returns tasks.max. Validation refuses a value that is no number.
 func maxTasksOf(config map[string]string) int {
-	tasks, _ := strconv.ParseInt(strings.TrimSpace(config["tasks.max"]), 10, 32)
+	tasks, _ := strconv.ParseInt(connectapi.TrimValue(config["tasks.max"]), 10, 32)
 	return max(int(tasks), 1)
 }

@@ -306,8 +306,15 @@ func (o *Offsets) makeRoom(connector string, growth int) bool {
 	return true
 }
 
+// maxPartitionBytes is twice what a plugin may use. A partition takes a hundred times its size while it is decoded.
+const maxPartitionBytes = 128 << 10
+
 // decodeOffset returns what a record stores, with the name of the connector and the normalized source partition.
 func decodeOffset(r *kgo.Record) (connector, partition string, stored storedOffset, err error) {
+	if len(r.Key) > 2*maxPartitionBytes {
+		return "", "", storedOffset{}, fmt.Errorf("its key has %d bytes, and the limit is %d", len(r.Key), 2*maxPartitionBytes)
+	}
+
 	var key []json.RawMessage
 	if err := json.Unmarshal(r.Key, &key); err != nil || len(key) != 2 || json.Unmarshal(key[0], &connector) != nil {
 		return "", "", storedOffset{}, fmt.Errorf("its key %.200q is not [connector, partition]", r.Key)
@@ -329,6 +336,10 @@ func decodeOffset(r *kgo.Record) (connector, partition string, stored storedOffs
 // normalizePartition returns the same text for source partitions that differ only in the order of their members, in
 // blanks or in escapes.
 func normalizePartition(partition []byte) (string, error) {
+	if len(partition) > maxPartitionBytes {
+		return "", fmt.Errorf("a source partition has %d bytes, and the limit is %d", len(partition), maxPartitionBytes)
+	}
+
 	decoder := json.NewDecoder(bytes.NewReader(partition))
 	decoder.UseNumber()
 	var members map[string]any

@@ -169,3 +169,15 @@ func TestTheOwnTopicOfAConnectorCannotFillTheMemoryOrTheLog(t *testing.T) {
 		t.Fatalf("%d bytes are charged", charged)
 	}
 }
+
+func TestHugeKeysAreNotDecoded(t *testing.T) {
+	for _, size := range []int{maxPartitionBytes, 10 * maxPartitionBytes} {
+		key := `["own",{"a":[` + strings.Repeat("0,", size/2) + `0]}]`
+
+		_, _, _, err := decodeOffset(&kgo.Record{Key: []byte(key)})
+
+		if err == nil || !strings.Contains(err.Error(), "the limit is") {
+			t.Errorf("a key of %d bytes gives %v", len(key), err)
+		}
+	}
+}
