@@ -7,6 +7,7 @@ import (
 	"crypto/md5" //nolint:gosec // see PlaceholderUUID
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"slices"
 
 	"github.com/google/uuid"
@@ -73,7 +74,7 @@ func (e *Envelope) Read(value connectapi.Value) (event Event, err error) {
 type Placeholders [][]byte
 
 // PlaceholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode,
-// or in JSON without a schema. The last one is its UUID.
+// or in JSON without a schema. The last two are what it becomes in an hstore that is sent as JSON, and its UUID.
 func PlaceholdersOf(text string) Placeholders {
 	if text == "" {
 		return nil
@@ -84,7 +85,7 @@ func PlaceholdersOf(text string) Placeholders {
 	if urlSafe := base64.URLEncoding.AppendEncode(nil, plain); !forms.Has(urlSafe) {
 		forms = append(forms, urlSafe)
 	}
-	return append(forms, []byte(PlaceholderUUID(text).String()))
+	return append(forms, fmt.Appendf(nil, "{%q:%[1]q}", text), []byte(PlaceholderUUID(text).String()))
 }
 
 // PlaceholderUUID returns what Debezium makes of a placeholder in an array of UUIDs, by Java's nameUUIDFromBytes.

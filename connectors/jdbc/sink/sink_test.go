@@ -344,6 +344,7 @@ func TestLeftOutValuesAreKept(t *testing.T) {
 
 		r.write(rowOf(schema, 1, placeholder, []byte(placeholder), []any{placeholder}, int64(2)))
 		r.write(rowOf(schema, 1, placeholder, []byte(placeholder), []any{"b68a35a7-17ad-35b3-af2a-ae46edb4545a"}, int64(2)))
+		r.write(rowOf(schema, 1, `{"`+placeholder+`":"`+placeholder+`"}`, []byte(placeholder), []any{"x"}, int64(2)))
 		db.expect("SELECT v, b, a, n FROM t", before+",2")
 		if r.activity != "" {
 			t.Errorf("got the activity %q", r.activity)
