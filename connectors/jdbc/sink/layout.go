@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/infer"
@@ -140,6 +141,9 @@ func (t *task) fieldsOf(e *event) ([]field, error) {
 		if name := f.schema.Name(); !e.isInEnvelope && (name == connectapi.DateName || name == connectapi.TimestampName) {
 			f.isJulian, f.isCalendarAssumed = s.isJulian, !s.isSet("date.calendar.system")
 		}
+		// A tombstone has no envelope, but its key must find the row that an envelope has written.
+		isDebeziumKey := f.isKey && !e.key.IsNull() && strings.HasSuffix(e.key.Schema().Name(), ".Key")
+		f.hasTimesInUTC = !e.isInEnvelope && !s.isDebezium && !isDebeziumKey
 		if original, ok := f.schema.Parameter("__debezium.source.column.name"); ok && s.isDebezium {
 			f.name = original
 		}

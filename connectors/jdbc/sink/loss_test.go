@@ -214,3 +214,38 @@ func TestOldDatesFollowTheirCalendar(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeOfDayGoesBackToTheZoneOfTheDatabase(t *testing.T) {
+	const hour, newYork = int32(3_600_000), "db.timezone=America/New_York "
+	clock := connectapi.NewTime().MustBuild()
+	ofDebezium := connectapi.NewSchema(connectapi.TypeInt32).Name("io.debezium.time.Time").MustBuild()
+	key := connectapi.NewStruct("shop.fruit.Key").Field("v", clock).MustBuild()
+	inKey := record{key: encoded(key, fieldsOf(key, 14*hour)), value: rowWith(clock, 14*hour).value}
+
+	onEach(t, func(t *testing.T, db *database) {
+		for i, c := range []struct {
+			keys, column string
+			record       record
+			want         string
+		}{
+			{newYork, "time", rowWith(clock, 14*hour), "09:00:00"},
+			{newYork, "time", rowWith(clock, hour), "20:00:00"},
+			{"db.timezone=Asia/Tokyo", "time", rowWith(clock, 23*hour), "08:00:00"},
+			{"", "time", rowWith(clock, 24*hour), "24:00:00"},
+			{newYork, "time[]", rowWith(connectapi.NewArray(clock).MustBuild(), []any{hour}), "{20:00:00}"},
+			{newYork, "timetz", rowWith(clock, 14*hour), "14:00:00+00"},
+			{newYork, "int", rowWith(clock, hour), "3600000"},
+			{newYork, "time", rowWith(ofDebezium, 14*hour), "14:00:00"},
+			{newYork, "time", inEnvelope("c", rowWith(clock, 14*hour)), "14:00:00"},
+			{newYork + "pk.mode=record_key", "time", inKey, "14:00:00"},
+			{newYork + "connector.class=" + debeziumClass, "time", rowWith(clock, 14*hour), "14:00:00"},
+		} {
+			name := fmt.Sprint("t", i)
+			db.exec("CREATE TABLE " + name + " (id BIGINT, v " + c.column + ")")
+
+			db.start(c.keys).write(inTopic(name, c.record))
+
+			db.expect("SELECT v::text FROM "+name, c.want)
+		}
+	}, sqldb.PostgreSQL)
+}

@@ -29,6 +29,10 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 		return nil, err
 	}
 
+	if e.field.kind == timeKind {
+		n = e.localTime(n)
+	}
+
 	switch k := e.field.kind; {
 	case e.column.kind == decimalKind && k == dateKind && e.dialect == sqldb.SQLite:
 		// Confluent's sink has written milliseconds into such columns.
@@ -47,6 +51,21 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 
 	perSecond := int64(time.Second / e.field.unit)
 	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC(), e.field.kind)
+}
+
+// localTime returns a time of day as the column needs it. Like Confluent's sink, it moves a Time from UTC to
+// db.timezone as on 1970-01-01, which undoes what the JDBC source does.
+func (e *encoder) localTime(n int64) int64 {
+	isInUTC := e.field.hasTimesInUTC && e.field.schema.Name() == connectapi.TimeName
+	if !isInUTC || e.column.kind == zonedTimeKind || e.column.kind.isNumber() {
+		return n
+	}
+
+	_, offset := time.UnixMilli(n).In(e.zone).Zone()
+	if offset == 0 { // 24:00:00 stays
+		return n
+	}
+	return (n + int64(offset)*1000 + day.Milliseconds()) % day.Milliseconds()
 }
 
 // appendTemporalText appends a time in the form of ISO 8601. What is not understood is left to the database.

@@ -61,6 +61,8 @@ type field struct {
 	// These are for Kafka Connect's own dates and timestamps.
 	isJulian          bool // before 15 October 1582
 	isCalendarAssumed bool // the user has not said whether that is so
+
+	hasTimesInUTC bool // its values of Kafka Connect's own Time are in UTC, and not what a clock showed
 }
 
 // logicalType is a schema whose name gives it a meaning.

@@ -77,6 +77,7 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), *c
+		element.hasTimesInUTC = f.hasTimesInUTC
 		if element.kind != arrayKind { // otherwise the array has several dimensions
 			ofElement.Type = strings.TrimSuffix(c.Type, "[]")
 			ofElement.kind = kindOfColumn(db.Dialect, ofElement.Type)
