@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -178,9 +179,28 @@ func (t *task) appendArguments(args []any, s statement, row *change) []any {
 	for i := range s.columns {
 		index := (first + i) % len(s.columns)
 		value, isNull := t.batch.value(row, index)
-		args = append(args, argument(t.db.Dialect, s.columns[index], value, isNull))
+		arg := argument(t.db.Dialect, s.columns[index], value, isNull)
+		if index < s.keyCount && (s.verb == update || s.verb == remove) && t.db.Dialect.IsMySQL() {
+			arg = storedKey(t.db.Dialect, s.columns[index], arg)
+		}
+		args = append(args, arg)
 	}
 	return args
+}
+
+// storedKey returns the argument for a key as MySQL has stored it. It would not find the row otherwise.
+func storedKey(d sqldb.Dialect, c *column, arg any) any {
+	switch key := arg.(type) {
+	case []byte:
+		if c.Type == "binary" && len(key) < c.Size {
+			return slices.Concat(key, make([]byte, c.Size-len(key)))
+		}
+	case float64:
+		if floatBits(d, c) == 32 && math.Abs(key) <= math.MaxFloat32 {
+			return float64(float32(key))
+		}
+	}
+	return arg
 }
 
 // argument returns a cell for a driver. Numbers are no strings there, since MySQL would compare those as doubles.

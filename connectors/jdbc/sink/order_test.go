@@ -61,6 +61,8 @@ func TestKeysThatTheDatabaseTakesForEqualKeepTheirOrder(t *testing.T) {
 		{"VARCHAR(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", "a ", "a"},
 		{"DATETIME", "2024-01-01 10:00:00.2", "2024-01-01 10:00:00.1"},
 		{"TIME", "10:00:00.2", "10:00:00.1"},
+		{"BINARY(4)", "hi\x00", "hi"},
+		{"FLOAT", "1.10000001", "1.1"},
 	}
 	cases := map[sqldb.Dialect][]keyCase{
 		sqldb.MySQL:   mysql,
