@@ -110,6 +110,9 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 		switch {
 		case v.IsNull() && f.isKey:
 			return nullKeyError(f.name)
+		case v.IsNull() && encoder.column.replacesNull:
+			return fmt.Errorf("the field %q is null, which its column in table %s does not allow. Let the column "+
+				"allow null, or leave the field out with field.exclude.list", f.name, c.table.name)
 		case v.IsNull():
 			b.cells = append(b.cells, nullCell)
 		case !f.isKey && isLeftOut(s.placeholders, v):

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,6 +33,28 @@ var (
 	harmlessSuffix = regexp.MustCompile(`(?i)^([+-][0:]+|Z|UTC|GMT|AM|PM|AD|BC)$`)
 	leadingDate    = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
 )
+
+const hasBeforeTriggerInMySQL = `
+SELECT EXISTS (SELECT 1 FROM information_schema.triggers
+	WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND event_object_table = ?
+		AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' AND LOCATE(?, action_statement) > 0)`
+
+// describeLosses finds out how the columns of a table change values, where their types alone don't tell.
+func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
+	for _, c := range target.columns {
+		switch d := t.db.Dialect; {
+		case d.IsMySQL() && c.Type == "timestamp" && !c.IsNullable: // other types refuse a null
+			var mayBeSet bool // by a trigger that names the column
+			row := t.db.QueryRowContext(ctx, hasBeforeTriggerInMySQL, target.name.Catalog, target.name.Table, c.Name)
+			err = row.Scan(&mayBeSet)
+			c.replacesNull = !mayBeSet
+		}
+		if err != nil {
+			return fmt.Errorf("finding out how column %s of table %s stores values: %w", c.Name, target.name, err)
+		}
+	}
+	return nil
+}
 
 // checkUncut returns an error if the database would drop a part of a cell that is no number.
 func (e *encoder) checkUncut(cell []byte) error {

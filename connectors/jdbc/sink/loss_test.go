@@ -48,6 +48,9 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{postgres, "TIMESTAMP", row(1, "2024-01-02 10:00:00 PST"), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},
+		{everywhere, "TIMESTAMP NOT NULL", row(1, nil), fails, ""},
+		{everywhere, "TIMESTAMP NULL", row(1, nil), fits, "NULL"},
+		{"MySQL MariaDB", "INT NOT NULL AUTO_INCREMENT UNIQUE", row(1, nil), fits, "1"},
 		{"SQLite", "INTEGER", row(1, "18446744073709551615"), fails, ""},
 
 		{onServers, "DECIMAL(10,2)", rowWith(double, 1.234), warns, "1.23"},
@@ -248,4 +251,15 @@ func TestTimeOfDayGoesBackToTheZoneOfTheDatabase(t *testing.T) {
 			db.expect("SELECT v::text FROM "+name, c.want)
 		}
 	}, sqldb.PostgreSQL)
+}
+
+func TestTriggerMayReplaceANull(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TIMESTAMP NOT NULL)",
+			"CREATE TRIGGER fill BEFORE INSERT ON t FOR EACH ROW SET NEW.v = '2024-01-02'")
+
+		db.start(replica).write(row(1, nil))
+
+		db.expect(allRows, "1,2024-01-02 00:00:00")
+	}, sqldb.MySQL, sqldb.MariaDB)
 }

@@ -115,6 +115,9 @@ func (t *task) describe(ctx context.Context, target *table) error {
 	if err := t.describeOrder(ctx, target); err != nil {
 		return err
 	}
+	if err := t.describeLosses(ctx, target); err != nil {
+		return err
+	}
 
 	switch d := t.db.Dialect; {
 	case d == sqldb.PostgreSQL:

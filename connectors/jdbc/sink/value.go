@@ -49,7 +49,8 @@ type column struct {
 	sqldb.Column
 	kind kind
 
-	isExactText bool // its texts are only equal if their bytes are
+	isExactText  bool // its texts are only equal if their bytes are
+	replacesNull bool // the database may store the current time in place of a null
 }
 
 // isBinary reports whether the cells of the column are bytes, and not text.
