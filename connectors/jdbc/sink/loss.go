@@ -34,6 +34,27 @@ var (
 	leadingDate    = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
 )
 
+var (
+	errBecomesNumber = errors.New("SQLite would make a number of it, as 7 of 007; use a column of type TEXT")
+
+	// textOrNumberType matches the types of SQLite that keep a text as it is, or are meant for numbers. SQLite takes
+	// all others, such as string and uuid, for NUMERIC.
+	textOrNumberType = regexp.MustCompile(`^(any)?$|char|clob|text|blob|int|real|floa|doub|dec|num|money`)
+	sqliteNumber     = regexp.MustCompile(`^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$`)
+	plainFraction    = regexp.MustCompile(`^-?(0|[1-9]\d*)\.\d*[1-9]$`)
+)
+
+// isChangedAsNumber reports whether SQLite takes a text for a number, and can't give the same text back.
+func isChangedAsNumber(cell []byte) bool {
+	if !sqliteNumber.Match(cell) {
+		return false
+	}
+	if n, err := strconv.ParseInt(string(cell), 10, 64); err == nil {
+		return strconv.FormatInt(n, 10) != string(cell)
+	}
+	return len(cell) > float64Digits || !plainFraction.Match(cell)
+}
+
 const hasBeforeTriggerInMySQL = `
 SELECT EXISTS (SELECT 1 FROM information_schema.triggers
 	WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND event_object_table = ?
@@ -48,6 +69,8 @@ func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
 			row := t.db.QueryRowContext(ctx, hasBeforeTriggerInMySQL, target.name.Catalog, target.name.Table, c.Name)
 			err = row.Scan(&mayBeSet)
 			c.replacesNull = !mayBeSet
+		case d == sqldb.PostgreSQL && (c.Type == "money" || c.Type == "money[]"):
+			err = t.db.QueryRowContext(ctx, "SELECT scale(0::money::numeric)").Scan(&c.moneyScale)
 		}
 		if err != nil {
 			return fmt.Errorf("finding out how column %s of table %s stores values: %w", c.Name, target.name, err)
@@ -92,7 +115,7 @@ func hasOtherZone(cell []byte) bool {
 func (e *encoder) rounds(v connectapi.Value, cell []byte) bool {
 	c := e.column
 	hasScale := c.Scale >= 0 || c.kind == decimalKind && c.Size > 0 && e.dialect == sqldb.PostgreSQL
-	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell) { // SQLite does not heed a scale
+	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell, c.Scale) { // SQLite does not heed a scale
 		return true
 	}
 
@@ -111,8 +134,8 @@ func (e *encoder) rounds(v connectapi.Value, cell []byte) bool {
 	return isRoundedInFloat(cell, bits)
 }
 
-// exceedsScale reports whether a number has digits that the scale of the column has no place for.
-func (e *encoder) exceedsScale(cell []byte) bool {
+// exceedsScale reports whether a number has digits that a scale has no place for.
+func (e *encoder) exceedsScale(cell []byte, scale int) bool {
 	if e.field.kind == float32Kind { // its cell may have the digits of a float64
 		f, _ := strconv.ParseFloat(string(cell), 32)
 		cell = strconv.AppendFloat(nil, f, 'e', -1, 32)
@@ -120,7 +143,7 @@ func (e *encoder) exceedsScale(cell []byte) bool {
 
 	var buffer [40]byte
 	digits, exponent := appendDigits(buffer[:0], cell)
-	return len(digits) > 0 && -exponent > e.column.Scale
+	return len(digits) > 0 && -exponent > scale
 }
 
 // floatBits returns the size of the floats in a column, or 0 if it holds none.

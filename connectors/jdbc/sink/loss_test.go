@@ -51,6 +51,27 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{everywhere, "TIMESTAMP NOT NULL", row(1, nil), fails, ""},
 		{everywhere, "TIMESTAMP NULL", row(1, nil), fits, "NULL"},
 		{"MySQL MariaDB", "INT NOT NULL AUTO_INCREMENT UNIQUE", row(1, nil), fits, "1"},
+		{onServers, "DATE", row(1, "20240101T103000"), fails, ""},
+		{onServers, "DATE", row(1, "20240101T0000"), fits, "2024-01-01"},
+		{onServers, "TIME", row(1, "20240101T103000"), fails, ""},
+		{postgres, "TIMESTAMP", row(1, "20240101T100000-0800"), fits, "2024-01-01 18:00:00"},
+		{postgres, "TIMESTAMP", row(1, "2024-01-01T1000+01"), fits, "2024-01-01 09:00:00"},
+		{postgres, "shorter", row(1, "abc"), fails, ""},
+		{postgres, "shorter", row(1, "ab"), fits, "ab"},
+		{postgres, "shorter[]", jsonRow(`["abc"]`), fails, ""},
+		{postgres, "birthday[]", jsonRow(`["2024-01-02 10:00"]`), fails, ""},
+		{postgres, "birthday[]", jsonRow(`["2024-01-02"]`), fits, "{2024-01-02}"},
+		{postgres, "birthdays", jsonRow(`["2024-01-02 10:00"]`), fails, ""},
+		{postgres, "birthdays", jsonRow(`["2024-01-02"]`), fits, "{2024-01-02}"},
+		{postgres, "birthdays[]", jsonRow(`["{2024-01-02}"]`), fits, `{"{2024-01-02}"}`},
+		{"SQLite", "string", row(1, "007"), fails, ""},
+		{"SQLite", "string", row(1, "1.50"), fails, ""},
+		{"SQLite", "string", row(1, "89014103211118510720"), fails, ""},
+		{"SQLite", "uuid", row(1, "12e3"), fails, ""},
+		{"SQLite", "string", row(1, "7"), fits, "7"},
+		{"SQLite", "string", row(1, "1.5"), fits, "1.5"},
+		{"SQLite", "string", row(1, "007a"), fits, "007a"},
+		{"SQLite", "nvarchar(9)", row(1, "007"), fits, "007"},
 		{"SQLite", "INTEGER", row(1, "18446744073709551615"), fails, ""},
 
 		{onServers, "DECIMAL(10,2)", rowWith(double, 1.234), warns, "1.23"},
@@ -59,6 +80,9 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{onServers, "DECIMAL(10,2)", row(1, "1234e-3"), warns, "1.23"},
 		{onServers, "DECIMAL(10,2)", rowWith(double, 0.1), fits, "0.10"},
 		{onServers, "DECIMAL(10,2)", rowWith(float, float32(0.1)), fits, "0.10"},
+		{postgres, "money", jsonRow("1.23456"), warns, ""},
+		{postgres, "money[]", rowWith(doubles, []any{1.234}), warns, ""},
+		{postgres, "money", row(1, "1.230"), fits, ""},
 		{postgres, "numeric(5,-1)", rowWith(integer, int64(15)), warns, "20"},
 		{postgres, "numeric(5,1)[]", rowWith(doubles, []any{1.25}), warns, "{1.3}"},
 		{"MySQL MariaDB", "DOUBLE(10,2)", rowWith(double, 1.234), warns, "1.23"},
@@ -86,6 +110,10 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 	}
 
 	onEach(t, func(t *testing.T, db *database) {
+		if db.Dialect == sqldb.PostgreSQL {
+			db.exec("CREATE DOMAIN short AS varchar(2)", "CREATE DOMAIN shorter AS short",
+				"CREATE DOMAIN birthday AS date", "CREATE DOMAIN birthdays AS birthday[]")
+		}
 		tables := map[string]string{} // by the type of the column
 		for i, c := range cases {
 			if !strings.Contains(c.in, db.Dialect.String()) {

@@ -3,6 +3,8 @@ package sink
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -87,6 +89,22 @@ var (
 		time.DateTime + " Z0700", "2006-01-02 15:04Z07:00",
 	}
 )
+
+var compactTimestamp = regexp.MustCompile(`^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d))?`)
+
+// withSeparators returns a timestamp such as 20240101T100000-0800 in the usual form, in which its parts are recognized.
+// It returns other texts as they are.
+func withSeparators(text []byte) []byte {
+	const firstHyphen, firstColon = len("2006"), len("2006-01-02 15")
+	if len(text) < len("20060102T1504") || len(text) > firstColon && text[firstHyphen] == '-' && text[firstColon] == ':' {
+		return text
+	}
+	m := compactTimestamp.FindSubmatch(text)
+	if m == nil {
+		return text
+	}
+	return fmt.Appendf(nil, "%s-%s-%s %s:%s:%02s%s", m[1], m[2], m[3], m[4], m[5], m[6], text[len(m[0]):])
+}
 
 // appendTimestampText appends a plain string for a column of timestamps. The databases would drop its offset, or would
 // not know db.timezone. What is not understood is left to them.

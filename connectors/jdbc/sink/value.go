@@ -51,6 +51,7 @@ type column struct {
 
 	isExactText  bool // its texts are only equal if their bytes are
 	replacesNull bool // the database may store the current time in place of a null
+	moneyScale   int  // of PostgreSQL's money, which depends on lc_monetary
 }
 
 // isBinary reports whether the cells of the column are bytes, and not text.
@@ -70,12 +71,16 @@ type encoder struct {
 	cell    []byte           // of the current element
 	json    jsonvalue.Format // of a document
 
+	makesNumbers bool // SQLite stores those of its strings as numbers that look like one
+
 	isRounded  bool // since takeRounding
 	hasOldDate bool // it has got a date from before the Gregorian calendar
 }
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
+	isString := f.kind == textKind || f.kind == uuidKind
+	e.makesNumbers = db.Dialect == sqldb.SQLite && isString && c.kind == textKind && !textOrNumberType.MatchString(c.Type)
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), *c
 		element.hasTimesInUTC = f.hasTimesInUTC
@@ -111,6 +116,11 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 		}
 	case !utf8.Valid(cell):
 		err = errNoUTF8
+	case e.column.Type == "money" && e.dialect == sqldb.PostgreSQL:
+		_, notNumber := strconv.ParseFloat(string(cell), 64)
+		e.isRounded = e.isRounded || notNumber == nil && e.exceedsScale(cell, e.column.moneyScale)
+	case e.makesNumbers && isChangedAsNumber(cell):
+		err = errBecomesNumber
 	default:
 		err = e.checkUncut(cell)
 	}
@@ -136,7 +146,9 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	case k.isTemporal(), k == durationKind:
 		return e.appendTemporal(dst, v)
 	case k == textKind && e.column.kind.isTimestamp() && e.dialect != sqldb.SQLite:
-		return e.appendTimestampText(dst, v.Encoded())
+		return e.appendTimestampText(dst, withSeparators(v.Encoded()))
+	case k == textKind && e.column.kind.isTemporal() && e.dialect != sqldb.SQLite:
+		return append(dst, withSeparators(v.Encoded())...), nil
 	case k == bitsKind && e.column.kind != bytesKind:
 		return e.appendBits(dst, v.Encoded()), nil
 	case k == pointKind, k == geometryKind:

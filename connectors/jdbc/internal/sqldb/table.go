@@ -27,7 +27,7 @@ type Column struct {
 
 	// Declaration is the type as the database prints it, such as "numeric(10,2)". Type is that in lower case and
 	// without its arguments, such as "numeric", "timestamp with time zone", "int unsigned" or "text[]". For a domain
-	// of PostgreSQL both are those of its base type.
+	// of PostgreSQL both are those of its last base type, also in an array.
 	Declaration, Type string
 
 	// Size and Scale are the first and the second argument of the type, or -1. Size is a length, or a number of
@@ -140,9 +140,20 @@ func (d Dialect) describeQuery(name TableName) (query string, args []any) {
 	return describeOracle, []any{name.Schema, name.Table}
 }
 
+// The subquery follows domains to their base types, and arrays of domains to their elements. It does not enter an array
+// whose elements are arrays, since that is no array with two dimensions.
 const describePostgreSQL = `
 SELECT a.attname,
-	CASE t.typtype WHEN 'd' THEN format_type(t.typbasetype, t.typtypmod) ELSE format_type(a.atttypid, a.atttypmod) END,
+	CASE WHEN t.typtype <> 'd' AND t.typcategory <> 'A' THEN format_type(a.atttypid, a.atttypmod) ELSE (
+		WITH RECURSIVE base (id, modifier, brackets, depth) AS (
+			SELECT a.atttypid, a.atttypmod, '', 0
+			UNION ALL
+			SELECT COALESCE(e.oid, b.typbasetype), b.typtypmod,
+				CASE WHEN e.oid IS NULL THEN brackets ELSE '[]' END, depth + 1
+			FROM base JOIN pg_type b ON b.oid = id
+			LEFT JOIN pg_type e ON e.oid = b.typelem AND b.typtype <> 'd' AND e.typtype = 'd' AND e.typcategory <> 'A'
+			WHERE b.typtype = 'd' OR e.oid IS NOT NULL)
+		SELECT format_type(id, modifier) || brackets FROM base ORDER BY depth DESC LIMIT 1) END,
 	NOT (a.attnotnull OR t.typnotnull), a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL,
 	a.attidentity <> '' OR COALESCE(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false), a.attgenerated <> '',
 	COALESCE(array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum), 0), c.relkind IN ('v', 'm'), true
