@@ -21,6 +21,8 @@ type plan struct {
 	columns  []sqldb.Column // as results have them; nil for a query in bulk mode
 	idColumn *sqldb.Column  // nil if the mode has none
 	zone     *time.Location // in which the timestamp columns are read
+
+	mayCutPosition bool // query.suffix has a limit, and several rows may have the same id
 }
 
 // makePlan finds the columns of a table, or of the query if the name is empty.
@@ -160,6 +162,8 @@ func (p *plan) findID(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 	}
 
 	p.idColumn, p.id = &c, columnExpression(p.dialect, c.Name)
+	isUnique := p.table != nil && slices.Equal(p.table.Key, []string{c.Name})
+	p.mayCutPosition = !isUnique && findLimits(p.dialect, cfg.QuerySuffix).hasLimit
 	return nil
 }
 

@@ -82,6 +82,27 @@ func TestAQueryMayBeAnySelect(t *testing.T) {
 	})
 }
 
+func TestALimitLosesNoRowsWithTheSameID(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 5, "2020-01-01 00:00:00.5")
+		db.insert(6, 7, "2020-01-02 00:00:00")
+		db.exec("CREATE TABLE items (id int NOT NULL, changed timestamp(3) NOT NULL)",
+			"INSERT INTO items SELECT CASE WHEN id < 5 THEN 1 WHEN id = 5 THEN 2 ELSE 3 END, changed FROM events")
+
+		for _, mode := range []string{"mode=incrementing", "mode=timestamp+incrementing"} {
+			for _, rows := range []string{"table.whitelist=items", "query=SELECT * FROM items"} {
+				r := db.start(nil, mode, rows, "incrementing.column.name=id", "query.suffix=LIMIT 2", noWait)
+
+				if r.await(1); len(r.records) != 4 {
+					t.Fatalf("%s, %s: the first poll has the ids %v", mode, rows, r.ids())
+				}
+				r.expect(1, 1, 1, 1, 2, 3, 3)
+			}
+		}
+	})
+}
+
 func TestTheFirstTimestampThatIsNotNullCounts(t *testing.T) {
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE a (id int, created timestamp NOT NULL, updated timestamp NULL)",

@@ -68,9 +68,9 @@ func (r *reader) poll(ctx context.Context, s *session) (err error) {
 	var bound position
 	switch {
 	case r.cfg.isBulk() && r.cfg.query() != "":
-		return r.read(ctx, s, r.cfg.query())
+		return r.read(ctx, s, r.withSuffix(r.cfg.query()))
 	case r.cfg.isBulk():
-		return r.read(ctx, s, "SELECT * FROM "+s.db.Dialect.QuoteTable(r.name))
+		return r.read(ctx, s, r.withSuffix("SELECT * FROM "+s.db.Dialect.QuoteTable(r.name)))
 	case r.cfg.usesTime():
 		if bound, err = r.timeBound(ctx, s); err != nil {
 			return err
@@ -81,7 +81,33 @@ func (r *reader) poll(ctx context.Context, s *session) (err error) {
 			return err
 		}
 	}
-	return r.read(ctx, s, r.plan.rowsStatement(r.at, bound))
+	if r.plan.mayCutPosition {
+		return r.readWholePositions(ctx, s, bound)
+	}
+	return r.read(ctx, s, r.withSuffix(r.plan.rowsStatement(r.at, bound)))
+}
+
+func (r *reader) withSuffix(statement string) string {
+	if r.cfg.QuerySuffix == "" {
+		return statement
+	}
+	return statement + "\n" + r.cfg.QuerySuffix
+}
+
+// readWholePositions finds the position at which the limit of query.suffix ends, and reads all rows up to there. With
+// the limit itself, a result could end among the rows of one position (I1).
+func (r *reader) readWholePositions(ctx context.Context, s *session, bound position) error {
+	var last position
+	err := s.query(ctx, r.withSuffix(r.plan.keysStatement(r.at, bound)), nil, func(keys [][]byte) (err error) {
+		if last, err = r.plan.positionOf(keys); err != nil {
+			return connectapi.DataError(err)
+		}
+		return nil
+	})
+	if err != nil || !last.hasID {
+		return err
+	}
+	return r.read(ctx, s, r.plan.rowsStatement(r.at, last))
 }
 
 func (r *reader) replan(ctx context.Context, s *session) (err error) {
@@ -113,9 +139,6 @@ func (r *reader) timeBound(ctx context.Context, s *session) (position, error) {
 
 // read runs a statement and passes its rows on.
 func (r *reader) read(ctx context.Context, s *session, statement string) error {
-	if r.cfg.QuerySuffix != "" {
-		statement += "\n" + r.cfg.QuerySuffix
-	}
 	c := &cursor{reader: r, db: s.db, complete: r.at}
 	if r.cfg.isBulk() {
 		c.snapshotID = time.Now().UnixMilli()

@@ -214,23 +214,36 @@ func (o order) after(p position) (conditions []string) {
 	return conditions
 }
 
-// rowsStatement selects the rows after a position, and before the time of a bound or up to its id. Each row ends with
-// its keys.
-func (o order) rowsStatement(from, bound position) string {
-	conditions := o.after(from)
-	if bound.hasTime {
-		conditions = append(conditions, o.time+" < "+o.timeLiteral(bound.wall))
-	} else if bound.hasID {
+// between returns the clauses for the rows after a position, in their order. They end before the time of a bound, or
+// with the bound itself if it has an id.
+func (o order) between(from, bound position) string {
+	conditions, literal := o.after(from), o.timeLiteral(bound.wall)
+	switch {
+	case bound.hasTime && bound.hasID:
+		conditions = append(conditions, o.time+" <= "+literal,
+			fmt.Sprintf("(%s < %s OR %s <= %d)", o.time, literal, o.id, bound.id))
+	case bound.hasTime:
+		conditions = append(conditions, o.time+" < "+literal)
+	case bound.hasID:
 		conditions = append(conditions, fmt.Sprintf("%s <= %d", o.id, bound.id))
 	}
+	return fmt.Sprintf("FROM %s WHERE %s ORDER BY %s",
+		o.from, strings.Join(conditions, " AND "), strings.Join(o.keys(), ", "))
+}
 
+// rowsStatement selects the rows between a position and a bound. Each row ends with its keys.
+func (o order) rowsStatement(from, bound position) string {
 	keys := o.keys()
 	named := make([]string, len(keys))
 	for i, key := range keys {
 		named[i] = fmt.Sprintf("%s AS penstock_%d", key, i)
 	}
-	return fmt.Sprintf("SELECT t.*, %s FROM %s WHERE %s ORDER BY %s",
-		strings.Join(named, ", "), o.from, strings.Join(conditions, " AND "), strings.Join(keys, ", "))
+	return fmt.Sprintf("SELECT t.*, %s %s", strings.Join(named, ", "), o.between(from, bound))
+}
+
+// keysStatement selects only the keys of those rows.
+func (o order) keysStatement(from, bound position) string {
+	return fmt.Sprintf("SELECT %s %s", strings.Join(o.keys(), ", "), o.between(from, bound))
 }
 
 // lastIDStatement selects the highest id after a position.
