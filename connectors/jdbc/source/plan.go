@@ -22,7 +22,9 @@ type plan struct {
 	idColumn *sqldb.Column  // nil if the mode has none
 	zone     *time.Location // in which the timestamp columns are read
 
-	mayCutPosition bool // query.suffix has a limit, and several rows may have the same id
+	timeColumns    []string
+	verbatim       []int // the columns that are selected a second time, see findVerbatim
+	mayCutPosition bool  // query.suffix has a limit, and several rows may have the same id
 }
 
 // makePlan finds the columns of a table, or of the query if the name is empty.
@@ -46,6 +48,10 @@ func makePlan(ctx context.Context, s *session, cfg Config, name sqldb.TableName)
 		return nil, err
 	}
 
+	if p.dialect == sqldb.SQLite && s.db.Zone != time.UTC {
+		p.findVerbatim()
+	}
+
 	var timeErr, idErr error
 	if cfg.usesTime() {
 		timeErr = p.findTime(cfg, s.db, name)
@@ -55,6 +61,17 @@ func makePlan(ctx context.Context, s *session, cfg Config, name sqldb.TableName)
 	}
 	_, layoutErr := newLayout(cfg, s.db, name.Table, p.table, p.columns)
 	return p, errors.Join(timeErr, idErr, layoutErr)
+}
+
+// findVerbatim makes statements select the timestamps of SQLite a second time, as expressions. The driver parses the
+// text of a column, and then a time with a Z looks like one without a zone. It leaves that of an expression alone.
+func (p *plan) findVerbatim() {
+	for i, c := range p.columns {
+		if kindOf(p.dialect, c) == localTimestamp {
+			p.verbatim = append(p.verbatim, i)
+			p.extra += ", +" + p.dialect.Quote(c.Name)
+		}
+	}
 }
 
 // column returns the column that a key names. A name such as o.id, which a join needs in Java, counts as id.
@@ -122,7 +139,7 @@ func (p *plan) findTime(cfg Config, db *sqldb.DB, table sqldb.TableName) error {
 		return nullError(key, strings.Join(names, " or "))
 	}
 
-	p.time = timeExpression(p.dialect, names)
+	p.time, p.timeColumns = timeExpression(p.dialect, names), names
 	if !p.isZoned {
 		p.zone = db.Zone
 	}

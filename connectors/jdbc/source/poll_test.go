@@ -112,6 +112,27 @@ func TestTheFirstTimestampThatIsNotNullCounts(t *testing.T) {
 	})
 }
 
+func TestTimesThatSQLiteCannotReadGetALastingWarning(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, "2024-07-01T12:00:00Z")
+
+		for _, rows := range []string{"table.whitelist=events", "query=SELECT * FROM events"} {
+			r := db.start(nil, "mode=timestamp", rows, "db.timezone=Asia/Tokyo", "table.poll.interval.ms=1")
+			r.expect(1)
+			checkContains(t, textOf(r.records[0].Value), "changed=1719835200000")
+			if strings.Contains(r.activity, connectapi.WarningPrefix) {
+				t.Errorf("the status is %q", r.activity)
+			}
+
+			db.insert(2, 2, "2024-07-01T12:00:02+0200")
+			r.awaitStatus(`column changed for a time, such as "2024-07-01T12:00:02+0200"`)
+			checkContains(t, r.activity, connectapi.LastingPrefix)
+			db.exec("DELETE FROM events WHERE id = 2")
+		}
+	})
+}
+
 func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
 	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {

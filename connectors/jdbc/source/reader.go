@@ -3,7 +3,9 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -41,7 +43,8 @@ type reader struct {
 	rows           int64 // since the task was opened
 	failures       int32 // in a row
 	lastError      error // of the last poll
-	lastingWarning string
+	historyWarning string
+	timeWarning    string
 }
 
 // output is where polls put their rows.
@@ -70,7 +73,7 @@ func (r *reader) poll(ctx context.Context, s *session) (err error) {
 	case r.cfg.isBulk() && r.cfg.query() != "":
 		return r.read(ctx, s, r.withSuffix(r.cfg.query()))
 	case r.cfg.isBulk():
-		return r.read(ctx, s, r.withSuffix("SELECT * FROM "+s.db.Dialect.QuoteTable(r.name)))
+		return r.read(ctx, s, r.withSuffix("SELECT *"+r.plan.extra+" FROM "+s.db.Dialect.QuoteTable(r.name)))
 	case r.cfg.usesTime():
 		if bound, err = r.timeBound(ctx, s); err != nil {
 			return err
@@ -116,10 +119,31 @@ func (r *reader) replan(ctx context.Context, s *session) (err error) {
 	}
 	r.at = r.at.in(r.plan.zone)
 
+	if err := r.checkTimes(ctx, s); err != nil {
+		return err
+	}
 	if r.cfg.isBulk() || r.cfg.query() != "" {
 		return nil
 	}
 	return r.checkHistory(ctx, s)
+}
+
+// checkTimes warns of rows that are never selected because SQLite can't read their timestamps.
+func (r *reader) checkTimes(ctx context.Context, s *session) error {
+	if s.db.Dialect != sqldb.SQLite || !r.cfg.usesTime() || r.timeWarning != "" {
+		return nil
+	}
+	row, err := s.queryRow(ctx, r.plan.oddTimeStatement(r.plan.timeColumns))
+	if err != nil {
+		return fmt.Errorf("looking for timestamps that SQLite can't read: %w", err)
+	}
+
+	if row != nil {
+		r.timeWarning = fmt.Sprintf("%s has rows that are not read, since SQLite does not take their value in column "+
+			"%s for a time, such as %q. Write times like 2024-07-01 12:00:00 or 2024-07-01T12:00:00+02:00, and then "+
+			"reset the offsets. Or use mode=incrementing", r, strings.Join(r.plan.timeColumns, " or "), row[0])
+	}
+	return nil
 }
 
 // timeBound returns the time before which rows are read. For timestamp.initial=-1, the first one is also the position.
@@ -169,6 +193,7 @@ type cursor struct {
 }
 
 func (c *cursor) begin(columns []sqldb.Column) (err error) {
+	columns = columns[:len(columns)-len(c.plan.verbatim)]
 	if !c.cfg.isBulk() {
 		columns = columns[:len(columns)-len(c.plan.keys())]
 	}
@@ -191,9 +216,14 @@ func (c *cursor) begin(columns []sqldb.Column) (err error) {
 func hasSameType(a, b sqldb.Column) bool { return a.Type == b.Type && a.Scale == b.Scale }
 
 func (c *cursor) next(row [][]byte) (err error) {
+	added := row[len(c.layout.fields):]
+	for i, column := range c.plan.verbatim {
+		row[column] = added[i]
+	}
+
 	var at position
 	if !c.cfg.isBulk() {
-		if at, err = c.plan.positionOf(row[len(c.layout.fields):]); err != nil {
+		if at, err = c.plan.positionOf(added[len(c.plan.verbatim):]); err != nil {
 			return connectapi.DataError(err)
 		}
 	}

@@ -239,7 +239,10 @@ func (s *textScanner) Scan(value any) error {
 	case float64:
 		s.buffer = strconv.AppendFloat(text, v, 'f', -1, 64)
 	case time.Time:
-		s.buffer = v.AppendFormat(text, "2006-01-02 15:04:05.999999999Z07:00")
+		s.buffer = v.AppendFormat(text, "2006-01-02 15:04:05.999999999")
+		if v.Location() != time.UTC { // which the drivers also give to a time without a zone
+			s.buffer = v.AppendFormat(s.buffer, "-07:00")
+		}
 	default:
 		s.buffer = fmt.Append(text, v)
 	}

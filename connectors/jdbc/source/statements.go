@@ -129,6 +129,7 @@ type order struct {
 	dialect  sqldb.Dialect
 	from     string // with the alias t
 	time, id string // expressions; empty if the mode has none
+	extra    string // expressions that follow the columns of a row, each after a comma
 	timeType string
 	isZoned  bool // the time is an instant
 }
@@ -142,17 +143,21 @@ func probeStatement(from string) string { return "SELECT * FROM " + from + " WHE
 
 func columnExpression(d sqldb.Dialect, name string) string { return "t." + d.Quote(name) }
 
-// timeExpression returns the time of a row.
-func timeExpression(d sqldb.Dialect, names []string) string {
+// firstNotNull returns the value of the first of some columns that is not null.
+func firstNotNull(d sqldb.Dialect, names []string) string {
 	columns := make([]string, len(names))
 	for i, name := range names {
 		columns[i] = columnExpression(d, name)
 	}
-	expression := columns[0]
-	if len(columns) > 1 {
-		expression = "COALESCE(" + strings.Join(columns, ", ") + ")"
+	if len(columns) == 1 {
+		return columns[0]
 	}
+	return "COALESCE(" + strings.Join(columns, ", ") + ")"
+}
 
+// timeExpression returns the time of a row.
+func timeExpression(d sqldb.Dialect, names []string) string {
+	expression := firstNotNull(d, names)
 	if d != sqldb.SQLite {
 		return expression
 	}
@@ -238,12 +243,18 @@ func (o order) rowsStatement(from, bound position) string {
 	for i, key := range keys {
 		named[i] = fmt.Sprintf("%s AS penstock_%d", key, i)
 	}
-	return fmt.Sprintf("SELECT t.*, %s %s", strings.Join(named, ", "), o.between(from, bound))
+	return fmt.Sprintf("SELECT t.*%s, %s %s", o.extra, strings.Join(named, ", "), o.between(from, bound))
 }
 
 // keysStatement selects only the keys of those rows.
 func (o order) keysStatement(from, bound position) string {
 	return fmt.Sprintf("SELECT %s %s", strings.Join(o.keys(), ", "), o.between(from, bound))
+}
+
+// oddTimeStatement selects the start of a value in the timestamp columns that SQLite does not take for a time.
+func (o order) oddTimeStatement(names []string) string {
+	return fmt.Sprintf("SELECT substr(%s, 1, 60) FROM %s WHERE %[1]s IS NOT NULL AND %[3]s IS NULL LIMIT 1",
+		firstNotNull(o.dialect, names), o.from, o.time)
 }
 
 // lastIDStatement selects the highest id after a position.

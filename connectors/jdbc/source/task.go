@@ -228,8 +228,10 @@ func (t *task) report(last *reader) {
 	waitsFor := t.horizon.waitsFor()
 	for _, r := range t.readers {
 		rows += r.rows
-		if r.lastingWarning != "" && len(warnings) < maxWarnings {
-			warnings = append(warnings, connectapi.LastingPrefix+r.lastingWarning)
+		for _, lasting := range []string{r.historyWarning, r.timeWarning} {
+			if lasting != "" && len(warnings) < maxWarnings {
+				warnings = append(warnings, connectapi.LastingPrefix+lasting)
+			}
 		}
 		if r.lastError != nil && len(warnings) < maxWarnings {
 			line := strings.ReplaceAll(r.lastError.Error(), "\n", "; ")

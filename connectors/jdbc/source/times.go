@@ -50,15 +50,16 @@ func instantOf(wall time.Time, zone *time.Location) time.Time {
 
 // moment is a date, a time of day or both, as a database prints them.
 type moment struct {
-	wall     time.Time     // as if it were UTC; on 1970-01-01 if there is no date
-	offset   time.Duration // from UTC
-	infinity int           // 1 or -1 for PostgreSQL's infinite values
-	isZero   bool          // its month or its day is 0, as MySQL allows
+	wall      time.Time     // as if it were UTC; on 1970-01-01 if there is no date
+	offset    time.Duration // from UTC
+	hasOffset bool          // the text has one, or a Z
+	infinity  int           // 1 or -1 for PostgreSQL's infinite values
+	isZero    bool          // its month or its day is 0, as MySQL allows
 }
 
 // isEndOfDay reports whether a time of day is 24:00:00, and stays so in UTC. A Time may have that value.
 func (m moment) isEndOfDay(k kind, zone *time.Location) bool {
-	isInUTC := m.offset == 0 && (k == zonedTime || instantOf(m.wall, zone).Equal(m.wall))
+	isInUTC := m.offset == 0 && (k == zonedTime || m.hasOffset || instantOf(m.wall, zone).Equal(m.wall))
 	return isInUTC && m.wall.Equal(time.Unix(0, 0).Add(day))
 }
 
@@ -100,6 +101,29 @@ func (s *scanner) clock() time.Duration {
 	return clock
 }
 
+// offset reads an offset from UTC, if there is one: Z, +02, +02:00, +0200, or +0200 CEST as Go prints it.
+func (s *scanner) offset() (offset time.Duration, isFound bool) {
+	isApart := s.skip(' ')
+	sign := time.Duration(1)
+	if s.skip('-') {
+		sign = -1
+	} else if !s.skip('+') {
+		return 0, s.skip('Z')
+	}
+
+	ahead := *s
+	if n, digits := ahead.number(); digits == len("0200") {
+		*s, offset = ahead, time.Duration(n/100)*time.Hour+time.Duration(n%100)*time.Minute
+	} else {
+		offset = s.clock()
+	}
+	if isApart && s.skip(' ') { // the name of the zone follows
+		s.rest = nil
+	}
+	s.hasFailed = s.hasFailed || offset >= day
+	return sign * offset, true
+}
+
 // parseMoment parses text such as 2026-01-31, 10:00:00.5, or 0044-03-15 10:00:00+01 BC.
 func parseMoment(text []byte) (m moment, err error) {
 	switch string(text) {
@@ -128,12 +152,7 @@ func parseMoment(text []byte) (m moment, err error) {
 	if !hasDate || s.skip(' ') || s.skip('T') {
 		clock = s.clock()
 	}
-	if s.skip('+') {
-		m.offset = s.clock()
-	} else if s.skip('-') {
-		m.offset = -s.clock()
-	}
-	s.skip('Z')
+	m.offset, m.hasOffset = s.offset()
 	if s.hasFailed || len(s.rest) > 0 || clock > day {
 		return m, unfit(text, "a date or a time of day")
 	}
@@ -199,7 +218,7 @@ func temporalEncoder(cfg Config, db *sqldb.DB, k kind) encoder {
 		case m.isZero:
 			dst, err = appendInstant(dst, m.wall)
 			return dst, cmp.Or(err, errZeroDate)
-		case m.infinity != 0 || k == zonedTime || k == zonedTimestamp || isSQLite && m.offset != 0:
+		case m.infinity != 0 || k == zonedTime || k == zonedTimestamp || isSQLite && m.hasOffset:
 			return appendInstant(dst, m.wall.Add(-m.offset))
 		}
 		return appendInstant(dst, instantOf(m.wall, zone))
