@@ -45,14 +45,19 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 		return appendClock(dst, n, e.field.unit), nil
 	case k == dateKind:
 		return e.appendTimestamp(dst, time.Unix(n*int64(day/time.Second), 0).UTC(), e.field.kind)
-	case n == positiveInfinity:
+	case e.isInfinity(n, positiveInfinity):
 		return append(dst, "infinity"...), nil
-	case n == negativeInfinity:
+	case e.isInfinity(n, negativeInfinity):
 		return append(dst, "-infinity"...), nil
 	}
 
 	perSecond := int64(time.Second / e.field.unit)
 	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC(), e.field.kind)
+}
+
+// isInfinity reports whether a timestamp stands for an infinity. For a timestamp(3), Debezium divides that by 1,000.
+func (e *encoder) isInfinity(n, infinity int64) bool {
+	return n == infinity || n == infinity/1000 && e.field.unit == time.Millisecond
 }
 
 // localTime returns a time of day as the column needs it. Like Confluent's sink, it moves a Time from UTC to

@@ -201,6 +201,8 @@ func TestValuesForColumnsThatTheUserHasChosen(t *testing.T) {
 			{postgres, "timestamp(3)", local, int64(0), "1970-01-01 00:00:00"},
 			{postgres, "timestamptz", local, int64(0), "1969-12-31 15:00:00+00"},
 			{postgres, "timestamp", local, int64(positiveInfinity), "infinity"},
+			{postgres, "timestamp", debezium(connectapi.TypeInt64, "Timestamp"), int64(9223372036825200), "infinity"},
+			{postgres, "timestamp", debezium(connectapi.TypeInt64, "Timestamp"), int64(-9223372036832400), "-infinity"},
 			{postgres, "timestamptz", debezium(connectapi.TypeString, "ZonedTimestamp"), "-infinity", "-infinity"},
 			{postgres, "date", connectapi.NewDate(), int32(-719163), "0001-12-31 BC"},
 			{postgres, "timestamp", text, "2024-01-01T10:00:00-08:00", "2024-01-02 03:00:00"},
