@@ -39,7 +39,7 @@ var (
 
 	// textOrNumberType matches the types of SQLite that keep a text as it is, or are meant for numbers. SQLite takes
 	// all others, such as string and uuid, for NUMERIC.
-	textOrNumberType = regexp.MustCompile(`^(any)?$|char|clob|text|blob|int|real|floa|doub|dec|num|money`)
+	textOrNumberType = regexp.MustCompile(`^(any)?$|char|clob|text|blob|int|real|float|double|dec|num|money`)
 	sqliteNumber     = regexp.MustCompile(`^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$`)
 	plainFraction    = regexp.MustCompile(`^-?(0|[1-9]\d*)\.\d*[1-9]$`)
 )

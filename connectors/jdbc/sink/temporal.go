@@ -101,7 +101,8 @@ var compactTimestamp = regexp.MustCompile(`^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(
 // It returns other texts as they are.
 func withSeparators(text []byte) []byte {
 	const firstHyphen, firstColon = len("2006"), len("2006-01-02 15")
-	if len(text) < len("20060102T1504") || len(text) > firstColon && text[firstHyphen] == '-' && text[firstColon] == ':' {
+	isUsual := len(text) > firstColon && text[firstHyphen] == '-' && text[firstColon] == ':'
+	if isUsual || len(text) < len("20060102T1504") {
 		return text
 	}
 	m := compactTimestamp.FindSubmatch(text)

@@ -79,8 +79,9 @@ type encoder struct {
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
-	isString := f.kind == textKind || f.kind == uuidKind
-	e.makesNumbers = db.Dialect == sqldb.SQLite && isString && c.kind == textKind && !textOrNumberType.MatchString(c.Type)
+	if isString := f.kind == textKind || f.kind == uuidKind; isString && db.Dialect == sqldb.SQLite {
+		e.makesNumbers = c.kind == textKind && !textOrNumberType.MatchString(c.Type)
+	}
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), *c
 		element.hasTimesInUTC = f.hasTimesInUTC
