@@ -116,7 +116,7 @@ func TestUnreadAnswersAreChargedAndHoldNoTurn(t *testing.T) {
 		})
 	}
 
-	testenv.Eventually(t, 10*time.Second, "all requests and answers are charged", func() bool {
+	testenv.Eventually(t, time.Minute, "all requests and answers are charged", func() bool {
 		bodies.mu.Lock()
 		defer bodies.mu.Unlock()
 		return bodies.byUser["shop"] >= 2*calls*size

@@ -89,7 +89,9 @@ func newSourceTask(maxBatchBytes, maxMessageBytes int) *sourceTask {
 }
 
 func (t *sourceTask) run() error {
-	if err := t.openTask(); err != nil {
+	readCtx, stopReading := context.WithCancel(t.ctx)
+	defer stopReading()
+	if err := t.openTask(stopReading); err != nil {
 		return t.sendFailure(err)
 	}
 	t.askForProduced()
@@ -98,17 +100,8 @@ func (t *sourceTask) run() error {
 		return err
 	}
 
-	readCtx, stopReading := context.WithCancel(t.ctx)
-	defer stopReading()
 	var running sync.WaitGroup
 	running.Go(t.ackLoop)
-	running.Go(func() {
-		defer stopReading()
-		select {
-		case <-t.stopRequested:
-		case <-t.ctx.Done():
-		}
-	})
 	go t.readLoop(readCtx) // not part of running, since Read may never return
 
 	err := t.sendLoop()
@@ -141,7 +134,7 @@ func (t *sourceTask) sendFailure(err error) error {
 }
 
 // openTask starts the receive loop and opens the connector's task, which may already read topics then.
-func (t *sourceTask) openTask() error {
+func (t *sourceTask) openTask(stopReading context.CancelFunc) error {
 	positions, err := wire.DecodePositions(t.options.Committed)
 	if err != nil {
 		return err
@@ -151,7 +144,7 @@ func (t *sourceTask) openTask() error {
 		t.committed[p.Partition] = p.Offset
 	}
 
-	go t.receiveLoop()
+	go t.receiveLoop(stopReading)
 	err = callConnector(func() (err error) {
 		t.task, err = t.connector.OpenSource(t.ctx, t.options.Config.GetValues(), t)
 		return err
@@ -168,7 +161,7 @@ func (t *sourceTask) Committed() map[connectapi.Partition]connectapi.Offset {
 }
 
 // receiveLoop handles the worker's messages until the stream ends.
-func (t *sourceTask) receiveLoop() {
+func (t *sourceTask) receiveLoop(stopReading context.CancelFunc) {
 	defer t.cancel()
 	for {
 		f := &connectpb.Frame{Msg: &connectpb.ToSource{}}
@@ -185,6 +178,7 @@ func (t *sourceTask) receiveLoop() {
 			t.handleProduced(m.Produced)
 		case *connectpb.ToSource_Stop:
 			t.stopOnce.Do(func() { close(t.stopRequested) })
+			stopReading() // here, so that the task knows of the stop when it gets the next acknowledgement
 		case *connectpb.ToSource_TopicRecords:
 			t.topicReads.receive(m.TopicRecords)
 		case *connectpb.ToSource_Schema:

@@ -207,8 +207,14 @@ func (t *Task) commit(work context.Context) (hasCommitted bool, err error) {
 
 // acknowledgeToPlugin tells the plugin that all batches up to one are durable. 0 stands for none.
 func (t *Task) acknowledgeToPlugin(lastBatch uint64) {
-	if lastBatch > 0 {
-		t.reportProduced(lastBatch)
-		_ = t.stream.Ack(lastBatch) // if the stream is broken, Recv returns why
+	if lastBatch == 0 {
+		return
 	}
+
+	// If the stream is broken, Recv returns why.
+	if t.stopped.Err() != nil {
+		_ = t.stream.Stop() // first, since a connector may treat the acknowledgements of a stop differently
+	}
+	t.reportProduced(lastBatch)
+	_ = t.stream.Ack(lastBatch)
 }

@@ -85,6 +85,7 @@ type Task struct {
 	submitted *submittedBatches
 	produced  *producedBatches // nil: the plugin does not want to know
 
+	stopped             context.Context // of Run
 	failed              context.Context // ends with the first failure of a record or a commit, which is its cause
 	fail                context.CancelCauseFunc
 	isCutOff            atomic.Bool // the task did not stop within the drain timeout
@@ -157,6 +158,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 // when it is cut off or has failed.
 func (t *Task) Run(ctx context.Context) error {
 	defer t.stream.Close()
+	t.stopped = ctx
 	work, cutOff := context.WithCancel(waiting.NewContext(context.WithoutCancel(ctx), &t.waits))
 	defer cutOff()
 	stopWatching := t.watchForStop(ctx, work, cutOff)
