@@ -193,13 +193,14 @@ func restoreInTurns(
 	}
 }
 
-// requireForReplay checks the rights for a replay to a topic. A source writes there anyway. A sink only reads there, so it is
-// the caller who writes.
+// requireForReplay checks the rights for a replay to a topic. It must be one that the connector may use, and the caller must
+// be allowed to write it. A check before the replay is not enough, since dead letters can be added meanwhile.
 func (d *DeadLetters) requireForReplay(ctx context.Context, topic string) error {
+	use := access.Write
 	if d.isSink {
-		return cmp.Or(d.rights.require(access.Read, access.Topic, topic), requireOfCaller(ctx, access.Write, topic))
+		use = access.Read
 	}
-	return d.rights.require(access.Write, access.Topic, topic)
+	return cmp.Or(d.rights.require(use, access.Topic, topic), requireOfCaller(ctx, access.Write, topic))
 }
 
 // checkCompare checks the rights for looking for later records in a topic.

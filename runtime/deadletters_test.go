@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/providers"
@@ -28,6 +29,21 @@ func TestReplayWorksForTheOwnerOfItsConnector(t *testing.T) {
 			t.Errorf("the id of the producer is %q", id)
 		}
 		producer.Close()
+	}
+}
+
+func TestReplayNeedsTheRightOfItsCaller(t *testing.T) {
+	store, _ := accesstest.NewStore(access.Config{})
+	accesstest.PutUser(t, store, access.User{Name: "admin", IsSuper: true})
+	accesstest.PutUser(t, store, access.User{Name: "eve"})
+	accesstest.Allow(t, store, "User:eve", access.Topic, "own", access.Write)
+	ctx := access.NewContext(t.Context(), store.NewSession(access.Origin{}, access.Identity{User: "eve"}))
+
+	for _, isSink := range []bool{true, false} {
+		letters := &DeadLetters{isSink: isSink, rights: newTestRuntime(t).rightsOf("without-owner", nil)}
+		if own, other := letters.requireForReplay(ctx, "own"), letters.requireForReplay(ctx, "other"); own != nil || other == nil {
+			t.Errorf("isSink=%v: the caller's topic: %v; another one: %v", isSink, own, other)
+		}
 	}
 }
 
