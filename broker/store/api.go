@@ -157,15 +157,15 @@ type Part struct {
 	Batches []byte
 	Pieces  []Piece
 
-	Aborted []AbortedTransaction // those that overlap the batches, if the cursor asked for committed records
+	Aborted []AbortedTransaction // those that a reader of the batches needs, if the cursor asked for committed records
 	Err     error                // such as ErrNoQueue, *OffsetError or *commitlog.CorruptError; then there are no batches
 
 	IsHeldBack bool // the part is empty because its first batch is above Cursor.MaxFirstBatch
 }
 
-// Size returns how many bytes of batches the part has, and how many of them are in memory.
+// Size returns how many bytes of batches the part has, and how much memory they and its aborted transactions take.
 func (p *Part) Size() (total, inMemory int) {
-	total, inMemory = len(p.Batches), len(p.Batches)
+	total, inMemory = len(p.Batches), len(p.Batches)+len(p.Aborted)*abortedMemory
 	for i := range p.Pieces {
 		total += p.Pieces[i].Size()
 		inMemory += len(p.Pieces[i].Bytes)

@@ -115,10 +115,11 @@ type reading struct {
 	// The batches of a compacted queue can alternate between the logs.
 	mainAhead, coldAhead commitlog.ReadAhead
 
-	buffer    []byte // frameRoom, and then the batches that are in memory
-	fileBytes int    // of batches that stay in their files
-	stretches []stretch
-	partStart int // the first stretch of the current part
+	buffer       []byte // frameRoom, and then the batches that are in memory
+	fileBytes    int    // of batches that stay in their files
+	abortedBytes int    // what aborted transactions count for the budget
+	stretches    []stretch
+	partStart    int // the first stretch of the current part
 }
 
 // stretch is batches that stand side by side in the buffer, or one batch in its file.
@@ -139,23 +140,35 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	if c.ReadCommitted {
 		end = p.LastStable
 	}
-	isBudgetSpent := r.size() > 0 && r.size() >= r.budget
+	isBudgetSpent := r.size() > 0 && r.size()+r.abortedBytes >= r.budget
 	if p.Err != nil || c.Offset >= end || isBudgetSpent {
 		return
 	}
 
-	bufferStart := len(r.buffer)
+	bufferStart, abortedStart := len(r.buffer), r.abortedBytes
 	var readTo int64
 	readTo, p.Err = r.addBatches(c, end)
 	if errors.Is(p.Err, errHeldBack) {
 		p.IsHeldBack, p.Err = true, nil
 	}
-	if c.ReadCommitted && readTo > c.Offset {
-		var err error
-		if p.Aborted, err = r.abortedTransactions(c.Queue, c.Offset, readTo); err != nil {
-			p.Err = err
-			r.undo(bufferStart, r.partStart)
-		}
+	if !c.ReadCommitted || readTo <= c.Offset {
+		return
+	}
+
+	var err error
+	p.Aborted, err = r.abortedTransactions(c.Queue, c.Offset, readTo, nil)
+	if errors.Is(err, errManyAborted) && c.AllowFiles { // the producers are only known of batches in memory
+		r.undo(bufferStart, r.partStart)
+		r.abortedBytes, c.AllowFiles = abortedStart, false
+		r.readPart(c, p)
+		return
+	}
+	if errors.Is(err, errManyAborted) {
+		p.Aborted, err = r.abortedTransactions(c.Queue, c.Offset, readTo, producersOf(r.buffer[bufferStart:]))
+	}
+	if err != nil {
+		p.Err = err
+		r.undo(bufferStart, r.partStart)
 	}
 }
 

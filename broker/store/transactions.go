@@ -6,14 +6,38 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
 )
 
+// Any number of aborted transactions can overlap one small batch. A client needs only those whose producers have batches
+// in the answer. So a long list is cut down to those, and every list counts for the budget of its read.
+const (
+	maxUnfilteredAborted = 256
+	abortedMemory        = 80 // of one transaction: here, in the response, and encoded
+)
+
+var errManyAborted = errors.New("many aborted transactions overlap the batches")
+
+// producersOf returns the producer ids of batches that stand side by side.
+func producersOf(batches []byte) map[int64]bool {
+	producers := map[int64]bool{}
+	for b := batch.Batch(batches); len(b) > 0; b = b[b.Size():] {
+		producers[b.ProducerID()] = true
+	}
+	return producers
+}
+
 // abortedTransactions returns the aborted transactions that overlap the offsets from one up to another
 // (exclusive), by their first offset. It sees the index as it was when the batches were looked up: retention or
 // compaction may have removed a transaction since, and its records would then pass for committed ones.
-func (r *reading) abortedTransactions(q queue.ID, from, to int64) (aborted []AbortedTransaction, err error) {
+//
+// If producers is not nil, only their transactions are returned. Otherwise the error is errManyAborted if there are more
+// than maxUnfilteredAborted.
+func (r *reading) abortedTransactions(
+	q queue.ID, from, to int64, producers map[int64]bool,
+) (aborted []AbortedTransaction, err error) {
 	if state, _, exists := r.store.queues.Get(q); exists && !state.HasAborts {
 		return nil, nil
 	}
@@ -35,7 +59,13 @@ func (r *reading) abortedTransactions(q queue.ID, from, to int64) (aborted []Abo
 			return nil, fmt.Errorf("reading the aborted transactions of queue %d: %w", q, err)
 		}
 		if t.First < to {
-			aborted = append(aborted, AbortedTransaction{t.Producer, t.First})
+			r.abortedBytes += abortedMemory // also if it is left out, which bounds the time of a read
+			if producers == nil || producers[t.Producer] {
+				aborted = append(aborted, AbortedTransaction{t.Producer, t.First})
+			}
+		}
+		if producers == nil && len(aborted) > maxUnfilteredAborted {
+			return nil, errManyAborted
 		}
 		if t.Stable >= to { // transactions with later markers begin at t.Stable or later
 			break

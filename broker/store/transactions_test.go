@@ -388,9 +388,46 @@ func TestRecordsThatAreDeletedDuringAReadStayAborted(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	aborted, err := r.abortedTransactions(1, 0, 2)
+	aborted, err := r.abortedTransactions(1, 0, 2, nil)
 	if err != nil || !slices.Equal(aborted, []AbortedTransaction{{7, 0}}) {
 		t.Errorf("the aborted transactions are %v, %v", aborted, err)
+	}
+}
+
+func TestManyAbortedTransactionsDoNotMakeASmallReadLarge(t *testing.T) {
+	s := start(t, "/data", memOptions(disk.NewMem(), vfs.NewMem()))
+	open(t, s, forever, 1)
+	const producers, committer = 2 * maxUnfilteredAborted, 300
+	for id := range int64(producers) {
+		put(t, s, 1, newTransactionalBatch(t, id, 0, 0, 1))
+	}
+	for id := range int64(producers) {
+		put(t, s, 1, newMarker(id, 0, id == committer))
+	}
+
+	for _, offset := range []int64{maxUnfilteredAborted - 1, producers - 1} {
+		for _, allowFiles := range []bool{false, true} {
+			cursor := Cursor{Queue: 1, Offset: offset, MaxBytes: 100, ReadCommitted: true, AllowFiles: allowFiles}
+			result, err := s.Read(t.Context(), 2000, slices.Repeat([]Cursor{cursor}, 16)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			memory := 0
+			for _, part := range result.Parts {
+				_, inMemory := part.Size()
+				memory += inMemory
+			}
+			listed := len(result.Parts[0].Aborted)
+			if listed == 0 || memory < listed*abortedMemory || memory > 2000+maxUnfilteredAborted*abortedMemory {
+				t.Errorf("at offset %d, the answer lists %d aborted transactions and takes %d bytes", offset, listed, memory)
+			}
+			result.Release()
+		}
+	}
+	for _, maxBytes := range []int{1, 300, 1 << 20} {
+		if got := readCommitted(t, s, 1, 0, maxBytes); !slices.Equal(got, []string{"300=300/0"}) {
+			t.Errorf("read %v, %d bytes at a time", got, maxBytes)
+		}
 	}
 }
 
@@ -401,5 +438,5 @@ func abortedBelow(s *Store, q queue.ID, end int64) ([]AbortedTransaction, error)
 	if _, err := r.it.Seek(q, 0); err != nil {
 		return nil, err
 	}
-	return r.abortedTransactions(q, 0, end)
+	return r.abortedTransactions(q, 0, end, nil)
 }
