@@ -37,6 +37,7 @@ type Coordinator struct {
 	expiredMembersLog lograte.Limiter
 	usedMemory        atomic.Int64 // bytes that all groups take
 	shares            userShares
+	writeRates        writeRates
 
 	mu             sync.Mutex
 	groups         map[string]*group

@@ -61,6 +61,7 @@ type group struct {
 	unknownFields []byte
 
 	owner        string // the user for whom its memory counts; see shares.go
+	lastJoiner   string // the user for whom its records count; see writerate.go
 	memberMemory int64  // bytes that members take
 	offsetMemory int64  // bytes that offsets take, pending ones too
 }

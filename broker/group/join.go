@@ -112,6 +112,7 @@ func (c *Coordinator) join(r JoinRequest) <-chan JoinResult {
 	if err := g.checkJoin(r); err != nil {
 		return refuseJoin(r, err)
 	}
+	g.lastJoiner = r.User
 	if r.MemberID != "" {
 		return g.joinWithMemberID(r)
 	}
@@ -125,6 +126,9 @@ func (c *Coordinator) join(r JoinRequest) <-chan JoinResult {
 func (g *group) checkJoin(r JoinRequest) error {
 	if g.coordinator.isClosed() {
 		return kerr.CoordinatorNotAvailable
+	}
+	if err := g.coordinator.writeRates.check(r.User); err != nil {
+		return err
 	}
 	if !g.supportsProtocols(r.ProtocolType, r.Protocols) {
 		return fmt.Errorf("group %q has protocol type %q, and no protocol that all members and this client support: %w",

@@ -122,6 +122,28 @@ func largeStaticMember(groupID string) JoinRequest {
 	return r
 }
 
+func TestJoinsThatCauseLargeWritesAreSlowedDown(t *testing.T) {
+	c, _ := open(t, t.TempDir(), testConfig())
+	r := largeStaticMember("g")
+	r.User = "mallory"
+	c.writeRates.count(r.User, recordBytesAtOnce)
+	joinAsOnlyMember(t, c, r)
+
+	var err error
+	for i := 0; err == nil && i < 1000; i++ {
+		err = c.Join(t.Context(), r).Err
+	}
+
+	if !errors.Is(err, ErrLimit) || !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+		t.Errorf("joining again and again ends with %v", err)
+	}
+	for _, r.User = range []string{"ann", ""} {
+		if err := c.Join(t.Context(), r).Err; err != nil {
+			t.Errorf("the user %q: %v", r.User, err)
+		}
+	}
+}
+
 // largeCommit is a commit of some partitions, each with 4 KB of metadata.
 func largeCommit(partitions int) CommitRequest {
 	r := CommitRequest{Group: "without members", Generation: -1}

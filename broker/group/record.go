@@ -52,7 +52,9 @@ const (
 // appendRecord appends the state of the group. The caller holds the group's lock.
 func (g *group) appendRecord() *store.PendingAppend {
 	g.isRecorded = true
-	return g.appendPayload(g.encode())
+	payload := g.encode()
+	g.coordinator.writeRates.count(g.lastJoiner, len(payload))
+	return g.appendPayload(payload)
 }
 
 // appendDeletion appends a record that deletes the group. The caller holds the group's lock.

@@ -129,7 +129,7 @@ func (s *Server) addPartitionsToTxn(r *request) response {
 		return response{body: resp}
 	}
 	producer := newProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
-	wait, err := s.txns.AddPartitions(producer, partitions)
+	wait, err := s.txns.AddPartitions(producer, r.session.limitedUser(), partitions)
 	if err != nil {
 		s.logReachedLimit(r, err)
 		setResult(err)

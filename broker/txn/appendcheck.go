@@ -25,17 +25,19 @@ type appendChecker struct {
 	mu             sync.RWMutex
 	producers      map[int64]*checkedProducer // by producer id
 	partitionCount int                        // in all open transactions
+	countByUser    map[string]int             // the same for each user; after a start, transactions count for the empty name
 }
 
 // checkedProducer says what the producer with a producer id can append.
 type checkedProducer struct {
 	transactionalID string
 	epoch           int16
+	user            string                // who has last added partitions
 	partitions      map[queue.ID]struct{} // in its open transaction
 }
 
 func newAppendChecker() *appendChecker {
-	return &appendChecker{producers: map[int64]*checkedProducer{}}
+	return &appendChecker{producers: map[int64]*checkedProducer{}, countByUser: map[string]int{}}
 }
 
 // check returns an error if a batch can't be appended to a queue. The store calls it for new batches with a producer
@@ -108,18 +110,26 @@ func (a *appendChecker) remove(r *Record) {
 // setLocked replaces what is known of a producer id, nil for nothing. The caller holds mu.
 func (a *appendChecker) setLocked(producerID int64, p *checkedProducer) {
 	if old := a.producers[producerID]; old != nil {
-		a.partitionCount -= len(old.partitions)
+		a.countLocked(old.user, -len(old.partitions))
 	}
 	if p == nil {
 		delete(a.producers, producerID)
 		return
 	}
 	a.producers[producerID] = p
-	a.partitionCount += len(p.partitions)
+	a.countLocked(p.user, len(p.partitions))
+}
+
+// countLocked changes the number of a user's open partitions. The caller holds mu.
+func (a *appendChecker) countLocked(user string, change int) {
+	a.partitionCount += change
+	if a.countByUser[user] += change; a.countByUser[user] == 0 {
+		delete(a.countByUser, user)
+	}
 }
 
 // addPartitions adds partitions to the open transaction of a producer.
-func (a *appendChecker) addPartitions(producerID int64, added []Partition) {
+func (a *appendChecker) addPartitions(producerID int64, user string, added []Partition) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
@@ -127,11 +137,12 @@ func (a *appendChecker) addPartitions(producerID int64, added []Partition) {
 	if p.partitions == nil {
 		p.partitions = make(map[queue.ID]struct{}, len(added))
 	}
-	a.partitionCount -= len(p.partitions)
+	a.countLocked(p.user, -len(p.partitions))
 	for _, partition := range added {
 		p.partitions[partition.Queue] = struct{}{}
 	}
-	a.partitionCount += len(p.partitions)
+	p.user = user
+	a.countLocked(user, len(p.partitions))
 }
 
 // hasPartition reports whether a partition is in the open transaction of a producer.
@@ -151,6 +162,13 @@ func (a *appendChecker) openPartitionCount() int {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	return a.partitionCount
+}
+
+// openPartitionCountOf returns how many partitions are in the open transactions of a user.
+func (a *appendChecker) openPartitionCountOf(user string) int {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return a.countByUser[user]
 }
 
 // transactionalIDOf returns the transactional id that a producer id belongs to, and false if there is none.

@@ -40,7 +40,8 @@ type Coordinator struct {
 	metrics     *metrics
 	appendCheck *appendChecker
 
-	producerIDLock wait.Mutex // held while a producer id is taken
+	producerIDLock     wait.Mutex // held while a producer id is taken
+	userPartitionsLock sync.Mutex // held from the check of a user's partitions until they are counted
 
 	mu             sync.Mutex
 	nextProducerID int64

@@ -16,8 +16,10 @@ import (
 func noWait() error { return nil }
 
 // AddPartitions adds partitions to a producer's transaction, and begins one if none is open. waitWritten waits until
-// that is written to the log, but not until it is synced.
-func (c *Coordinator) AddPartitions(producer Producer, partitions []Partition) (waitWritten func() error, err error) {
+// that is written to the log, but not until it is synced. The transaction counts for user, which is empty for a super user.
+func (c *Coordinator) AddPartitions(
+	producer Producer, user string, partitions []Partition,
+) (waitWritten func() error, err error) {
 	t, err := c.lockForProducer(producer)
 	if err != nil {
 		return nil, err
@@ -37,11 +39,18 @@ func (c *Coordinator) AddPartitions(producer Producer, partitions []Partition) (
 		return noWait, nil
 	}
 
+	if user != "" {
+		c.userPartitionsLock.Lock()
+		defer c.userPartitionsLock.Unlock()
+		if err := c.checkPartitionsOfUser(user, len(added)); err != nil {
+			return nil, err
+		}
+	}
 	waitWritten, err = c.extend(t, added, nil)
 	if err != nil {
 		return nil, fmt.Errorf("adding partitions to the transaction of %q: %w", producer.TransactionalID, err)
 	}
-	c.appendCheck.addPartitions(producer.ProducerID, added)
+	c.appendCheck.addPartitions(producer.ProducerID, user, added)
 	return waitWritten, nil
 }
 

@@ -14,6 +14,10 @@ const (
 	maxGroupsInTransaction     = 16        // clients add one
 	maxOpenPartitions          = 2_000_000 // in all open transactions together
 	defaultMaxTransactionalIDs = 200_000
+
+	// The rest of maxOpenPartitions is for super users. The workers and the schema registry need it.
+	maxOpenPartitionsOfUser  = maxOpenPartitions / 4
+	maxOpenPartitionsOfUsers = maxOpenPartitions - maxOpenPartitions/8
 )
 
 // ErrLimit is wrapped by errors about too many or too long transactional ids, partitions and groups. Responses have no
@@ -60,6 +64,19 @@ func (c *Coordinator) IsNearlyFull() bool {
 
 func (c *Coordinator) isNearlyFull() bool {
 	return len(c.transactions)+len(c.creating) >= c.cfg.MaxTransactionalIDs-c.cfg.MaxTransactionalIDs/8
+}
+
+// checkPartitionsOfUser returns an error if a user, who is no super user, can't add so many partitions to a transaction.
+func (c *Coordinator) checkPartitionsOfUser(user string, added int) error {
+	if n := c.appendCheck.openPartitionCountOf(user); n+added > maxOpenPartitionsOfUser {
+		return fmt.Errorf("%w: the open transactions of user %s have %d partitions, and may have %d: %w",
+			ErrLimit, user, n, maxOpenPartitionsOfUser, kerr.PolicyViolation)
+	}
+	if n := c.appendCheck.openPartitionCount(); n+added > maxOpenPartitionsOfUsers {
+		return fmt.Errorf("%w: open transactions have %d partitions, and only super users may add more: %w",
+			ErrLimit, n, kerr.PolicyViolation)
+	}
+	return nil
 }
 
 // checkTransactionLimits returns an error if so many partitions and groups can't be added to a transaction.

@@ -22,6 +22,40 @@ func TestTheLastTransactionalIDsAreForSuperUsers(t *testing.T) {
 	b.mustInitProducer(t, newcomer("new"), 1000)
 }
 
+func TestUsersLeaveOpenPartitionsForOthersAndForSuperUsers(t *testing.T) {
+	b := mustStart(t, newTestDisk(), Config{}, 1, 2)
+	defer b.mustClose(t)
+	ids := 0
+	add := func(user string) (Producer, error) {
+		ids++
+		p := b.mustInitProducer(t, newcomer(fmt.Sprint(ids)), 60_000)
+		return p, finish(b.txns.AddPartitions(p, user, partitions(1, 2)))
+	}
+	pretend := func(user string, n int) {
+		b.txns.appendCheck.mu.Lock()
+		defer b.txns.appendCheck.mu.Unlock()
+		b.txns.appendCheck.countLocked(user, n)
+	}
+
+	pretend("mallory", maxOpenPartitionsOfUser-2)
+	last, lastErr := add("mallory")
+	if _, err := add("mallory"); lastErr != nil || !errors.Is(err, ErrLimit) || !strings.Contains(err.Error(), "mallory") {
+		t.Errorf("the last partitions of a user: %v; more: %v", lastErr, err)
+	}
+	run(t, func() error { return b.commitTransaction(last) })
+	for _, user := range []string{"mallory", "ann"} {
+		if _, err := add(user); err != nil {
+			t.Errorf("%s, after a transaction has ended: %v", user, err)
+		}
+	}
+
+	pretend("many others", maxOpenPartitionsOfUsers-maxOpenPartitionsOfUser)
+	_, ofUser := add("ann")
+	if _, ofSuperUser := add(""); !errors.Is(ofUser, ErrLimit) || ofSuperUser != nil {
+		t.Errorf("when users have all that they may, a user gets %v, and a super user %v", ofUser, ofSuperUser)
+	}
+}
+
 func TestTransactionalIDsAreBounded(t *testing.T) {
 	b := mustStart(t, newTestDisk(), Config{MaxTransactionalIDs: 3})
 	defer b.mustClose(t)

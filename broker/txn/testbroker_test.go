@@ -181,7 +181,7 @@ func finish(waitDone func() error, err error) error {
 }
 
 func (b *testBroker) addPartitions(p Producer, queues ...queue.ID) error {
-	return finish(b.txns.AddPartitions(p, partitions(queues...)))
+	return finish(b.txns.AddPartitions(p, "", partitions(queues...)))
 }
 
 func (b *testBroker) addGroup(p Producer, groupID string) error {
