@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"encoding/binary"
 	"io"
 	"runtime"
 	"testing"
@@ -45,6 +46,30 @@ func TestOnlyAFewResponsesOfAUserHoldALargeBatch(t *testing.T) {
 	req.MaxWaitMillis = int32(endlessWait.Milliseconds())
 	if p := fetchResult(connect().mustRequest(req)); len(p.RecordBatches) < 3<<20 {
 		t.Errorf("after a slow client has left: error %d, %d bytes", p.ErrorCode, len(p.RecordBatches))
+	}
+}
+
+func TestBatchesOfTheUsualSizeNeedATurnWhenTheMemoryIsUsedUp(t *testing.T) {
+	b := startBroker(t, t.TempDir(), nil)
+	producer := newClient(t, b, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	const size, budget = 900 << 10, 128 << 20
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "usual", Value: make([]byte, size)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+
+	held := 0
+	for range 200 + runtime.GOMAXPROCS(0) {
+		slow := dialInProcess(t, b)
+		slow.send(newFetchRequest("usual", 0, time.Millisecond))
+		var length int32
+		if err := binary.Read(slow.conn, binary.BigEndian, &length); err != nil {
+			t.Fatal(err)
+		}
+		held += int(length)
+	}
+
+	if held < budget-size || held > budget+(runtime.GOMAXPROCS(0)+2)*size {
+		t.Errorf("responses that are not read hold %d MiB", held>>20)
 	}
 }
 

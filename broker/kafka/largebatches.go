@@ -5,12 +5,16 @@ import "context"
 // The first batch of a response is returned whole, whatever the fetch budget says. So that one user's connections can't each
 // hold a copy of a huge batch, only a few of them may at a time. The others wait, or get a response without it.
 
-// largeBatch is the size above which a batch needs a turn, unless the response's reservation covers it.
+// largeBatch is the size above which a batch needs a turn, unless the response's reservation covers it. While the budget is
+// used up, that size is the minimum of a response.
 const largeBatch = 2 << 20
 
 // limitFirstBatch keeps the next read from copying a large batch, unless the request has a turn.
 func (f *fetchRequest) limitFirstBatch(reserved int) {
 	limit := max(reserved, largeBatch)
+	if budget := &f.server.fetchBudget; budget.inUse() > budget.size {
+		limit = max(reserved, budget.minimum)
+	}
 	if f.endTurn != nil {
 		limit = 0
 	}
