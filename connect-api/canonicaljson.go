@@ -26,6 +26,9 @@ func canonicalOf(namesAndValues []any) string {
 
 // canonicalJSON returns the canonical form of an object.
 func canonicalJSON(text []byte) (string, error) {
+	if hasMorePartsThan(text, maxOffsetParts) {
+		return "", fmt.Errorf("a partition or offset must be a flat JSON object with %d members at most: %.200q", maxOffsetParts, text)
+	}
 	if isPlainCanonical(text) {
 		return string(text), nil
 	}
@@ -42,13 +45,36 @@ func canonicalJSON(text []byte) (string, error) {
 	return encodeMembers(members), nil
 }
 
+// maxOffsetParts bounds the memory for decoding a partition or an offset. Users can write anything into an offset topic.
+const maxOffsetParts = 10_000
+
+// hasMorePartsThan reports whether JSON text has more than so many members and elements, at any depth.
+func hasMorePartsThan(text []byte, limit int) bool {
+	if len(text) <= limit {
+		return false
+	}
+
+	parts, isInString := 0, false
+	for i := 0; i < len(text) && parts <= limit; i++ {
+		switch c := text[i]; {
+		case c == '"':
+			isInString = !isInString
+		case isInString && c == '\\':
+			i++
+		case !isInString && (c == ',' || c == '{' || c == '['):
+			parts++
+		}
+	}
+	return parts > limit
+}
+
 func checkIsFlat(members map[string]any) error {
 	for name, value := range members {
 		switch value.(type) {
 		case nil, string, bool, json.Number:
 		case int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64, float32, float64:
 		default:
-			return fmt.Errorf("member %q of a partition or offset is not a string, number, boolean or null", name)
+			return fmt.Errorf("member %.200q of a partition or offset is not a string, number, boolean or null", name)
 		}
 	}
 	return nil

@@ -80,7 +80,7 @@ type offsetStore struct {
 func (r *Runtime) openOffsetStore(
 	ctx context.Context, connector string, cfg map[string]string, account *budget.Account,
 ) (_ *offsetStore, err error) {
-	s := &offsetStore{shared: r.offsets, clients: r.clientsFor(cfg), overrides: kafka.Overrides(cfg, "producer")}
+	s := &offsetStore{shared: r.offsets, clients: r.clientsFor(cfg).ChargedTo(account), overrides: kafka.Overrides(cfg, "producer")}
 	cluster := s.clients.OfProducers(s.overrides)
 	s.isRemote = !slices.Equal(cluster.Bootstrap(), r.clients.Bootstrap())
 

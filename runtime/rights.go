@@ -191,6 +191,11 @@ func (c *connectorRights) requireForTask(connector, task map[string]string, isSi
 		problems = append(problems, c.require(access.Write, access.Topic, topic))
 	}
 	if isSink {
+		// The group with the connector's name needs no rule that allows it, but a rule can deny it.
+		group := c.rt.consumerGroup(c.connector, connector)
+		if d := c.session.Explain(access.Read, access.Group, group); d.Rule != nil && d.Rule.IsDenial {
+			problems = append(problems, c.require(access.Read, access.Group, group))
+		}
 		for _, topic := range kafka.SplitList(task["topics"]) {
 			problems = append(problems, c.require(access.Read, access.Topic, topic))
 		}

@@ -62,6 +62,11 @@ func (b *taskBuilder) onClose(cleanup func()) { b.cleanups = append(b.cleanups, 
 // taskLabel is the task's number in metrics.
 func (b *taskBuilder) taskLabel() string { return strconv.Itoa(b.task.id) }
 
+// clients returns what makes all Kafka clients of the task. They are charged to its account.
+func (b *taskBuilder) clients() *kafka.Clients {
+	return b.rt.clientsFor(b.connectorConfig).ChargedTo(b.account)
+}
+
 // clientRole names a client of the task, in the form that Kafka Connect uses for client ids.
 func (b *taskBuilder) clientRole(kind string) string {
 	return fmt.Sprintf("%s-%s-%d", kind, b.connector, b.task.id)
@@ -122,7 +127,7 @@ func (b *taskBuilder) knownTopics() []string {
 
 func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	overrides := kafka.Overrides(b.connectorConfig, "producer")
-	clients := b.rt.clientsFor(b.connectorConfig)
+	clients := b.clients()
 	limits, err := clients.BatchLimits(overrides)
 	if err != nil {
 		return nil, err
@@ -151,7 +156,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		return nil, err
 	}
 
-	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, b.rt.clientsFor(b.connectorConfig)); err != nil {
+	if err := deadletter.EnsureTopic(ctx, b.connectorConfig, clients); err != nil {
 		return nil, err
 	}
 	offsetStore, err := b.rt.openOffsetStore(ctx, b.connector, b.connectorConfig, b.account)
@@ -211,7 +216,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 
 	creator := kadm.NewClient(producer)
 	if overrides := kafka.Overrides(b.connectorConfig, "admin"); len(overrides) > 0 {
-		creator, err = b.rt.clientsFor(b.connectorConfig).Admin(b.clientRole("connector-adminclient"), overrides)
+		creator, err = b.clients().Admin(b.clientRole("connector-adminclient"), overrides)
 		if err != nil {
 			return nil, err
 		}
@@ -221,7 +226,7 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 	return &sourceTopics{
 		groups:   groups,
 		rights:   b.rights,
-		clients:  b.rt.clientsFor(b.connectorConfig).ChargedTo(b.account).OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
+		clients:  b.clients().OfProducers(kafka.Overrides(b.connectorConfig, "producer")),
 		producer: producer,
 		creator:  creator,
 	}, nil
@@ -243,7 +248,7 @@ func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
 }
 
 func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
-	clients := b.rt.clientsFor(b.connectorConfig).ChargedTo(b.account)
+	clients := b.clients()
 	deadLetterQueue, err := sink.OpenDeadLetterQueue(ctx, b.connectorConfig, clients, b.connector, b.task.id)
 	if err != nil {
 		return nil, err

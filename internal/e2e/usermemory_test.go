@@ -220,6 +220,53 @@ func TestUserAtAllLimitsLeavesOthersRunning(t *testing.T) {
 	})
 }
 
+func TestAllClientsOfATaskCountForItsOwner(t *testing.T) {
+	t.Parallel()
+	s := startTenants(t)
+	charged := func() (bytes float64) {
+		_, after, _ := strings.Cut(s.metrics("penstock_user_memory_bytes"), `use="tasks",user="mallory"}`)
+		_, _ = fmt.Sscan(after, &bytes)
+		return bytes
+	}
+	write(t, filepath.Join(s.Dir, "in"), "a line\n")
+	run := func(name string, change config, isEnough func() bool) {
+		cfg := fileSource(filepath.Join(s.Dir, "in"), "mallory."+name)
+		maps.Copy(cfg, change)
+		s.create("mallory", "mallory-"+name, cfg)
+		s.await(name+" is charged", isEnough)
+		expectAs(t, s.Penstock, "mallory", "DELETE /connectors/mallory-"+name, "", 204, "")
+		s.await(name+" is released", func() bool { return charged() == 0 })
+	}
+
+	var usual float64
+	run("usual", nil, func() bool {
+		offsets := callAs(t, s.Penstock, "mallory", "GET /connectors/mallory-usual/offsets", "").body
+		usual = charged()
+		return strings.Contains(offsets, "position")
+	})
+	const partitions = 2000
+	for policy, key := range map[string]string{"delete": "topic", "compact": "offsets.storage.topic"} {
+		topic, settings := "mallory.wide-"+policy, map[string]*string{"cleanup.policy": &policy}
+		if _, err := kadm.NewClient(s.admin).CreateTopic(t.Context(), partitions, 1, settings, topic); err != nil {
+			t.Fatal(err)
+		}
+		run(policy, config{key: topic}, func() bool { return charged() > usual+partitions*800 })
+	}
+}
+
+func TestARuleCanDenyASinkItsOwnGroup(t *testing.T) {
+	t.Parallel()
+	s := startTenants(t)
+	shellAt(t, s.Dir).expect(0, "acl add --deny --user mallory --group connect-mallory-x --op all")
+
+	s.create("mallory", "mallory-x", fileSink(os.DevNull, "mallory.lines"))
+
+	s.await("the task fails", func() bool {
+		status := callAs(t, s.Penstock, "mallory", "GET /connectors/mallory-x/status", "").body
+		return strings.Contains(status, "lacks the right read on group connect-mallory-x")
+	})
+}
+
 func (s *tenants) produce(a memoryAttack) {
 	s.t.Helper()
 	var records []*kgo.Record
