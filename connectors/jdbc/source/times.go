@@ -160,7 +160,11 @@ func parseMoment(text []byte) (m moment, err error) {
 	if m.isZero = month == 0 || dayOfMonth == 0; m.isZero {
 		year, month, dayOfMonth, clock = 1970, 1, 1, 0
 	}
-	m.wall = time.Date(year, time.Month(month), dayOfMonth, 0, 0, 0, 0, time.UTC).Add(clock)
+	m.wall = time.Date(year, time.Month(month), dayOfMonth, 0, 0, 0, 0, time.UTC)
+	if int(m.wall.Month()) != month || m.wall.Day() != dayOfMonth { // MySQL and SQLite can store 30 February
+		return m, unfit(text, "a day of the calendar")
+	}
+	m.wall = m.wall.Add(clock)
 	return m, nil
 }
 

@@ -126,6 +126,8 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 	ofMySQL := []example{
 		{"date", "'0000-00-00'", "", "int32 optional Date | null"},
 		{"datetime NOT NULL", "'2020-00-00 10:00:00'", "", "int64 Timestamp | 0"},
+		{"date", "'2024-02-30'", "", `column v: "2024-02-30" is not a day of the calendar`},
+		{"datetime", "'2023-02-29 10:00:00'", "", "is not a day of the calendar"},
 		{"year", "0", "", "int32 optional Date | null"},
 		{"timestamp NULL", "'2020-01-01 00:00:00'", "db.timezone=Asia/Tokyo", "Timestamp | 1577836800000"},
 		{"time", "'-01:00:00'", "", `column v: "-01:00:00" is not a date or a time of day`},
@@ -188,6 +190,7 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 			{"date", "'1970-01-03'", "db.timezone=Asia/Tokyo", "Date | 2"},
 			{"time", "'00:01Z'", "db.timezone=Asia/Tokyo", "Time | 60000"},
 			{"datetime", "1500", "", "int64 optional Timestamp | 1500"},
+			{"date", "'2024-13-01'", "", "is not a day of the calendar"},
 			{"datetime", "'noon'", "", `"noon" is not a date`},
 		},
 	}
@@ -197,12 +200,10 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 			table, insert := fmt.Sprint("t", i), "INSERT"
 			if db.Dialect.IsMySQL() {
 				insert = "INSERT IGNORE"
+				db.SetMaxOpenConns(1)
+				db.exec("SET sql_mode = 'ALLOW_INVALID_DATES'")
 			}
 			db.exec(fmt.Sprintf("CREATE TABLE %s (v %s)", table, e.declaration))
-			if strings.Contains(e.value, "-00") {
-				db.SetMaxOpenConns(1)
-				db.exec("SET sql_mode = ''")
-			}
 			db.exec(fmt.Sprintf("%s INTO %s VALUES (%s)", insert, table, e.value))
 
 			r := db.start(nil, "table.whitelist="+table, e.setting)
