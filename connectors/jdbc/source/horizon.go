@@ -36,6 +36,14 @@ type horizon struct {
 	settled time.Time // all known transactions that began before this time have ended
 	session string    // that has the oldest transaction
 	err     error     // errIncompleteList, if that was the last answer
+
+	untracked map[string]untrackedTransaction // by session
+}
+
+// untrackedTransaction is what a session of PostgreSQL with track_activities=off had open when the task last asked.
+type untrackedTransaction struct {
+	id        string // empty if there was none
+	notBefore time.Time
 }
 
 // refresh asks the database again.
@@ -56,7 +64,7 @@ func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
 
 	next.settled = next.now
 	if cfg.WaitsForOldest && oldestStatement(d) != "" {
-		if err := next.findOldest(ctx, s); err != nil && !lacksProcessPrivilege(err) {
+		if err := next.findOldest(ctx, s, h); err != nil && !lacksProcessPrivilege(err) {
 			err = fmt.Errorf("looking for open transactions: %w", err)
 			if errors.Is(err, errIncompleteList) {
 				h.askedAt, h.err = next.askedAt, err
@@ -74,7 +82,7 @@ func (h *horizon) refresh(ctx context.Context, s *session, cfg Config) error {
 	return nil
 }
 
-func (h *horizon) findOldest(ctx context.Context, s *session) error {
+func (h *horizon) findOldest(ctx context.Context, s *session, previous *horizon) error {
 	row, err := s.queryRow(ctx, oldestStatement(s.db.Dialect))
 	if err != nil {
 		return err
@@ -87,8 +95,8 @@ func (h *horizon) findOldest(ctx context.Context, s *session) error {
 		}
 		h.holdAt(start, row[1])
 	}
-	if !s.db.Dialect.IsMySQL() {
-		return nil
+	if s.db.Dialect == sqldb.PostgreSQL {
+		return h.findUntracked(ctx, s, previous)
 	}
 
 	// InnoDB is asked second, so that a statement which ends meanwhile is seen at least once.
@@ -101,6 +109,31 @@ func (h *horizon) findOldest(ctx context.Context, s *session) error {
 	}
 	h.settled = h.settled.Add(-innoDBMargin)
 	return nil
+}
+
+// findUntracked notes the transactions whose start PostgreSQL does not tell. Each began after its session did, and
+// after the last time at which that session was seen without it.
+func (h *horizon) findUntracked(ctx context.Context, s *session, previous *horizon) error {
+	h.untracked = map[string]untrackedTransaction{}
+	return s.query(ctx, untrackedStatement, nil, func(row [][]byte) error {
+		sessionStart, err := parseUTC(string(row[0]))
+		if err != nil {
+			return err
+		}
+
+		session, open := string(row[1]), untrackedTransaction{id: string(row[2]), notBefore: sessionStart}
+		if last, isKnown := previous.untracked[session]; isKnown && last.id == open.id {
+			open = last
+		} else if isKnown {
+			open.notBefore = previous.now
+		}
+
+		h.untracked[session] = open
+		if open.id != "" {
+			h.holdAt(open.notBefore, session)
+		}
+		return nil
+	})
 }
 
 // holdAt notes the start of an open transaction.
@@ -127,7 +160,7 @@ func (h *horizon) waitsFor() string {
 	if h.now.Sub(h.settled) < longWait {
 		return ""
 	}
-	return fmt.Sprintf("the end of the transaction that session %s began at %s; rows that are newer are read after it "+
+	return fmt.Sprintf("the end of the transaction or statement of session %s; rows from %s on are read after it "+
 		"(timestamp.xmin.wait)", h.session, h.settled.Format(time.RFC3339))
 }
 

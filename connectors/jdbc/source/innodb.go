@@ -27,11 +27,12 @@ var errIncompleteList = errors.New(innoDBStatusStatement + " does not list them 
 //	INSERT INTO ...
 var (
 	agePattern     = regexp.MustCompile(`^[^,\n]*, ACTIVE (?:\(PREPARED\) )?(\d{1,9}) sec`)
+	tablesPattern  = regexp.MustCompile(`^.*\nmysql tables in use \d+, locked [1-9]`)
 	locksPattern   = regexp.MustCompile(`(\d+) lock struct\(s\).*`)
 	sessionPattern = regexp.MustCompile(`\n\w+ thread id (\d+)`)
 )
 
-// innoDBWriter is an open transaction that has locked or changed something.
+// innoDBWriter is an open transaction that has locked or changed something, or whose statement is about to.
 type innoDBWriter struct {
 	maxAge  time.Duration
 	session string
@@ -58,8 +59,12 @@ func parseInnoDBWriters(status string) (writers []innoDBWriter, err error) {
 		if age == nil { // it has not started, or is committed
 			continue
 		}
+
+		// In MariaDB only this age tells how long an INSERT has been in its trigger. The list of processes starts its
+		// time again with each statement there.
 		locks := locksPattern.FindStringSubmatch(entry)
-		if locks != nil && locks[1] == "0" && !strings.Contains(locks[0], "undo log entries") {
+		hasOnlyRead := locks != nil && locks[1] == "0" && !strings.Contains(locks[0], "undo log entries")
+		if hasOnlyRead && !tablesPattern.MatchString(entry) {
 			continue
 		}
 

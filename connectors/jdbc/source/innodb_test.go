@@ -38,6 +38,8 @@ func TestWritersAreFoundInTheStatusOfInnoDB(t *testing.T) {
 	for _, c := range []struct{ status, want string }{
 		{list + "4211, not started" + none + end, ""},
 		{list + "(0x7f31), ACTIVE 70 sec" + none + "\nMariaDB thread id 3,\nSELECT '1 lock struct(s)'" + end, ""},
+		{list + "(0x7f31), ACTIVE 4 sec\nmysql tables in use 1, locked 0" + none + end, ""},
+		{list + "(0x7f31), ACTIVE 4 sec\nmysql tables in use 2, locked 2" + none + end, "0:5s"},
 		{list + "7, ACTIVE 0 sec" + none + ", undo log entries 1\nMariaDB thread id 3," + end, "3:1s"},
 		{list + "7, ACTIVE 2 sec inserting\nmysql tables in use 1, locked 1\nLOCK WAIT " + some +
 			"\nMySQL thread id 4,\n---TRANSACTION 6, ACTIVE 9 sec\n" + some +

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -239,7 +240,7 @@ func TestTheStatusNamesALongTransaction(t *testing.T) {
 		r.task.horizon.now = r.task.horizon.now.Add(longWait)
 		r.task.report(r.task.readers[0])
 
-		checkContains(t, r.waitsFor, "the transaction that session "+session)
+		checkContains(t, r.waitsFor, "of session "+session)
 		if atFirst != "" {
 			t.Errorf("at first the task waits for %s", atFirst)
 		}
@@ -444,26 +445,90 @@ func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
 	})
 }
 
-func TestAStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
+func TestAnyStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
+		waits := fmt.Sprintf("GET_LOCK('%s', 60) + RELEASE_LOCK('%[1]s')", db.name)
+		insert, inner := "INSERT INTO events (note) SELECT "+waits, "DECLARE n int; SELECT "+waits+" INTO n;"
 		db.createEvents()
-		lock := db.begin("DO GET_LOCK('horizon', 0)")
-		writer, inserted := db.begin("DO 1"), make(chan error, 1)
-		var session string
-		writer.QueryRow("SELECT CONNECTION_ID()").Scan(&session)
-		go func() {
-			_, err := writer.Exec("/* a comment */ insert INTO events (note) SELECT GET_LOCK('horizon', 60) + RELEASE_LOCK('horizon')")
-			inserted <- err
-		}()
-
-		all := strings.TrimSuffix(oldestStatement(db.Dialect), "LIMIT 1") // other tests have transactions, too
-		testenv.Eventually(t, patience, "the statement is seen", func() bool {
-			return db.QueryRow("SELECT 1 FROM ("+all+") t WHERE id = "+session).Scan(new(int)) == nil
-		})
-
-		if _, err := lock.Exec("DO RELEASE_LOCK('horizon')"); err != nil || <-inserted != nil {
-			t.Errorf("ending the statement: %v", err)
+		db.exec("CREATE FUNCTION waits() RETURNS int NO SQL BEGIN "+inner+" RETURN n; END",
+			"CREATE TABLE watched (id int)",
+			"CREATE TRIGGER waits BEFORE INSERT ON watched FOR EACH ROW BEGIN "+inner+" END")
+		statements := []string{
+			insert, "-- a comment\n" + insert, "/** a comment */ " + insert,
+			"INSERT INTO events (note) VALUES (waits())", "INSERT INTO watched VALUES (1)",
 		}
+		if db.Dialect == sqldb.MariaDB {
+			statements = append(statements, "SET STATEMENT max_statement_time = 99 FOR "+insert)
+		}
+		all := strings.TrimSuffix(oldestStatement(db.Dialect), "LIMIT 1") // other tests have transactions, too
+
+		for _, statement := range append(statements, marker+"SELECT "+waits) {
+			lock := db.begin("DO GET_LOCK('" + db.name + "', 60)")
+			writer, done := db.begin("DO 1"), make(chan error, 1)
+			var session string
+			writer.QueryRow("SELECT CONNECTION_ID()").Scan(&session)
+			go func() {
+				prepared, err := writer.Prepare(statement) // as the statements of a task are
+				if err == nil {
+					_, err = prepared.Exec()
+				}
+				done <- errors.Join(err, writer.Commit())
+			}()
+			testenv.Eventually(t, patience, "the statement waits", func() bool {
+				const query = "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock' AND id = "
+				return lock.QueryRow(query+session).Scan(new(int)) == nil
+			})
+
+			isSeen := lock.QueryRow("SELECT 1 FROM ("+all+") t WHERE id = "+session).Scan(new(int)) == nil
+
+			if isOfTask := strings.HasPrefix(statement, marker); isSeen == isOfTask {
+				t.Errorf("%q holds the horizon: %t", statement, isSeen)
+			}
+			_, err := lock.Exec("DO RELEASE_LOCK('" + db.name + "')")
+			if err := errors.Join(err, lock.Commit(), <-done); err != nil {
+				t.Fatalf("ending %q: %v", statement, err)
+			}
+		}
+	})
+}
+
+func TestTransactionsThatPostgreSQLDoesNotTrackHoldTheHorizon(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.createEvents()
+		writer := connect(t, db.name, db.settings["connection.url"], "postgres", "secret")
+		writer.SetMaxOpenConns(1)
+		writer.exec("SET track_activities = off")
+		var h horizon
+		refresh := func() {
+			err := withSession(t.Context(), db.DB, db.config(), func(s *session) error {
+				return h.refresh(t.Context(), s, db.config())
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		var lastAsked time.Time
+		for i, statement := range []string{"INSERT INTO events DEFAULT VALUES", "SELECT 1", "DELETE FROM events"} {
+			open := writer.begin(statement)
+			var start time.Time
+			open.QueryRow("SELECT now()").Scan(&start)
+
+			refresh()
+			refresh()
+
+			// The horizon must also move on if the session always has a transaction open.
+			if h.settled.After(start) || h.settled.Before(lastAsked) {
+				t.Errorf("transaction %d: the horizon is %v, want it from %v to %v", i, h.settled, lastAsked, start)
+			}
+			lastAsked = h.now
+			open.Commit()
+		}
+
+		testenv.Eventually(t, patience, "an idle session holds nothing back", func() bool {
+			refresh()
+			return h.settled.Equal(h.now)
+		})
 	})
 }
 

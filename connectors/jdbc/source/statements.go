@@ -80,20 +80,30 @@ func oldestStatement(d sqldb.Dialect) string {
 		// now() is the start of a transaction, so one that has not written yet counts, too. But not for long: it may be
 		// a backup that takes hours.
 		return `SELECT xact_start, pid FROM pg_stat_activity
-WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS NOT NULL
-	AND backend_type NOT IN ('autovacuum worker', 'parallel worker', 'walsender')
+WHERE ` + otherSessions + ` AND xact_start IS NOT NULL
 	AND (backend_xid IS NOT NULL
 		OR xact_start > statement_timestamp() - interval '30 seconds' AND query NOT LIKE '` + marker + `%')
 ORDER BY 1 LIMIT 1`
 	case sqldb.MySQL, sqldb.MariaDB:
-		// A statement has its time from its start, but may compute or wait for long before InnoDB sees it write.
+		// A statement has its time from its start, but may compute or wait for long before InnoDB sees it write. Its
+		// text does not tell whether it will: while an INSERT is in a trigger, the list may show a SELECT.
 		return `SELECT UTC_TIMESTAMP() - INTERVAL (time + 1) SECOND, id FROM information_schema.processlist
-WHERE command IN ('Query', 'Execute')
-	AND info REGEXP '^[[:space:]]*(/[*][^*]*[*]/[[:space:]]*)*(INSERT|REPLACE|UPDATE|LOAD|CALL)'
+WHERE info IS NOT NULL AND info NOT LIKE '` + marker + `%'
 ORDER BY 1 LIMIT 1`
 	}
 	return ""
 }
+
+// untrackedStatement asks PostgreSQL for the sessions with track_activities=off, which oldestStatement does not see. It
+// gives their start, their id, and the id of the transaction that they have open, or null. Without such sessions it
+// does not read pg_locks, which other transactions would wait for.
+const untrackedStatement = `SELECT backend_start, pid,
+	(SELECT virtualtransaction FROM pg_locks l WHERE l.pid = a.pid AND l.virtualxid = l.virtualtransaction LIMIT 1)
+FROM pg_stat_activity a WHERE state = 'disabled' AND ` + otherSessions
+
+// otherSessions is the condition for the sessions of PostgreSQL that may write rows which this one reads.
+const otherSessions = `datname = current_database() AND pid <> pg_backend_pid()
+	AND backend_type NOT IN ('autovacuum worker', 'parallel worker', 'walsender')`
 
 // seesAllTransactionsStatement asks PostgreSQL whether oldestStatement sees what other users do, and whether this is
 // the server on which they do it.
