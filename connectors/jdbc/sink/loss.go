@@ -22,17 +22,7 @@ import (
 // float64Digits is the number of digits that a float64 always keeps.
 const float64Digits = 15
 
-var (
-	errTimeOfDay = errors.New("its time of day would be lost; give the column a type with a time")
-	errDate      = errors.New("its date would be lost; give the column a type with a date")
-	errZone      = errors.New("its time zone would be lost; give the column a type with a zone")
-	errTooLong   = errors.New("it is too long, and its last spaces would be lost")
-
-	timeAfterDate  = regexp.MustCompile(`\d[ T]+\d\d?:[\d:.]+`)
-	zoneAfterTime  = regexp.MustCompile(`\d:\d\d(?:\.\d+)? *([+-][\d:]+|[A-Za-z][A-Za-z_/]*)`)
-	harmlessSuffix = regexp.MustCompile(`(?i)^([+-][0:]+|Z|UTC|GMT|AM|PM|AD|BC)$`)
-	leadingDate    = regexp.MustCompile(`^\d{4,}-\d\d?-\d\d?`)
-)
+var errTooLong = errors.New("it is too long, and its last spaces would be lost")
 
 var (
 	errBecomesNumber = errors.New("SQLite would make a number of it, as 7 of 007; use a column of type TEXT")
@@ -79,36 +69,11 @@ func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
 	return nil
 }
 
-// checkUncut returns an error if the database would drop a part of a cell that is no number.
-func (e *encoder) checkUncut(cell []byte) error {
-	switch c := e.column; {
-	case e.dialect == sqldb.SQLite: // it stores any text
-	case (c.kind == localTimestampKind || c.kind == timeKind) && e.field.unit == 0 && hasOtherZone(cell):
-		return errZone
-	case c.kind == dateKind && e.field.unit == 0:
-		if clock := timeAfterDate.Find(cell); clock != nil && bytes.ContainsAny(clock[1:], "123456789") {
-			return errTimeOfDay
-		}
-	case (c.kind == timeKind || c.kind == zonedTimeKind) && e.field.kind != timeKind:
-		if date := leadingDate.Find(cell); date != nil && string(date) != "1970-01-01" {
-			return errDate
-		}
-	case c.Size >= 0 && len(cell) > c.Size && (c.Type == "varchar" || c.Type == "character varying"):
-		if bytes.HasSuffix(cell, []byte(" ")) && utf8.RuneCount(cell) > c.Size {
-			return errTooLong
-		}
-	}
-	return nil
-}
-
-// hasOtherZone reports whether the text of a time names a zone other than UTC.
-func hasOtherZone(cell []byte) bool {
-	_, afterHour, _ := bytes.Cut(cell, []byte(":"))
-	if len(bytes.Trim(afterHour, "0123456789:.")) == 0 { // the usual case, which needs no pattern
-		return false
-	}
-	match := zoneAfterTime.FindSubmatch(cell)
-	return match != nil && !harmlessSuffix.Match(match[1])
+// losesSpaces reports whether the database would cut the spaces at the end of a cell that is too long.
+func (e *encoder) losesSpaces(cell []byte) bool {
+	c := e.column
+	hasLimit := c.Size >= 0 && (c.Type == "varchar" || c.Type == "character varying") && e.dialect != sqldb.SQLite
+	return hasLimit && bytes.HasSuffix(cell, []byte(" ")) && utf8.RuneCount(cell) > c.Size
 }
 
 // rounds reports whether the column rounds the cell for a number.

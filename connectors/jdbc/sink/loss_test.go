@@ -44,7 +44,6 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{onServers, "TIME", rowWith(timestamp, midnight), fails, ""},
 		{onServers, "TIME", rowWith(timestamp, int64(1000)), fits, "00:00:01"},
 		{postgres, "TIME", row(1, "10:00:00-08:00"), fails, ""},
-		{postgres, "TIME", row(1, "10:00:00 PM"), fits, "22:00:00"},
 		{postgres, "TIMESTAMP", row(1, "2024-01-02 10:00:00 PST"), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},

@@ -3,10 +3,7 @@ package sink
 import (
 	"bytes"
 	"errors"
-	"fmt"
-	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -19,13 +16,28 @@ const (
 	negativeInfinity = -9223372036832400000
 )
 
-var errYear = errors.New("its year is not between 0 and 9999")
+var (
+	errYear      = errors.New("its year is not between 0 and 9999")
+	errTimeOfDay = errors.New("its time of day would be lost; give the column a type with a time")
+	errDate      = errors.New("its date would be lost; give the column a type with a date")
+	errNoDate    = errors.New("it has no date; give the column a type for a time of day")
+	errNoUnit    = errors.New("a number has no unit of time; give the records a schema, or use timestamp.fields.list")
+)
+
+// takesOnlyTimes reports whether the database reads each cell of the column as a date or a time. SQLite stores any.
+func (e *encoder) takesOnlyTimes() bool {
+	return e.column.kind.isTemporal() && e.dialect != sqldb.SQLite
+}
 
 // appendTemporal appends a date, a time, a timestamp or a duration. A column of numbers gets the number of the record.
 func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error) {
-	if v.Schema().Type() == connectapi.TypeString {
-		return e.appendTemporalText(dst, v.Encoded())
+	switch isText := v.Schema().Type() == connectapi.TypeString; {
+	case isText && e.column.kind.isTemporal():
+		return e.appendTimeText(dst, v.Encoded())
+	case isText:
+		return append(dst, v.Encoded()...), nil
 	}
+
 	n, err := v.Int64()
 	if err != nil {
 		return nil, err
@@ -42,6 +54,9 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 	case e.column.kind.isNumber():
 		return strconv.AppendInt(dst, n, 10), nil
 	case k == durationKind, k == timeKind && e.column.kind != localTimestampKind:
+		if e.takesOnlyTimes() && !e.column.kind.isTimeOfDay() { // MySQL would take 10:11:12 for a day in 2010
+			return nil, errNoDate
+		}
 		return appendClock(dst, n, e.field.unit), nil
 	case k == dateKind:
 		return e.appendTimestamp(dst, time.Unix(n*int64(day/time.Second), 0).UTC(), e.field.kind)
@@ -73,60 +88,6 @@ func (e *encoder) localTime(n int64) int64 {
 		return n
 	}
 	return (n + int64(offset)*1000 + day.Milliseconds()) % day.Milliseconds()
-}
-
-// appendTemporalText appends a time in the form of ISO 8601. What is not understood is left to the database.
-func (e *encoder) appendTemporalText(dst, text []byte) ([]byte, error) {
-	if !e.column.kind.isTemporal() || e.field.kind == zonedTimeKind {
-		return append(dst, text...), nil
-	}
-	if t, err := time.Parse(time.RFC3339Nano, string(text)); err == nil {
-		return e.appendTimestamp(dst, t.UTC(), e.field.kind)
-	}
-	return append(dst, bytes.TrimSuffix(text, []byte("Z"))...), nil
-}
-
-// The forms of ISO 8601 and of SQL, after a T was replaced by a space. Each may have a fraction of a second.
-var (
-	localLayouts = []string{time.DateTime, "2006-01-02 15:04", time.DateOnly}
-	zonedLayouts = []string{
-		time.DateTime + "Z07:00", time.DateTime + "Z0700", time.DateTime + "Z07", time.DateTime + " Z07:00",
-		time.DateTime + " Z0700", "2006-01-02 15:04Z07:00",
-	}
-)
-
-var compactTimestamp = regexp.MustCompile(`^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d))?`)
-
-// withSeparators returns a timestamp such as 20240101T100000-0800 in the usual form, in which its parts are recognized.
-// It returns other texts as they are.
-func withSeparators(text []byte) []byte {
-	const firstHyphen, firstColon = len("2006"), len("2006-01-02 15")
-	isUsual := len(text) > firstColon && text[firstHyphen] == '-' && text[firstColon] == ':'
-	if isUsual || len(text) < len("20060102T1504") {
-		return text
-	}
-	m := compactTimestamp.FindSubmatch(text)
-	if m == nil {
-		return text
-	}
-	return fmt.Appendf(nil, "%s-%s-%s %s:%s:%02s%s", m[1], m[2], m[3], m[4], m[5], m[6], text[len(m[0]):])
-}
-
-// appendTimestampText appends a plain string for a column of timestamps. The databases would drop its offset, or would
-// not know db.timezone. What is not understood is left to them.
-func (e *encoder) appendTimestampText(dst, text []byte) ([]byte, error) {
-	spaced := strings.Replace(string(text), "T", " ", 1)
-	for _, layout := range localLayouts {
-		if t, err := time.Parse(layout, spaced); err == nil {
-			return e.appendTimestamp(dst, t, localTimestampKind)
-		}
-	}
-	for _, layout := range zonedLayouts {
-		if t, err := time.Parse(layout, spaced); err == nil {
-			return e.appendTimestamp(dst, t.UTC(), instantKind)
-		}
-	}
-	return append(dst, text...), nil
 }
 
 var firstGregorianDay = time.Date(1582, time.October, 15, 0, 0, 0, 0, time.UTC)
@@ -179,7 +140,7 @@ func appendClock(dst []byte, n int64, unit time.Duration) []byte {
 // appendTimestamp appends a time in UTC. For a kind without a zone that is what a clock showed, in whatever zone.
 func (e *encoder) appendTimestamp(dst []byte, t time.Time, k kind) ([]byte, error) {
 	isInstant := k == instantKind || k == zonedTimestampKind
-	hasZone := e.column.kind == zonedTimestampKind
+	hasZone := e.column.kind == zonedTimestampKind || e.column.kind == zonedTimeKind
 	switch {
 	case isInstant && !hasZone:
 		t = t.In(e.zone)
@@ -190,6 +151,8 @@ func (e *encoder) appendTimestamp(dst []byte, t time.Time, k kind) ([]byte, erro
 	year, month, dayOfMonth := e.dateOf(t)
 	era := ""
 	switch {
+	case e.takesOnlyTimes() && e.column.kind.isTimeOfDay() && (year != 1970 || t.YearDay() != 1):
+		return nil, errDate
 	case e.dialect == sqldb.PostgreSQL && year < 1:
 		year, era = 1-year, " BC"
 	case e.dialect != sqldb.PostgreSQL && (year < 0 || year > 9999):

@@ -47,6 +47,8 @@ func (k kind) isNumber() bool { return int8Kind <= k && k <= decimalKind }
 
 func (k kind) isTemporal() bool { return dateKind <= k && k <= zonedTimestampKind }
 
+func (k kind) isTimeOfDay() bool { return k == timeKind || k == zonedTimeKind }
+
 // field is a part of a record that has a column.
 type field struct {
 	name   string // of the column
@@ -276,5 +278,3 @@ func kindOfColumn(d sqldb.Dialect, typeName string) kind {
 	}
 	return columnKinds[typeName[strings.LastIndexByte(typeName, '.')+1:]] // PostGIS may be in another schema
 }
-
-func (k kind) isTimestamp() bool { return k == localTimestampKind || k == zonedTimestampKind }

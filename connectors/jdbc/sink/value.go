@@ -41,7 +41,6 @@ var (
 	errNoUTF8    = errors.New("it is no valid UTF-8")
 	errNotFinite = errors.New("only PostgreSQL stores NaN and infinity")
 	errTooExact  = fmt.Errorf("SQLite would keep only %d of its digits; use a column of type TEXT", exactSQLiteDigits)
-	errNoUnit    = errors.New("a number has no unit of time; give the records a schema, or use timestamp.fields.list")
 )
 
 // column is a column of a table, with the kind of its type.
@@ -57,6 +56,14 @@ type column struct {
 // isBinary reports whether the cells of the column are bytes, and not text.
 func (c *column) isBinary(d sqldb.Dialect) bool {
 	return c.kind == bytesKind || c.kind == geometryKind && d.IsMySQL()
+}
+
+// element returns a column of arrays as if it held one of their elements.
+func (c *column) element(d sqldb.Dialect) *column {
+	element := *c
+	element.Type = strings.TrimSuffix(c.Type, "[]")
+	element.kind = kindOfColumn(d, element.Type)
+	return &element
 }
 
 // encoder makes the cells of a column from the values of a field.
@@ -83,13 +90,15 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 		e.makesNumbers = c.kind == textKind && !textOrNumberType.MatchString(c.Type)
 	}
 	if f.kind == arrayKind && c.kind == arrayKind {
-		element, ofElement := newField(f.name, f.schema.Elem()), *c
+		element, ofElement := newField(f.name, f.schema.Elem()), c
 		element.hasTimesInUTC = f.hasTimesInUTC
 		if element.kind != arrayKind { // otherwise the array has several dimensions
-			ofElement.Type = strings.TrimSuffix(c.Type, "[]")
-			ofElement.kind = kindOfColumn(db.Dialect, ofElement.Type)
+			ofElement = c.element(db.Dialect)
 		}
-		e.element = newEncoder(db, element, &ofElement)
+		e.element = newEncoder(db, element, ofElement)
+	}
+	if f.kind == textKind && c.kind == arrayKind && c.element(db.Dialect).kind.isTemporal() {
+		e.element = newEncoder(db, f, c.element(db.Dialect))
 	}
 	if !f.schema.Type().Primitive() {
 		e.json = jsonvalue.Format{NumericDecimals: true}.Limited(maxDocumentBytes)
@@ -122,20 +131,25 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 		e.isRounded = e.isRounded || notNumber == nil && e.exceedsScale(cell, e.column.moneyScale)
 	case e.makesNumbers && isChangedAsNumber(cell):
 		err = errBecomesNumber
-	default:
-		err = e.checkUncut(cell)
+	case e.losesSpaces(cell):
+		err = errTooLong
 	}
 	return dst[:start+len(cell)], err
 }
 
 func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	switch k := e.field.kind; {
+	case k.isNumber() && e.takesOnlyTimes():
+		return nil, errNoUnit
 	case v.Schema() == nil:
 		return e.appendRestored(dst, v.Encoded())
+	case k.isTemporal(), k == durationKind:
+		return e.appendTemporal(dst, v)
+	case e.takesOnlyTimes() && e.field.schema.Type() != connectapi.TypeString:
+		return nil, errNoTimestamp
+	case e.takesOnlyTimes():
+		return e.appendTimeText(dst, v.Encoded())
 	case k.isInteger():
-		if e.column.kind.isTemporal() && e.dialect != sqldb.SQLite {
-			return nil, errNoUnit
-		}
 		n, err := v.Int64()
 		return strconv.AppendInt(dst, n, 10), err
 	case k == float32Kind, k == float64Kind:
@@ -144,16 +158,12 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 		return e.appendBool(dst, v)
 	case k == decimalKind:
 		return e.appendDecimal(dst, v)
-	case k.isTemporal(), k == durationKind:
-		return e.appendTemporal(dst, v)
-	case k == textKind && e.column.kind.isTimestamp() && e.dialect != sqldb.SQLite:
-		return e.appendTimestampText(dst, withSeparators(v.Encoded()))
-	case k == textKind && e.column.kind.isTemporal() && e.dialect != sqldb.SQLite:
-		return append(dst, withSeparators(v.Encoded())...), nil
 	case k == bitsKind && e.column.kind != bytesKind:
 		return e.appendBits(dst, v.Encoded()), nil
 	case k == pointKind, k == geometryKind:
 		return e.appendGeometry(dst, v)
+	case e.element != nil && k == textKind:
+		return e.appendTimeArrayText(dst, v.Encoded())
 	case e.element != nil:
 		return e.appendArray(dst, v)
 	case e.column.Type == "hstore" && e.field.schema.Type() == connectapi.TypeMap:
