@@ -21,6 +21,7 @@ var (
 	errTimeOfDay = errors.New("its time of day would be lost; give the column a type with a time")
 	errDate      = errors.New("its date would be lost; give the column a type with a date")
 	errNoDate    = errors.New("it has no date; give the column a type for a time of day")
+	errNoYear    = errors.New("it is not the date on which a year begins; give the column a type with a date")
 	errNoUnit    = errors.New("a number has no unit of time; give the records a schema, or use timestamp.fields.list")
 )
 
@@ -48,6 +49,8 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 	}
 
 	switch k := e.field.kind; {
+	case e.column.Type == "year" && e.dialect.IsMySQL():
+		return e.appendYear(dst, n)
 	case e.column.kind == decimalKind && k == dateKind && e.dialect == sqldb.SQLite:
 		// Confluent's sink has written milliseconds into such columns.
 		return strconv.AppendInt(dst, n*day.Milliseconds(), 10), nil
@@ -68,6 +71,15 @@ func (e *encoder) appendTemporal(dst []byte, v connectapi.Value) ([]byte, error)
 
 	perSecond := int64(time.Second / e.field.unit)
 	return e.appendTimestamp(dst, time.Unix(n/perSecond, n%perSecond*int64(e.field.unit)).UTC(), e.field.kind)
+}
+
+// appendYear appends a date for MySQL's YEAR, which the JDBC source sends as its first day.
+func (e *encoder) appendYear(dst []byte, days int64) ([]byte, error) {
+	date := time.Unix(days*int64(day/time.Second), 0).UTC()
+	if e.field.kind != dateKind || date.YearDay() != 1 || date.Year() < 100 { // MySQL takes 24 for 2024
+		return nil, errNoYear
+	}
+	return strconv.AppendInt(dst, int64(date.Year()), 10), nil
 }
 
 // isInfinity reports whether a timestamp stands for an infinity. For a timestamp(3), Debezium divides that by 1,000.

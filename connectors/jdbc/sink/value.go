@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,9 +23,6 @@ import (
 const (
 	// maxScale is the most digits after the point that any of the databases has.
 	maxScale = 16383
-
-	// maxBits bounds the zeros that the length in a schema can ask for.
-	maxBits = 1 << 16
 
 	// maxDocumentBytes bounds the JSON of a value. The names of fields can make it far longer than the record.
 	maxDocumentBytes = 64 << 20
@@ -117,6 +113,8 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 	cell := dst[start:]
 	switch {
 	case e.field.kind.isInteger() && e.column.kind == int64Kind, e.column.isBinary(e.dialect):
+	case e.column.kind == bitsKind && e.field.kind != bitsKind:
+		return e.appendAsBits(dst[:start], cell)
 	case e.column.kind == int64Kind:
 		cell, err = wholeNumber(cell)
 		err = cmp.Or(err, e.checkSQLiteDigits(cell))
@@ -159,7 +157,7 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	case k == decimalKind:
 		return e.appendDecimal(dst, v)
 	case k == bitsKind && e.column.kind != bytesKind:
-		return e.appendBits(dst, v.Encoded()), nil
+		return e.appendDebeziumBits(dst, v.Encoded()), nil
 	case k == pointKind, k == geometryKind:
 		return e.appendGeometry(dst, v)
 	case e.element != nil && k == textKind:
@@ -312,25 +310,6 @@ func bytesAndNumber(v connectapi.Value, bytesName, numberName string) (b []byte,
 		n, err = second.Int64()
 	}
 	return b, n, err
-}
-
-// appendBits appends Debezium's bits, whose lowest byte is first: as digits for PostgreSQL, and else as a number.
-func (e *encoder) appendBits(dst, bits []byte) []byte {
-	bits = slices.Clone(bits)
-	slices.Reverse(bits)
-	n := new(big.Int).SetBytes(bits)
-	if e.column.kind == int64Kind || e.column.kind == bitsKind && e.dialect != sqldb.PostgreSQL {
-		return append(dst, n.Text(10)...)
-	}
-
-	length := e.field.number("length")
-	switch {
-	case e.column.Type == "bit":
-		length = e.column.Size
-	case length > maxBits || isBitVarying(e.field):
-		length = 0
-	}
-	return fmt.Appendf(dst, "%0*b", max(length, 0), n)
 }
 
 // appendGeometry appends a shape in the form of its column. Any column but one for shapes gets its well-known binary.
