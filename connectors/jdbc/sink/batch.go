@@ -90,7 +90,7 @@ func (b *batch) tables() (tables []*table) {
 
 // encode adds the cells of an event to the batch, and completes its change.
 func (t *task) encode(c *change, l *layout, e *event) error {
-	if err := t.readValues(e, &c.record); err != nil {
+	if err := t.readValues(e); err != nil {
 		return err
 	}
 
@@ -135,24 +135,11 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 }
 
 // readValues sets the values of the task to those of the key and the row of an event.
-func (t *task) readValues(e *event, record *connectapi.Record) (err error) {
-	if t.values, err = appendValues(t.values[:0], e.key); err != nil {
-		return err
+func (t *task) readValues(e *event) (err error) {
+	if t.values, err = appendValues(t.values[:0], e.key); err == nil {
+		t.values, err = appendValues(t.values, e.row)
 	}
-	if e.isKeyInferred {
-		if err := restoreDigits(t.values, e.key, record.Key); err != nil {
-			return err
-		}
-	}
-
-	keys := len(t.values)
-	if t.values, err = appendValues(t.values, e.row); err != nil || !e.isRowInferred {
-		return err
-	}
-	if e.isInEnvelope {
-		return restoreDigits(t.values[keys:], e.row, record.Value, "after")
-	}
-	return restoreDigits(t.values[keys:], e.row, record.Value)
+	return err
 }
 
 // encodeCell adds the cell for a value that is not null.

@@ -2,11 +2,13 @@
 //
 // A record goes this way:
 //
-//  1. The task (task.go) reads the record's operation and key (record.go), and names its table (names.go).
+//  1. The task (task.go) reads the record's operation and key (record.go), and names its table (names.go). JSON
+//     without a schema gets one (json.go).
 //  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not
 //     seen, the task first creates or alters the table (table.go, types.go).
 //  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,
-//     temporal.go), unless it would be cut (loss.go). The record is now a change in the batch (batch.go).
+//     temporal.go, timetext.go, bits.go), unless it would be cut (loss.go). The record is now a change in the batch
+//     (batch.go).
 //  4. The changes are grouped into few statements (plan.go, statement.go). Where their order can't matter (order.go),
 //     they are first sorted and collapsed by key. The statements run in one transaction (write.go, execute.go,
 //     postgresql.go). If the database refuses a row, the transaction is made again, and the changes are halved until

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // layoutKey has everything that a layout depends on.
@@ -77,7 +76,7 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 	for _, f := range fields {
 		c := t.columnOf(target, f)
 		switch {
-		case c == nil && !f.isKey: // its type is not known, since it is null or empty
+		case c == nil && !f.isKey: // its type is not known, since it is null
 			continue
 		case c == nil:
 			return nil, blame(fmt.Errorf("table %s has no column for the key field %q", target.name, f.name))
@@ -196,7 +195,7 @@ func (s *settings) chooseKey(candidates []field) (key []field, err error) {
 	}
 
 	for i := range key {
-		if infer.IsUntyped(key[i].schema) {
+		if key[i].schema == jsonNull {
 			return nil, nullKeyError(key[i].name)
 		}
 		key[i].isKey = true

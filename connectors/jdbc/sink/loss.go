@@ -3,7 +3,6 @@ package sink
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -77,7 +75,7 @@ func (e *encoder) losesSpaces(cell []byte) bool {
 }
 
 // rounds reports whether the column rounds the cell for a number.
-func (e *encoder) rounds(v connectapi.Value, cell []byte) bool {
+func (e *encoder) rounds(cell []byte) bool {
 	c := e.column
 	hasScale := c.Scale >= 0 || c.kind == decimalKind && c.Size > 0 && e.dialect == sqldb.PostgreSQL
 	if hasScale && e.dialect != sqldb.SQLite && e.exceedsScale(cell, c.Scale) { // SQLite does not heed a scale
@@ -91,7 +89,7 @@ func (e *encoder) rounds(v connectapi.Value, cell []byte) bool {
 	switch {
 	case bits == 0, e.field.kind == float32Kind:
 		return false
-	case bits == 64 && e.field.kind == float64Kind && v.Schema() != nil:
+	case bits == 64 && e.field.kind == float64Kind && e.field.schema != jsonNumber:
 		return false
 	case bits == 64 && len(cell) <= float64Digits && !bytes.ContainsAny(cell, "eE"):
 		return false
@@ -158,87 +156,4 @@ func (e *encoder) takeRounding() bool {
 	isRounded := e.element != nil && e.element.takeRounding() || e.isRounded
 	e.isRounded = false
 	return isRounded
-}
-
-// hasLongNumber reports whether JSON may have a number that is no integer, and has more digits than a float64 keeps.
-func hasLongNumber(text []byte) bool {
-	digits, hasPoint := 0, false
-	for _, b := range text {
-		switch {
-		case '0' <= b && b <= '9':
-			digits++
-		case b == '.' || digits > 0 && (b == 'e' || b == 'E'):
-			hasPoint = true
-		default:
-			digits, hasPoint = 0, false
-		}
-		if hasPoint && digits > float64Digits {
-			return true
-		}
-	}
-	return false
-}
-
-// restoreDigits replaces those values of a key or a row whose numbers may have lost digits when they got a schema.
-// They become their JSON again. original is the key or the value of the record, and path leads to the row within it.
-func restoreDigits(values []connectapi.Value, converted, original connectapi.Value, path ...string) error {
-	if converted.IsNull() || !hasLongNumber(original.Encoded()) {
-		return nil
-	}
-	original, err := original.Field(path...)
-	if err != nil {
-		return err
-	}
-
-	restore := func(i int, text []byte) {
-		typ := values[i].Schema().Type()
-		if (typ == connectapi.TypeFloat64 || !typ.Primitive()) && hasLongNumber(text) {
-			values[i] = connectapi.NewValue(nil, bytes.TrimSpace(text))
-		}
-	}
-	if !hasFields(converted.Schema()) {
-		restore(0, original.Encoded())
-		return nil
-	}
-
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(original.Encoded(), &members); err != nil {
-		return fmt.Errorf("reading the numbers of a value without a schema: %w", err)
-	}
-	for i, f := range converted.Schema().Fields() {
-		restore(i, members[f.Name])
-	}
-	return nil
-}
-
-// appendRestored appends a value that restoreDigits has made.
-func (e *encoder) appendRestored(dst, text []byte) ([]byte, error) {
-	if e.element == nil {
-		return append(dst, text...), nil
-	}
-
-	var elements []json.RawMessage
-	if err := json.Unmarshal(text, &elements); err != nil {
-		return nil, err
-	}
-	dst = append(dst, '{')
-	for _, element := range elements {
-		var err error
-		if dst, err = e.appendElement(dst, restoredElement(element)); err != nil {
-			return nil, err
-		}
-	}
-	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), nil
-}
-
-// restoredElement returns an element of a JSON array as a value. A string is one without its quotes.
-func restoredElement(element json.RawMessage) connectapi.Value {
-	var text string
-	switch {
-	case string(element) == "null":
-		return connectapi.Value{}
-	case json.Unmarshal(element, &text) == nil:
-		return connectapi.NewValue(nil, append([]byte{}, text...))
-	}
-	return connectapi.NewValue(nil, element)
 }

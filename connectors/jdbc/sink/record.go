@@ -8,7 +8,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/changeevent"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // verb is what a record asks of a table.
@@ -37,8 +36,8 @@ type event struct {
 
 // eventReader finds out what records ask for.
 type eventReader struct {
-	settings     *settings
-	keys, values infer.Converter
+	settings *settings
+	json     jsonReader
 
 	lastSchema *connectapi.Schema
 	envelope   *changeevent.Envelope // of lastSchema; nil: it is none
@@ -49,18 +48,10 @@ type eventReader struct {
 	encodedKey []byte
 }
 
-func newEventReader(s *settings) *eventReader {
-	return &eventReader{
-		settings: s,
-		keys:     infer.Converter{KeepsNulls: true},
-		values:   infer.Converter{KeepsNulls: true, KeepsEmpty: true},
-	}
-}
-
 // read returns the event of a record, without its key.
 func (r *eventReader) read(record *connectapi.Record) (event, error) {
 	e := event{verb: remove, topic: record.Topic}
-	value, err := r.values.Convert(record.Value)
+	value, err := r.json.readValue(record.Value)
 	if err != nil || value.IsNull() {
 		return e, err
 	}
@@ -112,7 +103,7 @@ func (r *eventReader) readKey(e *event, record *connectapi.Record) (err error) {
 	switch r.settings.KeyMode {
 	case recordKey:
 		e.isKeyInferred = record.Key.Schema() == nil
-		if e.key, err = r.keys.Convert(record.Key); err == nil && e.key.IsNull() {
+		if e.key, err = r.json.readKey(record.Key); err == nil && e.key.IsNull() {
 			err = errors.New("the record has no key, which pk.mode=record_key needs")
 		}
 	case kafkaKey:
@@ -147,7 +138,7 @@ func (r *eventReader) headersOf(record *connectapi.Record) (connectapi.Value, er
 			continue
 		}
 
-		value, err := r.keys.Convert(header.Value)
+		value, err := asOneValue(header.Value)
 		if err != nil || value.IsNull() {
 			return value, errors.Join(fmt.Errorf("header %.100q has no value for the key", header.Name), err)
 		}
@@ -208,8 +199,8 @@ func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
 	if len(placeholders) == 0 || size < min(len(placeholders[0]), uuidSize) || size > 4*len(placeholders[0])+8+uuidSize {
 		return false
 	}
-	if v.Schema() == nil { // it is a number, or has one; see restoreDigits
-		return false
+	if v.Schema() == jsonArray {
+		return isLeftOutInJSON(placeholders, v.Encoded())
 	}
 
 	schema, in := v.Schema(), v.Reader()

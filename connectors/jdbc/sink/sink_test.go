@@ -430,7 +430,7 @@ func TestRecordsWithoutSchemas(t *testing.T) {
 			jsonRecord(`3`, `{"v":"c"}`),
 			jsonRecord(`{"id":3}`, `{"op":"d","before":{"id":3},"after":null,`+source+`}`),
 		)
-		db.expect("SELECT id, v, n, list FROM t ORDER BY id", "1,a,NULL,NULL 2,b,5,[1]")
+		db.expect("SELECT id, v, n, list FROM t ORDER BY id", "1,a,NULL,[] 2,b,5,[1]")
 
 		r.write(jsonRecord(`2`, `{"v":null,"n":6,"list":[]}`), jsonRecord(`1`, ``))
 		db.expect("SELECT id, v, n, list FROM t", "2,NULL,6,[]")

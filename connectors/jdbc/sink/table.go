@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -164,7 +163,7 @@ func (t *task) checkUnchanged(ctx context.Context, q sqldb.Querier) error {
 
 // prepareTable creates a table, or adds columns, so that it has the fields.
 func (t *task) prepareTable(ctx context.Context, target *table, fields []field, v verb) error {
-	fields = slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return infer.IsUntyped(f.schema) })
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return f.schema == jsonNull })
 	if target.description == nil {
 		if len(fields) == 0 {
 			return blame(errNoFields)

@@ -73,7 +73,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 	db.SetMaxOpenConns(1)
 	db.SetConnMaxIdleTime(maxIdleInTransaction / 2) // before MySQL closes it
 
-	t := &task{settings: s, host: host, db: db, events: newEventReader(s)}
+	t := &task{settings: s, host: host, db: db, events: &eventReader{settings: s}}
 	t.timelines = map[sqldb.TableName]*timeline{}
 	t.writtenTables = map[sqldb.TableName]bool{}
 	t.status = &status{host: host, counts: map[string]float64{}}

@@ -33,7 +33,7 @@ const (
 	zonedTimestampKind
 	durationKind
 	jsonKind     // a string with JSON
-	documentKind // a struct or a map
+	documentKind // a struct or a map, or an object or an array of JSON without a schema
 	arrayKind
 	uuidKind
 	xmlKind
@@ -81,6 +81,11 @@ var logicalTypes = map[string]logicalType{
 	connectapi.DateName:      {connectapi.TypeInt32, dateKind, day},
 	connectapi.TimeName:      {connectapi.TypeInt32, timeKind, time.Millisecond},
 	connectapi.TimestampName: {connectapi.TypeInt64, instantKind, time.Millisecond},
+
+	jsonIntegerName: {connectapi.TypeString, decimalKind, 0},
+	jsonNumberName:  {connectapi.TypeString, float64Kind, 0},
+	jsonArrayName:   {connectapi.TypeString, documentKind, 0},
+	jsonObjectName:  {connectapi.TypeString, documentKind, 0},
 
 	"io.debezium.time.Date":           {connectapi.TypeInt32, dateKind, day},
 	"io.debezium.time.Time":           {connectapi.TypeInt32, timeKind, time.Millisecond},
@@ -197,7 +202,7 @@ func newType(d sqldb.Dialect, f field, keyColumns int) string {
 
 	case f.kind == bitsKind && (d == sqldb.PostgreSQL || d.IsMySQL()) && hasFixedBits:
 		return fmt.Sprintf("BIT(%d)", length)
-	case f.kind == arrayKind && d == sqldb.PostgreSQL && !f.isInferred:
+	case f.kind == arrayKind && d == sqldb.PostgreSQL:
 		if element := newField("", f.schema.Elem()); element.schema.Type().Primitive() {
 			return newType(d, element, 0) + "[]"
 		}

@@ -93,8 +93,10 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 		}
 		e.element = newEncoder(db, element, ofElement)
 	}
-	if f.kind == textKind && c.kind == arrayKind && c.element(db.Dialect).kind.isTemporal() {
-		e.element = newEncoder(db, f, c.element(db.Dialect))
+	if f.schema.Type() == connectapi.TypeString && c.kind == arrayKind {
+		if element := c.element(db.Dialect); f.schema == jsonArray || f.kind == textKind && element.kind.isTemporal() {
+			e.element = newEncoder(db, f, element)
+		}
 	}
 	if !f.schema.Type().Primitive() {
 		e.json = jsonvalue.Format{NumericDecimals: true}.Limited(maxDocumentBytes)
@@ -120,7 +122,7 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 		err = cmp.Or(err, e.checkSQLiteDigits(cell))
 	case e.column.kind.isNumber():
 		if err = e.checkNumber(cell); err == nil {
-			e.isRounded = e.isRounded || e.rounds(v, cell)
+			e.isRounded = e.isRounded || e.rounds(cell)
 		}
 	case !utf8.Valid(cell):
 		err = errNoUTF8
@@ -139,14 +141,18 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 	switch k := e.field.kind; {
 	case k.isNumber() && e.takesOnlyTimes():
 		return nil, errNoUnit
-	case v.Schema() == nil:
-		return e.appendRestored(dst, v.Encoded())
 	case k.isTemporal(), k == durationKind:
 		return e.appendTemporal(dst, v)
-	case e.takesOnlyTimes() && e.field.schema.Type() != connectapi.TypeString:
-		return nil, errNoTimestamp
-	case e.takesOnlyTimes():
+	case e.takesOnlyTimes() && k == textKind:
 		return e.appendTimeText(dst, v.Encoded())
+	case e.takesOnlyTimes():
+		return nil, errNoTimestamp
+	case e.field.schema == jsonNumber, e.field.schema == jsonInteger:
+		return e.appendJSONNumber(dst, v.Encoded())
+	case e.field.schema == jsonArray && e.element != nil:
+		return e.appendJSONArray(dst, v.Encoded(), 1)
+	case e.field.schema == jsonArray, e.field.schema == jsonObject:
+		return append(dst, v.Encoded()...), nil
 	case k.isInteger():
 		n, err := v.Int64()
 		return strconv.AppendInt(dst, n, 10), err
@@ -236,10 +242,15 @@ func (e *encoder) appendFloat(dst []byte, v connectapi.Value) ([]byte, error) {
 	if e.field.kind == float32Kind && (e.dialect == sqldb.PostgreSQL || e.column.kind != float64Kind) {
 		bits = 32
 	}
+	return appendShortFloat(dst, f, bits), nil
+}
+
+// appendShortFloat appends a float with an exponent only if it is very large or very small.
+func appendShortFloat(dst []byte, f float64, bits int) []byte {
 	if size := math.Abs(f); size >= 1e21 || size < 1e-6 {
-		return strconv.AppendFloat(dst, f, 'g', -1, bits), nil
+		return strconv.AppendFloat(dst, f, 'g', -1, bits)
 	}
-	return strconv.AppendFloat(dst, f, 'f', -1, bits), nil
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
 func (e *encoder) appendBool(dst []byte, v connectapi.Value) ([]byte, error) {
