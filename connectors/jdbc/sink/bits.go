@@ -23,8 +23,9 @@ func (e *encoder) appendDebeziumBits(dst, bits []byte) []byte {
 	return e.appendBits(dst, new(big.Int).SetBytes(bits))
 }
 
-// appendAsBits appends the cell of another field to a column of bits. A string has the digits of the bits, and a number
-// their value. By itself, MySQL would take both for a value, and PostgreSQL both for digits. The cell may be behind dst.
+// appendAsBits appends the cell of another field for a column of bits. A string has the digits of the bits, and a
+// number their value. By itself, MySQL would take both for a value, and PostgreSQL both for digits. The cell may lie
+// in the spare capacity of dst.
 func (e *encoder) appendAsBits(dst, cell []byte) (_ []byte, err error) {
 	var n uint64
 	switch k := e.field.kind; {

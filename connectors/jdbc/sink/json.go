@@ -70,8 +70,8 @@ func jsonValue(text []byte) (schema *connectapi.Schema, encoded []byte) {
 	return jsonInteger, text
 }
 
-// asOneValue returns a value that has a schema, and goes into one column. One that has a schema already, or is null, is
-// returned as it is.
+// asOneValue returns a value that has a schema, and goes into one column. One that has a schema already, or is null,
+// is returned as it is.
 func asOneValue(v connectapi.Value) (connectapi.Value, error) {
 	if v.Schema() != nil || v.IsNull() {
 		return v, nil
@@ -187,8 +187,8 @@ func appendSignature(dst []byte, fields []connectapi.Field) []byte {
 	return dst
 }
 
-// appendJSONNumber appends a number that is no int64. One that a float64 holds is written like a float64, since columns
-// of integers take no exponent.
+// appendJSONNumber appends a number that is no int64. One that a float64 holds is written like a float64, since
+// columns of integers take no exponent.
 func (e *encoder) appendJSONNumber(dst, text []byte) ([]byte, error) {
 	f, rangeErr := strconv.ParseFloat(string(text), 64)
 	isFloat := rangeErr == nil && len(text) <= float64Digits && !isRoundedInFloat(text, 64)

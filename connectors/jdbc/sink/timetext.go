@@ -17,9 +17,9 @@ import (
 var (
 	errNoTimestamp = errors.New("it is no date or timestamp such as 2024-01-31 or 2024-01-31T10:00:00-08:00; " +
 		"convert it with the transform TimestampConverter")
-	errNoTimeOfDay = errors.New("it is no time of day such as 10:00:00; convert it with the transform TimestampConverter")
+	errNoTimeOfDay = errors.New("it is no time of day such as 10:00:00; convert it with TimestampConverter")
 	errZone        = errors.New("its time zone would be lost; give the column a type with a zone")
-	errNoZone      = errors.New("it has no offset, and that of db.timezone depends on the date; add one, such as +01:00")
+	errNoZone      = errors.New("it has no offset, and that of db.timezone depends on the date; add one like +01:00")
 )
 
 // zonePattern matches UTC or an offset from it, if there is one. Other names of zones are ambiguous.

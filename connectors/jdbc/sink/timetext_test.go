@@ -40,6 +40,8 @@ func (db *database) expectCells(keys, declaration string, cases ...cellCase) {
 	must(db.t, r.task.Close(db.t.Context()))
 }
 
+const berlin = "db.timezone=Europe/Berlin"
+
 func TestTimestampInAStringIsUnderstoodOrRefused(t *testing.T) {
 	inUTC := map[string]int{ // the hour on 2024-01-31
 		"2024-01-31T10:00:00-08:00": 18, "2024-01-31 10:00:00-08:00": 18, "2024-01-31T10:00:00-0800": 18,
@@ -66,9 +68,10 @@ func TestTimestampInAStringIsUnderstoodOrRefused(t *testing.T) {
 		for _, text := range unclear {
 			local = append(local, cellCase{row(1, text), refused})
 		}
-		zoned = append(zoned, cellCase{rowWith(clock, int32(36_672_000)), refused}, cellCase{jsonRow("240131.0"), refused})
+		zoned = append(zoned, cellCase{rowWith(clock, int32(36_672_000)), refused})
+		zoned = append(zoned, cellCase{jsonRow("240131.0"), refused})
 
-		for _, keys := range []string{"db.timezone=Europe/Berlin", "db.timezone=Europe/Berlin timestamp.fields.list=v"} {
+		for _, keys := range []string{berlin, berlin + " timestamp.fields.list=v"} {
 			db.expectCells(keys, withoutZone, local...)
 			db.expectCells(keys, withZone, zoned...)
 			db.expectCells(keys, "DATE",
@@ -86,7 +89,6 @@ func TestTimestampInAStringIsUnderstoodOrRefused(t *testing.T) {
 }
 
 func TestTimesInStringsThatOnlyOneDatabaseHas(t *testing.T) {
-	const berlin = "db.timezone=Europe/Berlin"
 	onEach(t, func(t *testing.T, db *database) {
 		if db.Dialect == sqldb.MariaDB {
 			db.expectCells("", "DATETIME", cellCase{row(1, "0000-00-00 00:00:00"), "0000-00-00 00:00:00"})
