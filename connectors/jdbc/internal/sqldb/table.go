@@ -140,8 +140,9 @@ func (d Dialect) describeQuery(name TableName) (query string, args []any) {
 	return describeOracle, []any{name.Schema, name.Table}
 }
 
-// The subquery follows domains to their base types, and arrays of domains to their elements. It does not enter an array
+// The first subquery follows domains to their base types, and arrays of domains to their elements. It does not enter an array
 // whose elements are arrays, since that is no array with two dimensions.
+// The one for the name makes PostgreSQL keep the plan, instead of making a new one for each call.
 const describePostgreSQL = `
 SELECT a.attname,
 	CASE WHEN t.typtype <> 'd' AND t.typcategory <> 'A' THEN format_type(a.atttypid, a.atttypmod) ELSE (
@@ -162,7 +163,7 @@ JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdroppe
 JOIN pg_type t ON t.oid = a.atttypid
 LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
 LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
-WHERE c.oid = to_regclass($1) AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+WHERE c.oid = (SELECT to_regclass($1)) AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
 ORDER BY a.attnum`
 
 // Each view gets the names as constants. Otherwise MariaDB opens all tables.
