@@ -1,7 +1,6 @@
 package access
 
 import (
-	"bytes"
 	"net/netip"
 	"slices"
 	"strings"
@@ -10,13 +9,13 @@ import (
 // ruleIndex finds the rules of one subject for a resource, in a time that depends on the length of the name and not on the
 // number of rules. It is a radix tree for each type of resources, and does not change once it is built.
 //
-// Most of a lookup's time goes into fetching memory. So all nodes are in one slice, where the children of a node are neighbours,
-// and all labels are in another.
+// Most of a lookup's time goes into fetching memory. So all nodes are in one slice, and all labels are in another. A node
+// finds a child without a search: it has a table for the bytes from the lowest to the highest that its children begin with.
 type ruleIndex struct {
-	nodes      []node // the first ones are the roots, by type
-	firstBytes []byte // of the label of each node
-	labels     []byte
-	byAddress  [][]addressGrant // the first is empty
+	nodes     []node   // the first ones are the roots, by type
+	children  []uint32 // indexes of nodes; 0: none
+	labels    []byte
+	byAddress [][]addressGrant // the first is empty
 
 	hasAllows bool
 }
@@ -24,7 +23,8 @@ type ruleIndex struct {
 // node is a node of the tree of names. Its name is that of its parent, followed by its label.
 type node struct {
 	label    span // of labels
-	children span // of nodes
+	children span // of children
+	lowest   byte // that the label of a child begins with
 
 	exact     verdict // of the rules for this name that apply to all addresses
 	prefix    verdict // of those for all names that begin with it
@@ -54,9 +54,8 @@ func (v *verdict) add(other verdict) {
 
 func newRuleIndex(rules []Rule) *ruleIndex {
 	x := &ruleIndex{
-		nodes:      make([]node, resourceTypes),
-		firstBytes: make([]byte, resourceTypes),
-		byAddress:  make([][]addressGrant, 1),
+		nodes:     make([]node, resourceTypes),
+		byAddress: make([][]addressGrant, 1),
 	}
 
 	var byType [resourceTypes][]Rule
@@ -90,16 +89,21 @@ func (x *ruleIndex) fill(at uint32, rules []Rule, length int) {
 		branches, rules = append(branches, rules[:end]), rules[end:]
 	}
 
-	firstChild := uint32(len(x.nodes))
-	x.nodes[at].children = span{firstChild, firstChild + uint32(len(branches))}
-	for _, branch := range branches {
-		label := commonPrefix(branch[0].Name, branch[len(branch)-1].Name)[length:]
-		x.nodes = append(x.nodes, node{label: span{uint32(len(x.labels)), uint32(len(x.labels) + len(label))}})
-		x.firstBytes, x.labels = append(x.firstBytes, label[0]), append(x.labels, label...)
+	if len(branches) == 0 {
+		return
 	}
-	for i, branch := range branches {
-		child := firstChild + uint32(i)
-		x.fill(child, branch, length+int(x.nodes[child].label.to-x.nodes[child].label.from))
+
+	lowest, highest := branches[0][0].Name[length], branches[len(branches)-1][0].Name[length]
+	table := uint32(len(x.children))
+	x.children = append(x.children, make([]uint32, int(highest-lowest)+1)...)
+	x.nodes[at].children, x.nodes[at].lowest = span{table, uint32(len(x.children))}, lowest
+
+	for _, branch := range branches {
+		label, child := commonPrefix(branch[0].Name, branch[len(branch)-1].Name)[length:], uint32(len(x.nodes))
+		x.nodes = append(x.nodes, node{label: span{uint32(len(x.labels)), uint32(len(x.labels) + len(label))}})
+		x.labels = append(x.labels, label...)
+		x.children[table+uint32(label[0]-lowest)] = child
+		x.fill(child, branch, length+len(label))
 	}
 }
 
@@ -151,11 +155,11 @@ func (x *ruleIndex) lookUp(t ResourceType, name string, source netip.Addr) (v ve
 			return v
 		}
 
-		i := bytes.IndexByte(x.firstBytes[n.children.from:n.children.to], name[0])
-		if i < 0 {
+		i := n.children.from + uint32(name[0]-n.lowest) // a lower byte wraps around to beyond the table
+		if i >= n.children.to || x.children[i] == 0 {
 			return v
 		}
-		n = &x.nodes[n.children.from+uint32(i)]
+		n = &x.nodes[x.children[i]]
 
 		label := x.labels[n.label.from:n.label.to]
 		if len(label) > 1 && (len(name) < len(label) || name[:len(label)] != string(label)) {
