@@ -42,6 +42,11 @@ type Pass struct {
 	Keys              *Keys
 	Now               int64 // Unix ms
 	DeleteRetentionMs int64 // delete.retention.ms: how long tombstones and markers stay after they were first met
+	CompactedTo       int64 // earlier passes have cleaned the batches below this offset
+
+	// LeftAlone is the last offset of the first batch that may hold superseded records and stays as it is. The
+	// tombstones that this pass meets first behind it get no horizon (I3). It is nil if there is no such batch.
+	LeftAlone *int64
 
 	// Horizon is the earliest time at which one of the tombstones and markers that have stayed may be removed, 0 if
 	// there is none.
@@ -81,6 +86,7 @@ func (p *Pass) Clean(b batch.Batch, isAborted bool) (Outcome, batch.Batch, error
 		return nil
 	})
 	if err != nil { // a batch that can't be read stays
+		p.noteLeftAlone(b)
 		return Same, nil, nil
 	}
 	if len(kept) == 0 {
@@ -88,23 +94,36 @@ func (p *Pass) Clean(b batch.Batch, isAborted bool) (Outcome, batch.Batch, error
 	}
 
 	newHorizon := int64(0) // 0: the batch needs none, or has one already
-	if keepsTombstones {
-		if !hasHorizon {
-			newHorizon = p.horizonAfter(p.DeleteRetentionMs)
-			horizon = newHorizon
-		}
+	if keepsTombstones && !hasHorizon && p.hasRemovedAllBefore(b) {
+		newHorizon = p.horizonAfter(p.DeleteRetentionMs)
+		horizon, hasHorizon = newHorizon, true
 	}
 
 	outcome, cleaned := Same, batch.Batch(nil)
 	if len(kept) < count || newHorizon != 0 {
 		if outcome, cleaned, err = rewrite(b, kept, newHorizon); outcome == Same {
+			if len(kept) < count {
+				p.noteLeftAlone(b)
+			}
 			return Same, nil, nil // the batch has not got its horizon, so there is nothing to come back for
 		}
 	}
-	if keepsTombstones {
+	if keepsTombstones && hasHorizon {
 		p.noteHorizon(horizon)
 	}
 	return outcome, cleaned, err
+}
+
+func (p *Pass) noteLeftAlone(b batch.Batch) {
+	if p.LeftAlone == nil {
+		p.LeftAlone = new(b.LastOffset())
+	}
+}
+
+// hasRemovedAllBefore reports whether no record is left that the tombstones of a batch supersede. Only the pass that
+// has learned their keys can tell.
+func (p *Pass) hasRemovedAllBefore(b batch.Batch) bool {
+	return p.LeftAlone == nil && b.LastOffset() >= p.CompactedTo
 }
 
 // cleanMarker keeps a transaction marker until its time is over.

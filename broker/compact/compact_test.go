@@ -297,7 +297,8 @@ func FuzzClean(f *testing.F) {
 }
 
 // Zstd can refer to data that is many megabytes back, which our compressor doesn't.
-func TestBatchThatWouldGrowMuchStays(t *testing.T) {
+// growingBatch returns a batch with the keys 0 to 9 and a tombstone, which our compressor makes ten times as large.
+func growingBatch(t *testing.T) batch.Batch {
 	value := make([]byte, 3<<19)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	var records []rec
@@ -308,6 +309,32 @@ func TestBatchThatWouldGrowMuchStays(t *testing.T) {
 	encoder, _ := zstd.NewWriter(nil, zstd.WithWindowSize(8<<20), zstd.WithEncoderLevel(zstd.SpeedBetterCompression))
 	b := batch.Batch(encoder.EncodeAll(plain[batch.HeaderSize:], slices.Clone(plain[:batch.HeaderSize])))
 	b[22] |= byte(batch.Zstd) // the low byte of the attributes
+	return b
+}
+
+func TestTombstonesStayBehindABatchThatIsLeftAlone(t *testing.T) {
+	unreadable := build(t, &batch.Builder{}, 0, rec{"0", "value"})
+	unreadable[22] |= byte(batch.Zstd)
+	tombstone := build(t, &batch.Builder{}, 100, rec{"0", "-"})
+
+	for name, b := range map[string]batch.Batch{"growing": growingBatch(t), "unreadable": unreadable} {
+		first := &Pass{Keys: NewKeys(1 << 20), Now: 1000, DeleteRetentionMs: 1}
+		first.Keys.Learn(tombstone)
+		later := &Pass{Keys: NewKeys(1 << 20), Now: 9000, DeleteRetentionMs: 1, CompactedTo: 101}
+
+		for _, p := range []*Pass{first, later} {
+			ofBatch, _, _ := p.Clean(b, false)
+			ofTombstone, _, err := p.Clean(tombstone, false)
+			if ofBatch != Same || ofTombstone != Same || err != nil || p.Horizon != 0 || first.LeftAlone == nil {
+				t.Errorf("%s, at %d: the outcomes are %d and %d, and the horizon %d: %v",
+					name, p.Now, ofBatch, ofTombstone, p.Horizon, err)
+			}
+		}
+	}
+}
+
+func TestBatchThatWouldGrowMuchStays(t *testing.T) {
+	b := growingBatch(t)
 
 	p := &Pass{Keys: NewKeys(1 << 20), Now: 1000, DeleteRetentionMs: 1}
 	outcome, cleaned, err := p.Clean(b, false)

@@ -13,6 +13,7 @@
 //	I2. A record is removed only if a later record of its key was learned, if its transaction was aborted, or if it is a
 //	    tombstone whose time is over. Records of aborted transactions are never learned.
 //	I3. The time of a tombstone or marker begins when a compaction first meets it. By then that compaction has removed
-//	    everything older of its key.
+//	    everything older of its key. If it has had to leave an earlier batch alone, the tombstone gets no time and stays,
+//	    since its key would come back otherwise.
 //	I4. Memory is bounded by the size given to NewKeys, and one batch.
 package compact

@@ -49,9 +49,20 @@ func (c *compaction) run(ctx context.Context) (tombstonesExpire int64, err error
 		if err != nil {
 			return 0, err
 		}
-		pass := &compact.Pass{Keys: c.keys, Now: c.now, DeleteRetentionMs: c.policy.DeleteRetentionMs}
+		pass := &compact.Pass{
+			Keys:              c.keys,
+			Now:               c.now,
+			DeleteRetentionMs: c.policy.DeleteRetentionMs,
+			CompactedTo:       state.CompactedTo,
+		}
 		if err := c.removeOldRecords(ctx, pass, state.LogStart, learnedTo); err != nil {
 			return 0, err
+		}
+
+		if pass.LeftAlone != nil {
+			c.logger.Warn("compaction leaves a batch as it is, and keeps the tombstones behind it: the batch has more than 128 MiB "+
+				"of records, or would grow too much; write its records again, and delete the records up to its offset",
+				"queue", c.queue, "offset", *pass.LeftAlone)
 		}
 
 		c.metrics.compactions.Inc()
