@@ -17,6 +17,7 @@ import (
 func (s *Server) findPartition(
 	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
+	topicName = topicName[:min(len(topicName), 250)] // no topic has such a name, and a request has it once for many partitions
 	if !r.isAllowed(op, access.Topic, topicName) {
 		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.TopicAuthorizationFailed)
 	}

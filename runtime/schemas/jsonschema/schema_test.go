@@ -226,6 +226,26 @@ func TestManyValuesDeepInASchemaAreRefusedBeforeItIsCompiled(t *testing.T) {
 	}
 }
 
+func TestListsWhoseDuplicatesTakeLongToFindAreRefused(t *testing.T) {
+	many := "[" + strings.Repeat(`[1e400,"a"],`, 2000) + "[]]"
+	large := "[" + strings.Repeat("["+strings.Repeat("1e400,", 1000)+"1],", 19) + "[]]"
+	for _, form := range []string{`{"enum":%s}`, `{"required":%s}`, `{"items":{"type":%s}}`, `{"dependencies":{"anyOf":%s}}`} {
+		for _, list := range []string{many, large} {
+			if _, err := Parse(fmt.Sprintf(form, list), nil); err == nil || !strings.Contains(err.Error(), "too many arrays") {
+				t.Errorf("%s: %.200v", form, err)
+			}
+		}
+	}
+
+	var countries []string
+	for i := range 250 {
+		countries = append(countries, fmt.Sprintf(`{"name":"country %d","code":%[1]d}`, i))
+	}
+	if _, err := Parse(`{"enum":[`+strings.Join(countries, ",")+`]}`, nil); err != nil {
+		t.Errorf("an ordinary list: %v", err)
+	}
+}
+
 func TestManyReferencesToDefsNeedADraftThatHasThem(t *testing.T) {
 	var definitions, refs []string
 	for i := range 2 * maxUnusualRefs {

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,6 +26,8 @@ const (
 	maxUnusualRefs = 500 // the compiler searches the whole document again for each
 
 	maxInstructions = 500_000 // of compiled patterns; each takes about 40 bytes
+
+	maxComparisons = 20_000_000 // see checkUniqueLists
 )
 
 // sizeChecker refuses documents that are small, but would take very much memory or time as schemas.
@@ -33,6 +37,7 @@ type sizeChecker struct {
 	pathsSize    int // bytes of the paths of all values; the compiler stores one with each subschema and error
 	levels       int // the sum of the depths of all values but objects
 	instructions int // of all patterns that may be compiled
+	comparisons  int
 	ids          int
 	unusualRefs  map[string]bool
 	defsRefs     map[string]bool // those that are usual only since the draft of 2019
@@ -105,6 +110,10 @@ func (c *sizeChecker) check(value any, pathSize, depth int) error {
 			return err
 		}
 
+		if err := c.checkUniqueLists(v); err != nil {
+			return err
+		}
+
 		idSize, err := c.checkLinks(v)
 		if err != nil {
 			return err
@@ -160,4 +169,50 @@ func (c *sizeChecker) checkPatterns(object map[string]any) error {
 		}
 	}
 	return nil
+}
+
+// checkUniqueLists checks the lists in which the compiler looks for duplicates. It may compare each array or object there
+// with all others, since it is easy to give them the same hash.
+func (c *sizeChecker) checkUniqueLists(object map[string]any) error {
+	lists := []any{object["enum"], object["required"], object["type"]}
+	for _, keyword := range []string{"dependencies", "dependentRequired"} {
+		byName, _ := object[keyword].(map[string]any)
+		lists = slices.AppendSeq(lists, maps.Values(byName))
+	}
+
+	for _, list := range lists {
+		elements, _ := list.([]any)
+		earlierCost := 0
+		for _, element := range elements {
+			switch element.(type) {
+			case []any, map[string]any:
+				c.comparisons += earlierCost
+				earlierCost += comparisonCost(element)
+			}
+			if c.comparisons > maxComparisons {
+				return errors.New("it has too many arrays and objects in lists such as enum")
+			}
+		}
+	}
+	return nil
+}
+
+// comparisonCost estimates the time for comparing a value with another, in comparisons of short strings.
+func comparisonCost(value any) int {
+	cost := 1
+	switch v := value.(type) {
+	case json.Number: // both are parsed into fractions
+		cost += 200 + len(v)
+	case string:
+		cost += len(v) / 100
+	case []any:
+		for _, element := range v {
+			cost += comparisonCost(element)
+		}
+	case map[string]any:
+		for name, member := range v {
+			cost += comparisonCost(name) + comparisonCost(member)
+		}
+	}
+	return cost
 }
