@@ -53,7 +53,7 @@ deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside t
 
 # The two suites wait more than they compute, so they run side by side. Everything is compiled before, since servers that
 # start while the compiler uses all cores can miss the time limits of tests.
-test: deps compile ## run all tests: unit tests, most with -race, and suites against real servers (12 minutes on two cores)
+test: deps compile ## run all tests: unit tests, most with -race, and suites against real servers (15 minutes or more on two cores)
 	@$(MAKE) --no-print-directory -j2 unit integration sequential iceberg
 
 compile: tools/bin/gotestsum ## compile what the tests need, which takes some minutes the first time
