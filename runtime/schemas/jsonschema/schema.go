@@ -33,7 +33,7 @@ type Schema struct {
 // Parse parses a schema. Dependencies are the schemas to which "$ref" leads. Nothing is fetched from elsewhere.
 func Parse(text string, dependencies []schemas.Dependency) (*Schema, error) {
 	size := &sizeChecker{}
-	document, err := parseDocument(text, size)
+	document, err := parseDocument("", text, size)
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +98,12 @@ func appendMistakes(found []string, e *compiler.ValidationError) []string {
 type documents map[string]string
 
 // parseDocument parses JSON, unless it is too large for a schema.
-func parseDocument(text string, size *sizeChecker) (any, error) {
+func parseDocument(address, text string, size *sizeChecker) (any, error) {
 	document, err := compiler.UnmarshalJSON(strings.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("it is not JSON: %w", err)
 	}
-	return document, size.checkDocument(document)
+	return document, size.checkDocument(strings.TrimPrefix(address, baseURL), document)
 }
 
 // dependencyLoader finds the schemas to which references lead.
@@ -112,11 +112,14 @@ type dependencyLoader struct {
 	ids          []string // the "$id" of each dependency, or ""
 	texts        documents
 	size         *sizeChecker
+	maxBytes     int // of all loads; a dependency is parsed again for each address that leads to it
 }
 
 func newDependencyLoader(dependencies []schemas.Dependency, texts documents, size *sizeChecker) dependencyLoader {
-	l := dependencyLoader{dependencies, make([]string, len(dependencies)), texts, size}
+	l := dependencyLoader{dependencies, make([]string, len(dependencies)), texts, size, 1 << 20}
 	for i, d := range dependencies {
+		l.maxBytes += 3 * len(d.Text)
+
 		var members map[string]any // not a struct, whose fields would match regardless of case
 		if json.Unmarshal([]byte(d.Text), &members) == nil {
 			id, _ := members["$id"].(string)
@@ -134,8 +137,12 @@ func (l dependencyLoader) Load(address string) (any, error) {
 		return nil, err
 	}
 
+	if l.size.loadedBytes += len(d.Text); l.size.loadedBytes > l.maxBytes {
+		return nil, fmt.Errorf("too many different addresses lead to the reference %.200q: write it the same way everywhere", d.Name)
+	}
+
 	l.texts[address] = d.Text
-	return parseDocument(d.Text, l.size)
+	return parseDocument(address, d.Text, l.size)
 }
 
 // find returns the dependency whose name or "$id" is the address. Names can also be relative, so otherwise it returns

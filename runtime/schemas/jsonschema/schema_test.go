@@ -246,6 +246,32 @@ func TestListsWhoseDuplicatesTakeLongToFindAreRefused(t *testing.T) {
 	}
 }
 
+func TestReferencesCannotMultiplyWhatASchemaCosts(t *testing.T) {
+	refs := func(n int, form string) string {
+		var all []string
+		for i := range n {
+			all = append(all, `{"$ref":"`+fmt.Sprintf(form, i)+`"}`)
+		}
+		return `{"allOf":[` + strings.Join(all, ",") + `]}`
+	}
+	large := `{"description":"` + strings.Repeat("x", 500_000) + `"}`
+	wide := `{"allOf":[{}` + strings.Repeat(",{}", 1000) + `]}`
+	slow := `{"enum":[[]` + strings.Repeat(",[1]", 300) + `]}`
+
+	for _, c := range []struct{ text, dependency, want string }{
+		{refs(3, "%d/x"), large, "<nil>"},
+		{refs(50, "%d/x"), large, "too many different addresses"},
+		{refs(1, "%d/x"), wide, "<nil>"},
+		{refs(1, "%020000d/x"), wide, "names are too long"},
+		{refs(50, "x#/unknown/%d"), slow, "for its number of references"},
+	} {
+		_, err := Parse(c.text, []schemas.Dependency{{Name: "x", Text: c.dependency}})
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%.60s: got %.600v, want %s", c.text, err, c.want)
+		}
+	}
+}
+
 func TestManyReferencesToDefsNeedADraftThatHasThem(t *testing.T) {
 	var definitions, refs []string
 	for i := range 2 * maxUnusualRefs {

@@ -38,14 +38,15 @@ type sizeChecker struct {
 	levels       int // the sum of the depths of all values but objects
 	instructions int // of all patterns that may be compiled
 	comparisons  int
+	loadedBytes  int // of dependencies
 	ids          int
 	unusualRefs  map[string]bool
 	defsRefs     map[string]bool // those that are usual only since the draft of 2019
 	hasOldDraft  bool            // in any document, or in a part of one
 }
 
-// checkDocument counts a whole document against the limits.
-func (c *sizeChecker) checkDocument(document any) error {
+// checkDocument counts a whole document against the limits. The paths of all its values begin with its address.
+func (c *sizeChecker) checkDocument(address string, document any) error {
 	if c.unusualRefs == nil {
 		c.unusualRefs, c.defsRefs = map[string]bool{}, map[string]bool{}
 	}
@@ -53,8 +54,16 @@ func (c *sizeChecker) checkDocument(document any) error {
 		c.hasOldDraft = true
 	}
 
-	if err := c.check(document, 0, 0); err != nil {
+	if err := c.check(document, len(address), 0); err != nil {
 		return err
+	}
+	// The target of an unusual reference is validated once more, with all lists in it.
+	repeats := len(c.unusualRefs)
+	if c.hasOldDraft {
+		repeats += len(c.defsRefs)
+	}
+	if c.comparisons*repeats > 5*maxComparisons {
+		return errors.New("it has too many arrays and objects in lists such as enum for its number of references")
 	}
 	if c.hasOldDraft && len(c.unusualRefs)+len(c.defsRefs) > maxUnusualRefs {
 		return fmt.Errorf("more than %d of its references lead to $defs, which its draft does not know: "+
