@@ -23,8 +23,8 @@ type ruleIndex struct {
 // node is a node of the tree of names. Its name is that of its parent, followed by its label.
 type node struct {
 	label    span // of labels
-	children span // of children
-	lowest   byte // that the label of a child begins with
+	children span // its table in ruleIndex.children
+	lowest   byte // the byte for which the first entry of that table stands
 
 	exact     verdict // of the rules for this name that apply to all addresses
 	prefix    verdict // of those for all names that begin with it

@@ -17,7 +17,10 @@ import (
 func (s *Server) findPartition(
 	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
-	topicName = topicName[:min(len(topicName), 250)] // no topic has such a name, and a request has it once for many partitions
+	// A request can name one huge topic with very many partitions. Cut to this length, it is still the name of no topic.
+	const tooLong = 250
+	topicName = topicName[:min(len(topicName), tooLong)]
+
 	if !r.isAllowed(op, access.Topic, topicName) {
 		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.TopicAuthorizationFailed)
 	}

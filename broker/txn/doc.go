@@ -56,6 +56,6 @@
 // # Locks
 //
 // They may be taken in this order: Coordinator.producerIDLock, a transaction's, userPartitionsLock or a group's,
-// the store's sequencer, appendChecker's. Coordinator.mu is taken last, and nothing is locked under it. Only producerIDLock is held
-// while waiting for an append to become durable.
+// the store's sequencer, appendChecker's. Coordinator.mu is taken last, and nothing is locked under it.
+// Only producerIDLock is held while waiting for an append to become durable.
 package txn

@@ -60,8 +60,8 @@ func (c *compaction) run(ctx context.Context) (tombstonesExpire int64, err error
 		}
 
 		if pass.LeftAlone != nil {
-			c.logger.Warn("compaction leaves a batch as it is, and keeps the tombstones behind it: the batch has more than 128 MiB "+
-				"of records, or would grow too much; write its records again, and delete the records up to its offset",
+			c.logger.Warn("compaction leaves a batch as it is, since it has more than 128 MiB of records or would grow "+
+				"too much. The tombstones behind it stay, so that no key comes back. Let the producer write smaller batches",
 				"queue", c.queue, "offset", *pass.LeftAlone)
 		}
 

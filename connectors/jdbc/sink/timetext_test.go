@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// refused stands for the cell of a record that fails.
+// refused is the expected result for a value that the sink must not write.
 const refused = ""
 
 // cellCase is a record whose field is v, and what the database prints for it.

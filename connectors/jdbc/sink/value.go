@@ -85,6 +85,7 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	if isString := f.kind == textKind || f.kind == uuidKind; isString && db.Dialect == sqldb.SQLite {
 		e.makesNumbers = c.kind == textKind && !textOrNumberType.MatchString(c.Type)
 	}
+
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), c
 		element.hasTimesInUTC = f.hasTimesInUTC
@@ -98,6 +99,7 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 			e.element = newEncoder(db, f, element)
 		}
 	}
+
 	if !f.schema.Type().Primitive() {
 		e.json = jsonvalue.Format{NumericDecimals: true}.Limited(maxDocumentBytes)
 	}

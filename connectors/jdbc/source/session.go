@@ -246,6 +246,7 @@ func (s *textScanner) Scan(value any) error {
 	default:
 		s.buffer = fmt.Append(text, v)
 	}
+
 	*s.value = slices.Clip(s.buffer)
 	return nil
 }

@@ -95,8 +95,8 @@ ORDER BY 1 LIMIT 1`
 }
 
 // untrackedStatement asks PostgreSQL for the sessions with track_activities=off, which oldestStatement does not see.
-// It gives their start, their id, and the id of the transaction that they have open, or null. Without such sessions
-// it does not read pg_locks, which other transactions would wait for.
+// Each row has the start of a session, its id, and the id of its open transaction or null. The query reads pg_locks
+// only if there is such a session, since that makes other transactions wait.
 const untrackedStatement = `SELECT backend_start, pid,
 	(SELECT virtualtransaction FROM pg_locks l WHERE l.pid = a.pid AND l.virtualxid = l.virtualtransaction LIMIT 1)
 FROM pg_stat_activity a WHERE state = 'disabled' AND ` + otherSessions

@@ -57,6 +57,7 @@ func (c *sizeChecker) checkDocument(address string, document any) error {
 	if err := c.check(document, len(address), 0); err != nil {
 		return err
 	}
+
 	// The target of an unusual reference is validated once more, with all lists in it.
 	repeats := len(c.unusualRefs)
 	if c.hasOldDraft {
@@ -65,6 +66,7 @@ func (c *sizeChecker) checkDocument(address string, document any) error {
 	if c.comparisons*repeats > 5*maxComparisons {
 		return errors.New("it has too many arrays and objects in lists such as enum for its number of references")
 	}
+
 	if c.hasOldDraft && len(c.unusualRefs)+len(c.defsRefs) > maxUnusualRefs {
 		return fmt.Errorf("more than %d of its references lead to $defs, which its draft does not know: "+
 			"use definitions, or name the draft 2020-12 in $schema", maxUnusualRefs)
