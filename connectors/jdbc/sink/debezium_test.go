@@ -189,10 +189,15 @@ func BenchmarkAgainstDebezium(b *testing.B) {
 	}
 
 	for _, c := range []struct {
-		dialect sqldb.Dialect
-		mode    string
-	}{{sqldb.PostgreSQL, "upsert"}, {sqldb.PostgreSQL, "insert"}, {sqldb.MariaDB, "upsert"}} {
-		b.Run(c.dialect.String()+"/"+c.mode, func(b *testing.B) {
+		dialect    sqldb.Dialect
+		name, mode string
+	}{
+		{sqldb.PostgreSQL, "upsert", "upsert"},
+		{sqldb.PostgreSQL, "replace", "upsert"}, // of rows that exist
+		{sqldb.PostgreSQL, "insert", "insert"},
+		{sqldb.MariaDB, "upsert", "upsert"},
+	} {
+		b.Run(c.dialect.String()+"/"+c.name, func(b *testing.B) {
 			table := newTableName()
 			keys := debeziumKeys + "batch.size=2000 insert.mode=" + c.mode + " collection.name.format=" + table
 			if c.mode == "insert" {
@@ -218,7 +223,7 @@ func BenchmarkAgainstDebezium(b *testing.B) {
 			for round := range warmUps + rounds {
 				for i := range arms {
 					arm := &arms[i]
-					if round > 0 {
+					if round > 0 && c.name != "replace" {
 						arm.db.exec("TRUNCATE " + table)
 					}
 					start, cpu := time.Now(), process.CPU(arm.pid)

@@ -65,8 +65,10 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 		_, err = tx.ExecContext(ctx, s.sql(d, 0))
 	case s.verb == insert && s.table.allowsCopy:
 		found, err = t.runCopy(ctx, tx, s, rows)
+	case s.verb == upsert && tx.attempt == allAtOnce && mayCopyUpserts(s, rows):
+		found, err = t.upsertMany(ctx, tx, s, rows)
 	case d == sqldb.PostgreSQL:
-		found, err = t.runWithArrays(ctx, tx, s, rows)
+		found, err = t.runWithArrays(ctx, tx, s.sql(d, len(rows)), s.columns, rows)
 	case d == sqldb.SQLServer && t.settings.InsertsIdentity && s.writesIdentity():
 		found, err = t.runWithIdentity(ctx, tx, s, rows)
 	default:
@@ -232,7 +234,8 @@ func argument(d sqldb.Dialect, c *column, cell []byte, isNull bool) any {
 // transaction is an open transaction.
 type transaction struct {
 	*sql.Tx
-	conn *sql.Conn
+	conn    *sql.Conn
+	attempt attempt
 
 	// The last prepared statement. A server allows only so many.
 	prepared     *sql.Stmt

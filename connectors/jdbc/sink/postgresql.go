@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -18,11 +19,38 @@ const allowsCopyQuery = `
 SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity), false)
 FROM pg_class WHERE oid = to_regclass($1)`
 
-// runWithArrays sends each column to PostgreSQL as one array of texts or bytes, in the binary format.
-func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
-	arrays, types := make([][]byte, len(s.columns)), make([]uint32, len(s.columns))
+// minCopiedUpserts is the number of rows from which it pays to ask whether their keys are new.
+const minCopiedUpserts = 100
+
+// upsertMany copies the rows if none of their keys is in the table, as during a snapshot. That takes the server half the
+// time of an upsert. If somebody else inserts one of the keys meanwhile, the error is that of a record, and the next
+// attempt upserts.
+func (t *task) upsertMany(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
+	existing, err := t.runWithArrays(ctx, tx, s.findKeySQL(), s.keyShape.columns, rows)
+	switch {
+	case err != nil:
+		return 0, err
+	case existing == 0:
+		return t.runCopy(ctx, tx, s, rows)
+	}
+	return t.runWithArrays(ctx, tx, s.sql(sqldb.PostgreSQL, len(rows)), s.columns, rows)
+}
+
+// mayCopyUpserts reports whether COPY does what an upsert would, provided that all keys are new.
+func mayCopyUpserts(s statement, rows []*change) bool {
+	return s.table.allowsCopy && !s.table.isLinked && len(rows) >= minCopiedUpserts &&
+		hasSameNames(namesOf(s.keyShape.columns), s.table.description.Key) &&
+		!slices.ContainsFunc(rows, func(c *change) bool { return c.hasLooseKey })
+}
+
+// runWithArrays sends the first columns of the rows to PostgreSQL, each as one array of texts or bytes in the binary
+// format. It returns the number of rows that the statement has found.
+func (t *task) runWithArrays(
+	ctx context.Context, tx *transaction, sql string, columns []*column, rows []*change,
+) (int64, error) {
+	arrays, types := make([][]byte, len(columns)), make([]uint32, len(columns))
 	buffer := t.buffer[:0]
-	for i, c := range s.columns {
+	for i, c := range columns {
 		element := uint32(pgtype.TextOID)
 		if types[i] = pgtype.TextArrayOID; c.kind == bytesKind {
 			element, types[i] = pgtype.ByteaOID, pgtype.ByteaArrayOID
@@ -48,7 +76,7 @@ func (t *task) runWithArrays(ctx context.Context, tx *transaction, s statement, 
 	var found int64
 	err := tx.withPostgreSQL(func(server *pgconn.PgConn) error {
 		formats := []int16{pgtype.BinaryFormatCode}
-		result, err := server.ExecParams(ctx, s.sql(sqldb.PostgreSQL, len(rows)), arrays, types, formats, nil).Close()
+		result, err := server.ExecParams(ctx, sql, arrays, types, formats, nil).Close()
 		found = result.RowsAffected()
 		return err
 	})

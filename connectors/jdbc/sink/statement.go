@@ -122,14 +122,27 @@ func castType(c *column) string {
 	return typeModifier.ReplaceAllString(c.Declaration, "")
 }
 
-// withArrays returns a statement for PostgreSQL.
-func (w *sqlWriter) withArrays() string {
+// rowsOfArrays returns the table v, whose columns are the first parameters.
+func rowsOfArrays(columns int) string {
 	// After FROM, unnest would first store all elements, which makes an upsert a third slower.
 	var arrays []string
-	for i := range w.columns {
+	for i := range columns {
 		arrays = append(arrays, fmt.Sprintf("unnest($%d) AS c%[1]d", i+1))
 	}
-	rows := "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
+	return "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
+}
+
+// findKeySQL returns a query for PostgreSQL that has a row if one of the keys is in the table. OFFSET keeps the planner
+// from making a join of it, for which it might read the whole table.
+func (s statement) findKeySQL() string {
+	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
+	return fmt.Sprintf("SELECT FROM %s WHERE EXISTS (SELECT FROM %s AS t WHERE %s OFFSET 0) LIMIT 1",
+		rowsOfArrays(s.keyCount), w.dialect.QuoteTable(s.table.name), w.list(w.keyColumns(), "t.# = ?", " AND "))
+}
+
+// withArrays returns a statement for PostgreSQL.
+func (w *sqlWriter) withArrays() string {
+	rows := rowsOfArrays(len(w.columns))
 	match := w.list(w.keyColumns(), "t.# = ?", " AND ")
 
 	switch w.verb {

@@ -61,6 +61,7 @@ func canRollBack(changes []*change) bool {
 // write makes one attempt.
 func (t *task) write(ctx context.Context, changes []*change, how attempt) error {
 	err := t.transact(ctx, func(tx *transaction) error {
+		tx.attempt = how
 		if err := t.offsets.store(ctx, tx); err != nil {
 			return err
 		}

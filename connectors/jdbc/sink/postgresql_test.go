@@ -1,0 +1,57 @@
+package sink
+
+import (
+	"testing"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// manyRows returns enough records for upsertMany.
+func manyRows(first int, v string) (records []record) {
+	for i := range minCopiedUpserts {
+		records = append(records, row(first+i, v))
+	}
+	return records
+}
+
+func TestManyUpsertsReplaceTheRowsThatExist(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	r := db.start(replica)
+
+	r.write(manyRows(0, "a")...)
+	r.write(manyRows(99, "b")...)
+
+	db.expect("SELECT count(*) FROM t WHERE v = 'a'", "99")
+	db.expect("SELECT count(*) FROM t WHERE v = 'b'", "100")
+}
+
+func TestCopiedUpsertsReplaceARowThatIsInsertedMeanwhile(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)")
+	other, err := db.BeginTx(t.Context(), nil)
+	must(t, err)
+	_, err = other.ExecContext(t.Context(), "INSERT INTO t VALUES (50, 'other')")
+	must(t, err)
+
+	r, written := db.start(replica), make(chan error, 1)
+	go func() { written <- r.try(manyRows(0, "ours")...) }()
+	testenv.Eventually(t, 20*time.Second, "COPY waits for the other transaction", func() bool {
+		return db.text("SELECT count(*) FROM pg_stat_activity "+
+			"WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE 'COPY%'") == "1"
+	})
+	must(t, other.Commit())
+	must(t, <-written)
+
+	db.expect("SELECT count(*) FROM t WHERE v = 'ours'", "100")
+}
+
+func TestManyUpsertsNeedAUniqueKey(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT, v TEXT)")
+
+	err := db.start(replica).try(manyRows(0, "a")...)
+
+	expectText(t, err, "needs a primary key or a unique index")
+}
