@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 
 	"github.com/gin-gonic/gin"
 
@@ -30,6 +31,7 @@ func (s *Server) routeAccess(engine *gin.Engine) {
 	group.POST("/import", respond(s.importAccess))
 	group.GET("/lint", respond(func(*gin.Context) (response, error) { return success(append([]string{}, s.access.Lint()...)), nil }))
 	group.GET("/audit", respond(s.verifyAudit))
+	group.GET("/audit/events", respond(s.searchAudit))
 }
 
 func (s *Server) users() []access.UserInfo {
@@ -231,4 +233,21 @@ func (s *Server) verifyAudit(*gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusNotFound, "this server has no audit log: %v", err)
 	}
 	return success(api.NewAuditReport(audit.Verify(s.cfg.Security.AuditDir))), nil
+}
+
+// searchAudit answers with the last lines of the audit log of this node.
+func (s *Server) searchAudit(c *gin.Context) (response, error) {
+	if err := checkQuery(c, "q", "before"); err != nil {
+		return response{}, err
+	}
+	before, err := strconv.ParseUint(c.DefaultQuery("before", "0"), 10, 64)
+	if err != nil {
+		return response{}, api.Errorf(http.StatusBadRequest, "query parameter before must be the number of a line")
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	query := audit.Query{Text: c.Query("q"), Before: before, Limit: defaultPageSize}
+	lines, err := audit.Search(ctx, s.cfg.Security.AuditDir, query)
+	return success(lines), err
 }

@@ -71,7 +71,7 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 func (g *guardedCall) admit() error {
 	s := g.server
 	if !s.knowsAccess() {
-		if strings.HasPrefix(g.c.FullPath(), "/health") {
+		if strings.HasPrefix(g.c.FullPath(), "/health") || strings.HasPrefix(g.c.FullPath(), consolePath) {
 			return nil
 		}
 		g.c.Header("Retry-After", "1")
@@ -210,7 +210,7 @@ func (g *guardedCall) refuse(err error) {
 	}
 
 	answer := toAPIError(err)
-	if answer.ErrorCode == http.StatusUnauthorized {
+	if answer.ErrorCode == http.StatusUnauthorized && g.c.GetHeader(consoleHeader) == "" {
 		g.server.challenge(g.c.Writer.Header())
 	}
 	abort(g.c, answer)

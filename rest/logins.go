@@ -111,7 +111,7 @@ func (g *guardedCall) logIn() error {
 }
 
 // checkCredentials returns the session for the credentials of a call, or nil if it has none. The header Authorization counts
-// before a certificate, which may be that of a proxy or of a worker of Kafka Connect.
+// before a cookie, and that before a certificate, which may be that of a proxy or of a worker of Kafka Connect.
 func (g *guardedCall) checkCredentials() (*access.Session, error) {
 	s, r, from := g.server, g.c.Request, g.session.Origin
 
@@ -121,6 +121,7 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 		certificateErr = g.endpoint.tls.Verify(r.TLS.PeerCertificates) // it may have been revoked since the handshake
 	}
 
+	earlierLogin := s.cookies.find(r)
 	user, password, isBasic := r.BasicAuth()
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch {
@@ -135,6 +136,8 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 		err := errors.New("the header Authorization is malformed, or of a kind that this server does not accept")
 		s.logins.Refuse(from, "", err.Error())
 		return nil, err
+	case earlierLogin != nil:
+		return s.access.NewSession(from, earlierLogin.Identity), nil
 	case hasCertificate && s.accepts(CertificateLogin):
 		return s.logins.Certificate(from, r.TLS.PeerCertificates[0])
 	}
@@ -142,7 +145,7 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 }
 
 // forwardedPaths are the beginnings of the paths that workers call.
-var forwardedPaths = []string{"/connectors", "/api/v1/connectors/", "/api/v1/logs"}
+var forwardedPaths = []string{"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/series", "/api/v1/node"}
 
 // trustWorker logs in the caller for whom another worker makes a call. None of its errors has the status 401; see Server.callPeer.
 func (g *guardedCall) trustWorker() error {

@@ -17,11 +17,8 @@ import (
 	"github.com/penstockio/penstock/rest/logging"
 )
 
-// Limits of asking other workers for their lines.
-const (
-	peerLogsTimeout = 3 * time.Second
-	maxPeerLogCalls = 16 // at a time
-)
+// peerLogsTimeout is how long another worker may take to send its lines.
+const peerLogsTimeout = 3 * time.Second
 
 // logCursor holds, by worker id, the time of the last line that a caller has got. One time for all workers would lose
 // lines, since their clocks differ.
@@ -73,7 +70,7 @@ func (s *Server) getLogs(c *gin.Context) (response, error) {
 
 	answers := make([]workerLogs, len(workers))
 	var calls errgroup.Group
-	calls.SetLimit(maxPeerLogCalls)
+	calls.SetLimit(maxPeerCalls)
 	for i, worker := range workers {
 		query := query
 		if cursor[worker].After(query.Since) {
@@ -152,11 +149,7 @@ func (s *Server) readLogsOf(ctx context.Context, worker string, query api.LogQue
 	ctx, cancel := context.WithTimeout(ctx, peerLogsTimeout)
 	defer cancel()
 	query.IsLocal = true
-	peer := api.Client{Base: "http://" + worker, HTTP: &http.Client{Transport: peerTransport{s}}}
-	if s.cfg.IsAdvertisedHTTPS {
-		peer.Base = "https://" + worker
-	}
-	return peer.Logs(ctx, query)
+	return s.clientOf(worker).Logs(ctx, query)
 }
 
 // mergeLogs returns the last lines of all answers, and moves the cursor behind them.

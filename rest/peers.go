@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -52,6 +53,15 @@ func callerOf(session *access.Session) peer.Caller {
 		Address:   session.Address,
 		IsLocal:   session.IsLocal(),
 	}
+}
+
+// clientOf returns a client for the worker with an id.
+func (s *Server) clientOf(worker string) *api.Client {
+	scheme := "http://"
+	if s.cfg.IsAdvertisedHTTPS {
+		scheme = "https://"
+	}
+	return &api.Client{Base: scheme + worker, HTTP: &http.Client{Transport: peerTransport{s}}}
 }
 
 // peerTransport lets an api.Client make calls without a body to other workers.

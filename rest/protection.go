@@ -90,7 +90,7 @@ func (s *Server) isOwnHost(e *endpoint, hostPort string) bool {
 // An escaped slash stays: it is part of a name.
 func trimSlash(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.EscapedPath(), "/") {
+		if r.URL.Path != "/" && r.URL.Path != consolePath && strings.HasSuffix(r.URL.EscapedPath(), "/") {
 			r.URL.Path = strings.TrimSuffix(r.URL.Path, "/")
 			r.URL.RawPath = strings.TrimSuffix(r.URL.RawPath, "/")
 		}

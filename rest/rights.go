@@ -40,6 +40,31 @@ var rights = map[string]right{
 	"GET /openapi.json": {check: anybody},
 	"GET /metrics":      {check: onCluster(access.Describe)},
 
+	"GET /ui":                {check: anybody, isPublic: true},
+	"GET /ui/*file":          {check: anybody, isPublic: true},
+	"GET /api/v1/session":    {check: anybody, isPublic: true},
+	"POST /api/v1/session":   {check: anybody},
+	"DELETE /api/v1/session": {check: anybody, isPublic: true},
+
+	"GET /api/v1/overview":         {check: filtered},
+	"GET /api/v1/connectors":       {check: filtered},
+	"GET /api/v1/series":           {check: filtered},
+	"GET /api/v1/connectors/:name": {check: onConnector(access.Describe, notFound)},
+	"GET /api/v1/node":             {check: onCluster(access.Describe)},
+	"GET /api/v1/workers":          {check: onCluster(access.Describe)},
+	"GET /api/v1/plugins":          {check: mayDescribePlugin},
+
+	"GET /api/v1/topics":                  {check: filtered},
+	"GET /api/v1/topics/:topic":           {check: onNamed(access.Describe, access.Topic)},
+	"POST /api/v1/topics/:topic/search":   {check: onNamed(access.Read, access.Topic)},
+	"POST /api/v1/topics/:topic":          {check: mayChangeTopic, change: "create-topic"},
+	"PATCH /api/v1/topics/:topic":         {check: mayChangeTopic, change: "alter-topic"},
+	"DELETE /api/v1/topics/:topic":        {check: onNamed(access.Delete, access.Topic), change: "delete-topic"},
+	"GET /api/v1/groups":                  {check: filtered},
+	"GET /api/v1/groups/:group":           {check: onNamed(access.Describe, access.Group)},
+	"PATCH /api/v1/groups/:group/offsets": {check: onNamed(access.Read, access.Group), change: "reset-group"},
+	"DELETE /api/v1/groups/:group":        {check: onNamed(access.Delete, access.Group), change: "delete-group"},
+
 	"GET /admin/loggers":         {check: onCluster(access.Describe)},
 	"GET /admin/loggers/:logger": {check: onCluster(access.Describe)},
 	"PUT /admin/loggers/:logger": {check: onCluster(access.AlterConfigs), change: "set-log-level"},
@@ -99,6 +124,7 @@ var rights = map[string]right{
 	"POST /api/v1/access/import":        {check: onCluster(access.Alter)},
 	"GET /api/v1/access/lint":           {check: onCluster(access.Describe)},
 	"GET /api/v1/access/audit":          {check: onCluster(access.Alter)}, // it reads all files of the log
+	"GET /api/v1/access/audit/events":   {check: onCluster(access.Alter)},
 
 	// The schema registry. A row also holds for the same path below /contexts/:context.
 	"GET /v1/metadata/version":      {check: anybody},
@@ -174,6 +200,35 @@ func onCluster(op access.Operation) check {
 		g.resource = "cluster:" + access.ClusterName
 		return g.require(op, access.Cluster, access.ClusterName)
 	}
+}
+
+// onNamed needs an operation on the topic or the group in the path, whose parameter has the name of the type.
+func onNamed(op access.Operation, t access.ResourceType) check {
+	return func(g *guardedCall) error {
+		name := pathParam(g.c, t.String())
+		g.resource = t.String() + ":" + name
+		return g.require(op, t, name)
+	}
+}
+
+// mayChangeTopic also needs the right to alter the cluster. The worker makes the change in its own name, so a broker
+// could not apply its limits for other users.
+func mayChangeTopic(g *guardedCall) error {
+	if err := g.require(access.Alter, access.Cluster, access.ClusterName); err != nil {
+		return err
+	}
+	var change api.TopicChange
+	if err := g.decode(&change); err != nil {
+		return err
+	}
+
+	op := access.AlterConfigs
+	if g.c.Request.Method == http.MethodPost {
+		op = access.Create
+	} else if change.Partitions != 0 {
+		op = access.Alter
+	}
+	return onNamed(op, access.Topic)(g)
 }
 
 // onConnector needs an operation on the connector in the path. missing is the message for one that does not exist.

@@ -47,6 +47,8 @@ type Config struct {
 
 	Schemas *registry.Registry // nil: the calls of the schema registry are not served
 
+	HidesConsole bool // its files are not served, but the calls that it makes are
+
 	CrossOrigin CrossOrigin
 	Headers     []Header // are sent with every answer
 
@@ -79,6 +81,10 @@ type Server struct {
 	forwarded  *peer.Verifier
 	refusals   *prometheus.CounterVec
 	userLimits userLimits
+	cookies    cookieJar
+
+	sharedView sharedView
+	started    time.Time
 
 	running context.Context // ends with Shutdown
 	stop    context.CancelFunc
@@ -90,6 +96,10 @@ func New(cfg Config, worker Worker) *Server {
 	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
 
 	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, routeOpenAPI}
+	routes = append(routes, s.routeSession, s.routeOverview, s.routeTopics)
+	if !cfg.HidesConsole {
+		routes = append(routes, routeConsole)
+	}
 	if cfg.Schemas != nil {
 		routes = append(routes, s.routeSchemas)
 	}
@@ -146,6 +156,7 @@ func newServer(cfg Config, health func(context.Context) (bool, error)) *Server {
 		}),
 		forwarded: peer.NewVerifier(cfg.WorkerID, time.Now()),
 		refusals:  newRefusalCounter(),
+		started:   time.Now().UTC(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if cfg.Registerer != nil {
@@ -191,8 +202,10 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	leaderOnce := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, onlyOnce, handle)) }
 	owner := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toOwner, repeatable, handle)) }
 
+	getServerInfo := func(*gin.Context) (response, error) { return success(s.worker.ServerInfo()), nil }
+	engine.GET("/", s.leadBrowsersToConsole, s.requireReady, respond(getServerInfo))
+
 	root := engine.Group("", s.requireReady)
-	root.GET("/", respond(func(*gin.Context) (response, error) { return success(s.worker.ServerInfo()), nil }))
 	root.GET("/connectors", respond(s.listConnectors))
 	root.POST("/connectors", leader(s.createConnector))
 

@@ -6,6 +6,8 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/offsets"
+	"github.com/penstockio/penstock/runtime/traffic"
+	"github.com/penstockio/penstock/worker/browse"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -38,6 +40,9 @@ type Worker interface {
 	HasConfig(name string, config api.Config) bool // also compares the secrets, which Info masks
 	Status(name string) (api.StateInfo, error)
 	Tasks(name string) ([]api.TaskInfo, error)
+	Summaries() []api.ConnectorSummary
+	Details(name string) (api.ConnectorDetails, error)
+	Events(name string) []api.Event
 	Offsets(ctx context.Context, name string) (api.OffsetsInfo, error)
 	EditOffsets(ctx context.Context, name string, request offsets.Request, options api.OffsetsOptions) (api.OffsetsResult, error)
 	ActiveTopics(name string) ([]string, error)
@@ -76,6 +81,13 @@ type Worker interface {
 	PutTasks(ctx context.Context, name string, signed peer.SignedBody) error
 	FenceTasks(ctx context.Context, name string, signed peer.SignedBody) error
 
+	// Traffic and Series are about the tasks that run on this worker.
+	Traffic() []api.TaskTraffic
+	Series(span traffic.Span, isWanted func(connector string) bool) api.Series
+
+	Browser() *browse.Browser
+
+	PluginDetails(ctx context.Context) api.Page[api.PluginDetails]
 	Plugins(ctx context.Context, connectorsOnly bool) []api.PluginInfo
 	PluginConfig(ctx context.Context, class, versions string) ([]api.ConfigKey, error)
 	Validate(ctx context.Context, class string, config api.Config) (api.ConfigInfos, error)

@@ -59,6 +59,9 @@ type observer struct {
 	metrics         *taskMetrics
 	log             *slog.Logger
 
+	// onReport is called at each look, with the metrics of the plugin. It may be nil.
+	onReport func(now time.Time, reported map[string]float64)
+
 	hasWarnedOfMetric  bool
 	shownMetrics       map[string]float64 // of the last report
 	pluginWaitingSince time.Time          // zero: the plugin does not report that it waits
@@ -121,6 +124,9 @@ func (o *observer) keepWaitingWarnings() {
 func (o *observer) update(now time.Time) {
 	report := o.task.Report()
 	o.showPluginMetrics(report.Metrics)
+	if o.onReport != nil {
+		o.onReport(now, report.Metrics)
+	}
 
 	if progress := o.task.Progress(); progress != o.progress {
 		o.progress = progress

@@ -257,4 +257,5 @@ func (r *Runner) shutDown() {
 	r.statuses.setUnassigned()
 	r.stopProcess()
 	r.rt.metrics.forgetConnector(r.name)
+	r.rt.traffic.Forget(r.name)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
+	"github.com/penstockio/penstock/runtime/traffic"
 )
 
 // Config is what all connectors of a worker share.
@@ -73,6 +74,7 @@ type Runtime struct {
 	clients *kafka.Clients
 	offsets OffsetTopic
 	budgets *budget.Budgets
+	traffic traffic.Store
 	log     *slog.Logger
 
 	metrics       *metrics

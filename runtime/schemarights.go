@@ -1,7 +1,11 @@
 package runtime
 
 import (
+	"context"
+	"log/slog"
+
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 )
@@ -15,6 +19,11 @@ func (r *Runtime) schemasFor(rights registry.Rights) schemas.Registry {
 		return r.cfg.Schemas
 	}
 	return r.cfg.Schemas.WithRights(rights)
+}
+
+// NewReader returns a reader of records for the caller in ctx. It uses the schemas that the caller may read.
+func (r *Runtime) NewReader(ctx context.Context) *convert.Reader {
+	return convert.NewReader(r.schemasFor(callerRights{access.FromContext(ctx)}), slog.New(slog.DiscardHandler))
 }
 
 // MayRead is part of [registry.Rights].

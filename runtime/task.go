@@ -232,6 +232,10 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 		o.otherWarnings = append(o.otherWarnings, sink.Warning)
 	}
 
+	meter := r.rt.openMeter(r.name, t.id, running, builder.errorPolicy.SkippedCount)
+	defer meter.Close()
+	o.onReport = meter.read
+
 	stopObserving := o.start(ctx)
 	defer stopObserving()
 	return running.Run(ctx)

@@ -106,6 +106,9 @@ type configValues struct {
 	// With http or https, other workers are told the first listener that has this protocol.
 	AdvertisedListener string `connect:"rest.advertised.listener,default="`
 
+	// Whether the console is served at /ui/.
+	HasConsole bool `connect:"console.enable,default=true"`
+
 	// Further host names under which the REST interface is called without TLS; *: all.
 	AllowedHosts []string `connect:"rest.allowed.hosts,default="`
 

@@ -24,6 +24,7 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
+	"github.com/penstockio/penstock/worker/browse"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
 	"github.com/penstockio/penstock/worker/herder"
@@ -90,6 +91,7 @@ type Worker struct {
 	secrets      providers.Resolver
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
+	browser      *browse.Browser // nil until it is ready
 
 	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
 	hasReadAccess atomic.Bool
@@ -210,6 +212,13 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	w.plugins.SetLease(w.cfg.SessionTimeout, member.Lease)
+	rt := w.newRuntime(topics, member, defaults)
+	w.browser = browse.New(browse.Config{
+		Clients:        w.clients,
+		WorkerGroup:    w.cfg.Group,
+		InternalTopics: append(w.internalTopics(), w.opts.Access.Topic()),
+		NewReader:      rt.NewReader,
+	})
 	w.Open(herder.Config{
 		Info: api.ServerInfo{
 			Version:        connectVersion,
@@ -223,7 +232,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		Configs:      topics.configs,
 		Statuses:     topics.statuses,
 		Offsets:      topics.offsets,
-		Runtime:      w.newRuntime(topics, member, defaults),
+		Runtime:      rt,
 		FencerClient: topics.fencer,
 		Secrets:      w.secrets,
 		AlwaysSeals:  w.cfg.KeyFile != "",
@@ -297,7 +306,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		Secrets:               w.secrets,
 		SecretRefreshInterval: w.cfg.SecretRefreshInterval,
 
-		InternalTopics:  []string{w.cfg.ConfigTopic.Name, w.cfg.OffsetTopic.Name, w.cfg.StatusTopic.Name, w.cfg.SchemaTopic.Name},
+		InternalTopics:  w.internalTopics(),
 		OffsetTopic:     w.cfg.OffsetTopic.Name,
 		OpenOffsetTopic: w.openOffsetTopic,
 		ReplayNotes:     sourceOffsets{topics.offsets},
@@ -307,6 +316,13 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 	}
 	return runtime.New(cfg, w.plugins, w.clients, sourceOffsets{topics.offsets}, w.logger("runtime"), w.opts.Registry)
 }
+
+func (w *Worker) internalTopics() []string {
+	return []string{w.cfg.ConfigTopic.Name, w.cfg.OffsetTopic.Name, w.cfg.StatusTopic.Name, w.cfg.SchemaTopic.Name}
+}
+
+// Browser returns what looks at topics and groups for callers.
+func (w *Worker) Browser() *browse.Browser { return w.browser }
 
 // Ready reports whether other methods than Health may be called. It is false until the internal topics have
 // been read.

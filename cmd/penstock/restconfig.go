@@ -20,6 +20,8 @@ func (n *node) readRESTConfig() (err error) {
 		Registerer: n.metrics,
 		Levels:     n.levels,
 		Logs:       n.logRing,
+
+		HidesConsole: strings.EqualFold(strings.TrimSpace(values["console.enable"]), "false"),
 		CrossOrigin: rest.CrossOrigin{
 			Origins: kafka.SplitList(values["access.control.allow.origin"]),
 			Methods: kafka.SplitList(strings.ToUpper(values["access.control.allow.methods"])),

@@ -3,7 +3,7 @@ package elasticsearch
 import (
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
+	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
 // Config is the configuration of the connector. The keys are those of Confluent's, unless their text says otherwise.
@@ -12,8 +12,8 @@ type Config struct {
 
 	// The connection.
 	URLs          []string            `connect:"connection.url,required,format=url,example=http://localhost:9200,affects=connection" doc:"URLs of the servers, http or https, separated by commas. One that does not answer is left out for a while."`
-	Username      string              `connect:"connection.username,default=,affects=connection" doc:"User of basic authentication."`
-	Password      connectapi.Password `connect:"connection.password,default=,affects=connection" doc:"Password of the user."`
+	Username      string              `connect:"connection.username,default=,importance=high,affects=connection" doc:"User of basic authentication."`
+	Password      connectapi.Password `connect:"connection.password,default=,importance=high,affects=connection" doc:"Password of the user."`
 	APIKey        connectapi.Password `connect:"connection.api.key,default=,affects=connection" doc:"API key in its encoded form (base64 of id:key), instead of a user. Penstock's own key."`
 	BearerToken   connectapi.Password `connect:"connection.bearer.token,default=,affects=connection" doc:"Bearer token, such as that of a service account, instead of a user. Penstock's own key."`
 	Compression   bool                `connect:"connection.compression,default=false,importance=low" doc:"Whether requests are compressed with gzip."`

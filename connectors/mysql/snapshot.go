@@ -308,7 +308,7 @@ func (t *task) estimateProgress(jobs cdc.Jobs) (cdc.Progress, error) {
 		if err != nil {
 			return cdc.Progress{}, err
 		}
-		progress.Total += max(size.Rows-job.Rows, 0)
+		progress.Expect(job, size.Rows)
 	}
 	return progress, nil
 }

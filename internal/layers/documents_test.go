@@ -49,7 +49,7 @@ func documents(t *testing.T, root string) (paths []string) {
 	t.Helper()
 	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
 		isHidden := path != "." && strings.HasPrefix(entry.Name(), ".")
-		if entry.IsDir() && (isHidden || path == "penstock-data" || path == "bin") {
+		if entry.IsDir() && (isHidden || path == "penstock-data" || path == "bin" || entry.Name() == "node_modules") {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(path, ".md") {

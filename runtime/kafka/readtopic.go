@@ -77,10 +77,18 @@ func (c *Clients) ReadPart(ctx context.Context, admin *kadm.Client, part TopicPa
 	}
 
 	whole := ranges[part.Partition]
-	wanted := offsetRange{max(whole.start, part.Start), min(whole.end, part.End)}
-	read := topicRead{topic: part.Topic, ranges: map[int32]offsetRange{part.Partition: wanted}}
+	part.Start, part.End = max(whole.start, part.Start), min(whole.end, part.End)
+	return c.ReadParts(ctx, part.Topic, []TopicPart{part}, each)
+}
+
+// ReadParts calls each with the committed records in parts of one topic, which has to have all their offsets.
+func (c *Clients) ReadParts(ctx context.Context, topic string, parts []TopicPart, each func(*kgo.Record) error) error {
+	read := topicRead{topic: topic, ranges: map[int32]offsetRange{}}
+	for _, part := range parts {
+		read.ranges[part.Partition] = offsetRange{part.Start, part.End}
+	}
 	return c.readRanges(ctx, read, func(record *kgo.Record) error {
-		if record == nil || record.Offset >= wanted.end {
+		if record == nil || record.Offset >= read.ranges[record.Partition].end {
 			return nil
 		}
 		return each(record)
@@ -192,6 +200,9 @@ func (c *Clients) readRanges(ctx context.Context, read topicRead, each func(*kgo
 			}
 			if end, ok := ends[r.Partition]; ok && r.Offset+1 >= end {
 				delete(ends, r.Partition)
+				if !read.follows && !read.isWholeTopic {
+					client.PauseFetchPartitions(map[string][]int32{topic: {r.Partition}})
+				}
 			}
 		})
 		if failed == nil {

@@ -156,6 +156,9 @@ func LogsFailures(cfg map[string]string) bool {
 	return Is(cfg["errors.log.enable"], "true") || Is(cfg["errors.tolerance"], "all") && !hasReasons
 }
 
+// SkippedCount returns the number of records that were skipped.
+func (p *Policy) SkippedCount() int64 { return p.skippedCount.Load() }
+
 // Skipped describes the records that were skipped, for the task's status. It returns "" if there are none.
 func (p *Policy) Skipped() string {
 	reason := p.lastReason.Load()

@@ -256,6 +256,7 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 func (t *Task) send(batch *outgoingBatch) error {
 	t.partitions.noteSent(batch.read, batch.sent)
 	t.cfg.Metrics.sent.Add(float64(batch.Len()))
+	t.sentRecords.Add(uint64(batch.Len()))
 
 	t.cfg.Log.Debug("records go to the plugin", "count", batch.Len(), "bytes", batch.Size())
 	defer t.chargeOutgoing(batch.Size())()

@@ -36,6 +36,7 @@ func (t *Task) measureLag(ctx context.Context) {
 func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 	offsets := t.partitions.committedOrStart()
 	if len(offsets) == 0 {
+		t.lag.Store(new(int64))
 		return
 	}
 	topics := map[string]bool{}
@@ -55,6 +56,8 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		return
 	}
 
+	var total int64
+	defer t.lag.Store(&total)
 	for tp, offset := range offsets {
 		end, ok := ends.Lookup(tp.Topic, tp.Partition)
 		if !ok || end.Err != nil {
@@ -68,5 +71,14 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		// The partition may have moved meanwhile. Its lag is set under the lock, so that it can't appear again after
 		// forgetLag.
 		t.partitions.ifAssigned(tp, func() { t.cfg.Metrics.setLag(tp, start.Offset, offset, end.Offset) })
+		total += max(end.Offset-max(offset, start.Offset), 0)
 	}
+}
+
+// Lag returns the lag of all partitions as it was last measured, or -1 before that.
+func (t *Task) Lag() int64 {
+	if lag := t.lag.Load(); lag != nil {
+		return *lag
+	}
+	return -1
 }

@@ -102,6 +102,8 @@ type Task struct {
 	endFetchFailure  atomic.Pointer[func()] // ends the wait for fetches to work again; nil while they work
 	lastFetchFailure atomic.Int64           // when a fetch last failed, in Unix ms
 	durableUpdates   atomic.Uint64          // grows when records become durable
+	sentRecords      atomic.Uint64
+	lag              atomic.Pointer[int64]  // nil until it is measured
 	lastRecordTime   atomic.Int64           // timestamp of the last record that was read, in Unix ms
 	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread, or may have been
 	missingTopics    atomic.Pointer[string] // the warning about them
@@ -242,6 +244,9 @@ func (t *Task) Waits() waiting.Reason { return t.cfg.Account.Waits(t.waits.Longe
 
 // Progress returns a number that grows when records become durable.
 func (t *Task) Progress() uint64 { return t.durableUpdates.Load() }
+
+// SentRecords returns the number of records that were sent to the plugin.
+func (t *Task) SentRecords() uint64 { return t.sentRecords.Load() }
 
 // LastRecordTime returns the timestamp of the last record that was read, or the zero time if there was none.
 func (t *Task) LastRecordTime() time.Time {

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 // ServerInfo returns the versions of this worker and the id of its Kafka cluster.
@@ -66,6 +67,28 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 		return api.StateInfo{}, errs.Errorf(errs.NotFound, "No status found for connector %s", name)
 	}
 
+	info := h.states(name, connector, status)
+	info.Warnings = append(h.keyWarnings(name, connector.Config), h.pipelineWarnings(name, connector.Config)...)
+	if status.Warning != "" {
+		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
+	}
+
+	limit, _ := strconv.Atoi(connectapi.TrimValue(connector.Config["tasks.max"])) // it was validated
+	if len(connector.Tasks) == 1 && limit > 1 && !awaitsNewTasks(connector) {
+		info.Warnings = append(info.Warnings, fmt.Sprintf("tasks.max=%d has no effect: this connector works with one task", limit))
+	}
+
+	explainSharedFailures(info.Tasks)
+	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
+	return info, nil
+}
+
+func awaitsNewTasks(connector topics.Connector) bool {
+	return connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
+}
+
+// states returns the status of a connector without the warnings, which take longer to find.
+func (h *Herder) states(name string, connector topics.Connector, status topics.Status) api.StateInfo {
 	// A unit whose plugin has not started yet shows the version that it would get.
 	installed := ""
 	if class := h.cfg.Runtime.Plugins().Select(plugins.SelectorOf(connector.Config)); class != nil {
@@ -87,17 +110,8 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	if status.RestartAttempts > 0 {
 		info.Connector.RestartAttempts = strconv.Itoa(status.RestartAttempts)
 	}
-	info.Warnings = append(h.keyWarnings(name, connector.Config), h.pipelineWarnings(name, connector.Config)...)
-	if status.Warning != "" {
-		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
-	}
 
-	awaitsNewTasks := connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
-	limit, _ := strconv.Atoi(connectapi.TrimValue(connector.Config["tasks.max"])) // it was validated
-	if len(connector.Tasks) == 1 && limit > 1 && !awaitsNewTasks {
-		info.Warnings = append(info.Warnings, fmt.Sprintf("tasks.max=%d has no effect: this connector works with one task", limit))
-	}
-
+	isOutdated := awaitsNewTasks(connector)
 	for _, task := range h.cfg.Statuses.Tasks(name) {
 		if task.ID >= len(connector.Tasks) {
 			continue // the connector had more tasks before; this state will be deleted soon
@@ -115,12 +129,10 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
 			Warning:         task.Warning,
-			IsOutdated:      task.IsOutdated || awaitsNewTasks,
+			IsOutdated:      task.IsOutdated || isOutdated,
 		})
 	}
-	explainSharedFailures(info.Tasks)
-	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
-	return info, nil
+	return info
 }
 
 // explainSharedFailures adds a line to the traces of tasks that have failed at the same record.

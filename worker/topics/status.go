@@ -11,9 +11,11 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
@@ -75,6 +77,7 @@ type Statuses struct {
 	tasks        map[string]map[int]Status
 	activeTopics map[string]map[string]ActiveTopic // by connector and name
 	warnings     map[string]map[string]Warning     // by connector and id
+	events       map[string][]Event                // by connector
 
 	topicResets atomic.Uint64
 }
@@ -89,6 +92,7 @@ func OpenStatuses(
 		tasks:        map[string]map[int]Status{},
 		activeTopics: map[string]map[string]ActiveTopic{},
 		warnings:     map[string]map[string]Warning{},
+		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
 	if err != nil {
@@ -227,31 +231,33 @@ func (s *Statuses) apply(r *kgo.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name, ok := strings.CutPrefix(key, connectorStatusPrefix); ok {
-		s.applyConnectorStatus(name, status, isTombstone)
+		s.applyConnectorStatus(name, status, isTombstone, r.Timestamp)
 	}
 	if nameAndTask, ok := strings.CutPrefix(key, taskStatusPrefix); ok {
 		separator := strings.LastIndexByte(nameAndTask, '-')
 		id, err := strconv.Atoi(nameAndTask[separator+1:])
 		if separator >= 0 && err == nil {
-			s.applyTaskStatus(nameAndTask[:separator], id, status, isTombstone)
+			s.applyTaskStatus(nameAndTask[:separator], id, status, isTombstone, r.Timestamp)
 		}
 	}
 }
 
 // applyConnectorStatus takes the status of a connector into the view. It ignores one of an earlier generation than
 // the view has: that is from a worker which does not know yet that another one has its work.
-func (s *Statuses) applyConnectorStatus(name string, status Status, isTombstone bool) {
+func (s *Statuses) applyConnectorStatus(name string, status Status, isTombstone bool, at time.Time) {
 	present, exists := s.connectors[name]
 	switch {
 	case isTombstone:
 		delete(s.connectors, name)
+		delete(s.events, name)
 	case !exists || status.Generation >= present.Generation:
 		s.connectors[name] = status
+		s.noteEvent(name, runtime.ConnectorUnit, present, status, at)
 	}
 }
 
 // applyTaskStatus is applyConnectorStatus for a task.
-func (s *Statuses) applyTaskStatus(connector string, id int, status Status, isTombstone bool) {
+func (s *Statuses) applyTaskStatus(connector string, id int, status Status, isTombstone bool, at time.Time) {
 	present, exists := s.tasks[connector][id]
 	switch {
 	case isTombstone:
@@ -265,5 +271,8 @@ func (s *Statuses) applyTaskStatus(connector string, id int, status Status, isTo
 			s.tasks[connector] = map[int]Status{}
 		}
 		s.tasks[connector][id] = status
+		if _, hasConnector := s.connectors[connector]; hasConnector { // otherwise nothing would remove the event
+			s.noteEvent(connector, id, present, status, at)
+		}
 	}
 }

@@ -20,7 +20,7 @@ type Config struct {
 	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
 	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"The same for names of fields."`
 
-	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,affects=rows" doc:"Regular expressions of database.table to capture."`
+	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of database.table to capture."`
 	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of database.table not to capture."`
 	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column to send in values."`
 	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column not to send in values."`

@@ -15,18 +15,37 @@ var ProgressMetrics = []connectapi.Metric{
 	{Name: "snapshot_rows_per_second", Help: "Its average speed."},
 	{Name: "snapshot_seconds_left", Unit: "seconds", Help: "Time until it ends at that speed."},
 	{Name: "snapshot_tables_left", Help: "Tables that it has yet to read or to finish."},
+	{Name: "snapshot_table_progress", Help: "How much of one table is done, from 0 to 1."},
 }
+
+// almostDone is the most that is shown before the end, since estimates can be too low.
+const almostDone = 0.99
 
 // Progress measures a snapshot since it was started or resumed.
 type Progress struct {
 	Started time.Time
 	Rows    int64
 	Total   int64 // an estimate
+
+	tables map[TableID]int64 // the estimated rows of the first ones
+}
+
+// maxDescribedTables is for how many tables the progress is reported. That is done with each batch.
+const maxDescribedTables = 100
+
+// Expect adds a job whose table has about so many rows.
+func (p *Progress) Expect(job Job, rows int64) {
+	p.Total += max(rows-job.Rows, 0)
+	if p.tables == nil {
+		p.tables = map[TableID]int64{}
+	}
+	if len(p.tables) < maxDescribedTables {
+		p.tables[job.Table] = rows
+	}
 }
 
 // Describe returns the progress as a sentence, and adds it to metrics. left are the jobs that are not finished.
 func (p Progress) Describe(left Jobs, metrics map[string]float64) string {
-	const almostDone = 0.99
 	total, done := p.Rows, 1.0
 	if len(left) > 0 {
 		total = max(p.Total, p.Rows)
@@ -44,10 +63,23 @@ func (p Progress) Describe(left Jobs, metrics map[string]float64) string {
 	metrics["snapshot_rows_per_second"] = rate
 	metrics["snapshot_seconds_left"] = secondsLeft
 	metrics["snapshot_tables_left"] = float64(len(left))
+	p.describeTables(left, metrics)
 
 	if len(left) == 0 {
 		return fmt.Sprintf("finished with %d rows", p.Rows)
 	}
 	return fmt.Sprintf("table %s and %d more; %d of about %d rows, %.0f rows/s, %s left",
 		left[0].Table, len(left)-1, p.Rows, total, rate, time.Duration(secondsLeft)*time.Second)
+}
+
+func (p Progress) describeTables(left Jobs, metrics map[string]float64) {
+	key := func(table TableID) string { return connectapi.TargetMetric("snapshot_table_progress", table.String()) }
+	for table := range p.tables {
+		metrics[key(table)] = 1
+	}
+	for _, job := range left[:min(len(left), maxDescribedTables)] {
+		if rows, isDescribed := p.tables[job.Table]; isDescribed {
+			metrics[key(job.Table)] = min(float64(job.Rows)/float64(max(rows, 1)), almostDone)
+		}
+	}
 }

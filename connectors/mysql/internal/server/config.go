@@ -12,9 +12,9 @@ import (
 // Config contains the keys for connections.
 type Config struct {
 	Host     string              `connect:"database.hostname,required,affects=connection" doc:"Host of the server."`
-	Port     int32               `connect:"database.port,default=3306,min=1,max=65535,affects=connection" doc:"Port of the server."`
+	Port     int32               `connect:"database.port,default=3306,min=1,max=65535,importance=high,affects=connection" doc:"Port of the server."`
 	User     string              `connect:"database.user,required,affects=connection" doc:"User with SELECT, RELOAD, REPLICATION SLAVE and REPLICATION CLIENT."`
-	Password connectapi.Password `connect:"database.password,default=,affects=connection" doc:"Password of the user."`
+	Password connectapi.Password `connect:"database.password,default=,importance=high,affects=connection" doc:"Password of the user."`
 
 	SSLMode string `connect:"database.ssl.mode,default=preferred,selects,suggest=disabled|preferred|required|verify_ca|verify_identity|disable|trust|verify-ca|verify-full,affects=connection" doc:"Whether connections are encrypted, and what is verified. The last four are MariaDB's words."`
 	CA      string `connect:"database.ssl.ca,default=,selects,importance=low,affects=connection" doc:"PEM file of the authority that signed the server's certificate."`

@@ -1,0 +1,110 @@
+// A draft is the configuration of a connector while it is edited.
+import { parseJSON } from './api';
+import { t } from './language';
+import type { Config } from './types';
+
+/** hidden is what the server shows in place of a secret. */
+export const hidden = '[hidden]';
+
+/**
+ * parseDraft reads what users have at hand: the body of POST /connectors, a flat object, or a properties file of Kafka
+ * Connect or Debezium Server.
+ */
+export function parseDraft(text: string): Config {
+  const config = /^\s*[{[]/.test(text) ? fromJSON(text) : fromProperties(text);
+  if (!config['connector.class']) throw new Error(t('The key connector.class is missing.'));
+  return config;
+}
+
+function fromJSON(text: string): Config {
+  const parsed = parseJSON(text);
+  const flat = parsed.config ? { name: parsed.name, ...parsed.config } : parsed;
+
+  const config: Config = {};
+  for (const [key, value] of Object.entries(flat)) {
+    if (value == null) continue;
+    config[key] = typeof value === 'string' ? value : JSON.stringify(value);
+    if (typeof value === 'object' && /^[{[]/.test(config[key])) {
+      throw new Error(t('The value of {key} must be a string, a number or a boolean.', { key }));
+    }
+  }
+  return config;
+}
+
+const escapes: Config = { n: '\n', r: '\r', t: '\t', f: '\f' };
+
+const unescape = (text: string) =>
+  text.replace(/\\(?:u([\da-f]{4})|(.))/gi, (_, code, letter) =>
+    code ? String.fromCharCode(parseInt(code, 16)) : (escapes[letter] ?? letter),
+  );
+
+function fromProperties(text: string): Config {
+  const lines = text.replace(/(?<!\\)((?:\\\\)*)\\\r?\n\s*/g, '$1').split(/\r?\n/);
+  const config: Config = {};
+  for (const line of lines.filter((line) => !/^\s*([#!]|$)/.test(line))) {
+    const [, key, value] = line.match(/^\s*([^\s=:]+)\s*[=:]\s*(.*)$/) ?? [];
+    if (!key) throw new Error(t('This is neither JSON nor key=value: {line}', { line: line.slice(0, 80) }));
+    config[key.replace(/^debezium\.(source\.|(?=transforms|predicates))/, '')] = unescape(value);
+  }
+  return config;
+}
+
+export function draftAsJSON({ name = '', ...config }: Config) {
+  return JSON.stringify({ name, config }, null, 2);
+}
+
+/** changesOf returns the body of a PATCH. A secret that is still hidden is no change, and so stays as it is. */
+export function changesOf(stored: Config, draft: Config) {
+  const keys = Object.keys({ ...stored, ...draft }).filter((key) => stored[key] !== draft[key]);
+  return Object.fromEntries(keys.map((key) => [key, draft[key] ?? null]));
+}
+
+/** withValue returns a draft in which a key has a value, or its default if that is "". */
+export function withValue(draft: Config, key: string, value: string): Config {
+  const changed = { ...draft, [key]: value };
+  if (value === '') delete changed[key];
+  return changed;
+}
+
+export const splitList = (list = '') => list.split(',').flatMap((item) => item.trim() || []);
+
+/** copyOfChanges has the settings with which a sink keeps a copy of the tables whose changes it reads. */
+const copyOfChanges: Record<string, Config> = {
+  'jdbc-sink': {
+    'insert.mode': 'upsert',
+    'pk.mode': 'record_key',
+    'delete.enabled': 'true',
+    'auto.create': 'true',
+    'auto.evolve': 'true',
+  },
+  elasticsearch: {
+    'write.method': 'UPSERT',
+    'behavior.on.null.values': 'DELETE',
+    transforms: 'unwrap',
+    'transforms.unwrap.type': 'io.debezium.transforms.ExtractNewRecordState',
+  },
+};
+
+/** Source is a source for which a sink is made. */
+export interface Source {
+  name: string;
+  plugin: string;
+  config: Config;
+  topics: string[];
+}
+
+/** sinkFor returns the first draft of a sink that reads what a source writes. */
+export function sinkFor(source: Source, plugin: string): Config {
+  const draft: Config = { name: `${source.name}-to-${plugin.replace(/-sink$|.*\./, '')}`, 'connector.class': plugin };
+  for (const [key, value] of Object.entries(source.config)) {
+    if (/^(key|value)\.converter/.test(key) && !value.includes(hidden)) draft[key] = value;
+  }
+
+  const prefix = `${source.config['topic.prefix']}.`;
+  const hasRoutes = Boolean(source.config.transforms);
+  if (source.plugin !== 'mysql' || hasRoutes) {
+    const isOfData = (topic: string) => !/^__|schema.?history/.test(topic) && `${topic}.` !== prefix;
+    return withValue(draft, 'topics', source.topics.filter(isOfData).join(','));
+  }
+  return { ...draft, 'topics.regex': prefix.replaceAll('.', '\\.') + '.+\\..+', ...copyOfChanges[plugin] };
+}

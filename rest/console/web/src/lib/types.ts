@@ -1,0 +1,141 @@
+// The answers of the REST interface. Package rest/api describes their members.
+
+export type Config = Record<string, string>;
+export type Health = 'UNHEALTHY' | 'DEGRADED' | 'STALLED' | 'IDLE' | 'STARTING' | 'HEALTHY' | 'PAUSED' | 'STOPPED';
+export type State = 'RUNNING' | 'FAILED' | 'PAUSED' | 'UNASSIGNED' | 'RESTARTING' | 'STOPPED';
+export type Counts = Partial<Record<Health, number>>;
+
+export interface Page<T> {
+  items: T[];
+  total: number;
+  warnings?: string[];
+}
+
+export interface Session {
+  needs_login: boolean;
+  logged_in: boolean;
+  user?: string;
+  methods: string[];
+  rights: string[];
+  may_create: boolean;
+  has_schemas: boolean;
+}
+
+export interface Traffic {
+  rate?: number;
+  lag?: number;
+  delay?: number;
+  records: number;
+  skipped: number;
+}
+
+export interface Summary extends Traffic {
+  name: string;
+  type: string;
+  plugin: string;
+  state: State;
+  health: Health;
+  reason?: string;
+  since?: string;
+  next_try?: string;
+  tasks: number;
+  running_tasks: number;
+  failed_tasks: number;
+  has_warnings?: boolean;
+}
+
+export interface Task {
+  id: number;
+  state: State;
+  worker_id: string;
+  trace?: string;
+  failed_record?: string;
+  waiting_for?: string;
+  activity?: string;
+  warning?: string;
+}
+
+export interface Snapshot {
+  rows: number;
+  total_rows: number;
+  seconds_left: number;
+  tables_left: number;
+  tables: { name: string; progress: number }[];
+}
+
+export interface Details extends Summary {
+  status: { connector: { trace?: string }; tasks: Task[]; warnings?: string[]; earlier_warnings?: string[] };
+  task_traffic: (Traffic & { task: number; snapshot?: Snapshot })[];
+  events: StateEvent[];
+  topics: string[];
+  total_topics: number;
+  neighbors: Summary[];
+  rights: string[];
+  warnings?: string[];
+}
+
+export interface StateEvent {
+  at: string;
+  connector: string;
+  task?: number;
+  state: State;
+  worker: string;
+  reason?: string;
+}
+
+export interface Plugin {
+  name: string;
+  aliases: string[];
+  type: string;
+  version: string;
+  doc: string;
+  java: boolean;
+  path?: string;
+}
+
+export interface Definition {
+  name: string;
+  type: string;
+  required: boolean;
+  default_value: string | null;
+  importance: string;
+  documentation: string;
+  group: string | null;
+}
+
+export interface Finding {
+  name: string;
+  errors: string[];
+  warnings?: string[];
+  recommended_values: string[];
+}
+
+export interface Validation {
+  error_count: number;
+  configs: { definition: Definition | null; value: Finding | null }[];
+}
+
+export interface Header {
+  name: string;
+  value: unknown;
+}
+
+export interface Alerts {
+  rules: {
+    name: string;
+    severity: string;
+    summary: string;
+    advice: string;
+    for_seconds: number;
+    needs_prometheus: boolean;
+  }[];
+  firing: {
+    id: string;
+    rule: string;
+    severity: string;
+    connector?: string;
+    message: string;
+    since: string;
+    silenced_until?: string;
+  }[];
+}

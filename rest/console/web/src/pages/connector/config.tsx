@@ -1,0 +1,72 @@
+import { useEffect, useState } from 'preact/hooks';
+import { call, path } from '../../lib/api';
+import { changesOf, draftAsJSON } from '../../lib/draft';
+import { t } from '../../lib/language';
+import type { Polled } from '../../lib/poll';
+import { go, link } from '../../lib/route';
+import type { Config, Details } from '../../lib/types';
+import { Loaded, tell } from '../../parts/basics';
+import { Editor } from '../../parts/editor';
+
+export function ConfigTab({ connector: { name, rights } }: { connector: Details }) {
+  const configPath = path`/connectors/${name}/config`;
+
+  // It is read only once, since the changes are those against what the user has seen.
+  const [stored, setStored] = useState<Polled<Config>>({});
+  useEffect(() => {
+    call<Config>('GET', configPath).then(
+      (data) => setStored({ data }),
+      (error) => setStored({ error }),
+    );
+  }, []);
+
+  async function save(first: Config, draft: Config) {
+    const changes = changesOf(first, draft);
+    if (!Object.keys(changes).length) throw new Error(t('Nothing was changed.'));
+
+    const byOthers = changesOf(first, await call<Config>('GET', configPath));
+    const conflicts = Object.keys(changes).filter((key) => key in byOthers);
+    if (conflicts.length) {
+      throw new Error(
+        t('Somebody else has changed {keys} meanwhile. Load the page again.', { keys: conflicts.join(', ') }),
+      );
+    }
+
+    await call('PATCH', configPath, changes);
+    tell(t('Saved. The tasks start again.'));
+    go(link('connectors', name));
+  }
+
+  const footer = (first: Config, draft: Config) => {
+    const changed = Object.keys(changesOf(first, draft));
+    return (
+      <>
+        {changed.length > 0 && (
+          <span title={changed.join('\n')}>{t('Changed keys: {count}', { count: changed.length })}</span>
+        )}
+        <a
+          class="button"
+          download={`${name}.json`}
+          href={'data:application/json,' + encodeURIComponent(draftAsJSON(first))}
+        >
+          {t('Download')}
+        </a>
+      </>
+    );
+  };
+
+  return (
+    <Loaded from={stored}>
+      {(first) => (
+        <Editor
+          first={first}
+          isNew={false}
+          allowed={rights.includes('alter-configs')}
+          saveText={t('Save')}
+          save={(draft) => save(first, draft)}
+          footer={(draft) => footer(first, draft)}
+        />
+      )}
+    </Loaded>
+  );
+}

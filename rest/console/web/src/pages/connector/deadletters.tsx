@@ -1,0 +1,171 @@
+import { useState } from 'preact/hooks';
+import { call, path, query } from '../../lib/api';
+import { t } from '../../lib/language';
+import { usePoll } from '../../lib/poll';
+import { link, parameter, setParameters } from '../../lib/route';
+import type { Config, Details, Header } from '../../lib/types';
+import { Action, Badge, Card, Check, Dialog, Empty, Loaded, Notice, open, tell, Time } from '../../parts/basics';
+import { RecordContent } from '../../parts/record';
+import { Name, Table } from '../../parts/table';
+
+interface Letter {
+  id: string;
+  timestamp: string;
+  replayed: boolean;
+  topic?: string;
+  partition?: number;
+  offset?: number;
+  stage?: string;
+  error?: string;
+}
+
+export function DeadLettersTab({ connector }: { connector: Details }) {
+  const config = usePoll<Config>(path`/connectors/${connector.name}/config`);
+  return (
+    <Loaded from={config}>
+      {(config) =>
+        config['errors.deadletterqueue.topic.name'] ? (
+          <Letters connector={connector} />
+        ) : (
+          <Card>
+            <Empty>
+              <p>{t('This connector keeps no dead letters.')}</p>
+              <a class="button" href={link('connectors', connector.name, 'config')}>
+                {t('Change the configuration')}
+              </a>
+            </Empty>
+          </Card>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Letters({ connector }: { connector: Details }) {
+  const queuePath = path`/api/v1/connectors/${connector.name}/dlq`;
+  const cursor = parameter('cursor');
+  const page = usePoll<{ topic: string; items: Letter[]; next?: string }>(queuePath + query({ cursor }), 3000);
+  const allowed = connector.rights.includes('alter');
+  const replay = (letters: Letter[]) => open(<ReplayDialog queuePath={queuePath} letters={letters} />);
+  const waiting = page.data?.items.filter((letter) => !letter.replayed) ?? [];
+
+  const origin = ({ topic, partition, offset }: Letter) =>
+    topic &&
+    (offset === undefined ? (
+      topic
+    ) : (
+      <Name
+        text={`${topic} ${partition}:${offset}`}
+        href={link('topics', topic) + query({ partition, from: offset, open: 1 })}
+      />
+    ));
+  const buttons = (letter: Letter) => (
+    <div class="actions">
+      {letter.replayed && <Badge tone="good">{t('Replayed')}</Badge>}
+      <button onClick={() => open(<LetterDialog queuePath={queuePath} letter={letter} />)}>{t('Show')}</button>
+      <Action allowed={allowed} onClick={() => replay([letter])}>
+        {t('Replay')}
+      </Action>
+    </div>
+  );
+  const replayAll = waiting.length > 1 && (
+    <Action allowed={allowed} onClick={() => replay(waiting)}>
+      {t('Replay these {count}', { count: waiting.length })}
+    </Action>
+  );
+
+  return (
+    <Loaded from={page}>
+      {({ topic, items, next }) => (
+        <Card title={topic} actions={replayAll}>
+          <Table
+            rows={items}
+            keyOf={(letter) => letter.id}
+            empty={t('No record has failed.')}
+            columns={[
+              { title: t('Time'), width: '12rem', cell: (letter) => <Time at={letter.timestamp} /> },
+              { title: t('Origin'), width: '20%', cell: origin },
+              { title: t('Error'), cell: (letter) => letter.error },
+              { title: t('Action'), width: '16.5rem', kind: 'number', cell: buttons },
+            ]}
+          />
+          {(cursor || next) && (
+            <footer class="pager">
+              <button disabled={!cursor} onClick={() => setParameters({ cursor: '' })}>
+                {t('First')}
+              </button>
+              <button disabled={!next} onClick={() => setParameters({ cursor: next! })}>
+                {t('Next')}
+              </button>
+            </footer>
+          )}
+        </Card>
+      )}
+    </Loaded>
+  );
+}
+
+function LetterDialog({ queuePath, letter }: { queuePath: string; letter: Letter }) {
+  const record = usePoll<{ key: unknown; value: unknown; headers: Header[] }>(queuePath + path`/records/${letter.id}`);
+  return (
+    <Dialog title={t('Dead letter {id}', { id: letter.id })}>
+      {letter.error && <Notice tone="warn">{letter.error}</Notice>}
+      <Loaded from={record}>
+        {({ key, value, headers }) => (
+          <RecordContent keyText={JSON.stringify(key)} valueText={JSON.stringify(value)} headers={headers} />
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}
+
+interface Outcome {
+  id: string;
+  result: string;
+  topic?: string;
+  error?: string;
+}
+
+function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Letter[] }) {
+  const [ids, setIDs] = useState(letters.map(({ id }) => id));
+  const [force, setForce] = useState(false);
+  const [refused, setRefused] = useState<Outcome[]>([]);
+  const again = letters.every((letter) => letter.replayed);
+
+  async function submit() {
+    const { items } = await call<{ items: Outcome[] }>('POST', queuePath + '/replay', { ids, force, again });
+    const left = items.filter(({ result }) => result !== 'replayed');
+    tell(t('Replayed: {count}', { count: items.length - left.length }));
+    setRefused(left);
+    setIDs(left.map(({ id }) => id));
+    return !left.length;
+  }
+
+  return (
+    <Dialog title={t('Replay')} action={again ? t('Replay once more') : t('Replay')} onSubmit={submit}>
+      <p>
+        {t('Dead letters: {count}. They are written to their topics again, where all readers get them.', {
+          count: ids.length,
+        })}
+      </p>
+      {refused.length > 0 && (
+        <>
+          <div class="preview" tabIndex={0}>
+            <Table
+              rows={refused}
+              columns={[
+                { title: t('Not replayed'), width: '8rem', cell: (outcome) => outcome.id },
+                { title: t('Reason'), kind: 'wrap', cell: (outcome) => outcome.error ?? outcome.result },
+              ]}
+            />
+          </div>
+          <Check
+            label={t('Force: replay them even if they replace a later record with the same key')}
+            value={force}
+            onChange={setForce}
+          />
+        </>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,102 @@
+// Loading data again: a source reads tables once more, and a sink builds its target anew.
+import { useEffect, useState } from 'preact/hooks';
+import { call, path } from '../../lib/api';
+import { splitList } from '../../lib/draft';
+import { count } from '../../lib/format';
+import { t } from '../../lib/language';
+import type { Details } from '../../lib/types';
+import { Action, Check, Dialog, Input, Notice, open, tell, Warnings } from '../../parts/basics';
+
+export function LoadAgainButton({ connector }: { connector: Details }) {
+  const { name, plugin, rights } = connector;
+  if (plugin === 'mysql') {
+    return (
+      <Action allowed={rights.includes('alter')} onClick={() => open(<SnapshotDialog connector={connector} />)}>
+        {t('Load a table again')}
+      </Action>
+    );
+  }
+  if (['elasticsearch', 'iceberg', 'lake'].includes(plugin)) {
+    return (
+      <Action allowed={rights.includes('alter-configs')} onClick={() => open(<ReloadDialog name={name} />)}>
+        {t('Build the target anew')}
+      </Action>
+    );
+  }
+  return null;
+}
+
+function SnapshotDialog({ connector }: { connector: Details }) {
+  const [tables, setTables] = useState('');
+
+  async function submit() {
+    const signal = { type: 'execute-snapshot', data: { 'data-collections': splitList(tables) } };
+    await call('POST', path`/connectors/${connector.name}/signals`, signal);
+    tell(t('The source was asked. The activity of its task shows what becomes of it.'));
+  }
+
+  return (
+    <Dialog title={t('Load a table again')} action={t('Load')} onSubmit={submit}>
+      <p>{t('The source sends all rows of the tables again, and goes on sending changes meanwhile.')}</p>
+      <Input
+        label={t('Tables')}
+        hint={t('As database.table, with commas between them. Regular expressions work, too.')}
+        required
+        value={tables}
+        onChange={setTables}
+      />
+    </Dialog>
+  );
+}
+
+interface Reload {
+  state: string;
+  backlog: number;
+  problem?: string;
+  warnings?: string[];
+}
+
+function ReloadDialog({ name }: { name: string }) {
+  const reloadPath = path`/api/v1/connectors/${name}/reload`;
+  const [fromSnapshot, setFromSnapshot] = useState(false);
+  const [reload, setReload] = useState<Reload>();
+  const isUnderWay = reload && !['DONE', 'CANCELLED'].includes(reload.state);
+
+  // It fails if there has been no reload.
+  const look = () =>
+    call<Reload>('GET', reloadPath).then(
+      (now) => setReload((last) => ({ ...last, problem: undefined, ...now })),
+      () => {},
+    );
+  useEffect(() => void look(), []);
+  useEffect(() => {
+    const timer = isUnderWay ? setInterval(look, 1000) : 0;
+    return () => clearInterval(timer);
+  }, [isUnderWay]);
+
+  async function submit() {
+    const request = fromSnapshot ? { from_snapshot: 'auto' } : {};
+    setReload(await (isUnderWay ? call<Reload>('DELETE', reloadPath) : call<Reload>('POST', reloadPath, request)));
+    return false;
+  }
+
+  return (
+    <Dialog
+      title={t('Build the target anew')}
+      action={isUnderWay ? t('Give up') : t('Start')}
+      danger={isUnderWay}
+      onSubmit={submit}
+    >
+      <p>{t('A copy of the sink fills a new target while the old one serves. At the end the new one replaces it.')}</p>
+      {!isUnderWay && (
+        <Check label={t('Have the source read its tables again')} value={fromSnapshot} onChange={setFromSnapshot} />
+      )}
+      {reload && (
+        <Notice tone={reload.problem ? 'bad' : 'quiet'}>
+          {reload.state}. {reload.problem ?? t('Records left: {count}.', { count: count(reload.backlog) })}
+        </Notice>
+      )}
+      <Warnings of={reload?.warnings} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,126 @@
+// What is wrong with a connector, with the buttons that mend it.
+import { call, path, query } from '../../lib/api';
+import { splitList } from '../../lib/draft';
+import { moment } from '../../lib/format';
+import { t } from '../../lib/language';
+import { link } from '../../lib/route';
+import type { Config, Details } from '../../lib/types';
+import { Action, Code, Dialog, Notice, open, tell, Warnings } from '../../parts/basics';
+import { toneOf } from '../../parts/health';
+import { actions } from '../connectors';
+
+export function Problems({ connector, showsWarnings }: { connector: Details; showsWarnings: boolean }) {
+  return (
+    <>
+      {connector.reason && <Failure connector={connector} />}
+      {showsWarnings && <DataWarnings connector={connector} />}
+      {showsWarnings && <Warnings of={[...(connector.status.warnings ?? []), ...(connector.warnings ?? [])]} />}
+    </>
+  );
+}
+
+function Failure({ connector }: { connector: Details }) {
+  const { name, status, since, next_try, rights } = connector;
+  const trace = status.connector.trace ?? status.tasks.find((task) => task.trace)?.trace;
+  const record = status.tasks.find((task) => task.failed_record)?.failed_record;
+
+  return (
+    <Notice tone={toneOf(connector.health)}>
+      <strong class="sentence">{connector.reason}</strong>
+      <small>
+        {since && t('Since {time}.', { time: moment(since) })}{' '}
+        {next_try && t('It is started again at {time}.', { time: moment(next_try) })}
+        {connector.health === 'STALLED' && t('It goes on by itself when the cause is gone.')}
+      </small>
+      {trace && trace.trim() !== connector.reason && (
+        <details>
+          <summary>{t('The whole message')}</summary>
+          <Code text={trace} />
+        </details>
+      )}
+      {trace && (
+        <div class="buttons">
+          <Action
+            allowed={rights.includes('alter')}
+            done={t('Done.')}
+            onClick={() => actions['Restart what failed'](name)}
+          >
+            {t('Restart what failed')}
+          </Action>
+          {record && <RecordButtons connector={connector} record={record} />}
+          <a class="button" href={link('connectors', name, 'config')}>
+            {t('Change the configuration')}
+          </a>
+        </div>
+      )}
+    </Notice>
+  );
+}
+
+const skipKey = 'errors.skip.records';
+
+/** RecordButtons is for the record at which a sink has failed. Its id begins with topic:partition:offset. */
+function RecordButtons({ connector, record }: { connector: Details; record: string }) {
+  const [topic, partition, offset] = record.split(/[:@]/);
+
+  async function skip() {
+    const configPath = path`/connectors/${connector.name}/config`;
+    const skipped = splitList((await call<Config>('GET', configPath))[skipKey]);
+    await call('PATCH', configPath, { [skipKey]: [...new Set([...skipped, record])].join(',') });
+    tell(t('Done.'));
+  }
+
+  const askToSkip = () =>
+    open(
+      <Dialog title={t('Skip the record')} action={t('Skip the record')} danger onSubmit={skip}>
+        <p>{t('The sink goes on without the record {id}. It will be missing in the target.', { id: record })}</p>
+      </Dialog>,
+    );
+
+  return (
+    <>
+      <a class="button" href={link('topics', topic) + query({ partition, from: offset, open: 1 })}>
+        {t('Show the record')}
+      </a>
+      <Action allowed={connector.rights.includes('alter-configs')} onClick={askToSkip}>
+        {t('Skip the record')}
+      </Action>
+    </>
+  );
+}
+
+function DataWarnings({ connector }: { connector: Details }) {
+  const { name, status } = connector;
+  const current = status.tasks.flatMap((task) => task.warning?.split('\n') ?? []);
+  const warnings = [...new Set([...current, ...(status.earlier_warnings ?? [])])];
+  if (!warnings.length) return null;
+
+  const askToAcknowledge = () =>
+    open(
+      <Dialog
+        title={t('Acknowledge')}
+        action={t('Acknowledge')}
+        onSubmit={() => call('DELETE', path`/api/v1/connectors/${name}/warnings`)}
+      >
+        <p>{t('The warnings are removed, and tasks that show one are restarted. That mends no data.')}</p>
+      </Dialog>,
+    );
+
+  return (
+    <Notice tone="warn">
+      {warnings.map((text) => (
+        <p class="sentence">{text}</p>
+      ))}
+      <div class="buttons">
+        {connector.skipped > 0 && (
+          <a class="button" href={link('connectors', name, 'dead-letters')}>
+            {t('Show dead letters')}
+          </a>
+        )}
+        <Action allowed={connector.rights.includes('alter')} onClick={askToAcknowledge}>
+          {t('Acknowledge')}
+        </Action>
+      </div>
+    </Notice>
+  );
+}

@@ -1,0 +1,145 @@
+// The editor for the configuration of a connector. The form and the JSON are two views of one draft.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { call, CallError, messageOf, path } from '../lib/api';
+import { draftAsJSON, parseDraft, withValue } from '../lib/draft';
+import { t } from '../lib/language';
+import type { Config, Validation } from '../lib/types';
+import { Action, Choice, Notice } from './basics';
+import { type Findings, Form } from './form';
+
+/** validate asks the server what is wrong with a draft. If it is complete, the plugin also connects to its system. */
+const validate = (draft: Config, signal?: AbortSignal) =>
+  call<Validation>('PUT', path`/connector-plugins/${draft['connector.class']}/config/validate`, draft, { signal });
+
+function findingsOf(validation?: Validation): Findings {
+  return Object.fromEntries(validation?.configs.flatMap(({ value }) => (value ? [[value.name, value]] : [])) ?? []);
+}
+
+export function Editor(props: {
+  first: Config;
+  isNew: boolean;
+  allowed: boolean;
+  saveText: string;
+  save(draft: Config): Promise<void>;
+  footer?(draft: Config): ComponentChildren;
+}) {
+  const [draft, setDraft] = useState(props.first);
+  const [json, setJSON] = useState<{ text: string; error?: string }>(); // while it is shown instead of the form
+  const [checked, setChecked] = useState<{ draft: Config; findings: Findings; errors: number }>();
+  const [problem, setProblem] = useState('');
+  const [work, setWork] = useState('');
+  const element = useRef<HTMLDivElement>(null);
+
+  // Without a name, a validation ends before the plugin connects. It tells the values that keys can have.
+  const [suggestions, setSuggestions] = useState<Findings>({});
+  useEffect(() => {
+    if (!props.allowed) return;
+    validate({ 'connector.class': props.first['connector.class'] }).then(
+      (validation) => setSuggestions(findingsOf(validation)),
+      () => {}, // the fields then have no suggestions
+    );
+  }, []);
+
+  useEffect(() => {
+    if (checked?.errors) element.current!.querySelector<HTMLElement>('[aria-invalid=true]')?.focus();
+  }, [checked]);
+
+  async function run(text: string, task: () => Promise<unknown>) {
+    if (json?.error || work) return;
+    setWork(text);
+    setProblem('');
+    await task().catch((error) => setProblem(messageOf(error)));
+    setWork('');
+  }
+
+  async function check() {
+    const validation = await validate(draft);
+    const findings = findingsOf(validation);
+    setChecked({ draft, findings, errors: validation.error_count });
+    if (Object.values(findings).some((finding) => finding?.errors.length || finding?.warnings)) setJSON(undefined);
+    return validation.error_count;
+  }
+
+  // The server validates a draft when it is saved. Only a call of its own tells which key each error belongs to.
+  async function save() {
+    try {
+      await props.save(draft);
+    } catch (error) {
+      const isInvalid = error instanceof CallError && error.status === 400;
+      if (!isInvalid || !(await check())) throw error;
+    }
+  }
+
+  function editJSON(text: string) {
+    try {
+      setDraft(parseDraft(text));
+      setJSON({ text });
+    } catch (error) {
+      setJSON({ text, error: messageOf(error) });
+    }
+  }
+
+  // A finding is about the value that was checked.
+  const findings = Object.fromEntries(
+    Object.entries(checked?.findings ?? {}).filter(([key]) => checked?.draft[key] === draft[key]),
+  );
+  const warnings = Object.values(findings).filter((finding) => finding?.warnings).length;
+
+  return (
+    <div class="editor" ref={element}>
+      <div class="toolbar">
+        <Choice
+          label={t('View')}
+          value={json ? 'json' : 'form'}
+          options={[
+            ['form', t('Form')],
+            ['json', 'JSON'],
+          ]}
+          onChange={(view) => json?.error || setJSON(view === 'json' ? { text: draftAsJSON(draft) } : undefined)}
+        />
+      </div>
+
+      {json ? (
+        <textarea
+          class="json"
+          aria-label="JSON"
+          spellcheck={false}
+          value={json.text}
+          onInput={(event) => editJSON(event.currentTarget.value)}
+        />
+      ) : (
+        <Form
+          draft={draft}
+          isNew={props.isNew}
+          findings={findings}
+          suggestions={suggestions}
+          set={(key, value) => setDraft((draft) => withValue(draft, key, value))}
+        />
+      )}
+
+      <footer class="bar">
+        {(json?.error || problem) && <Notice tone="bad">{json?.error || problem}</Notice>}
+        <Action kind="primary" allowed={props.allowed} onClick={() => run(t('Saving…'), save)}>
+          {props.saveText}
+        </Action>
+        <Action allowed={props.allowed} onClick={() => run(t('Testing…'), check)}>
+          {t('Test connection')}
+        </Action>
+        <span role="status">
+          {work || (checked?.draft === draft && <Verdict errors={checked.errors} warnings={warnings} />)}
+        </span>
+        <div class="actions">{props.footer?.(draft)}</div>
+      </footer>
+    </div>
+  );
+}
+
+function Verdict({ errors, warnings }: { errors: number; warnings: number }) {
+  if (errors)
+    return (
+      <span class="verdict bad">{t('Problems: {count}. They are shown at their fields.', { count: errors })}</span>
+    );
+  if (warnings) return <span class="verdict warn">{t('It works. Warnings: {count}.', { count: warnings })}</span>;
+  return <span class="verdict good">{t('No problem was found.')}</span>;
+}

@@ -1,0 +1,264 @@
+// One user's afternoon, with the keyboard alone. Each test builds on those before it.
+import assert from 'node:assert/strict';
+import { after, afterEach, test } from 'node:test';
+import { api, database, eventually, inspect, keyboardOf, launch, openPage, server } from './browser.js';
+
+const browser = await launch();
+const { page, errors } = await openPage(browser);
+const keyboard = keyboardOf(page);
+after(() => browser.close());
+afterEach(() => assert.deepEqual(errors.splice(0), []));
+
+const see = (text) => page.getByText(text).filter({ visible: true }).first().waitFor();
+const health = (text) => page.locator('.title .badge', { hasText: text }).waitFor({ timeout: 60_000 });
+const visit = (address) => page.goto(`${server}/ui/#/${address}`);
+const countIn = (table) => () => database('target', `SELECT count(*) FROM ${table}`);
+
+const sink = 'shop-to-jdbc';
+const uglyName = '<img src=x onerror=alert(1)> a/b?c#d % שלום ' + 'long'.repeat(40);
+
+test('a wrong password is refused, and the right one leads to an empty console', async () => {
+  await keyboard.type('User', 'admin');
+  await keyboard.type('Password', 'wrong');
+  await keyboard.button('Log in');
+  await see('the credentials are not valid');
+  assert.match(errors.splice(0).join(), /401/);
+  await inspect(page, 'login');
+
+  await keyboard.type('Password', 'admin-password');
+  await keyboard.button('Log in');
+  await see('There are no connectors yet.');
+  await inspect(page, 'empty');
+});
+
+test('a source is made with the form, which shows a problem at its field', async () => {
+  await keyboard.link('Create the first connector');
+  await inspect(page, 'gallery');
+  await keyboard.link(/^mysql/);
+  const settings = {
+    name: 'shop',
+    'database.hostname': '127.0.0.1',
+    'database.port': process.env.SOURCE_PORT,
+    'database.user': 'penstock',
+    'database.password': 'wrong',
+    'topic.prefix': 'shop',
+    'database.include.list': 'shop',
+  };
+  for (const [key, value] of Object.entries(settings)) await keyboard.type(key, value);
+  await keyboard.button('Test connection');
+  await page
+    .locator('.field:has([aria-invalid=true])', { hasText: /denied/i })
+    .first()
+    .waitFor();
+  await inspect(page, 'form');
+
+  await keyboard.type('database.password', 'penstock');
+  await keyboard.button('Test connection');
+  await see(/No problem was found|It works/);
+  await keyboard.button('Create');
+  await health('Healthy');
+  await see('shop.shop.orders');
+});
+
+test('a sink needs only its database, and the rows arrive', async () => {
+  await keyboard.link('Add a sink for these topics');
+  await keyboard.link(/^jdbc-sink/);
+  await keyboard.type('connection.url', `jdbc:postgresql://127.0.0.1:${process.env.TARGET_PORT}/postgres`);
+  await keyboard.type('connection.user', 'postgres');
+  await keyboard.type('connection.password', 'secret');
+  await keyboard.check(/^Go on after a record that fails/);
+  await keyboard.button('Create');
+
+  await health('Healthy');
+  await see('1,006');
+  await eventually(countIn('shop_shop_orders'), '1000');
+});
+
+test('a pasted configuration becomes a connector', async () => {
+  const config = {
+    'connector.class': 'datagen',
+    'kafka.topic': 'clicks',
+    quickstart: 'orders',
+    'records.per.second': 2000,
+  };
+  const paste = 'JSON or properties of Kafka Connect or Debezium';
+  await keyboard.keys('g', 'n');
+  await keyboard.type(paste, '{"name": "clicks",\n "config": }');
+  await keyboard.button('Continue');
+  await page.getByRole('alert').waitFor();
+
+  await keyboard.type(paste, JSON.stringify({ name: uglyName, config }));
+  await keyboard.button('Continue');
+  await keyboard.button('Create');
+  await health('Healthy');
+
+  await keyboard.keys('g', 'n');
+  await keyboard.type(
+    paste,
+    '# a comment\nname=drain\nconnector.class = blackhole\ntopics.regex: cli\\\n  cks\\\\w*\n',
+  );
+  await keyboard.button('Continue');
+  await keyboard.button('Create');
+  await health('Healthy');
+  assert.equal((await api('GET', '/connectors/drain/config'))['topics.regex'], 'clicks\\w*');
+});
+
+test('a database that is gone is named within 3 seconds, and the source goes on when it is back', async (t) => {
+  await keyboard.keys('g', 'c');
+  await keyboard.link('shop');
+  await health('Healthy');
+
+  const start = Date.now();
+  await database('kill-source');
+  await page.locator('main .notice', { hasText: process.env.SOURCE_PORT }).waitFor();
+  const took = Date.now() - start;
+  t.diagnostic(`the reason was shown after ${took} ms`);
+  await inspect(page, 'waiting');
+
+  await database('start-source');
+  await database('source', "INSERT INTO shop.customers VALUES (4, 'Barbara', NULL)");
+  await health('Healthy');
+  await eventually(countIn('shop_shop_customers'), '4');
+  assert.ok(took <= 3000);
+});
+
+test('a dead letter is shown and replayed', async () => {
+  await database('target', 'ALTER TABLE shop_shop_products ADD CONSTRAINT cheap CHECK (price < 100)');
+  await database('source', "INSERT INTO shop.products VALUES (4, 'Truffle', 900)");
+  await keyboard.link(sink);
+  await see('Show dead letters');
+  await inspect(page, 'warning');
+  await keyboard.link('Show dead letters');
+  await keyboard.button('Show');
+  await see('"Truffle"');
+  await inspect(page, 'dead-letter');
+  await keyboard.keys('Escape');
+
+  await database('target', 'ALTER TABLE shop_shop_products DROP CONSTRAINT cheap');
+  await keyboard.button('Replay');
+  await keyboard.button('Replay');
+  await page.locator('.badge', { hasText: 'Replayed' }).waitFor();
+  await eventually(countIn('shop_shop_products'), '4');
+});
+
+test('a change keeps the password, and the record that then fails can be seen and skipped', async () => {
+  await keyboard.link('Configuration');
+  await keyboard.check(/^Go on after a record that fails/);
+  await keyboard.button('Save');
+  await see('Saved.');
+  await eventually(async () => (await api('GET', `/api/v1/connectors/${sink}`)).health, 'HEALTHY');
+
+  await database('target', 'ALTER TABLE shop_shop_products ADD CONSTRAINT cheap CHECK (price < 1000)');
+  await database('source', "INSERT INTO shop.products VALUES (5, 'Caviar', 5000), (6, 'Leek', 1)");
+  await health('Failed');
+  await inspect(page, 'failed');
+  await keyboard.link('Show the record');
+  await page.getByRole('dialog').getByText('"Caviar"').waitFor();
+
+  await page.goBack();
+  await keyboard.button('Skip the record');
+  await keyboard.button('Skip the record');
+  await health('Healthy');
+  await eventually(() => database('target', 'SELECT name FROM shop_shop_products WHERE id > 4'), 'Leek');
+});
+
+test('a table is loaded again', async () => {
+  await database('target', 'DELETE FROM shop_shop_customers');
+
+  await visit('connectors/shop');
+  await keyboard.button('Load a table again');
+  await keyboard.type('Tables', 'shop.customers');
+  await keyboard.button('Load');
+
+  await eventually(countIn('shop_shop_customers'), '4');
+});
+
+test('a position is moved after a preview', async () => {
+  await visit('connectors/drain/position');
+  await keyboard.button('Move the position');
+  await keyboard.button('Preview');
+  await see('Afterwards');
+  await inspect(page, 'move');
+
+  await keyboard.button('Move');
+  await see('The position was moved.');
+  await health('Healthy');
+});
+
+test('a search finds one record, and shows large numbers as they are', async () => {
+  await database(
+    'source',
+    "CREATE TABLE shop.big (id BIGINT PRIMARY KEY, t TEXT); INSERT INTO shop.big VALUES (9007199254740993, '<b>Needle</b>'), (1, 'hay')",
+  );
+  await eventually(countIn('shop_shop_big'), '2');
+
+  await visit('topics/shop.shop.big');
+  await keyboard.type('Text in the key, the value or a header', 'needle');
+  await keyboard.button('Search');
+  await see(/Scanned (\d) of \1. Found: 1/);
+  await keyboard.keys('j', 'Enter');
+
+  await page.getByRole('dialog').getByText('"id": 9007199254740993').first().waitFor();
+  await inspect(page, 'record');
+  await keyboard.keys('Escape');
+});
+
+test('a user who may only look sees one connector, and can change nothing', async () => {
+  await visit('security');
+  await keyboard.button('New user');
+  await keyboard.type('Name', 'viewer');
+  await keyboard.type('Password', 'viewer-password');
+  await keyboard.button('Create');
+  await page.getByRole('cell', { name: 'viewer' }).waitFor();
+  await keyboard.button('New rule');
+  await keyboard.type('Who', 'User:viewer');
+  await keyboard.keys('Tab', 'ArrowDown');
+  await keyboard.type('Name', 'dra*');
+  await inspect(page, 'rule');
+  await keyboard.button('Create');
+  await see('connector:dra*');
+
+  const other = await openPage(browser);
+  await other.page.getByLabel('User').fill('viewer');
+  await other.page.getByLabel('Password').fill('viewer-password');
+  await other.page.keyboard.press('Enter');
+  await other.page.getByRole('navigation').getByRole('link', { name: 'Connectors' }).click();
+  await other.page.getByRole('button', { name: 'All 1' }).waitFor();
+  await other.page.getByRole('link', { name: 'drain' }).click();
+  await other.page.getByRole('button', { name: 'Pause', disabled: true }).waitFor();
+  await other.page.getByRole('button', { name: 'Log out' }).click();
+  await other.page.getByRole('button', { name: 'Log in' }).waitFor();
+  assert.deepEqual(
+    other.errors.filter((error) => !error.includes('401')),
+    [],
+  );
+  await other.page.close();
+});
+
+test('data is marked as stale while the server does not answer', async () => {
+  await visit('connectors');
+  await see('drain');
+
+  await page.route('**/api/**', () => {}); // no answer, and no error
+  await see('What you see is from');
+  await inspect(page, 'stale');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+
+  await page.getByText('What you see is from').waitFor({ state: 'detached' });
+});
+
+test('each page is accessible in both themes and languages', async () => {
+  const ofSink = ['', '/config', '/position', '/logs', '/history'].map((tab) => `connectors/${sink}${tab}`);
+  const ofTopic = ['', '/partitions', '/settings', '/connectors'].map((tab) => `topics/shop.shop.orders${tab}`);
+  const others = `connectors connectors/drain connectors/${encodeURIComponent(uglyName)} new new/elasticsearch topics groups
+    groups/connect-${sink} schemas schemas/shop.shop.orders-value plugins plugins/datagen workers alerts security audit`;
+
+  for (const look of ['light', 'dark']) {
+    for (const address of ['', ...ofSink, ...ofTopic, ...others.split(/\s+/)]) {
+      await visit(address);
+      await page.waitForTimeout(process.env.PICTURES ? 500 : 100);
+      await inspect(page, `${look}-${address.replace(/\W+/g, '-').slice(0, 40)}`);
+    }
+    if (look === 'light') await keyboard.button('Dark').then(() => keyboard.button('中文'));
+  }
+});

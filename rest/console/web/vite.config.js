@@ -1,0 +1,4 @@
+export default {
+  base: './',
+  build: { outDir: '../dist', emptyOutDir: true, modulePreload: { polyfill: false } },
+};

@@ -1,0 +1,222 @@
+package rest
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/browse"
+)
+
+// Limits of lists.
+const (
+	defaultPageSize = 50
+	maxPageSize     = 500
+	maxInOverview   = 10
+	maxShownTopics  = 100
+	maxNeighbors    = 20
+)
+
+// routeOverview adds the calls that tell how connectors and workers are doing. Any worker answers them.
+func (s *Server) routeOverview(engine *gin.Engine) {
+	group := engine.Group("/api/v1", s.requireReady)
+	group.GET("/overview", respond(s.getOverview))
+	group.GET("/connectors", respond(s.listSummaries))
+	group.GET("/connectors/:name", respond(s.getDetails))
+	group.GET("/series", respond(s.getSeries))
+	group.GET("/node", respond(s.getNode))
+	group.GET("/workers", respond(s.listWorkers))
+	group.GET("/plugins", respond(s.listPluginDetails))
+}
+
+// parseSelection returns the part of a list that a call asks for. others are further parameters of the call.
+func parseSelection(c *gin.Context, others ...string) (selection browse.Selection, err error) {
+	if err := checkQuery(c, append(others, "q", "offset", "limit")...); err != nil {
+		return selection, err
+	}
+
+	selection.Text = c.Query("q")
+	if selection.Offset, err = strconv.Atoi(c.DefaultQuery("offset", "0")); err != nil || selection.Offset < 0 {
+		return selection, api.Errorf(http.StatusBadRequest, "query parameter offset must be 0 or more")
+	}
+	selection.Limit, err = strconv.Atoi(c.DefaultQuery("limit", strconv.Itoa(defaultPageSize)))
+	if err != nil || selection.Limit < 1 || selection.Limit > maxPageSize {
+		return selection, api.Errorf(http.StatusBadRequest, "query parameter limit must be from 1 to %d", maxPageSize)
+	}
+	return selection, nil
+}
+
+// summaryOrders has the values of the parameter sort. Connectors that are equal stay in the order of their names.
+var summaryOrders = map[string]func(a, b *api.ConnectorSummary) int{
+	"name":   func(_, _ *api.ConnectorSummary) int { return 0 },
+	"plugin": func(a, b *api.ConnectorSummary) int { return strings.Compare(a.Plugin, b.Plugin) },
+	"health": func(a, b *api.ConnectorSummary) int {
+		return slices.Index(api.Conditions, a.Health) - slices.Index(api.Conditions, b.Health)
+	},
+	"rate":    func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Rate), orZero(a.Rate)) },
+	"lag":     func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Lag), orZero(a.Lag)) },
+	"delay":   func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Delay), orZero(a.Delay)) },
+	"skipped": func(a, b *api.ConnectorSummary) int { return cmp.Compare(b.Skipped, a.Skipped) },
+}
+
+func orZero[T any](pointer *T) (value T) {
+	if pointer != nil {
+		return *pointer
+	}
+	return value
+}
+
+// connectorList is the answer to GET /api/v1/connectors.
+type connectorList struct {
+	api.Page[*api.ConnectorSummary]
+	Counts map[api.Condition]int `json:"counts"` // without the filter by health
+}
+
+func (s *Server) listSummaries(c *gin.Context) (response, error) {
+	selection, err := parseSelection(c, "health", "plugin", "worker", "sort")
+	if err != nil {
+		return response{}, err
+	}
+	order, isKnown := summaryOrders[c.DefaultQuery("sort", "name")]
+	if !isKnown {
+		return response{}, api.Errorf(http.StatusBadRequest, "sort must be name, plugin, health, rate, lag, delay or skipped")
+	}
+	health, plugin, worker := api.Condition(c.Query("health")), c.Query("plugin"), c.Query("worker")
+	if health != "" && !slices.Contains(api.Conditions, health) {
+		return response{}, api.Errorf(http.StatusBadRequest, "health must be one of %v", api.Conditions)
+	}
+
+	view := s.currentView()
+	list := connectorList{Counts: map[api.Condition]int{}}
+	list.Items = slices.DeleteFunc(view.visibleTo(sessionOf(c)), func(summary *api.ConnectorSummary) bool {
+		_, isOnWorker := summary.Workers[worker]
+		if !selection.Matches(summary.Name) || plugin != "" && summary.Plugin != plugin || worker != "" && !isOnWorker {
+			return true
+		}
+		list.Counts[summary.Health]++
+		return health != "" && summary.Health != health
+	})
+
+	slices.SortStableFunc(list.Items, order)
+	list.Items, list.Total, list.Warnings = browse.Cut(selection, list.Items), len(list.Items), view.warnings
+	return success(list), nil
+}
+
+func (s *Server) getOverview(c *gin.Context) (response, error) {
+	view := s.currentView()
+	visible := view.visibleTo(sessionOf(c))
+	overview := api.Overview{Connectors: map[api.Condition]int{}, Events: []api.Event{}, Warnings: view.warnings}
+	for _, summary := range visible {
+		overview.Connectors[summary.Health]++
+		overview.Lag += orZero(summary.Lag)
+		if summary.Type == "sink" {
+			overview.RateOut += orZero(summary.Rate)
+		} else {
+			overview.RateIn += orZero(summary.Rate)
+		}
+	}
+
+	overview.Troubled = firstOf(visible, summaryOrders["health"], func(summary *api.ConnectorSummary) bool {
+		return summary.Reason != "" || summary.HasWarnings
+	})
+	overview.Behind = firstOf(visible, summaryOrders["lag"], func(summary *api.ConnectorSummary) bool {
+		return orZero(summary.Lag) > 0
+	})
+
+	latestFirst := func(a, b *api.ConnectorSummary) int { return strings.Compare(b.Since, a.Since) }
+	for _, summary := range firstOf(visible, latestFirst, func(*api.ConnectorSummary) bool { return true }) {
+		overview.Events = append(overview.Events, s.worker.Events(summary.Name)...)
+	}
+	slices.SortStableFunc(overview.Events, func(a, b api.Event) int { return b.At.Compare(a.At) })
+	overview.Events = overview.Events[:min(len(overview.Events), maxInOverview)]
+	return success(overview), nil
+}
+
+// firstOf returns the first few of the wanted connectors in an order.
+func firstOf(
+	all []*api.ConnectorSummary, order func(a, b *api.ConnectorSummary) int, isWanted func(*api.ConnectorSummary) bool,
+) []api.ConnectorSummary {
+	wanted := slices.DeleteFunc(slices.Clone(all), func(summary *api.ConnectorSummary) bool { return !isWanted(summary) })
+	slices.SortStableFunc(wanted, order)
+
+	first := []api.ConnectorSummary{}
+	for _, summary := range wanted[:min(len(wanted), maxInOverview)] {
+		first = append(first, *summary)
+	}
+	return first
+}
+
+func (s *Server) getDetails(c *gin.Context) (response, error) {
+	name, session := pathParam(c, "name"), sessionOf(c)
+	details, err := s.worker.Details(name)
+	if err != nil {
+		return response{}, err
+	}
+
+	view := s.currentView()
+	details.TaskTraffic, details.Warnings = append([]api.TaskTraffic{}, view.tasks[name]...), view.warnings
+	for _, task := range details.TaskTraffic {
+		details.Add(task.Traffic)
+	}
+	details.Rights = rightsOn(session, access.Connector, name)
+
+	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
+	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
+	details.Neighbors = []api.ConnectorSummary{}
+	for _, other := range s.usersOf(session, topics) {
+		if other.Type != details.Type && len(details.Neighbors) < maxNeighbors {
+			details.Neighbors = append(details.Neighbors, *other)
+		}
+	}
+	return success(details), nil
+}
+
+// usersOf returns the connectors that the caller may see, and that have used one of the topics.
+func (s *Server) usersOf(session *access.Session, topics []string) (users []*api.ConnectorSummary) {
+	byTopic := s.currentView().byTopic()
+	isSeen := map[*api.ConnectorSummary]bool{}
+	for _, topic := range topics {
+		for _, summary := range byTopic[topic] {
+			if !isSeen[summary] && maySee(session, summary.Name) {
+				users = append(users, summary)
+			}
+			isSeen[summary] = true
+		}
+	}
+	return users
+}
+
+// rightsOn returns the operations that a session may do on a resource.
+func rightsOn(session *access.Session, t access.ResourceType, name string) []string {
+	allowed := []string{}
+	for _, op := range t.Operations() {
+		if session.IsAllowed(op, t, name) {
+			allowed = append(allowed, op.String())
+		}
+	}
+	return allowed
+}
+
+func (s *Server) listPluginDetails(c *gin.Context) (response, error) {
+	ctx, cancel := requestContext(c)
+	defer cancel()
+
+	page := s.worker.PluginDetails(ctx)
+	if session := sessionOf(c); !session.IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
+		page.Items = slices.DeleteFunc(page.Items, func(plugin api.PluginDetails) bool {
+			mayUse := func(name string) bool { return session.IsAllowed(access.Describe, access.Plugin, name) }
+			return !mayUse(plugin.Name) && !slices.ContainsFunc(plugin.Aliases, mayUse)
+		})
+		for i := range page.Items {
+			page.Items[i].Path = ""
+		}
+		page.Total, page.Warnings = len(page.Items), nil
+	}
+	return success(page), nil
+}

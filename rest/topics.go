@@ -1,0 +1,123 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/penstockio/penstock/access/audit"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/browse"
+)
+
+// routeTopics adds the calls for topics and consumer groups. Any worker answers them.
+func (s *Server) routeTopics(engine *gin.Engine) {
+	type browser = *browse.Browser
+
+	group := engine.Group("/api/v1", s.requireReady)
+	group.GET("/topics", respond(listWith(s, browser.Topics)))
+	group.GET("/topics/:topic", respond(s.getTopic))
+	group.POST("/topics/:topic", respond(s.changeTopic(http.StatusCreated, browser.CreateTopic)))
+	group.PATCH("/topics/:topic", respond(s.changeTopic(http.StatusNoContent, browser.AlterTopic)))
+	group.DELETE("/topics/:topic", respond(s.deleteWith("topic", browser.DeleteTopic)))
+	group.POST("/topics/:topic/search", respond(s.searchTopic))
+
+	group.GET("/groups", respond(listWith(s, browser.Groups)))
+	group.GET("/groups/:group", respond(s.getGroup))
+	group.PATCH("/groups/:group/offsets", respond(s.resetGroup))
+	group.DELETE("/groups/:group", respond(s.deleteWith("group", browser.DeleteGroup)))
+}
+
+func listWith[T any](s *Server, list func(*browse.Browser, context.Context, browse.Selection) (T, error)) handler {
+	return func(c *gin.Context) (response, error) {
+		selection, err := parseSelection(c)
+		if err != nil {
+			return response{}, err
+		}
+
+		ctx, cancel := requestContext(c)
+		defer cancel()
+		page, err := list(s.worker.Browser(), ctx, selection)
+		return success(page), err
+	}
+}
+
+// deleteWith returns a handler that deletes what a parameter of the path names.
+func (s *Server) deleteWith(param string, remove func(*browse.Browser, context.Context, string) error) handler {
+	return func(c *gin.Context) (response, error) {
+		if err := checkQuery(c); err != nil {
+			return response{}, err
+		}
+
+		ctx, cancel := requestContext(c)
+		defer cancel()
+		return response{status: http.StatusNoContent}, remove(s.worker.Browser(), ctx, pathParam(c, param))
+	}
+}
+
+func (s *Server) getTopic(c *gin.Context) (response, error) {
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	details, err := s.worker.Browser().Topic(ctx, pathParam(c, "topic"))
+
+	details.Connectors = []string{}
+	for _, user := range s.usersOf(sessionOf(c), []string{details.Name}) {
+		details.Connectors = append(details.Connectors, user.Name)
+	}
+	return success(details), err
+}
+
+func (s *Server) changeTopic(status int, apply func(*browse.Browser, context.Context, string, api.TopicChange) error) handler {
+	return func(c *gin.Context) (response, error) {
+		var change api.TopicChange
+		if err := decodeOnlyBody(c, &change); err != nil {
+			return response{}, err
+		}
+
+		ctx, cancel := requestContext(c)
+		defer cancel()
+		return response{status: status}, apply(s.worker.Browser(), ctx, pathParam(c, "topic"), change)
+	}
+}
+
+// decodeOnlyBody is decodeBody for a call without query parameters.
+func decodeOnlyBody(c *gin.Context, v any) error {
+	if err := checkQuery(c); err != nil {
+		return err
+	}
+	return decodeBody(c, v)
+}
+
+func (s *Server) searchTopic(c *gin.Context) (response, error) {
+	var search api.Search
+	if err := decodeOnlyBody(c, &search); err != nil {
+		return response{}, err
+	}
+	topic := pathParam(c, "topic")
+	sessionOf(c).Record(audit.Check, "topic:"+topic, "its records are read through the REST interface")
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	result, err := s.worker.Browser().Search(ctx, topic, search)
+	return success(result), err
+}
+
+func (s *Server) getGroup(c *gin.Context) (response, error) {
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	details, err := s.worker.Browser().Group(ctx, pathParam(c, "group"))
+	return success(details), err
+}
+
+func (s *Server) resetGroup(c *gin.Context) (response, error) {
+	var reset api.GroupReset
+	if err := decodeOnlyBody(c, &reset); err != nil {
+		return response{}, err
+	}
+
+	ctx, cancel := requestContext(c)
+	defer cancel()
+	moves, err := s.worker.Browser().ResetGroup(ctx, pathParam(c, "group"), reset)
+	return success(moves), err
+}

@@ -1,0 +1,182 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/worker/errs"
+)
+
+// Groups returns the consumer groups that the caller may see.
+func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSummary], error) {
+	return withAdmin(ctx, b, func(admin *kadm.Client) (page api.Page[api.GroupSummary], err error) {
+		listed, err := admin.ListGroups(ctx)
+		if err != nil {
+			return page, fmt.Errorf("listing the groups: %w", err)
+		}
+		names := slices.DeleteFunc(listed.Groups(), func(name string) bool {
+			return listed[name].ProtocolType == "connect" || !s.Matches(name) || !maySee(ctx, access.Group, name)
+		})
+
+		page = api.Page[api.GroupSummary]{Items: []api.GroupSummary{}, Total: len(names)}
+		if names = Cut(s, names); len(names) == 0 { // that would ask for all
+			return page, nil
+		}
+		lags, err := admin.Lag(ctx, names...)
+		if err != nil {
+			return page, fmt.Errorf("asking for the lag of groups: %w", err)
+		}
+		for _, group := range lags.Sorted() {
+			if err := group.Error(); err != nil {
+				page.Warnings = append(page.Warnings, fmt.Sprintf("the lag of %s is not known: %v", group.Group, err))
+			}
+			page.Items = append(page.Items, describeGroup(ctx, group).GroupSummary)
+		}
+		return page, nil
+	})
+}
+
+func describeGroup(ctx context.Context, group kadm.DescribedGroupLag) api.GroupDetails {
+	details := api.GroupDetails{
+		GroupSummary: api.GroupSummary{Name: group.Group, State: group.State, Members: len(group.Members)},
+		Partitions:   []api.GroupPartition{},
+	}
+	for _, lag := range group.Lag.Sorted() {
+		if !maySee(ctx, access.Topic, lag.Topic) {
+			continue
+		}
+
+		p := api.GroupPartition{
+			Topic:     lag.Topic,
+			Partition: lag.Partition,
+			Committed: lag.Commit.At,
+			End:       lag.End.Offset,
+			Lag:       lag.Lag,
+		}
+		if lag.Member != nil {
+			p.Client = lag.Member.ClientID
+		}
+		details.Lag += max(lag.Lag, 0)
+		details.Partitions = append(details.Partitions, p)
+	}
+	return details
+}
+
+func findGroup(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedGroupLag, error) {
+	groups, err := admin.Lag(ctx, name)
+	group := groups[name]
+	if group.State == "Dead" {
+		err = kerr.GroupIDNotFound
+	}
+	return group, explain(cmp.Or(err, group.Error()), "group "+name, "")
+}
+
+// Group returns the offsets of a group.
+func (b *Browser) Group(ctx context.Context, name string) (api.GroupDetails, error) {
+	return withAdmin(ctx, b, func(admin *kadm.Client) (api.GroupDetails, error) {
+		group, err := findGroup(ctx, admin, name)
+		details := describeGroup(ctx, group)
+		details.Partitions = Cut(Selection{Limit: maxPartitions}, details.Partitions)
+		return details, err
+	})
+}
+
+// ResetGroup moves the offsets of a group without members, in all topics for which it has some.
+func (b *Browser) ResetGroup(ctx context.Context, name string, reset api.GroupReset) ([]api.OffsetMove, error) {
+	return withAdmin(ctx, b, func(admin *kadm.Client) ([]api.OffsetMove, error) {
+		group, err := findGroup(ctx, admin, name)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(group.Members) > 0:
+			return nil, hasMembersError(name)
+		case len(group.Lag) == 0:
+			return nil, errs.Errorf(errs.Invalid, "group %s has no offsets", name)
+		}
+
+		var topics []string
+		for topic := range group.Lag {
+			if !access.FromContext(ctx).Check("", access.Read, access.Topic, topic) {
+				return nil, errs.Errorf(errs.Forbidden, "that needs the right to read all topics of group %s", name)
+			}
+			topics = append(topics, topic)
+		}
+		offsets, err := offsetsAt(ctx, admin, reset.To, topics)
+		if err != nil {
+			return nil, err
+		}
+
+		moves := []api.OffsetMove{}
+		for _, o := range offsets.Sorted() {
+			move := api.OffsetMove{Topic: o.Topic, Partition: o.Partition, Old: -1, New: o.At}
+			if lag, exists := group.Lag.Lookup(o.Topic, o.Partition); exists {
+				move.Old = lag.Commit.At
+			}
+			moves = append(moves, move)
+		}
+		if reset.IsDryRun {
+			return moves, nil
+		}
+		return moves, explain(admin.CommitAllOffsets(ctx, name, offsets), "group "+name, "")
+	})
+}
+
+func hasMembersError(group string) error {
+	return errs.Errorf(errs.Invalid, "group %s has members: stop them first. If it is that of a sink, "+
+		"change the offsets of the connector instead", group)
+}
+
+// offsetsAt returns the offsets at the beginning of topics, at their end, or at a time.
+func offsetsAt(ctx context.Context, admin *kadm.Client, to string, topics []string) (kadm.Offsets, error) {
+	var listed kadm.ListedOffsets
+	at, err := time.Parse(time.RFC3339, to)
+	switch {
+	case to == api.Earliest:
+		listed, err = admin.ListStartOffsets(ctx, topics...)
+	case to == api.Latest:
+		listed, err = admin.ListCommittedOffsets(ctx, topics...)
+	case err != nil:
+		return nil, errs.Errorf(errs.Invalid, "%.100q is not earliest, latest, or a time such as 2026-01-31T10:00:00Z", to)
+	default:
+		listed, err = admin.ListOffsetsAfterMilli(ctx, max(at.UnixMilli(), 0), topics...)
+	}
+	return listed.Offsets(), explain(cmp.Or(err, listed.Error()), "topic "+strings.Join(topics, " or "), "")
+}
+
+// DeleteGroup deletes a group without members.
+func (b *Browser) DeleteGroup(ctx context.Context, name string) error {
+	if name == b.cfg.WorkerGroup {
+		return errs.Errorf(errs.Forbidden, "%s is the group of the workers", name)
+	}
+
+	answer, err := withAdmin(ctx, b, func(admin *kadm.Client) (kadm.DeleteGroupResponse, error) {
+		return admin.DeleteGroup(ctx, name)
+	})
+	if err = cmp.Or(err, answer.Err); errors.Is(err, kerr.NonEmptyGroup) {
+		return hasMembersError(name)
+	}
+	return explain(err, "group "+name, "")
+}
+
+// Workers returns the URLs of the members of the worker group.
+func (b *Browser) Workers(ctx context.Context) ([]string, error) {
+	return withAdmin(ctx, b, func(admin *kadm.Client) (urls []string, err error) {
+		groups, err := admin.DescribeGroups(ctx, b.cfg.WorkerGroup)
+		for _, member := range groups[b.cfg.WorkerGroup].Members {
+			if metadata, isWorker := member.Join.AsConnect(); isWorker && metadata.URL != "" {
+				urls = append(urls, metadata.URL)
+			}
+		}
+		return urls, explain(cmp.Or(err, groups.Error()), "group "+b.cfg.WorkerGroup, "")
+	})
+}

@@ -1,0 +1,204 @@
+package herder
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/traffic"
+)
+
+const (
+	maxSummaryReason  = 1000 // bytes
+	maxSnapshotTables = 30
+)
+
+// Summaries returns the health of all connectors without their traffic, sorted by name.
+func (h *Herder) Summaries() []api.ConnectorSummary {
+	summaries := []api.ConnectorSummary{}
+	for _, name := range h.Connectors() {
+		if summary, _, exists := h.summarize(name); exists {
+			summaries = append(summaries, summary)
+		}
+	}
+	return summaries
+}
+
+// Details returns the health, the states and the events of a connector.
+func (h *Herder) Details(name string) (api.ConnectorDetails, error) {
+	summary, states, exists := h.summarize(name)
+	if !exists {
+		return api.ConnectorDetails{}, notFoundError(name)
+	}
+
+	details := api.ConnectorDetails{ConnectorSummary: summary, Status: states, Events: h.Events(name)}
+	if withWarnings, err := h.Status(name); err == nil { // a new connector has no status yet
+		details.Status = withWarnings
+	}
+	return details, nil
+}
+
+func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo, exists bool) {
+	connector, exists := h.cfg.Configs.Get(name)
+	status, _ := h.cfg.Statuses.Connector(name)
+	status.State = cmp.Or(status.State, string(api.Unassigned))
+	states := h.states(name, connector, status)
+
+	summary := api.ConnectorSummary{
+		Name:            name,
+		Type:            states.Type,
+		Plugin:          policy.CutAtWord(connector.Config["connector.class"], maxShownName),
+		State:           states.Connector.State,
+		ConnectorHealth: states.Health(),
+		Tasks:           len(connector.Tasks),
+		RunningTasks:    states.CountTasks(api.Running),
+		FailedTasks:     states.CountTasks(api.Failed),
+		HasWarnings:     len(h.cfg.Statuses.Warnings(name)) > 0,
+		Workers:         map[string]int{status.WorkerID: 0},
+	}
+	if class := h.cfg.Runtime.Plugins().Lookup(connector.Config["connector.class"]); class != nil {
+		summary.Plugin = class.Name
+	}
+	for _, task := range states.Tasks {
+		summary.Workers[task.WorkerID]++
+		summary.HasWarnings = summary.HasWarnings || task.Warning != ""
+	}
+
+	// Tasks have no state before their first start, and the connector has not said yet that it makes none.
+	lacksStates := len(states.Tasks) < len(connector.Tasks) || connector.AppliedConfig == nil
+	if lacksStates && (summary.Health == api.Healthy || summary.Health == api.Idle) {
+		summary.ConnectorHealth = api.ConnectorHealth{Health: api.Starting}
+	}
+	summary.Reason = policy.CutAtWord(summary.Reason, maxSummaryReason)
+	if at := h.cfg.Statuses.LastEventTime(name); summary.Since == "" && !at.IsZero() {
+		summary.Since = formatTime(at.UnixMilli())
+	}
+	return summary, states, exists
+}
+
+// Events returns the recent changes in the status of a connector, the newest first.
+func (h *Herder) Events(name string) []api.Event {
+	connector, _ := h.cfg.Configs.Get(name)
+
+	events := []api.Event{}
+	for _, e := range slices.Backward(h.cfg.Statuses.Events(name)) {
+		event := api.Event{At: e.At.UTC(), Connector: name, State: api.State(e.State), Worker: e.WorkerID}
+		if e.Task != runtime.ConnectorUnit {
+			event.Task = &e.Task
+		}
+		if e.Reason != "" {
+			event.Reason = policy.CutAtWord(h.shownTrace(&e.Reason, connector.Config), maxSummaryReason)
+		}
+		events = append(events, event)
+	}
+	return events
+}
+
+// Traffic returns the numbers of the tasks that run on this worker.
+func (h *Herder) Traffic() []api.TaskTraffic {
+	var tasks []api.TaskTraffic
+	for _, t := range h.cfg.Runtime.Traffic().Tasks() {
+		task := api.TaskTraffic{
+			TaskID:   api.TaskID{Connector: t.Connector, Task: t.ID},
+			Traffic:  api.Traffic{Rate: rounded(t.Rate), Delay: rounded(t.Delay), Records: t.Records, Skipped: t.Skipped},
+			Snapshot: describeSnapshot(t.Reported),
+		}
+		if t.Lag != traffic.Unknown {
+			task.Lag = new(t.Lag)
+		}
+		tasks = append(tasks, task)
+	}
+	return tasks
+}
+
+// rounded returns a number that is short in JSON, or nil if it is not known.
+func rounded(n float64) *float64 {
+	if n == traffic.Unknown {
+		return nil
+	}
+	return new(math.Round(n*1000) / 1000)
+}
+
+// describeSnapshot returns the progress that the metrics of a plugin tell, or nil if it takes no snapshot.
+func describeSnapshot(reported map[string]float64) *api.Snapshot {
+	number := func(key string) float64 { // JSON has no NaN and no infinity
+		if n := reported[key]; n > 0 {
+			return min(n, math.MaxInt64)
+		}
+		return 0
+	}
+	if number("snapshot_tables_left") == 0 {
+		return nil
+	}
+
+	tables := []api.SnapshotTable{}
+	for key := range reported {
+		if metric, table := connectapi.SplitTargetMetric(key); metric == "snapshot_table_progress" {
+			tables = append(tables, api.SnapshotTable{Name: table, Progress: number(key)})
+		}
+	}
+	slices.SortFunc(tables, func(a, b api.SnapshotTable) int {
+		isDone := func(t api.SnapshotTable) float64 { return math.Floor(t.Progress) }
+		return cmp.Or(cmp.Compare(isDone(a), isDone(b)), cmp.Compare(b.Progress, a.Progress), strings.Compare(a.Name, b.Name))
+	})
+
+	return &api.Snapshot{
+		Rows:        number("snapshot_rows"),
+		TotalRows:   number("snapshot_total_rows"),
+		SecondsLeft: number("snapshot_seconds_left"),
+		TablesLeft:  number("snapshot_tables_left"),
+		Tables:      tables[:min(len(tables), maxSnapshotTables)],
+	}
+}
+
+// Series returns the sum of the histories that this worker has of the connectors for which isWanted returns true.
+func (h *Herder) Series(span traffic.Span, isWanted func(connector string) bool) (series api.Series) {
+	store := h.cfg.Runtime.Traffic()
+	connectors := slices.DeleteFunc(store.Connectors(), func(name string) bool { return !isWanted(name) })
+
+	for _, p := range store.Points(connectors, span, time.Now()) {
+		add := func(values []*float64, n float64) []*float64 {
+			if !p.IsKnown {
+				return append(values, nil)
+			}
+			return append(values, rounded(n))
+		}
+		series.Times = append(series.Times, p.At.Unix())
+		series.In, series.Out = add(series.In, p.In), add(series.Out, p.Out)
+		series.Skipped = add(series.Skipped, p.Skipped)
+		series.Lag, series.Delay = add(series.Lag, p.Lag), add(series.Delay, p.Delay)
+	}
+	return series
+}
+
+// PluginDetails returns the classes of connectors, each once with all its names.
+func (h *Herder) PluginDetails(ctx context.Context) api.Page[api.PluginDetails] {
+	page := api.Page[api.PluginDetails]{Items: []api.PluginDetails{}}
+	for _, info := range h.Plugins(ctx, true) {
+		if info.Error != "" {
+			page.Warnings = append(page.Warnings, info.Class+": "+info.Error)
+		}
+	}
+
+	for _, class := range h.cfg.Runtime.Plugins().All() {
+		names := class.Names()
+		page.Items = append(page.Items, api.PluginDetails{
+			Name:    class.Name,
+			Aliases: names[:len(names)-1],
+			Type:    class.Type(),
+			Version: class.Version,
+			Doc:     class.Doc,
+			IsJava:  class.IsJava,
+			Path:    class.Path,
+		})
+	}
+	page.Total = len(page.Items)
+	return page
+}
