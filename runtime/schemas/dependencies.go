@@ -1,5 +1,21 @@
 package schemas
 
+// CheckReferences returns an error if a new schema has too many references, or one with too long a name. Repeated
+// references count each time, since all of them are stored.
+func CheckReferences(references []Reference) error {
+	if len(references) > maxDependencies {
+		return Errorf(InvalidSchema, "The schema has %d references, and at most %d are possible",
+			len(references), maxDependencies)
+	}
+	for _, reference := range references {
+		if len(reference.Name) > MaxNameSize {
+			return Errorf(InvalidSchema, "The name of the reference %.100q… has %d bytes, and at most %d are possible",
+				reference.Name, len(reference.Name), MaxNameSize)
+		}
+	}
+	return nil
+}
+
 // Dependencies returns the schemas that a schema uses. Each comes after those that it uses itself. find returns the
 // schema to which a reference leads. It is called once for each reference, and no more when a limit is reached.
 func Dependencies(s Schema, find func(Reference) (Schema, error)) ([]Dependency, error) {

@@ -38,20 +38,28 @@ func (r *Registry) Locate(ctx context.Context, subject string, id int) string {
 	_ = r.lookup(ctx, func() error { // without an answer the name stays as it is, and the next call fails
 		r.view.mu.RLock()
 		defer r.view.mu.RUnlock()
-		others := slices.DeleteFunc(slices.Sorted(maps.Keys(r.view.contexts)), func(name string) bool {
-			return name == DefaultContext
-		})
-		for _, context := range append([]string{DefaultContext}, others...) {
-			candidate := subjectName{context, name.name}
-			matches := slices.ContainsFunc(r.view.versionsLocked(candidate), func(v *version) bool {
+
+		matches := func(context string) bool {
+			return slices.ContainsFunc(r.view.versionsLocked(subjectName{context, name.name}), func(v *version) bool {
 				return id == 0 || v.schema.id == id
 			})
-			if matches {
-				subject = candidate.String()
-				return nil
+		}
+		if matches(DefaultContext) {
+			subject = name.String()
+			return nil
+		}
+
+		first := ""
+		for context := range r.view.contexts {
+			if (first == "" || context < first) && matches(context) {
+				first = context
 			}
 		}
-		return subjectNotFound(name)
+		if first == "" {
+			return subjectNotFound(name)
+		}
+		subject = subjectName{first, name.name}.String()
+		return nil
 	})
 	return subject
 }
@@ -188,22 +196,26 @@ func (r *Registry) FindVersion(
 
 // version returns a version of a subject, which may be [schemas.Latest].
 func (v *view) version(name subjectName, number int, withDeleted bool) (*version, error) {
-	versions := v.versionsOf(name)
-	if !withDeleted {
-		versions = live(versions)
-	}
-	if len(versions) == 0 {
-		return nil, subjectNotFound(name)
-	}
-	if number == schemas.Latest {
-		return versions[len(versions)-1], nil
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+
+	versions := v.versionsLocked(name)
+	i, exists := slices.BinarySearchFunc(versions, number, compareNumber)
+	if exists && (withDeleted || !versions[i].deleted) {
+		return versions[i], nil
 	}
 
-	i, ok := slices.BinarySearchFunc(versions, number, compareNumber)
-	if !ok {
+	latest := latestLive(versions)
+	if withDeleted && len(versions) > 0 {
+		latest = versions[len(versions)-1]
+	}
+	switch {
+	case latest == nil:
+		return nil, subjectNotFound(name)
+	case number != schemas.Latest:
 		return nil, schemas.Errorf(schemas.VersionNotFound, "Version %d not found.", number)
 	}
-	return versions[i], nil
+	return latest, nil
 }
 
 // VersionNumbers returns the numbers of a subject's versions.
@@ -336,7 +348,7 @@ func (v *view) usersOf(used *version) []int {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids := []int{}
-	for _, user := range v.users[versionKey{used.subject, used.number}] {
+	for user := range v.users[versionKey{used.subject, used.number}] {
 		if !user.deleted {
 			ids = append(ids, user.schema.id)
 		}

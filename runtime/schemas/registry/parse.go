@@ -102,11 +102,7 @@ func noReferenceError(r schemas.Reference) error {
 func (v *view) referenced(context string, r schemas.Reference) *version {
 	versions := v.versionsLocked(referencedKey(context, r).subject)
 	if r.Version == schemas.Latest {
-		versions = live(versions)
-		if len(versions) == 0 {
-			return nil
-		}
-		return versions[len(versions)-1]
+		return latestLive(versions)
 	}
 
 	i, ok := slices.BinarySearchFunc(versions, r.Version, compareNumber)

@@ -120,7 +120,7 @@ func (v *view) basisOf(name subjectName, registration Registration) (b basis, er
 		b.level = None
 	}
 
-	if b.references, err = v.resolveAllLatest(name.context, registration.Schema.References); err != nil {
+	if b.references, err = v.resolveReferences(name.context, registration.Schema.References); err != nil {
 		return b, err
 	}
 	b.dependencies, err = v.dependencies(name.context, schemas.Schema{References: b.references})
@@ -152,7 +152,7 @@ type candidate struct {
 func (r *Registry) newCandidate(
 	ctx context.Context, name subjectName, s schemas.Schema, normalize bool,
 ) (*candidate, error) {
-	references, err := r.view.resolveAllLatest(name.context, s.References)
+	references, err := r.view.resolveReferences(name.context, s.References)
 	if err != nil {
 		return nil, err
 	}
@@ -319,31 +319,33 @@ func (r *Registry) incompatibilities(
 	return nil, nil
 }
 
-// resolveAllLatest returns a copy of references with numbers instead of the latest versions.
-func (v *view) resolveAllLatest(context string, references []schemas.Reference) ([]schemas.Reference, error) {
-	references = slices.Clone(references)
-	for i := range references {
-		if err := v.resolveLatest(context, &references[i]); err != nil {
-			return nil, err
-		}
-	}
-	return references, nil
-}
-
-// resolveLatest replaces the latest version in a reference by its number.
-func (v *view) resolveLatest(context string, reference *schemas.Reference) error {
-	if reference.Version != schemas.Latest {
-		return nil
+// resolveReferences checks the references of a schema that a client has sent. It returns a copy of them with numbers
+// instead of the latest versions.
+func (v *view) resolveReferences(context string, references []schemas.Reference) ([]schemas.Reference, error) {
+	if err := schemas.CheckReferences(references); err != nil {
+		return nil, err
 	}
 
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	latest := v.referenced(context, *reference)
-	if latest == nil {
-		return noReferenceError(*reference)
+
+	references = slices.Clone(references)
+	latest := map[versionKey]*version{} // to find one can mean to skip many deleted versions
+	for i, reference := range references {
+		if reference.Version != schemas.Latest {
+			continue
+		}
+
+		key := referencedKey(context, reference)
+		if latest[key] == nil {
+			latest[key] = v.referenced(context, reference)
+		}
+		if latest[key] == nil {
+			return nil, noReferenceError(reference)
+		}
+		references[i].Version = latest[key].number
 	}
-	reference.Version = latest.number
-	return nil
+	return references, nil
 }
 
 // idFor returns the id for a candidate: the given one, that of the same schema in another subject, or a new one.

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -26,8 +27,12 @@ type Registry struct {
 	parsed  parsedCache
 	lastIDs LastIDStore // nil: none
 
-	opening wait.Mutex
-	opened  atomic.Pointer[table.Table] // nil before the first call
+	running context.Context // ends with Close
+	stop    context.CancelFunc
+
+	mu      sync.Mutex
+	opening *opening                    // the last attempt; nil before the first call, and after one that has failed
+	opened  atomic.Pointer[table.Table] // nil until an attempt has succeeded
 
 	writing wait.Mutex             // held by the change that is being written
 	writer  *table.ExclusiveWriter // nil before the first change; belongs to the holder of writing
@@ -38,36 +43,67 @@ var _ schemas.Registry = (*Registry)(nil)
 // New returns a registry. Its topic is created as described, with one partition, if it does not exist.
 func New(clients *kafka.Clients, topic kafka.TopicSpec, log *slog.Logger) *Registry {
 	topic.Partitions = 1
+	running, stop := context.WithCancel(context.Background())
 	return &Registry{
 		clients: clients,
 		spec:    topic,
 		log:     log,
 		view:    newView(log),
-		opening: wait.NewMutex(),
+		running: running,
+		stop:    stop,
 		writing: wait.NewMutex(),
 	}
 }
 
-// topic returns the open topic. The first call reads it.
+// opening is an attempt to open and read the topic.
+type opening struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// topic returns the open topic. The first call begins to read it. That goes on when ctx ends, since it may take longer
+// than any caller waits.
 func (r *Registry) topic(ctx context.Context) (*table.Table, error) {
 	if opened := r.opened.Load(); opened != nil {
 		return opened, nil
 	}
-	if err := r.opening.Lock(ctx); err != nil {
+
+	attempt := r.beginOpening()
+	select {
+	case <-attempt.done:
+		return r.opened.Load(), attempt.err
+	case <-ctx.Done():
 		return nil, schemas.Errorf(schemas.RegistryNotReady,
-			"The schema registry still reads topic %s: %v", r.spec.Name, err)
+			"The schema registry still reads topic %s: %v", r.spec.Name, ctx.Err())
 	}
-	defer r.opening.Unlock()
-	if opened := r.opened.Load(); opened != nil {
-		return opened, nil
+}
+
+// beginOpening returns the current attempt to open the topic, and begins one if there is none.
+func (r *Registry) beginOpening() *opening {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.opening == nil {
+		r.opening = &opening{done: make(chan struct{})}
+		go r.open(r.opening)
+	}
+	return r.opening
+}
+
+func (r *Registry) open(attempt *opening) {
+	defer close(attempt.done)
+
+	spec := table.Spec{Topic: r.spec, ExactPartitions: true, Apply: r.apply}
+	opened, err := table.Open(r.running, r.clients, spec, r.log)
+	if err == nil {
+		r.opened.Store(opened)
+		return
 	}
 
-	opened, err := table.Open(ctx, r.clients, table.Spec{Topic: r.spec, ExactPartitions: true, Apply: r.apply}, r.log)
-	if err != nil {
-		return nil, schemas.Errorf(schemas.RegistryNotReady, "The schema registry can't open its topic: %v", err)
-	}
-	r.opened.Store(opened)
-	return opened, nil
+	attempt.err = schemas.Errorf(schemas.RegistryNotReady, "The schema registry can't open its topic: %v", err)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.opening = nil
 }
 
 func (r *Registry) apply(record *kgo.Record) {
@@ -87,6 +123,14 @@ func (r *Registry) Problem() error {
 
 // Close ends the registry. Changes that are being written fail.
 func (r *Registry) Close() {
+	r.stop()
+	r.mu.Lock()
+	attempt := r.opening
+	r.mu.Unlock()
+	if attempt != nil {
+		<-attempt.done
+	}
+
 	if opened := r.opened.Load(); opened != nil {
 		opened.Close()
 	}

@@ -9,10 +9,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
@@ -421,4 +423,34 @@ func TestGlobalImportModeLooksAtEveryContext(t *testing.T) {
 	_, err := r.SetMode(t.Context(), "", "IMPORT", false)
 
 	wantCode(t, err, schemas.NotPermitted)
+}
+
+func TestTopicIsReadOnAfterTheFirstCallerHasLeft(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	mustRegister(t, newRegistry(t, clients), "people-value", person(idField))
+	r := newRegistry(t, clients)
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	_, _ = r.FindByID(gone, 1, "")
+
+	testenv.Eventually(t, time.Minute, "the topic is read", func() bool { return r.opened.Load() != nil })
+}
+
+func TestReferencesOfANewSchemaAreLimited(t *testing.T) {
+	_, clients := kafkatest.NewCluster(t)
+	r := newRegistry(t, clients)
+	mustRegister(t, r, "used", person(idField))
+
+	for _, references := range [][]schemas.Reference{
+		slices.Repeat([]schemas.Reference{{Name: "Person", Subject: "used", Version: 1}}, 1001),
+		{{Name: strings.Repeat("x", schemas.MaxNameSize+1), Subject: "used", Version: 1}},
+	} {
+		s := schemas.Schema{Type: schemas.Avro, Text: `"int"`, References: references}
+
+		_, err := r.Register(t.Context(), "user", s, schemas.RegisterOptions{})
+		wantCode(t, err, schemas.InvalidSchema)
+		_, err = r.CheckCompatibility(t.Context(), "user", nil, s, false)
+		wantCode(t, err, schemas.InvalidSchema)
+	}
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
-// view has the contents of the topic as far as it was read.
+// view has the contents of the topic as far as it was read. Every call waits while a record is applied, and each start
+// applies all of them. So the work for a record must not grow with what other records have stored.
 type view struct {
 	log *slog.Logger
 
@@ -24,8 +25,8 @@ type view struct {
 	levels   map[subjectName]Level
 	modes    map[subjectName]Mode
 
-	// users maps a version to the versions that refer to it.
-	users map[versionKey][]*version
+	// users maps a version to the versions that refer to it, with deleted ones.
+	users map[versionKey]map[*version]bool
 
 	bytes int // estimates the memory of all versions, settings and contexts
 }
@@ -111,7 +112,7 @@ func newView(log *slog.Logger) *view {
 		contexts: map[string]*contextView{},
 		levels:   map[subjectName]Level{},
 		modes:    map[subjectName]Mode{},
-		users:    map[versionKey][]*version{},
+		users:    map[versionKey]map[*version]bool{},
 	}
 }
 
@@ -240,26 +241,33 @@ func (v *view) putVersion(name subjectName, value schemaValue) error {
 		return fmt.Errorf("version %d with id %d and %d bytes of schema is impossible",
 			value.Version, value.ID, len(value.Schema))
 	}
-	v.removeVersion(name, value.Version)
 
 	context := v.ensureContext(name.context)
-	stored := context.store(value)
+	versions := context.subjects[name.name]
+	i, exists := slices.BinarySearchFunc(versions, value.Version, compareNumber)
+	if exists {
+		v.forget(versions[i])
+	} else {
+		versions = slices.Insert(versions, i, nil)
+		context.subjects[name.name] = versions
+	}
+
 	added := &version{
 		subject: name,
 		number:  value.Version,
-		schema:  stored,
+		schema:  context.store(value),
 		deleted: value.Deleted,
 		md5:     value.MD5,
 		tags:    value.SchemaTags,
 	}
-
-	versions := context.subjects[name.name]
-	i, _ := slices.BinarySearchFunc(versions, added.number, compareNumber)
-	context.subjects[name.name] = slices.Insert(versions, i, added)
+	versions[i] = added
 	v.bytes += added.bytes()
-	for _, r := range stored.References {
+	for _, r := range added.schema.References {
 		key := referencedKey(name.context, r)
-		v.users[key] = append(v.users[key], added)
+		if v.users[key] == nil {
+			v.users[key] = map[*version]bool{}
+		}
+		v.users[key][added] = true
 	}
 	return nil
 }
@@ -362,14 +370,33 @@ func (v *view) removeVersion(name subjectName, number int) {
 	if !ok {
 		return
 	}
-	removed := versions[i]
-	context := v.contexts[name.context]
+	v.forget(versions[i])
 
-	removeFrom(context.subjects, name.name, removed)
-	for _, r := range removed.schema.References {
-		removeFrom(v.users, referencedKey(name.context, r), removed)
+	subjects := v.contexts[name.context].subjects
+	switch {
+	case len(versions) == 1:
+		delete(subjects, name.name)
+	case i < len(versions)/2: // the shorter side is moved, since a subject is deleted from its first version on
+		copy(versions[1:], versions[:i])
+		versions[0] = nil
+		subjects[name.name] = versions[1:]
+	default:
+		subjects[name.name] = slices.Delete(versions, i, i+1)
 	}
-	context.release(removed.schema)
+}
+
+// forget removes a version from everything but the list of its subject.
+func (v *view) forget(removed *version) {
+	context := removed.subject.context
+	for _, r := range removed.schema.References {
+		key := referencedKey(context, r)
+		delete(v.users[key], removed)
+		if len(v.users[key]) == 0 {
+			delete(v.users, key)
+		}
+	}
+
+	v.contexts[context].release(removed.schema)
 	v.bytes -= removed.bytes()
 }
 
@@ -403,6 +430,16 @@ func live(versions []*version) []*version {
 		}
 	}
 	return alive
+}
+
+// latestLive returns the last of the versions of a subject that is not deleted, or nil.
+func latestLive(versions []*version) *version {
+	for _, v := range slices.Backward(versions) {
+		if !v.deleted {
+			return v
+		}
+	}
+	return nil
 }
 
 // levelOf returns the level that holds for a subject: its own, that of its context, or the global one.
