@@ -149,6 +149,9 @@ func (s *Session) Ended() error { return s.rights().ended }
 // IsSuper reports whether the session is that of a super user.
 func (s *Session) IsSuper() bool { return s.rights().isSuper }
 
+// IsUnrestricted reports whether the session is that of a super user, or the server is open.
+func (s *Session) IsUnrestricted() bool { return s.IsSuper() || s.rights().isOpen }
+
 // IsLocal reports whether the session is from LocalSession.
 func (s *Session) IsLocal() bool { return s.isLocal }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
+	"github.com/penstockio/penstock/runtime/schemas/trial"
 )
 
 // The calls of the schema registry are those of Confluent's, with the same error codes. Any worker answers them.
@@ -110,6 +111,9 @@ func respondSchema(handle schemaHandler) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		ctx, cancel := requestContext(c)
 		defer cancel()
+		if session := sessionOf(c); !session.IsUnrestricted() {
+			ctx = trial.ForUser(ctx, session.User)
+		}
 
 		body, err := handle(ctx, c)
 		c.Header("Content-Type", schemaContentType)

@@ -36,13 +36,23 @@ func (c *connectorRights) RequireWrite(topic string) error {
 	return c.check(right{access.Write, access.Topic, topic})
 }
 
-// IsLimited is part of [registry.Rights].
-func (c *connectorRights) IsLimited() bool { return c.hasOwner }
+// LimitedUser is part of [registry.Rights].
+func (c *connectorRights) LimitedUser() string {
+	if !c.hasOwner {
+		return ""
+	}
+	return c.session.User
+}
 
 // callerRights are the rights of the user who has made a call. Without a session, that is the worker itself.
 type callerRights struct{ session *access.Session }
 
-func (c callerRights) IsLimited() bool { return c.session != nil && !c.session.IsSuper() }
+func (c callerRights) LimitedUser() string {
+	if c.session == nil || c.session.IsSuper() {
+		return ""
+	}
+	return c.session.User
+}
 
 func (c callerRights) MayRead(topic string) bool {
 	return c.session == nil || c.session.IsAllowed(access.Read, access.Topic, topic)

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert/avrorow"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/waiting"
 )
 
 // schemaFormat is the part of a registeredConverter that depends on the type of its schemas.
@@ -183,6 +184,8 @@ func (c *registeredConverter) Encode(ctx context.Context, record *kgo.Record, v 
 
 // register returns an encoder for a schema, which it registers if it is new.
 func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*registeredEncoder, error) {
+	defer waiting.Begin(ctx, "the schema registry to answer")()
+
 	subject, err := c.subject(key.topic, c.kind, key.schema)
 	if err != nil {
 		return nil, connectapi.DataError(fmt.Errorf("topic %s: %w", key.topic, err))
@@ -358,6 +361,8 @@ const descriptorFactor = 20
 
 // newDecoder returns a decoder for the schema with an id, and about how many bytes of memory it keeps.
 func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id schemaID) (decoder, int, error) {
+	defer waiting.Begin(ctx, "the schema registry to answer")()
+
 	fail := func(err error) (decoder, int, error) {
 		return nil, 0, registryError(fmt.Errorf("finding schema %s for a %s of topic %s: %w", id, c.kind, topic, err))
 	}

@@ -7,5 +7,6 @@
 //
 //   - schemas/avro, schemas/jsonschema and schemas/protobuf parse and compare schemas of one type.
 //   - schemas/registry is the registry that is part of every worker.
+//   - schemas/trial parses the schemas of users in a child process first.
 //   - schemas/client calls an external registry.
 package schemas

@@ -110,15 +110,17 @@ func parseDocument(address, text string, size *sizeChecker) (any, error) {
 type dependencyLoader struct {
 	dependencies []schemas.Dependency
 	ids          []string // the "$id" of each dependency, or ""
+	suffixes     []string // the relative path of each dependency, after a slash
 	texts        documents
 	size         *sizeChecker
 	maxBytes     int // of all loads; a dependency is parsed again for each address that leads to it
 }
 
 func newDependencyLoader(dependencies []schemas.Dependency, texts documents, size *sizeChecker) dependencyLoader {
-	l := dependencyLoader{dependencies, make([]string, len(dependencies)), texts, size, 1 << 20}
+	l := dependencyLoader{dependencies, make([]string, len(dependencies)), nil, texts, size, 1 << 20}
 	for i, d := range dependencies {
 		l.maxBytes += 3 * len(d.Text)
+		l.suffixes = append(l.suffixes, "/"+relativePath(d.Name))
 
 		var members map[string]any // not a struct, whose fields would match regardless of case
 		if json.Unmarshal([]byte(d.Text), &members) == nil {
@@ -154,13 +156,13 @@ func (l dependencyLoader) find(address string) (schemas.Dependency, error) {
 	}
 
 	var best schemas.Dependency
+	bestSuffix := "/"
 	for i, d := range l.dependencies {
 		if address == d.Name || address == l.ids[i] {
 			return d, nil
 		}
-		name := relativePath(d.Name)
-		if strings.HasSuffix(unescaped, "/"+name) && len(name) > len(relativePath(best.Name)) {
-			best = d
+		if suffix := l.suffixes[i]; len(suffix) > len(bestSuffix) && strings.HasSuffix(unescaped, suffix) {
+			best, bestSuffix = d, suffix
 		}
 	}
 

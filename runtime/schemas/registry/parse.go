@@ -7,36 +7,20 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/runtime/schemas"
-	"github.com/penstockio/penstock/runtime/schemas/avro"
-	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
-	"github.com/penstockio/penstock/runtime/schemas/protobuf"
+	"github.com/penstockio/penstock/runtime/schemas/trial"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
-// parsers has the function that parses schemas of each type.
-var parsers = map[schemas.Type]func(text string, dependencies []schemas.Dependency) (schemas.Parsed, error){
-	schemas.Avro: func(text string, dependencies []schemas.Dependency) (schemas.Parsed, error) {
-		return avro.Parse(text, dependencies)
-	},
-	schemas.JSON: func(text string, dependencies []schemas.Dependency) (schemas.Parsed, error) {
-		return jsonschema.Parse(text, dependencies)
-	},
-	schemas.Protobuf: func(text string, dependencies []schemas.Dependency) (schemas.Parsed, error) {
-		return protobuf.Parse(text, dependencies)
-	},
-}
-
 // parsing limits how many schemas are parsed at a time. A short one can take much memory, through the schemas that it uses.
-// Package rest lets a user take one of the places.
+// A user takes one of the places at most, see [trial.TakePlace].
 var parsing = make(chan struct{}, 3)
 
 // Types returns the types of schemas that can be registered.
 func Types() []schemas.Type { return []schemas.Type{schemas.JSON, schemas.Protobuf, schemas.Avro} }
 
-// parse parses a schema that is used within a context.
+// parse parses a schema that is used within a context. One that is not stored yet has to pass a trial first.
 func (r *Registry) parse(ctx context.Context, contextName string, s schemas.Schema) (schemas.Parsed, error) {
-	parse := parsers[s.Type]
-	if parse == nil {
+	if !slices.Contains(Types(), s.Type) {
 		return nil, schemas.Errorf(schemas.InvalidSchema,
 			"Invalid schema type %s: it must be one of %v", s.Type, Types())
 	}
@@ -51,6 +35,12 @@ func (r *Registry) parse(ctx context.Context, contextName string, s schemas.Sche
 	}
 
 	defer waiting.Begin(ctx, "the schema registry to parse a schema")()
+	release, err := trial.TakePlace(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
 	select {
 	case parsing <- struct{}{}:
 		defer func() { <-parsing }()
@@ -66,7 +56,12 @@ func (r *Registry) parse(ctx context.Context, contextName string, s schemas.Sche
 	if err != nil {
 		return nil, err
 	}
-	parsed, err := parse(s.Text, dependencies)
+	if !r.view.isStored(contextName, hash) {
+		if err := trial.Run(ctx, s, dependencies); err != nil {
+			return nil, err
+		}
+	}
+	parsed, err := trial.Parse(s.Type, s.Text, dependencies)
 	if err != nil {
 		return nil, schemas.Errorf(schemas.InvalidSchema, "Invalid schema of type %s: %.5000v", s.Type, err)
 	}
@@ -77,6 +72,13 @@ func (r *Registry) parse(ctx context.Context, contextName string, s schemas.Sche
 	}
 	r.parsed.put(contextName, hash, parsed, size)
 	return parsed, nil
+}
+
+// isStored reports whether a context has a schema.
+func (v *view) isStored(context string, hash schemaHash) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.contexts[context] != nil && len(v.contexts[context].byHash[hash]) > 0
 }
 
 // dependencies returns the schemas that a schema uses, see [schemas.Dependencies].

@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/trial"
 )
 
 // Registration is a schema that is to become a version of a subject.
@@ -83,6 +84,11 @@ func (r *Registry) tryRegister(
 	}
 	if err := r.checkNewVersion(ctx, c, registration, examined); err != nil {
 		return schemas.Version{}, err
+	}
+	if c.schema.Text != registration.Schema.Text { // it is the stored text that everybody parses later
+		if err := trial.RunInPlace(ctx, c.schema, examined.dependencies); err != nil {
+			return schemas.Version{}, err
+		}
 	}
 
 	var value schemaValue

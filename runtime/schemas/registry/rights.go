@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/trial"
 )
 
 // A subject has no rules of its own. It has those of its topic, whose records it describes.
@@ -34,8 +35,8 @@ func TopicOf(subject string) string {
 type Rights interface {
 	MayRead(topic string) bool
 
-	// IsLimited reports whether [MaxBytesForUsers] holds.
-	IsLimited() bool
+	// LimitedUser returns the user for whom [MaxBytesForUsers] and the limits of package trial hold, or "" if they don't.
+	LimitedUser() string
 
 	// RequireWrite returns an error that says how to get the right, unless the user has it.
 	RequireWrite(topic string) error
@@ -73,7 +74,10 @@ func (l *limitedRegistry) Register(
 	if err := l.requireWrite(subject); err != nil {
 		return schemas.Version{}, err
 	}
-	if l.rights.IsLimited() && l.registry.Bytes() >= MaxBytesForUsers {
+
+	user := l.rights.LimitedUser()
+	ctx = trial.ForUser(ctx, user)
+	if user != "" && l.registry.Bytes() >= MaxBytesForUsers {
 		if known, err := l.registry.Lookup(ctx, subject, schema, options.Normalize); err == nil {
 			return known, nil
 		}
@@ -87,7 +91,7 @@ func (l *limitedRegistry) Lookup(ctx context.Context, subject string, schema sch
 	if err := l.requireUse(subject); err != nil {
 		return schemas.Version{}, err
 	}
-	return l.registry.Lookup(ctx, subject, schema, normalize)
+	return l.registry.Lookup(trial.ForUser(ctx, l.rights.LimitedUser()), subject, schema, normalize)
 }
 
 func (l *limitedRegistry) ByVersion(ctx context.Context, subject string, version int) (schemas.Version, error) {
