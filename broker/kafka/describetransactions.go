@@ -113,6 +113,10 @@ func (s *Server) describeTransaction(
 			if t == nil || !r.isVisible(access.Topic, t.Name) {
 				continue
 			}
+			if !r.reserveResponse(listedNameBytes + int64(len(t.Name))) {
+				return // it is not sent
+			}
+
 			stateTopic := kmsg.NewDescribeTransactionsResponseTransactionStateTopic()
 			stateTopic.Topic = t.Name
 			i = len(state.Topics)

@@ -34,7 +34,8 @@
 //     After 30 seconds without memory, or earlier if requests wait for each other, the connection ends.
 //   - Responses to Fetch, 128 MiB. A Fetch never waits for memory: while little is left, it returns fewer records
 //     (fetchbudget.go).
-//   - Other large responses, 64 MiB, such as the Metadata of all topics. A response that finds no memory waits as a
+//   - Other large responses, half as much as for requests, such as the Metadata of all topics.
+//     A response that finds no memory waits as a
 //     request does, and ends its connection if none comes.
 //
 // The first and the third budget follow the same rules, which are in budget.go. The most important one is that each

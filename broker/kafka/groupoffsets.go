@@ -155,8 +155,8 @@ func (s *Server) offsetFetch(r *request) kmsg.Response {
 func (s *Server) committedOffsets(
 	r *request, reqGroup *kmsg.OffsetFetchRequestGroup,
 ) []kmsg.OffsetFetchResponseGroupTopic {
-	reqTopics := reqGroup.Topics
-	if reqTopics == nil {
+	reqTopics := mergeRepeatedTopics(reqGroup.Topics)
+	if reqGroup.Topics == nil {
 		reqTopics = s.topicsWithOffsets(r, reqGroup.Group)
 	}
 
@@ -171,6 +171,26 @@ func (s *Server) committedOffsets(
 	return respTopics
 }
 
+// mergeRepeatedTopics returns each topic once, with all partitions that were named for it.
+func mergeRepeatedTopics(topics []kmsg.OffsetFetchRequestGroupTopic) (merged []kmsg.OffsetFetchRequestGroupTopic) {
+	type topicKey struct { // either the name or the id is set
+		name string
+		id   topic.ID
+	}
+
+	indexes := map[topicKey]int{}
+	for _, t := range topics {
+		key := topicKey{t.Topic, t.TopicID}
+		if _, isKnown := indexes[key]; !isKnown {
+			indexes[key] = len(merged)
+			merged = append(merged, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, TopicID: t.TopicID})
+		}
+		first := &merged[indexes[key]]
+		first.Partitions = append(first.Partitions, t.Partitions...)
+	}
+	return merged
+}
+
 // topicsWithOffsets returns the partitions for which a group has committed offsets, as if they had been
 // requested. It leaves out topics that don't exist any more or that the client can't see.
 func (s *Server) topicsWithOffsets(r *request, groupID string) []kmsg.OffsetFetchRequestGroupTopic {
@@ -180,6 +200,10 @@ func (s *Server) topicsWithOffsets(r *request, groupID string) []kmsg.OffsetFetc
 		if t == nil || !r.isVisible(access.Topic, t.Name) {
 			continue
 		}
+		if !r.reserveResponse(listedNameBytes + int64(len(t.Name)) + int64(len(offsets))*numberAnswerBytes) {
+			return nil // it is not sent
+		}
+
 		reqTopic := kmsg.NewOffsetFetchRequestGroupTopic()
 		reqTopic.Topic, reqTopic.TopicID = t.Name, t.ID
 		reqTopic.Partitions = slices.Sorted(maps.Keys(offsets))

@@ -246,7 +246,7 @@ func (s *Server) describeGroup(
 		respGroup.AuthorizedOperations = r.allowedOperations(access.Group, id)
 	}
 
-	var size int64
+	size := int64(len(description.ProtocolType) + len(description.Protocol))
 	for _, member := range description.Members {
 		size += groupMemberBytes + int64(len(member.Metadata)+len(member.Assignment))
 		size += int64(len(member.ID) + len(member.InstanceID) + len(member.ClientID))

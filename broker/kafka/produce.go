@@ -32,6 +32,9 @@ const (
 	// appends of more than a quarter of a segment. A request can be split, because its batches need not survive a crash
 	// together.
 	maxAppendBytes = 256 << 10
+
+	// maxExplainedErrors is how many partitions of a response get a message with their error code.
+	maxExplainedErrors = 100
 )
 
 // produceRequest is a Produce in flight. The handler appends its batches to the log, and the writer waits for
@@ -43,7 +46,7 @@ type produceRequest struct {
 	acks            int16
 	deadline        time.Time // until when the client waits for the response
 	response        *kmsg.ProduceResponse
-	hasError        bool
+	refusals        int // partitions with an error
 
 	next    produceAppend   // batches that are not appended yet
 	pending []produceAppend // appends whose results are not known yet
@@ -92,7 +95,7 @@ func (s *Server) produce(r *request) response {
 	p.append()
 
 	if req.Acks == 0 {
-		return response{complete: p.wait, mustDisconnect: func() bool { return p.hasError }}
+		return response{complete: p.wait, mustDisconnect: func() bool { return p.refusals > 0 }}
 	}
 	return response{body: resp, complete: p.wait}
 }
@@ -285,8 +288,10 @@ func (p *produceRequest) refuseAll(a produceAppend, err error) {
 
 // refuse fills in an error for one partition.
 func (p *produceRequest) refuse(respPartition *kmsg.ProduceResponseTopicPartition, err error) {
-	p.hasError = true
-	respPartition.ErrorCode, respPartition.ErrorMessage = errorCode(err), partitionErrorMessage(err)
+	respPartition.ErrorCode = errorCode(err)
+	if p.refusals++; p.refusals <= maxExplainedErrors {
+		respPartition.ErrorMessage = partitionErrorMessage(err)
+	}
 	if p.response.Version >= firstAbortableVersion && errors.Is(err, txn.ErrPartitionNotAdded) {
 		respPartition.ErrorCode = kerr.TransactionAbortable.Code
 	}

@@ -1,24 +1,61 @@
 package kafka
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/semaphore"
+
+	"github.com/penstockio/penstock/access"
 )
 
 // An OffsetFetch reserves memory for one group after the other. If it were answered although one of them got none, that
 // group would seem to have no offsets.
 func TestFailedReservationIsNotForgotten(t *testing.T) {
-	c := &conn{
-		responseShare: newBudget(responseMemory, connAllowance).newShare(ignoreMakeRoom),
-		unreadBytes:   semaphore.NewWeighted(maxUnreadBytes),
-	}
-	r := &request{api: findAPI(kmsg.OffsetFetch), memory: &reservation{conn: c, ctx: t.Context()}}
+	r := requestOfAdmin(t, newTurnServer(t), &kmsg.OffsetFetchRequest{})
 
-	r.reserveResponse(maxResponseMemory + 1)
+	r.reserveResponse(r.conn.maxResponseMemory() + 1)
 
 	if r.reserveResponse(1) || r.failure == nil {
 		t.Error("the request would be answered")
+	}
+}
+
+func TestLargestResponseFollowsTheConfiguredMemory(t *testing.T) {
+	s := newTurnServer(t)
+	s.responseBudget = newBudget((&Config{RequestMemory: 32 << 20}).responseMemory(), connAllowance)
+
+	for user, limit := range map[string]int64{"shop": 32 << 20, "admin": 128 << 20} {
+		identity := s.access.NewSession(access.Origin{}, access.Identity{User: user})
+		m := &reservation{conn: newConn(s, nil, &Listener{}, &session{Session: identity}), ctx: t.Context()}
+		if m.growResponse(limit+1) == nil || m.growResponse(limit) != nil {
+			t.Errorf("the limit of %s is not %d", user, limit)
+		}
+		m.release()
+	}
+}
+
+func TestRepeatedTopicsOfOffsetFetchAreMerged(t *testing.T) {
+	merged := mergeRepeatedTopics([]kmsg.OffsetFetchRequestGroupTopic{
+		{Topic: "a", Partitions: []int32{0}}, {Topic: "b"}, {Topic: "a", Partitions: []int32{1}},
+	})
+
+	if len(merged) != 2 || !slices.Equal(merged[0].Partitions, []int32{0, 1}) {
+		t.Errorf("got %v", merged)
+	}
+}
+
+func TestProduceExplainsOnlyItsFirstErrors(t *testing.T) {
+	p := &produceRequest{response: kmsg.NewPtrProduceResponse()}
+	var last kmsg.ProduceResponseTopicPartition
+
+	for range maxExplainedErrors + 1 {
+		last = newProducePartition(0)
+		p.refuse(&last, kerr.InvalidRequest)
+	}
+
+	if last.ErrorCode == noError || last.ErrorMessage != nil {
+		t.Errorf("got %+v", last)
 	}
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -15,18 +16,29 @@ const (
 	// defaultRequestMemory is the size of the budget for requests.
 	defaultRequestMemory = 128 << 20
 
-	// responseMemory is the size of the budget for large responses to other requests than Fetch.
-	responseMemory = 64 << 20
+	// minResponseMemory is the least size of the budget for large responses to other requests than Fetch.
+	minResponseMemory = 16 << 20
 
 	// connAllowance is what each connection can always use of each of these two budgets.
 	connAllowance = 32 << 10
 
-	// maxResponseMemory limits the memory of a single response.
-	maxResponseMemory = 512 << 20
-
 	// maxUnreadBytes limits the responses that wait for one client to read them. A single response may be larger.
 	maxUnreadBytes = 1 << 20
 )
+
+// responseMemory returns the size of the budget for large responses to other requests than Fetch.
+func (c *Config) responseMemory() int64 {
+	return max(cmp.Or(c.RequestMemory, defaultRequestMemory)/2, minResponseMemory)
+}
+
+// maxResponseMemory returns the limit for the memory of a single response. The budget has room for only one response
+// that is larger than half of it. Only the handler may call it.
+func (c *conn) maxResponseMemory() int64 {
+	if c.session.IsUnrestricted() { // an administrator describes all topics at once
+		return 8 * c.server.responseBudget.size
+	}
+	return 2 * c.server.responseBudget.size
+}
 
 // reservation is the memory that one request and its response hold of their connection's shares. It is not safe for
 // concurrent use: first the handler uses it, then the writer.
@@ -63,8 +75,9 @@ func (m *reservation) growRequest(n int64) error {
 // read enough of earlier responses.
 func (m *reservation) growResponse(n int64) error {
 	total := m.responseBytes + n
-	if total > maxResponseMemory {
-		return fmt.Errorf("the response would take more than %d MiB: ask for less at once", maxResponseMemory>>20)
+	if limit := m.conn.maxResponseMemory(); total > limit {
+		return fmt.Errorf("the response would take more than %d MiB: ask for less at once, "+
+			"or raise broker.queued.max.request.bytes", limit>>20)
 	}
 
 	unread := unreadWeight(total) - unreadWeight(m.responseBytes)
@@ -84,7 +97,7 @@ func (m *reservation) growResponse(n int64) error {
 func (m *reservation) tryGrowResponse(n int64) bool {
 	total := m.responseBytes + n
 	unread := unreadWeight(total) - unreadWeight(m.responseBytes)
-	if total > maxResponseMemory || !m.conn.unreadBytes.TryAcquire(unread) {
+	if total > m.conn.maxResponseMemory() || !m.conn.unreadBytes.TryAcquire(unread) {
 		return false
 	}
 	if !m.conn.responseShare.tryReserve(n) {

@@ -87,7 +87,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		access:         backend.Access,
 		log:            log.With("component", "kafka"),
 		requestBudget:  newBudget(cmp.Or(config.RequestMemory, defaultRequestMemory), connAllowance),
-		responseBudget: newBudget(responseMemory, connAllowance),
+		responseBudget: newBudget(config.responseMemory(), connAllowance),
 		fetchBudget:    fetchBudget{size: fetchMemory, minimum: minFetchMemory},
 		turns:          newHandlerTurns(),
 		conns:          map[*conn]struct{}{},

@@ -133,7 +133,7 @@ func (s *Server) auditMemory(ids []topic.ID) (size int64) {
 			}
 		}
 	}
-	return min(size, maxResponseMemory)
+	return min(size, 2*s.responseBudget.size) // as much as any response may take
 }
 
 // topicState is a topic as the audit log has it.

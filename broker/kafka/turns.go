@@ -123,7 +123,7 @@ func (r *request) answerInTurn(answer func() (response, error)) (response, error
 		}
 
 		// A handler that reserves bit by bit has not told all that it needs. Doubling keeps the attempts few.
-		prepaid = max(r.neededBytes, min(2*prepaid, maxResponseMemory))
+		prepaid = max(r.neededBytes, min(2*prepaid, r.conn.maxResponseMemory()))
 		r.memory.shrinkResponse(0)
 		if err := r.memory.growResponse(prepaid); err != nil {
 			return response{}, err

@@ -165,8 +165,7 @@ func TestHandlerThatReservesBitByBitIsRepeatedOnlyAFewTimes(t *testing.T) {
 }
 
 func TestCommitReservesMemoryForALongGroupName(t *testing.T) {
-	c := newConn(newTurnServer(t), nil, &Listener{}, &session{Session: &access.Session{}})
-	r := &request{api: findAPI(kmsg.OffsetCommit), memory: &reservation{conn: c, ctx: t.Context()}}
+	r := requestOfAdmin(t, newTurnServer(t), &kmsg.OffsetCommitRequest{})
 
 	r.reserveIndexEntries("ordinary", 1000)
 	ordinary := r.memory.responseBytes
