@@ -49,6 +49,13 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 			return
 		}
 
+		endCall, err := g.countCall()
+		defer endCall()
+		if err != nil {
+			g.refuse(err)
+			return
+		}
+
 		end, err := g.awaitTurn()
 		if err != nil {
 			g.refuse(err)

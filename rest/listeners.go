@@ -115,12 +115,17 @@ type connection struct {
 	net.Conn
 	ticket         *admission.Ticket
 	anonymousCalls *rate.Limiter
+	isKept         bool // it counts for a user, see guardedCall.keepConnection
+
+	open context.Context // ends with Close
+	end  context.CancelFunc
 
 	// hasUnreadRequest is set from the first byte of a request until its handler runs.
 	hasUnreadRequest atomic.Bool
 }
 
 func (c *connection) Close() error {
+	c.end()
 	c.ticket.Close()
 	return c.Conn.Close()
 }
@@ -156,16 +161,19 @@ func (l admittingListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		ticket, err := l.gate.Admit(l.server.running, conn, admission.AddressOf(conn))
+
+		c := &connection{Conn: conn, anonymousCalls: rate.NewLimiter(requestsBeforeLogin, requestsBeforeLogin)}
+		c.open, c.end = context.WithCancel(context.Background())
+		c.ticket, err = l.gate.Admit(l.server.running, c, admission.AddressOf(conn))
 		if err != nil {
+			c.end()
 			_ = conn.Close() // the gate has counted it
 			continue
 		}
 		if l.server.needsLogin() {
-			ticket.BeginLogin()
+			c.ticket.BeginLogin()
 		}
 
-		c := &connection{Conn: conn, ticket: ticket, anonymousCalls: rate.NewLimiter(requestsBeforeLogin, requestsBeforeLogin)}
 		if l.tls != nil {
 			return tls.Server(c, l.tls.Config()), nil
 		}
@@ -220,7 +228,14 @@ func (e *endpoint) originOf(conn net.Conn) access.Origin {
 
 type connKey struct{}
 
+// withConn returns the context of a connection's calls. It ends when the gate closes the connection, which the HTTP
+// server does not notice while a call with a body waits for its password to be checked.
 func withConn(ctx context.Context, conn net.Conn) context.Context {
+	if c := connectionOf(conn); c != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		context.AfterFunc(c.open, cancel)
+	}
 	return context.WithValue(ctx, connKey{}, conn)
 }
 

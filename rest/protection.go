@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -22,6 +23,25 @@ var (
 // maxPathBytes limits the names that a call can make the server keep. Kafka Connect's server has the same limit.
 const maxPathBytes = 8 << 10
 
+// maxRequestFields limits the headers and query parameters of a call together. Each takes about 100 bytes, however
+// short it is.
+const maxRequestFields = 200
+
+func countFields(r *http.Request) int {
+	fields := len(r.Trailer) + strings.Count(r.URL.RawQuery, "&")
+	for _, values := range r.Header {
+		fields += len(values)
+	}
+	return fields
+}
+
+// stopReading keeps the HTTP server from waiting for the rest of a body after the call has ended.
+func stopReading(r *http.Request) {
+	if conn := connOf(r); conn != nil {
+		_ = conn.SetReadDeadline(time.Now()) // it fails only if the connection is closed
+	}
+}
+
 // protect refuses calls that change something if a browser sends them from a page of another origin, unless the
 // configuration allows that page to make them. It also refuses calls to host names that are not the server's.
 func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
@@ -33,6 +53,15 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 		}
 
 		setHeaders(w, s.cfg.Headers)
+		if countFields(r) > maxRequestFields {
+			s.countRefusal(badHeaders)
+			stopReading(r)
+			w.Header().Set("Connection", "close")
+			writeError(w, http.StatusRequestHeaderFieldsTooLarge,
+				"the call has more than 200 headers and query parameters: send fewer")
+			return
+		}
+
 		if !s.isOwnHost(e, r.Host) {
 			s.countRefusal(badHost)
 			writeError(w, http.StatusMisdirectedRequest,

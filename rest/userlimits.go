@@ -24,6 +24,9 @@ const (
 	userBodyBytesASecond = 256 << 10
 	maxUserCalls         = 2 // at a time, of each kind in userLimit
 	maxTurnWait          = 30 * time.Second
+
+	maxOpenUserCalls   = 256 // that run or wait
+	maxKeptConnections = 64  // that stay open between the calls of a user
 )
 
 // turnKey is the key under which a gin.Context has the function that ends its turn.
@@ -41,6 +44,8 @@ type userLimit struct {
 	schemas        *semaphore.Weighted // calls that may parse a schema, one at a time
 	others         *semaphore.Weighted
 	fromWorkers    *semaphore.Weighted // others that a worker has passed on, so that workers don't wait for each other
+
+	calls, connections *semaphore.Weighted
 }
 
 func (l *userLimits) of(user string) *userLimit {
@@ -62,6 +67,8 @@ func (l *userLimits) of(user string) *userLimit {
 		fromWorkers: semaphore.NewWeighted(maxUserCalls),
 		schemas:     semaphore.NewWeighted(1),
 		changes:     semaphore.NewWeighted(maxUserCalls),
+		calls:       semaphore.NewWeighted(maxOpenUserCalls),
+		connections: semaphore.NewWeighted(maxKeptConnections),
 	}
 	return l.byUser[user]
 }
@@ -69,6 +76,50 @@ func (l *userLimits) of(user string) *userLimit {
 // isLimited reports whether the limits for each user apply to the caller.
 func (g *guardedCall) isLimited() bool {
 	return g.isLoggedIn && g.server.needsLogin() && !g.session.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
+}
+
+// countCall counts a call among those of its user, or refuses it. In both cases, end has to be called after the call.
+func (g *guardedCall) countCall() (end func(), err error) {
+	if !g.isLimited() {
+		return func() {}, nil
+	}
+
+	limit := g.server.userLimits.of(g.session.User)
+	isCounted := limit.calls.TryAcquire(1)
+	isKept := isCounted && g.keepConnection(limit)
+	if !isKept {
+		g.c.Header("Connection", "close")
+	}
+	if !isCounted {
+		g.server.countRefusal(tooManyUserCalls)
+		g.c.Header("Retry-After", "5")
+		err = api.Errorf(http.StatusServiceUnavailable,
+			"%s has %d calls that run or wait; make fewer at a time", g.session.Principal(), maxOpenUserCalls)
+	}
+
+	return func() {
+		if isCounted {
+			limit.calls.Release(1)
+		}
+		if !isKept {
+			stopReading(g.c.Request)
+		}
+	}, err
+}
+
+// keepConnection reports whether the connection may stay open after the call. The gate no longer counts it as one that
+// has not logged in, but its next call holds memory before it is known whose that is.
+func (g *guardedCall) keepConnection(limit *userLimit) bool {
+	conn := connectionOf(connOf(g.c.Request))
+	if conn == nil {
+		return true
+	}
+
+	if !conn.isKept && limit.connections.TryAcquire(1) {
+		conn.isKept = true
+		context.AfterFunc(conn.open, func() { limit.connections.Release(1) })
+	}
+	return conn.isKept
 }
 
 // awaitTurn waits until the caller's limits let the call go on. If it returns no error, end has to be called after the call.

@@ -122,3 +122,20 @@ func TestUnreadAnswersAreChargedAndHoldNoTurn(t *testing.T) {
 		return bodies.byUser["shop"] >= 2*calls*size
 	})
 }
+
+func TestCallsThatHoldMuchMemoryAreRefused(t *testing.T) {
+	s := New(newSecuredConfig(t), &fakeWorker{isReady: true})
+	withHeaders := requestAs("shop", "GET /", "")
+	withHeaders.Header["A"] = make([]string, maxRequestFields)
+	withQuery := requestAs("shop", "GET /?"+strings.Repeat("a&", maxRequestFields), "")
+
+	expectAnswer(t, s, withHeaders, http.StatusRequestHeaderFieldsTooLarge, "send fewer")
+	expectAnswer(t, s, withQuery, http.StatusRequestHeaderFieldsTooLarge, "send fewer")
+
+	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusOK, "")
+	if !s.userLimits.of("shop").calls.TryAcquire(maxOpenUserCalls) {
+		t.Fatal("a call that has ended still counts")
+	}
+	expectAnswer(t, s, requestAs("shop", "GET /", ""), http.StatusServiceUnavailable, "calls that run or wait")
+	expectAnswer(t, s, requestAs("admin", "GET /", ""), http.StatusOK, "")
+}
