@@ -55,6 +55,7 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 		setHeaders(w, s.cfg.Headers)
 		if countFields(r) > maxRequestFields {
 			s.countRefusal(badHeaders)
+			r.Header, r.Trailer = nil, nil // the HTTP server keeps the request for a moment after the answer
 			stopReading(r)
 			w.Header().Set("Connection", "close")
 			writeError(w, http.StatusRequestHeaderFieldsTooLarge,
