@@ -110,6 +110,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh schemathesis
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSchemathesis ./internal/e2e
 	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestBackupUnderLoad ./broker
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestNoSchemaTakesLong ./runtime/schemas/protobuf
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestDoctorFindsThat|TestSnapshotCommand|TestChangedSource|TestTheDocumentedBackup|TestWorkersOnKafkaShare' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./cmd/penstock/scaffold ./runtime/transform/...

@@ -39,6 +39,8 @@ type Config struct {
 
 	Security Security
 
+	BackupDirs []string // the folders in which backups may be made
+
 	rebuildIndex bool    // throw the index away and build it again
 	disk         disk.FS // for tests; nil: the operating system's file system
 	indexFS      vfs.FS  // for tests; nil: the operating system's file system
@@ -67,7 +69,9 @@ type Broker struct {
 	txns      *txn.Coordinator
 	server    *kafka.Server
 
-	isRebuilding bool // it runs for Reindex or Repair, which don't know the user's settings
+	backups backups
+
+	isRebuilding bool // it runs for Reindex, Repair or Restore, which don't know the user's settings
 
 	security        Security
 	access          *access.Store
@@ -100,7 +104,7 @@ var ErrNotRunning = errors.New("the broker is not running")
 
 // Check returns an error if Open would refuse one of the settings by itself. It opens nothing, and reads no certificate.
 func Check(cfg Config, log *slog.Logger) error {
-	if err := checkProtections(cfg.Settings); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg)); err != nil {
 		return err
 	}
 	_, err := resolveSettings(cfg.Settings, log)
@@ -113,7 +117,10 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	if cfg.DataDir == "" {
 		return nil, errors.New("opening the broker: no data directory is given (data-dir)")
 	}
-	if err := checkProtections(cfg.Settings); err != nil {
+	if err := errors.Join(checkProtections(cfg.Settings), checkBackupDirs(cfg)); err != nil {
+		return nil, err
+	}
+	if err := checkRestoreIsComplete(cfg.DataDir); err != nil && !cfg.rebuildIndex {
 		return nil, err
 	}
 	values, err := resolveSettings(cfg.Settings, log)
@@ -123,6 +130,7 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 
 	b := &Broker{
 		log:             log.With("component", "broker"),
+		backups:         backups{folders: cfg.BackupDirs, dataDir: cfg.DataDir},
 		isRebuilding:    cfg.rebuildIndex,
 		security:        cfg.Security,
 		access:          cfg.Security.Access,
@@ -271,6 +279,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		}
 		return "", false
 	})
+	b.txns.SetLeaderEpoch(b.store.Meta().LeaderEpoch)
 	b.txns.Start() // after the groups, because it completes transactions that commit their offsets
 	if !b.isRebuilding {
 		if err := b.startAccess(ctx); err != nil {
@@ -363,6 +372,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.stopFollowing()
 		b.following.Wait()
 	}
+	b.backups.close()
 	b.txns.Close()
 	b.groups.Close()
 	storeError := b.store.Close(context.WithoutCancel(ctx))

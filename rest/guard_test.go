@@ -101,7 +101,7 @@ func refusalsFor(t *testing.T, s *Server, reason string) float64 {
 
 func allRoutes(s *Server) gin.RoutesInfo {
 	engine := s.newEngine()
-	for _, add := range []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeSchemas, s.routeAdmin, routeOpenAPI} {
+	for _, add := range []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeSchemas, s.routeAdmin, routeOpenAPI} {
 		add(engine)
 	}
 	return engine.Routes()

@@ -718,6 +718,35 @@ paths:
           description: OK
           content: {application/json: {schema: {type: array, items: {type: string}}}}
 
+  /api/v1/broker/backup:
+    post:
+      operationId: startBackup
+      summary: Begin a backup of the broker of this node; only for super users
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/BackupRequest"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: Started
+          content: {application/json: {schema: {$ref: "#/components/schemas/Backup"}}}
+    get:
+      operationId: getBackup
+      summary: The state of the last backup
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Backup"}}}
+    delete:
+      operationId: cancelBackup
+      summary: Cancel the backup that is being made
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Backup"}}}
+
   /api/v1/access/audit:
     get:
       operationId: verifyAudit
@@ -1245,6 +1274,24 @@ components:
         users: {type: array, items: {$ref: "#/components/schemas/User"}}
         rules: {type: array, items: {$ref: "#/components/schemas/Rule"}}
         quotas: {type: array, items: {type: object}}
+
+    BackupRequest:
+      type: object
+      required: [path]
+      properties:
+        path: {type: string, description: A new folder directly in one of broker.backup.dirs, example: monday}
+
+    Backup:
+      type: object
+      required: [path, state, time, bytes, copied_bytes]
+      properties:
+        path: {type: string}
+        state: {type: string, enum: [RUNNING, COMPLETED, FAILED]}
+        time: {type: string, format: date-time}
+        bytes: {type: integer}
+        copied_bytes: {type: integer}
+        error: {type: string}
+        damage: {type: array, items: {type: string}}
 
     AuditReport:
       type: object

@@ -16,6 +16,7 @@ func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
 	s.routeConnectors(engine)
 	s.routeAdmin(engine)
 	s.routeAccess(engine)
+	s.routeBackup(engine)
 	routes := map[string]bool{}
 	for _, route := range engine.Routes() {
 		routes[route.Method+" "+regexp.MustCompile(`:(\w+)`).ReplaceAllString(route.Path, "{$1}")] = true

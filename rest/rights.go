@@ -111,6 +111,10 @@ var rights = map[string]right{
 	"GET /connector-plugins/:class/config":          {check: mayDescribePlugin},
 	"PUT /connector-plugins/:class/config/validate": {check: mayValidate},
 
+	"POST /api/v1/broker/backup":   {check: mayBackUp, change: "backup"},
+	"GET /api/v1/broker/backup":    {check: mayBackUp},
+	"DELETE /api/v1/broker/backup": {check: mayBackUp, change: "cancel-backup"},
+
 	// The store audits its changes itself.
 	"GET /api/v1/access/users":          {check: onCluster(access.Describe)},
 	"GET /api/v1/access/users/:user":    {check: onCluster(access.Describe)},

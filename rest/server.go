@@ -46,6 +46,7 @@ type Config struct {
 	AdminListeners []net.Listener
 
 	Schemas *registry.Registry // nil: the calls of the schema registry are not served
+	Backups Backups            // nil: the node has no broker
 
 	HidesConsole bool // its files are not served, but the calls that it makes are
 
@@ -95,7 +96,7 @@ func New(cfg Config, worker Worker) *Server {
 	s := newServer(cfg, worker.Health)
 	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
 
-	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, routeOpenAPI}
+	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, routeOpenAPI}
 	routes = append(routes, s.routeSession, s.routeOverview, s.routeTopics)
 	if !cfg.HidesConsole {
 		routes = append(routes, routeConsole)
@@ -121,14 +122,14 @@ func New(cfg Config, worker Worker) *Server {
 }
 
 // NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the
-// calls for users and rules. health returns nil if the node works, and otherwise the reason why it does not.
+// calls for users, rules and backups. health returns nil if the node works, and otherwise the reason why it does not.
 func NewMonitor(cfg Config, health func() error) *Server {
 	s := newServer(cfg, func(context.Context) (bool, error) { return true, health() })
 	for _, listener := range cfg.Listeners {
 		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.routeMonitoring)
 	}
 	if cfg.Socket != nil {
-		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess)
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup)
 	}
 	return s
 }

@@ -17,6 +17,7 @@ func newResolver(cfg Config, opts Options) (r providers.Resolver, err error) {
 	}
 
 	keyFile := cfg.KeyFile
+	r.PrivatePaths = append(r.PrivatePaths, opts.BackupDirs...)
 	if opts.DataDir != "" {
 		r.PrivatePaths = append(r.PrivatePaths, opts.DataDir)
 	}

@@ -57,6 +57,9 @@ type Options struct {
 	// connector's reference read it.
 	DataDir string
 
+	// BackupDirs hold copies of the data directory, so no reference may read them either.
+	BackupDirs []string
+
 	// BundledBroker is the address of the broker of this process, if the worker uses it. CheckTopicSetting returns an
 	// error if that broker would refuse the value.
 	BundledBroker     string
@@ -184,6 +187,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	defer topics.close()
+	if err := w.skipSchemaIDsOfLostHistory(ctx, topics.admin); err != nil && ctx.Err() == nil {
+		return err
+	}
 	w.lastSchemaID.open(topics.offsets)
 
 	stopFollowing, err := w.followAccess(ctx, topics.admin)

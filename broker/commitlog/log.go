@@ -64,6 +64,7 @@ type Log struct {
 	segmentsMu sync.RWMutex
 	segments   []*segment // by position
 	blankFiles []string   // segment files without a header, found by load
+	removing   sync.Mutex // held by Remove, and by those who postpone it
 
 	durable atomic.Int64 // the position up to which the log is on disk
 

@@ -66,8 +66,11 @@ func (l *Log) indexOfSegment(position int64) int {
 }
 
 // Remove deletes a full segment that nobody needs any more. Reading from it returns ErrGone from then on. If the file
-// can't be deleted, the segment still belongs to the log. Remove must not be called twice at the same time.
+// can't be deleted, the segment still belongs to the log.
 func (l *Log) Remove(first int64) error {
+	l.removing.Lock()
+	defer l.removing.Unlock()
+
 	s := l.fullSegment(first)
 	if s == nil {
 		return fmt.Errorf("removing the log segment at %d: it is not there or still written to", first)

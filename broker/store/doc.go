@@ -30,6 +30,7 @@
 //   - broker/store/maintenance is the background work: retention, compaction, relocation, deleting segments, snapshots
 //     and scrubbing.
 //   - broker/store/repair verifies and repairs the data of a stopped broker.
+//   - broker/store/backup copies the logs of a running broker.
 //
 // # Invariants
 //

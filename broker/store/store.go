@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/store/backup"
 	"github.com/penstockio/penstock/broker/store/batches"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/store/maintenance"
@@ -93,6 +94,9 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 
 // Meta returns the identity of the data directory.
 func (s *Store) Meta() datadir.Meta { return s.dir.Meta }
+
+// OpenBackup returns what is durable now, to be copied. The store must have started.
+func (s *Store) OpenBackup() (*backup.Source, error) { return backup.OpenSource(s.dir) }
 
 // Start recovers the store and begins to accept appends, see [API].
 func (s *Store) Start(ctx context.Context) error {

@@ -20,6 +20,7 @@ func (c *Coordinator) runChecks() {
 	defer c.checks.Done()
 
 	c.finishPrepared()
+	c.fenceEarlierHolders(c.checksCtx)
 	c.abortTimedOut()
 	c.expireTransactionalIDs()
 	c.expireProducers()

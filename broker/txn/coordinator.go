@@ -40,6 +40,8 @@ type Coordinator struct {
 	metrics     *metrics
 	appendCheck *appendChecker
 
+	firstProducerID int64 // of the store's leader epoch; see restored.go
+
 	producerIDLock     wait.Mutex // held while a producer id is taken
 	userPartitionsLock sync.Mutex // held from the check of a user's partitions until they are counted
 
@@ -107,6 +109,7 @@ func (c *Coordinator) Start() {
 	now := time.Now()
 	c.mu.Lock()
 	c.started = true
+	c.reservedUntil = max(c.reservedUntil, c.firstProducerID)
 	c.nextProducerID = c.reservedUntil
 	c.lastProducerExpiry = now
 	c.mu.Unlock()
@@ -118,6 +121,7 @@ func (c *Coordinator) Start() {
 		t.mu.Unlock()
 	}
 	c.finishPrepared()
+	c.fenceEarlierHolders(c.checksCtx)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -187,6 +191,11 @@ func (c *Coordinator) lockForProducer(p Producer) (*transaction, error) {
 	t := c.lockTransaction(p.TransactionalID)
 	if t == nil {
 		return nil, fmt.Errorf("transactional id %q is not known: %w", p.TransactionalID, kerr.InvalidProducerIDMapping)
+	}
+	if p.ProducerID >= 0 && p.ProducerID < c.firstProducerID {
+		t.mu.Unlock()
+		return nil, fmt.Errorf("producer %d of transactional id %q is from before the broker was restored: %w",
+			p.ProducerID, p.TransactionalID, kerr.ProducerFenced)
 	}
 	if err := t.checkProducer(p); err != nil {
 		t.mu.Unlock()

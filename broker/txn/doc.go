@@ -40,7 +40,7 @@
 // # Invariants
 //
 //  1. A producer id is given only once, also across restarts: ids are reserved in blocks, and a block is durable
-//     before its first id is given.
+//     before its first id is given. After a restore from a backup, ids come from a new range (restored.go).
 //  2. An epoch is durable before its holder gets it. The epochs of a producer id never go back.
 //  3. While a transaction ends or a transactional id changes its holder, other requests for this transactional id are
 //     refused with CONCURRENT_TRANSACTIONS, after which clients try again.

@@ -154,7 +154,7 @@ func givenFlags(command *cobra.Command) map[string]string {
 
 // knownKeys returns all configuration keys that a node may have, except those that begin with one of openPrefixes.
 func knownKeys() []string {
-	keys := []string{"broker.advertised.listeners"}
+	keys := []string{"broker.advertised.listeners", "broker.backup.dirs"}
 	for _, flag := range nodeFlags {
 		keys = append(keys, flag.key)
 	}

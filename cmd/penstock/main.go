@@ -40,6 +40,7 @@ func rootCommand() *cobra.Command {
 		nodeCommand("broker", "Run the broker alone", brokerParts),
 		nodeCommand("worker", "Run a worker that uses a Kafka cluster or a penstock broker", workerParts),
 		logCommand(),
+		restoreCommand(),
 		&cobra.Command{
 			Use:   "version",
 			Short: "Print version and build",

@@ -111,6 +111,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 			return err
 		}
 		n.restConfig.Warnings = n.broker.Warnings
+		n.restConfig.Backups = n.broker
 		n.openSocket()
 	}
 	if p.worker {
@@ -162,6 +163,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 	brokerSettings := n.settings.withPrefix("broker.")
 	delete(brokerSettings, "listeners")
 	delete(brokerSettings, "advertised.listeners")
+	delete(brokerSettings, "backup.dirs")
 
 	return broker.Config{
 		DataDir:             n.settings.get("data-dir", defaultDataDir),
@@ -169,6 +171,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 		AdvertisedListeners: advertised,
 		Settings:            brokerSettings,
 		Security:            n.security,
+		BackupDirs:          kafka.SplitList(n.settings.values["broker.backup.dirs"]),
 	}, nil
 }
 
@@ -264,6 +267,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		options.Dialer = n.dialBroker
 		options.NodeCheck = n.broker.Health
 		options.DataDir = n.settings.get("data-dir", defaultDataDir)
+		options.BackupDirs = kafka.SplitList(properties["broker.backup.dirs"])
 		options.NewGroupConverters = newGroupConverters()
 	} else {
 		options.AccessTopic = n.accessTopic()

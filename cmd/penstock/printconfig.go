@@ -67,6 +67,7 @@ func defaultValues(p parts) map[string]string {
 		defaults[providers.KeyPrefix] = ""
 		defaults["broker.listeners"] = defaultBrokerListeners
 		defaults["broker.advertised.listeners"] = ""
+		defaults["broker.backup.dirs"] = ""
 		for _, key := range broker.Keys {
 			defaults["broker."+key.Name] = key.Default
 		}

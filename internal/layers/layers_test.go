@@ -38,7 +38,7 @@ var within = map[string][]string{
 		"broker/buffer", "broker/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/index", "broker/queue", "broker/statemachine",
 		"broker/compact",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
-		"broker/store/maintenance", "broker/store",
+		"broker/store/backup", "broker/store/maintenance", "broker/store",
 		"broker/topic", "broker/group", "broker/txn", "broker/kafka", "broker",
 	},
 }

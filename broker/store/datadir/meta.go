@@ -10,6 +10,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/queue"
@@ -105,6 +106,10 @@ func readMeta(fsys disk.FS, dir string, nodeID int32) (Meta, error) {
 
 // newMeta makes the file of a new directory. It refuses one that has a log already.
 func newMeta(fsys disk.FS, dir string, nodeID int32) (Meta, error) {
+	if names, _ := fsys.List(dir); slices.Contains(names, BackupManifest) {
+		return Meta{}, fmt.Errorf("%s is a backup: make a data directory from it with `penstock restore`", dir)
+	}
+
 	segments, err := fsys.List(filepath.Join(dir, "log"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Meta{}, fmt.Errorf("listing %s: %w", dir, err)
@@ -154,11 +159,13 @@ func (d *Dir) BeginHistory() {
 
 // BeginLeaderEpoch raises the leader epoch of the records to come. It becomes the time in seconds since 2025, so that it
 // also differs from the epochs of a history that was given up by restoring a backup. Call SaveMeta afterwards.
-func (d *Dir) BeginLeaderEpoch() {
+func (d *Dir) BeginLeaderEpoch() { d.Meta.beginLeaderEpoch(d.options.Now()) }
+
+func (m *Meta) beginLeaderEpoch(now time.Time) {
 	const (
 		startOf2025 = 1_735_689_600
 		minEpoch    = 1_000_000 // workers take lower ones for those of a Kafka cluster
 	)
-	seconds := min(max(d.options.Now().Unix()-startOf2025, minEpoch), math.MaxInt32/2)
-	d.Meta.LeaderEpoch = max(d.Meta.LeaderEpoch+1, int32(seconds))
+	seconds := min(max(now.Unix()-startOf2025, minEpoch), math.MaxInt32/2)
+	m.LeaderEpoch = max(m.LeaderEpoch+1, int32(seconds))
 }

@@ -36,16 +36,8 @@ func Verify(ctx context.Context, path string, o datadir.Options, logger *slog.Lo
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 
-	r.SnapshotPosition = -1
-	var newest newestSnapshot
-	if r.Log, err = dir.Log.Verify(ctx, newest.see); err != nil {
-		return r, fmt.Errorf("verifying the log: %w", err)
-	}
-	if newest.found != nil {
-		r.SnapshotPosition = newest.found.Position
-	}
-	if r.ColdLog, err = dir.ColdLog.Verify(ctx, nil); err != nil {
-		return r, fmt.Errorf("verifying the cold log: %w", err)
+	if r, err = VerifyLogs(ctx, dir.Log, dir.ColdLog); err != nil {
+		return r, err
 	}
 
 	o = dir.Options()
@@ -53,8 +45,24 @@ func Verify(ctx context.Context, path string, o datadir.Options, logger *slog.Lo
 	if r.IndexDamage != nil && !index.IsDamage(r.IndexDamage) {
 		return r, fmt.Errorf("verifying the index: %w", r.IndexDamage)
 	}
+	return r, nil
+}
 
-	r.addProblems(dir.Log.First())
+// VerifyLogs reads a main log and its cold log, which must not be open for writing.
+func VerifyLogs(ctx context.Context, main, cold *commitlog.Log) (r Report, err error) {
+	r.SnapshotPosition = -1
+	var newest newestSnapshot
+	if r.Log, err = main.Verify(ctx, newest.see); err != nil {
+		return r, fmt.Errorf("verifying the log: %w", err)
+	}
+	if newest.found != nil {
+		r.SnapshotPosition = newest.found.Position
+	}
+	if r.ColdLog, err = cold.Verify(ctx, nil); err != nil {
+		return r, fmt.Errorf("verifying the cold log: %w", err)
+	}
+
+	r.addProblems(main.First())
 	return r, nil
 }
 

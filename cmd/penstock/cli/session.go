@@ -37,6 +37,7 @@ func Commands() []*cobra.Command {
 		s.aclCommand(),
 		s.accessCommand(),
 		s.auditCommand(),
+		s.backupCommand(),
 		s.contextCommand(),
 	}
 }

@@ -20,6 +20,9 @@ type LastIDStore interface {
 // KeepLastIDIn makes the registry use a store. Call it before any other method.
 func (r *Registry) KeepLastIDIn(store LastIDStore) { r.lastIDs = store }
 
+// SkipIDsUpTo makes new schemas get ids above one, in all contexts.
+func (r *Registry) SkipIDsUpTo(id int) { r.view.skippedIDs.Store(int64(id)) }
+
 // skipLostIDs makes sure that ids which the topic has lost are not given again.
 func (r *Registry) skipLostIDs(ctx context.Context) error {
 	if r.lastIDs == nil {

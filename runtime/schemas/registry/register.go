@@ -359,8 +359,11 @@ func (v *view) idFor(c *candidate, given int) (int, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	context := v.contexts[c.subject.context]
+	if context == nil && given > 0 {
+		return given, nil
+	}
 	if context == nil {
-		return max(given, 1), nil
+		return int(v.skippedIDs.Load()) + 1, nil
 	}
 
 	hash := hashOf(c.schema)
@@ -378,7 +381,7 @@ func (v *view) idFor(c *candidate, given int) (int, error) {
 		return 0, schemas.Errorf(schemas.StoreFailed,
 			"The context has no ids left: the highest one, %d, was given to a schema", math.MaxInt32)
 	}
-	return context.lastID + 1, nil
+	return max(context.lastID, int(v.skippedIDs.Load())) + 1, nil
 }
 
 // foreignGUID returns the GUID that another registry has given to the schema with an id, or "" if there is none. Our

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -18,7 +19,8 @@ import (
 // view has the contents of the topic as far as it was read. Every call waits while a record is applied, and each start
 // applies all of them. So the work for a record must not grow with what other records have stored.
 type view struct {
-	log *slog.Logger
+	log        *slog.Logger
+	skippedIDs atomic.Int64 // new ids are above it
 
 	mu       sync.RWMutex
 	contexts map[string]*contextView

@@ -1,0 +1,158 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/store/backup"
+)
+
+// restoringFile is in a data directory until its restore is complete. No broker serves clients from it meanwhile.
+const restoringFile = "RESTORING"
+
+// Restore says how a data directory is made from a backup.
+type Restore struct {
+	Backup  string // its folder
+	DataDir string // it must be empty, or not exist
+
+	IsNewCluster bool // the directory gets another cluster id
+
+	// Repair is called if the backup was made from a damaged log, to repair the data directory. nil: such a backup is
+	// refused.
+	Repair func() error
+
+	// Prepare is called with a broker that runs on the restored data, without listeners. It may be nil.
+	Prepare func(*Broker) error
+}
+
+// Restored says what a restore has found.
+type Restored struct {
+	Time      time.Time // of the backup
+	ClusterID string
+
+	// ExpiredTopics have a retention.ms that is shorter than the age of the backup. A broker deletes their records soon
+	// after its start.
+	ExpiredTopics []string
+}
+
+// Run makes the data directory, and builds its index. Open transactions are aborted, and their producers fenced. If it
+// fails, it leaves the directory empty.
+func (r Restore) Run(ctx context.Context, log *slog.Logger) (Restored, error) {
+	manifest, err := backup.ReadManifest(r.Backup)
+	if err != nil {
+		return Restored{}, err
+	}
+	if len(manifest.Damage) > 0 && r.Repair == nil {
+		return Restored{}, fmt.Errorf("the log was damaged when the backup was made (%s): "+
+			"use an earlier backup, or add --repair to give up the damaged records", manifest.Damage[0])
+	}
+	if err := r.claimDataDir(); err != nil {
+		return Restored{}, err
+	}
+
+	restored, err := r.fill(ctx, manifest, log)
+	if err != nil {
+		return Restored{}, errors.Join(err, r.emptyDataDir())
+	}
+	if err := os.Remove(filepath.Join(r.DataDir, restoringFile)); err != nil {
+		return Restored{}, err
+	}
+	return restored, disk.OS{}.SyncDir(r.DataDir)
+}
+
+// dataDirContent returns the names in the data directory, except the one that a new file system has.
+func (r Restore) dataDirContent() ([]string, error) {
+	names, err := disk.OS{}.List(r.DataDir)
+	return slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" }), err
+}
+
+// claimDataDir marks an empty data directory as being restored. Of two calls at the same time, one fails.
+func (r Restore) claimDataDir() error {
+	fsys := disk.OS{}
+	if err := fsys.MkdirAll(r.DataDir); err != nil {
+		return fmt.Errorf("making the data directory: %w", err)
+	}
+	names, err := r.dataDirContent()
+	if err != nil {
+		return err
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("%s is not empty, and a restore overwrites nothing: "+
+			"move its files away, or choose another --data-dir", r.DataDir)
+	}
+
+	mark, err := fsys.Create(filepath.Join(r.DataDir, restoringFile))
+	if err != nil {
+		return err
+	}
+	return errors.Join(mark.Close(), fsys.SyncDir(r.DataDir))
+}
+
+// emptyDataDir removes what a failed restore has written. The mark goes last.
+func (r Restore) emptyDataDir() error {
+	names, err := r.dataDirContent()
+	for _, name := range names {
+		if name != restoringFile {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(r.DataDir, name)))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(r.DataDir, restoringFile))
+}
+
+func (r Restore) fill(ctx context.Context, manifest *backup.Manifest, log *slog.Logger) (Restored, error) {
+	if err := manifest.CopyFiles(ctx, r.Backup, r.DataDir); err != nil {
+		return Restored{}, err
+	}
+	meta := manifest.Meta
+	if r.IsNewCluster {
+		meta = meta.AsNewCluster()
+	}
+	if err := meta.WriteRestored(r.DataDir, manifest.Time); err != nil {
+		return Restored{}, err
+	}
+	if len(manifest.Damage) > 0 {
+		if err := r.Repair(); err != nil {
+			return Restored{}, err
+		}
+	}
+
+	restored := Restored{Time: manifest.Time}
+	var prepareErr error
+	err := rebuildIndex(ctx, r.DataDir, log, func(b *Broker) {
+		restored.ClusterID, restored.ExpiredTopics = b.clusterID, b.topicsKeptShorterThan(time.Since(manifest.Time))
+		if r.Prepare != nil {
+			prepareErr = r.Prepare(b)
+		}
+	})
+	return restored, errors.Join(err, prepareErr)
+}
+
+// topicsKeptShorterThan returns the sorted names of the topics that delete records of an age.
+func (b *Broker) topicsKeptShorterThan(age time.Duration) (names []string) {
+	for _, t := range b.topics.All() {
+		q, _ := t.Queue(0)
+		if p, ok := b.store.Policy(q); ok && p.Delete && p.RetentionMs >= 0 && p.RetentionMs < age.Milliseconds() {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// checkRestoreIsComplete returns an error for a data directory whose restore runs, or was killed.
+func checkRestoreIsComplete(dataDir string) error {
+	if mark, _ := os.Stat(filepath.Join(dataDir, restoringFile)); mark == nil {
+		return nil
+	}
+	return fmt.Errorf("the restore of %s is not complete: wait for it, or empty the folder and restore it again", dataDir)
+}
