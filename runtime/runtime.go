@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/runtime/sink"
 	"github.com/penstockio/penstock/runtime/source"
+	"github.com/penstockio/penstock/runtime/tracing"
 	"github.com/penstockio/penstock/runtime/traffic"
 )
 
@@ -59,6 +60,8 @@ type Config struct {
 
 	// Schemas is the worker's schema registry, for converters that name no other one.
 	Schemas *registry.Registry
+
+	Tracer *tracing.Tracer // nil: tracing is off
 
 	// TopicTracker learns which topics tasks use. It may be nil.
 	TopicTracker TopicTracker

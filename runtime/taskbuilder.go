@@ -193,6 +193,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}, 0) },
 
 		Metrics: b.rt.sourceMetrics.Task(b.connector, b.taskLabel()),
+		Trace:   b.rt.cfg.Tracer.Source(b.connector, b.task.id),
 		Log:     b.log,
 	})
 	if err != nil {
@@ -286,6 +287,7 @@ func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {
 		OrdersByOffset: ordersByOffset(b.task.class, b.connectorConfig),
 
 		Metrics: b.rt.sinkMetrics.Task(b.connector, b.taskLabel()),
+		Trace:   b.rt.cfg.Tracer.Sink(b.connector, b.task.id, b.rt.consumerGroup(b.connector, b.connectorConfig)),
 		Log:     b.log,
 	})
 	if err != nil {

@@ -49,6 +49,8 @@ type Config struct {
 	SecretRefreshInterval time.Duration
 	ShowsSecrets          bool
 
+	AddsTraceContexts bool // tracing.records=sampled
+
 	MaxUserConnectors, MaxUserTasks int
 	MaxUserMemory                   int64 // bytes
 
@@ -151,6 +153,8 @@ func ParseConfig(properties map[string]string) (Config, error) {
 		KeyFile:               values.KeyFile,
 		SecretRefreshInterval: values.SecretRefreshInterval.duration(),
 		ShowsSecrets:          values.ShowsSecrets,
+
+		AddsTraceContexts: values.TracingRecords == "sampled",
 
 		MaxUserConnectors: int(values.MaxUserConnectors),
 		MaxUserTasks:      int(values.MaxUserTasks),

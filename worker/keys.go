@@ -265,6 +265,9 @@ type configValues struct {
 	// Whether the REST interface shows the secrets in connectors' configurations, as Kafka Connect does.
 	ShowsSecrets bool `connect:"rest.secrets.plain,default=false"`
 
+	// With sampled, records of sources that have no trace context get that of their batch, if tracing is on.
+	TracingRecords string `connect:"tracing.records,default=none,one_of=none|sampled"`
+
 	// Algorithm of the key that signs calls between workers. Keys adds the default.
 	KeyAlgorithm string `connect:"inter.worker.key.generation.algorithm"`
 

@@ -24,6 +24,7 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
+	"github.com/penstockio/penstock/runtime/tracing"
 	"github.com/penstockio/penstock/worker/browse"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
@@ -95,6 +96,7 @@ type Worker struct {
 	schemas      *registry.Registry
 	lastSchemaID *lastSchemaID
 	browser      *browse.Browser // nil until it is ready
+	tracer       *tracing.Tracer // set by Run; nil: tracing is off
 
 	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
 	hasReadAccess atomic.Bool
@@ -178,6 +180,18 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer stopScan()
 	pluginScan.Go(func() { w.plugins.Run(scanCtx) })
 	defer w.renewTokens(ctx)()
+
+	tracer, err := tracing.Start(ctx, tracing.Config{
+		WorkerID:     w.opts.WorkerID,
+		Version:      w.opts.Version,
+		AddsContexts: w.cfg.AddsTraceContexts,
+		Log:          w.logger("runtime"),
+	})
+	if err != nil {
+		return err
+	}
+	defer tracer.Close()
+	w.tracer = tracer
 
 	topics, err := w.openTopics(ctx)
 	if err != nil {
@@ -307,6 +321,7 @@ func (w *Worker) newRuntime(topics *internalTopics, member *group.Member, defaul
 		IsTopicSettingOnlyStored: w.opts.IsTopicSettingOnlyStored,
 		CheckLease:               member.Lease,
 		Schemas:                  w.schemas,
+		Tracer:                   w.tracer,
 		UserMemory:               budget.Config{Bytes: w.cfg.MaxUserMemory, Tasks: w.cfg.MaxUserTasks},
 
 		Secrets:               w.secrets,

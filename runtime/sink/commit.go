@@ -89,6 +89,7 @@ func (t *Task) commit(ctx context.Context) error {
 
 	t.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
 	t.partitions.noteCommitted(offsets)
+	t.cfg.Trace.Committed(offsets)
 	if t.cfg.Log.Enabled(ctx, slog.LevelDebug) {
 		for tp, next := range offsets {
 			t.cfg.Log.Debug("an offset was committed", "topic", tp.Topic, "partition", tp.Partition, "offset", next.Offset)

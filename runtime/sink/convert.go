@@ -139,7 +139,7 @@ func (t *Task) decodeHeaders(ctx context.Context, record *transform.Record, r *k
 			continue
 		}
 
-		value := t.cfg.HeaderConverter.Decode(ctx, r, h.Value)
+		value := convert.ForHeader(h.Key, t.cfg.HeaderConverter).Decode(ctx, r, h.Value)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

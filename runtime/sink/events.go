@@ -31,8 +31,10 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 	switch e := event.(type) {
 	case *host.Durable:
 		t.durableUpdates.Add(uint64(t.partitions.noteDurable(e.Offsets)))
+		t.cfg.Trace.Durable(e.Offsets)
 
 	case *host.Failed:
+		t.cfg.Trace.Failed(e.Record.Topic, e.Record.Partition, e.Offset)
 		return t.handleRejected(ctx, e)
 
 	case *host.Flushed:

@@ -198,6 +198,7 @@ func (t *Task) addRecords(ctx context.Context, batch *outgoingBatch, p kgo.Fetch
 	}
 	tp := connectapi.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	t.cfg.Metrics.read.Add(float64(len(p.Records)))
+	t.cfg.Trace.Read(p.Records)
 	t.cfg.OnTopicUsed(p.Topic, t.converter.topicIDs[p.Topic], t.partitionCount(p.Topic))
 	if t.cfg.Log.Enabled(ctx, slog.LevelDebug) {
 		t.cfg.Log.Debug("records were read", "topic", p.Topic, "partition", p.Partition,

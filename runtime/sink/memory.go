@@ -19,6 +19,7 @@ func (t *Task) endTurn() {
 
 // handleUnconverted is handleFailed for fetchLoop, which must not keep its turn while it writes a dead letter.
 func (t *Task) handleUnconverted(stage policy.Stage, r *kgo.Record, cause error) error {
+	t.cfg.Trace.Failed(r.Topic, r.Partition, r.Offset)
 	if t.cfg.DeadLetterQueue != nil {
 		t.endTurn()
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/tracing"
 	"github.com/penstockio/penstock/runtime/transform"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
@@ -62,6 +63,7 @@ type Config struct {
 	OrdersByOffset func(topic string) bool
 
 	Metrics *TaskMetrics
+	Trace   *tracing.Sink // nil: tracing is off
 	Log     *slog.Logger
 }
 
@@ -185,7 +187,8 @@ func (t *Task) sessionOptions() []kgo.Opt {
 
 // Run moves records until ctx ends or the task fails. Then it drains, if the plugin still works, and leaves its consumer
 // group. It returns nil after a clean stop, or else why the task failed.
-func (t *Task) Run(ctx context.Context) error {
+func (t *Task) Run(ctx context.Context) (err error) {
+	defer func() { t.cfg.Trace.Close(err) }()
 	client, err := t.newConsumer()
 	if err != nil {
 		t.dropClient()

@@ -128,6 +128,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 		return err
 	}
 
+	t.cfg.Trace.Submitted(batch.ID)
 	submitted.finishSubmission() // not after an error, so that no source offset passes the batch (I1)
 	return nil
 }

@@ -256,6 +256,7 @@ func (l *exactlyOnceLoop) produceBatch(work context.Context, batch *host.SourceB
 		return err
 	}
 
+	l.cfg.Trace.Submitted(batch.ID)
 	l.lastBatch = batch.ID
 	batch.Release() // records hold copies of its bytes, which the producer's own limit bounds
 	return nil

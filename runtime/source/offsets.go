@@ -103,6 +103,8 @@ const (
 
 // abortTransaction aborts the open transaction.
 func (t *Task) abortTransaction() error {
+	t.cfg.Trace.Aborted()
+
 	timeout := abortTimeout
 	if t.isCutOff.Load() {
 		timeout = abortTimeoutIfCutOff

@@ -70,8 +70,9 @@ func (t *Task) notingPlace(rows []connectapi.ProducedRow, i int, next promise) p
 	}
 }
 
-// reportProduced tells the plugin where the rows of all batches up to one were written.
+// reportProduced tells the plugin where the rows of all batches up to one were written, and ends their spans.
 func (t *Task) reportProduced(lastBatch uint64) {
+	t.cfg.Trace.Acknowledged(lastBatch)
 	for _, batch := range t.produced.take(lastBatch) {
 		_ = t.stream.SendProduced(batch.rows) // if the stream is broken, Recv returns why
 	}

@@ -38,6 +38,7 @@ func (t *Task) prepareRecord(
 		t.markOrder(record)
 	}
 	if ok {
+		t.cfg.Trace.Add(record) // first, since a header makes the record larger
 		err = t.ensureTopicAndCheck(work, record, clock())
 	}
 
@@ -136,7 +137,7 @@ func (p *Pipeline) apply(
 			return false, work.Err()
 		}
 
-		encoded, err := p.HeaderConverter.Encode(work, record, h.Value)
+		encoded, err := convert.ForHeader(h.Name, p.HeaderConverter).Encode(work, record, h.Value)
 		if headerBytes += len(encoded); err == nil && headerBytes > transform.MaxHeaderBytes {
 			err = transform.ErrHeadersTooLong
 		}

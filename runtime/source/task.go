@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/pause"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/tracing"
 	"github.com/penstockio/penstock/runtime/transform"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
@@ -75,6 +76,7 @@ type Config struct {
 	OnTopicUsed func(topic string)
 
 	Metrics *TaskMetrics
+	Trace   *tracing.Source // nil: tracing is off
 	Log     *slog.Logger
 }
 
@@ -156,15 +158,15 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 //
 // Functions of the task take two contexts. ctx ends when the task is to stop. work lives on while it drains, and ends
 // when it is cut off or has failed.
-func (t *Task) Run(ctx context.Context) error {
+func (t *Task) Run(ctx context.Context) (err error) {
 	defer t.stream.Close()
+	defer func() { t.cfg.Trace.Close(err) }()
 	t.stopped = ctx
 	work, cutOff := context.WithCancel(waiting.NewContext(context.WithoutCancel(ctx), &t.waits))
 	defer cutOff()
 	stopWatching := t.watchForStop(ctx, work, cutOff)
 	defer stopWatching()
 
-	var err error
 	if t.cfg.ExactlyOnce != nil {
 		err = t.runExactlyOnce(ctx, work)
 	} else {

@@ -1,0 +1,16 @@
+// Package tracing reports the work of tasks as spans of OpenTelemetry. docs/tracing.md describes them for users.
+//
+// A span stands for a batch, never for a record: a source's records of one topic until the broker has them, or a sink's
+// records of one partition until they are durable. Meanwhile a task keeps only a few numbers and the sampled contexts
+// of the records. The span is made from them when the outcome is known.
+//
+// Tracing is off if the Tracer is nil. Its tasks are nil then, too, and their methods do nothing.
+//
+// Invariants:
+//
+//	I1  A span has names of connectors, topics and groups, numbers, and ids of traces. It has nothing else of a record or
+//	    a configuration, and no text of an error, which might quote them.
+//	I2  A task never waits for the collector. Spans that can't be sent in time are dropped.
+//	I3  A task keeps at most maxPending batches, with at most maxLinks contexts each.
+//	I4  The headers that a record has are never changed.
+package tracing
