@@ -48,6 +48,17 @@ build-core: ## everything but the Iceberg plugin
 	@mkdir -p bin/plugins
 	@for p in $(PLUGINS); do echo "building plugin $$p"; $(GOBUILD) -o bin/plugins/penstock-connector-$$p ./connectors/$$p/plugin || exit 1; done
 
+.PHONY: image deb manifests
+
+image: build ## bin/penstock-image.tar, a container image; that needs no Docker
+	@deploy/image.sh bin $(VERSION) bin/penstock-image.tar
+
+deb: build ## bin/penstock.deb, a Debian package
+	@deploy/deb.sh bin $(VERSION) bin/penstock.deb
+
+manifests: ## write deploy/kubernetes/penstock.yaml after a change of the chart; that needs helm in the path
+	helm template penstock deploy/helm/penstock --namespace penstock > deploy/kubernetes/penstock.yaml
+
 deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside the tree
 	@tools/deps.sh tests
 
@@ -124,6 +135,8 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSourceExample ./internal/e2e
 	@tools/deps.sh opensearch
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer|TestAReloadWithdraws' ./connectors/elasticsearch
+	@tools/deps.sh packages
+	PENSTOCK_SLOW=1 $(GO) test -count 1 ./deploy
 	@tools/deps.sh vault
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
 	@tools/deps.sh minio

@@ -1,47 +1,73 @@
 package deploy
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
-// TestTheUnitStartsWhatExists holds the unit against the binary: each flag it passes is one, and the configuration beside
-// it is taken without a warning about unknown keys.
-func TestTheUnitStartsWhatExists(t *testing.T) {
-	unit, err := os.ReadFile("penstock.service")
+func TestMain(m *testing.M) { testenv.Main(m) }
+
+func check(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-	bin, err := testenv.Build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	help, err := exec.Command(filepath.Join(bin, "penstock"), "server", "--help").CombinedOutput()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.SplitSeq(string(unit), "\n") {
-		start, ok := strings.CutPrefix(line, "ExecStart=")
-		if !ok {
-			continue
-		}
-		for _, f := range strings.Fields(start) {
-			if strings.HasPrefix(f, "--") && !strings.Contains(string(help), f) {
-				t.Errorf("the unit passes %s, which penstock server does not know", f)
-			}
-		}
-	}
-	cmd := exec.Command(filepath.Join(bin, "penstock"), "server", "--config", "penstock.properties", "--data-dir", t.TempDir(), "--plugin-path", t.TempDir(),
-		"--rest-listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0", "--shutdown-timeout", "nonsense")
-	out, _ := cmd.CombinedOutput() // it ends with that error, after it has looked at the keys
-	if strings.Contains(string(out), "not a known key") || !strings.Contains(string(out), "shutdown.timeout") {
-		t.Errorf("penstock.properties: %s", out)
 	}
 }
 
-func TestMain(m *testing.M) { testenv.Main(m) }
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	check(t, err)
+	return string(content)
+}
+
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	check(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	check(t, os.WriteFile(path, []byte(content), 0o644))
+}
+
+// run returns the output of a command that has to succeed.
+func run(t *testing.T, command ...string) string {
+	t.Helper()
+	output, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, output)
+	}
+	return string(output)
+}
+
+// TestTheUnitStartsAServer does what systemd does: it runs the unit's command, and waits until that says it is ready.
+func TestTheUnitStartsAServer(t *testing.T) {
+	command := regexp.MustCompile(`(?m)^ExecStart=penstock server (.*)`).FindStringSubmatch(readFile(t, "penstock.service"))
+	if command == nil {
+		t.Fatal("the unit starts no server")
+	}
+	here, err := os.Getwd()
+	check(t, err)
+	s := testenv.NewPenstock(t, nil, strings.Fields(strings.ReplaceAll(command[1], "/etc/penstock", here))...)
+	address := filepath.Join(testenv.TempDir("notify"), "socket")
+	systemd, err := net.ListenPacket("unixgram", address)
+	check(t, err)
+	defer systemd.Close()
+	s.Env = []string{"NOTIFY_SOCKET=" + address}
+
+	s.Start(t)
+
+	message := make([]byte, 100)
+	check(t, systemd.SetDeadline(time.Now().Add(10*time.Second)))
+	if n, _, err := systemd.ReadFrom(message); string(message[:n]) != "READY=1" {
+		t.Errorf("systemd got %q, %v", message[:n], err)
+	}
+	if strings.Contains(s.Log(), "unknown") {
+		t.Errorf("penstock.properties has an unknown key:\n%s", s.Log())
+	}
+}

@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg|vault   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -48,6 +48,13 @@ packages=()
 need() { # need COMMAND PACKAGE
   command -v "$1" > /dev/null || [ -x "/usr/sbin/$1" ] || packages+=("$2")
 }
+if [ "$what" = packages ]; then
+  need crun crun
+  need umoci umoci
+  need lintian lintian
+  need systemd-analyze systemd
+  need ip iproute2
+fi
 need mariadbd mariadb-server-core
 need mariadb mariadb-client-core
 if [ "$what" = tests ]; then
@@ -78,6 +85,16 @@ if [ ${#packages[@]} -gt 0 ]; then
   echo "installing ${packages[*]}"
   "${sudo[@]}" apt-get -qq update
   DEBIAN_FRONTEND=noninteractive "${sudo[@]}" apt-get -qq -y --no-install-recommends install "${packages[@]}" > /dev/null
+fi
+if [ "$what" = packages ] && [ ! -x "$cache/kubernetes-validate/bin/kubernetes-validate" ]; then
+  python3 -m venv "$cache/kubernetes-validate"
+  "$cache/kubernetes-validate/bin/pip" install -q --disable-pip-version-check kubernetes-validate==1.37.0
+fi
+if [ "$what" = packages ] && [ ! -x "$cache/helm/bin/helm" ]; then # Debian has no Helm
+  if ! command -v micromamba > /dev/null; then
+    echo "please install micromamba, which gets Helm from conda-forge, or put the program at $cache/helm/bin/helm" >&2; exit 1
+  fi
+  micromamba create -q -y -p "$cache/helm" -c conda-forge kubernetes-helm=4.2.0
 fi
 duckdb=(duckdb==1.5.5 duckdb-extension-iceberg==1.5.5 duckdb-extension-avro==1.5.5)
 if [ "$what" = demo-iceberg ] && ! "$cache/venv/bin/python" -c 'import duckdb_extension_iceberg, pyarrow' 2> /dev/null; then

@@ -178,6 +178,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 // runMonitor waits until ctx ends. Meanwhile it serves the health and the metrics of the broker, if a listener is
 // configured for that, and its users and rules on the local socket.
 func (n *node) runMonitor(ctx context.Context) error {
+	n.notifyReady()
 	if len(n.restConfig.Listeners) == 0 && n.restConfig.Socket == nil {
 		<-ctx.Done()
 		return nil
@@ -218,6 +219,7 @@ func (n *node) runWorker(ctx context.Context) error {
 	go func() { serverEnded <- n.server.Serve() }()
 	n.log.Info("REST interface is listening",
 		"address", n.restAddress(), "plugin.path", n.settings.values["plugin.path"])
+	n.notifyReady()
 
 	// The worker runs on until the REST interface has stopped, so that calls in progress are answered.
 	workerCtx, stopWorker := context.WithCancel(context.WithoutCancel(ctx))

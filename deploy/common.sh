@@ -1,0 +1,29 @@
+# What image.sh and deb.sh share. Both take the folder with the binaries, the version, and the file to write.
+# The same binaries give the same bytes, whoever builds them, and whenever.
+set -euo pipefail
+umask 022
+export LC_ALL=C TZ=UTC
+
+bin=${1:?the folder with penstock and plugins}
+version=${2:?the version}
+output=${3:?the file to write}
+deploy=$(cd "$(dirname "$0")" && pwd)
+architecture=$(go version -m "$bin/penstock" | sed -n 's/.*GOARCH=//p')
+
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$deploy" log -1 --format=%ct)}
+export SOURCE_DATE_EPOCH
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+root=$work/root
+
+# install_programs copies the server and our plugins below $root. Connectors that a user has put beside them are left out.
+install_programs() {
+  local lib=$root/usr/lib/penstock
+  mkdir -p "$lib/plugins/java" "$root/usr/bin"
+  cp "$bin/penstock" "$lib/"
+  cp -r "$bin"/plugins/penstock-connector-* "$lib/plugins/"
+  chmod -R u=rwX,go=rX "$lib"
+  ln -s ../lib/penstock/penstock "$root/usr/bin/penstock"
+  install -D -m 644 "$deploy/../LICENSE" "$root/usr/share/doc/penstock/copyright"
+}
