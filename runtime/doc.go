@@ -15,7 +15,7 @@
 //   - rights.go: what a connector may read and write; secrets.go: restarts when a secret has changed
 //   - memory.go: charging tasks and plugin processes to the budget of their owner
 //   - drain.go: waiting until tasks have stopped
-//   - status.go, observe.go, configwarnings.go and metrics.go: what users see of all this
+//   - status.go, observe.go, configwarnings.go, metrics.go and processmetrics.go: what users see of all this
 //
 // The package does not take part in the worker group; the caller tells it when this worker has lost its place there. It
 // also validates connectors' configurations (validate.go, unusedkeys.go, conflicts.go), and creates and reads topics for

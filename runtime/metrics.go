@@ -9,6 +9,9 @@ import (
 // metrics are those of all connectors of a worker.
 type metrics struct {
 	crashes    *prometheus.CounterVec
+	failures   *prometheus.CounterVec
+	starts     *prometheus.CounterVec
+	processes  *processMetrics
 	reports    *prometheus.GaugeVec
 	states     *prometheus.GaugeVec
 	waiting    *prometheus.GaugeVec
@@ -27,6 +30,15 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 			Name: "penstock_plugin_crashes_total",
 			Help: "Plugin processes that ended while they were needed.",
 		}, []string{"connector"}),
+		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_task_failures_total",
+			Help: "Times that a task went into the state FAILED, since it came to this worker.",
+		}, []string{"connector", "task"}),
+		starts: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_worker_task_starts_total",
+			Help: "Attempts to start a task on this worker, by their result: success or failure.",
+		}, []string{"result"}),
+		processes: newProcessMetrics(),
 		reports: gauge("penstock_plugin_report",
 			"What a task's plugin last reported, by the names its description declares. An empty label target stands "+
 				"for the whole task.", "metric", "target"),
@@ -40,33 +52,59 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 			"Age of the last record that was read, by its timestamp, when records were last stored in the sink's target."),
 	}
 
-	registry.MustRegister(m.crashes, m.reports, m.states, m.waiting, m.lastRecord, m.delay)
+	m.starts.WithLabelValues("success")
+	m.starts.WithLabelValues("failure")
+
+	registry.MustRegister(
+		m.crashes, m.failures, m.starts, m.processes, m.reports, m.states, m.waiting, m.lastRecord, m.delay)
 	return m
 }
 
-// setState shows the state of a work unit in place of its last one.
-func (m *metrics) setState(status Status) {
-	m.forgetState(status.Connector, status.Task)
-	m.states.WithLabelValues(status.Connector, unitLabel(status.Task), string(status.State)).Set(1)
+// countStart counts an attempt to open a task, which has ended with err.
+func (m *metrics) countStart(err error) {
+	if err != nil {
+		m.starts.WithLabelValues("failure").Inc()
+	} else {
+		m.starts.WithLabelValues("success").Inc()
+	}
 }
 
-func (m *metrics) forgetState(connector string, unit int) {
-	m.states.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": unitLabel(unit)})
+// setState shows the state of a work unit in place of its last one. The new series comes before the old one goes, since
+// a scrape that finds none would end an alert.
+func (m *metrics) setState(status Status, last State) {
+	unit := unitLabel(status.Task)
+	m.states.WithLabelValues(status.Connector, unit, string(status.State)).Set(1)
+	for _, other := range []State{Running, Paused, Stopped, Failed, Unassigned} {
+		if other != status.State {
+			m.states.DeleteLabelValues(status.Connector, unit, string(other))
+		}
+	}
+
+	// The counters begin at 0, so that Prometheus sees their first increase.
+	m.crashes.WithLabelValues(status.Connector)
+	if status.Task != ConnectorUnit {
+		failures := m.failures.WithLabelValues(status.Connector, unit)
+		if status.State == Failed && last != Failed {
+			failures.Inc()
+		}
+	}
 }
 
 // forgetUnit removes the series of a work unit that does not belong here any more.
 func (m *metrics) forgetUnit(connector string, unit int) {
-	m.forgetState(connector, unit)
-
-	labels := prometheus.Labels{"connector": connector, "task": unitLabel(unit)}
-	m.lastRecord.DeletePartialMatch(labels)
-	m.waiting.DeletePartialMatch(labels)
+	m.forgetMatching(prometheus.Labels{"connector": connector, "task": unitLabel(unit)})
 }
 
-// forgetConnector removes the series that outlive a connector's tasks, except for the count of crashes.
+// forgetConnector removes the series that outlive a connector's tasks.
 func (m *metrics) forgetConnector(connector string) {
-	labels := prometheus.Labels{"connector": connector}
+	m.crashes.DeleteLabelValues(connector)
+	m.processes.forget(connector)
+	m.forgetMatching(prometheus.Labels{"connector": connector})
+}
+
+func (m *metrics) forgetMatching(labels prometheus.Labels) {
 	m.states.DeletePartialMatch(labels)
+	m.failures.DeletePartialMatch(labels)
 	m.lastRecord.DeletePartialMatch(labels)
 	m.waiting.DeletePartialMatch(labels)
 }

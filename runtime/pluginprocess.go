@@ -88,6 +88,7 @@ func (r *Runner) handleProcessStart(selector plugins.Selector, class *plugins.Co
 	p.running, p.class, p.selector, p.startedAt = process, class, selector, time.Now()
 	p.retry.clearPlan() // its failures count until it has run for some time
 	r.statuses.version = class.Version
+	r.rt.metrics.processes.set(r.name, process)
 
 	r.connector.forgetTaskConfigs()
 	r.log.Debug("plugin process started", "pid", process.PID())

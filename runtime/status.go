@@ -118,7 +118,7 @@ func (s *statusReporter) report(status Status) {
 		}
 	}
 	s.reported[status.Task] = status
-	s.metrics.setState(status)
+	s.metrics.setState(status, last.State)
 	s.callback(status)
 }
 

@@ -210,6 +210,9 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	}
 	defer builder.close()
 	running, err := builder.open(ctx)
+	if ctx.Err() == nil {
+		r.rt.metrics.countStart(err)
+	}
 	if err != nil {
 		return fmt.Errorf("starting the task: %w", err)
 	}

@@ -97,6 +97,7 @@ type Worker struct {
 	lastSchemaID *lastSchemaID
 	browser      *browse.Browser // nil until it is ready
 	tracer       *tracing.Tracer // set by Run; nil: tracing is off
+	groupMetrics *group.Metrics
 
 	accessTable   atomic.Pointer[table.Table] // nil unless the worker follows the topic of users and rules
 	hasReadAccess atomic.Bool
@@ -140,6 +141,11 @@ func New(cfg Config, opts Options) (*Worker, error) {
 	w.schemas = registry.New(w.clients, cfg.SchemaTopic, w.logger("schemas"))
 	w.lastSchemaID = newLastSchemaID(cfg.SchemaTopic.Name)
 	w.schemas.KeepLastIDIn(w.lastSchemaID)
+
+	w.groupMetrics = group.NewMetrics(opts.Registry)
+	if opts.Registry != nil {
+		opts.Registry.MustRegister(w.Collectors()...)
+	}
 	return w, nil
 }
 
@@ -299,6 +305,7 @@ func (w *Worker) newMember(topics *internalTopics) (*group.Member, error) {
 		RebalanceTimeout:  w.cfg.RebalanceTimeout,
 		MaxRebalanceDelay: w.cfg.MaxRebalanceDelay,
 		View:              herder.NewView(topics.configs, topics.statuses),
+		Metrics:           w.groupMetrics,
 		BeforeJoin:        w.BeforeJoin,
 		OnAssigned:        w.OnAssigned,
 		OnLost:            w.OnLost,

@@ -31,7 +31,8 @@ func newMetrics(all *Budgets, registry prometheus.Registerer) *metrics {
 		limit: prometheus.NewDesc("penstock_user_memory_limit_bytes", "The value of "+Key+".", nil, nil),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "penstock_user_memory_refusals_total",
-			Help: "Times that an owner's memory, or a part of it, was used up, by what was done.",
+			Help: "Times that an owner's memory, or a part of it, was used up, by what was done: " +
+				"caches_emptied, sink_restarted, waited, task_refused or stopped.",
 		}, []string{"user", "action"}),
 	}
 	registry.MustRegister(m, m.refusals)

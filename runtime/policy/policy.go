@@ -49,8 +49,10 @@ type Policy struct {
 
 	listed map[RecordID]bool // errors.skip.records
 
-	failures prometheus.Counter
-	skipped  prometheus.Counter
+	failures    prometheus.Counter
+	skipped     prometheus.Counter
+	deadLetters prometheus.Counter
+	lastSkip    *prometheus.GaugeVec // by outcome
 
 	skippedCount atomic.Int64
 	lastReason   atomic.Pointer[string] // for skipping a record
@@ -75,6 +77,8 @@ func New(cfg map[string]string, log *slog.Logger, m *Metrics, connector, task st
 		listed:        listedRecords(cfg),
 		failures:      m.failures.WithLabelValues(connector, task),
 		skipped:       m.skipped.WithLabelValues(connector, task),
+		deadLetters:   m.deadLetters.WithLabelValues(connector, task),
+		lastSkip:      m.lastSkip.MustCurryWith(prometheus.Labels{"connector": connector, "task": task}),
 	}
 }
 
@@ -110,13 +114,24 @@ func (p *Policy) Handle(stage Stage, origin connectapi.Origin, err error, conten
 			stage, Location(origin), err, ToleranceHint))
 	}
 
-	p.skipped.Inc()
-	p.skippedCount.Add(1)
+	p.countSkip()
 	p.lastReason.Store(new(fmt.Sprintf("%s: %s", stage, CutAtWord(p.Describe(err), maxReasonBytes))))
 	if p.logsFailures {
 		p.logFailure("a record failed and was skipped", stage, origin, err, content)
 	}
 	return nil
+}
+
+func (p *Policy) countSkip() {
+	p.skipped.Inc()
+	p.skippedCount.Add(1)
+
+	outcome := outcomeDropped
+	if p.hasQueue {
+		outcome = outcomeDeadLetter
+		p.deadLetters.Inc()
+	}
+	p.lastSkip.WithLabelValues(outcome).SetToCurrentTime()
 }
 
 // SkipsFailures reports whether a task goes on after a record that fails.

@@ -67,6 +67,7 @@ func (t *Task) flushAndCommit(ctx context.Context, scope flushScope) error {
 func (t *Task) commit(ctx context.Context) error {
 	offsets := t.partitions.committable()
 	if len(offsets) == 0 {
+		t.cfg.Metrics.failedCommits.Set(0) // another task may have got the partitions
 		return nil
 	}
 	t.cfg.ErrorPolicy.FlushLog()
@@ -84,9 +85,11 @@ func (t *Task) commit(ctx context.Context) error {
 	err := t.commitOffsets(ctx, byTopic)
 	endWait()
 	if err != nil {
+		t.cfg.Metrics.failedCommits.Inc()
 		return fmt.Errorf("committing offsets of %d partitions in group %s: %w", len(offsets), t.cfg.Group, err)
 	}
 
+	t.cfg.Metrics.failedCommits.Set(0)
 	t.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
 	t.partitions.noteCommitted(offsets)
 	t.cfg.Trace.Committed(offsets)

@@ -258,6 +258,7 @@ func (t *Task) send(batch *outgoingBatch) error {
 	t.partitions.noteSent(batch.read, batch.sent)
 	t.cfg.Metrics.sent.Add(float64(batch.Len()))
 	t.sentRecords.Add(uint64(batch.Len()))
+	t.cfg.Metrics.bytes.Add(float64(batch.Size()))
 
 	t.cfg.Log.Debug("records go to the plugin", "count", batch.Len(), "bytes", batch.Size())
 	defer t.chargeOutgoing(batch.Size())()

@@ -37,6 +37,7 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 	offsets := t.partitions.committedOrStart()
 	if len(offsets) == 0 {
 		t.lag.Store(new(int64))
+		t.cfg.Metrics.unread.Set(0)
 		return
 	}
 	topics := map[string]bool{}
@@ -58,6 +59,7 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 
 	var total int64
 	defer t.lag.Store(&total)
+	var unread int64
 	for tp, offset := range offsets {
 		end, ok := ends.Lookup(tp.Topic, tp.Partition)
 		if !ok || end.Err != nil {
@@ -72,7 +74,9 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		// forgetLag.
 		t.partitions.ifAssigned(tp, func() { t.cfg.Metrics.setLag(tp, start.Offset, offset, end.Offset) })
 		total += max(end.Offset-max(offset, start.Offset), 0)
+		unread += t.partitions.unread(tp, start.Offset, end.Offset)
 	}
+	t.cfg.Metrics.unread.Set(float64(unread))
 }
 
 // Lag returns the lag of all partitions as it was last measured, or -1 before that.

@@ -16,6 +16,10 @@ type Metrics struct {
 	commit   *prometheus.HistogramVec
 	lag      *prometheus.GaugeVec
 	progress *prometheus.GaugeVec
+
+	bytes         *prometheus.CounterVec
+	unread        *prometheus.GaugeVec
+	failedCommits *prometheus.GaugeVec
 }
 
 // TaskMetrics are the metrics of one task.
@@ -26,6 +30,10 @@ type TaskMetrics struct {
 	commit   prometheus.Observer
 	lag      *prometheus.GaugeVec // by topic and partition
 	progress *prometheus.GaugeVec // by topic and partition
+
+	bytes         prometheus.Counter
+	unread        prometheus.Gauge
+	failedCommits prometheus.Gauge
 }
 
 // NewMetrics registers the metrics.
@@ -51,15 +59,30 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 		}, labels),
 		lag: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "penstock_sink_lag_records",
-			Help: "Records between the committed offset and the end of the partition.",
+			Help: "Records between the committed offset and the end of the partition. " +
+				"A lake commits only when it publishes a file.",
 		}, []string{"connector", "task", "topic", "partition"}),
 		progress: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "penstock_sink_progress_ratio",
-			Help: "Share of the records in the partition that are before the committed offset.",
+			Help: "Share of the records in the partition that are before the committed offset: " +
+				"the progress of a first load or a reload.",
 		}, []string{"connector", "task", "topic", "partition"}),
+
+		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_sink_sent_bytes_total",
+			Help: "Bytes of the batches sent to the plugin, after converters and transforms.",
+		}, labels),
+		unread: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "penstock_sink_unread_records",
+			Help: "Records in the task's partitions that it has yet to read. Unlike the lag, it does not wait for commits.",
+		}, labels),
+		failedCommits: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "penstock_sink_failed_offset_commits",
+			Help: "Commits of consumer offsets that have failed in a row; 0 if the last one has succeeded.",
+		}, labels),
 	}
 
-	registry.MustRegister(m.read, m.sent, m.missed, m.commit, m.lag, m.progress)
+	registry.MustRegister(m.read, m.sent, m.missed, m.commit, m.lag, m.progress, m.bytes, m.unread, m.failedCommits)
 	return m
 }
 
@@ -72,6 +95,10 @@ func (m *Metrics) Task(connector, task string) *TaskMetrics {
 		commit:   m.commit.WithLabelValues(connector, task),
 		lag:      m.lag.MustCurryWith(prometheus.Labels{"connector": connector, "task": task}),
 		progress: m.progress.MustCurryWith(prometheus.Labels{"connector": connector, "task": task}),
+
+		bytes:         m.bytes.WithLabelValues(connector, task),
+		unread:        m.unread.WithLabelValues(connector, task),
+		failedCommits: m.failedCommits.WithLabelValues(connector, task),
 	}
 }
 
@@ -81,6 +108,9 @@ func (m *Metrics) Forget(connector, task string) {
 	m.sent.DeleteLabelValues(connector, task)
 	m.missed.DeleteLabelValues(connector, task)
 	m.commit.DeleteLabelValues(connector, task)
+	m.bytes.DeleteLabelValues(connector, task)
+	m.unread.DeleteLabelValues(connector, task)
+	m.failedCommits.DeleteLabelValues(connector, task)
 	m.lag.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": task})
 	m.progress.DeletePartialMatch(prometheus.Labels{"connector": connector, "task": task})
 }

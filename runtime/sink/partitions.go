@@ -173,6 +173,18 @@ func (p *partitions) committedOrStart() connectapi.Offsets {
 	return offsets
 }
 
+// unread returns how many records the task has yet to read of a partition that starts and ends at these offsets.
+func (p *partitions) unread(tp connectapi.TopicPartition, start, end int64) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	state := p.states[tp]
+	if state == nil {
+		return 0
+	}
+	return max(end-max(start, state.start, state.read), 0)
+}
+
 // ifAssigned calls f if the task has the partition. The partition can't be removed meanwhile.
 func (p *partitions) ifAssigned(tp connectapi.TopicPartition, f func()) {
 	p.mu.Lock()

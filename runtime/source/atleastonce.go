@@ -100,6 +100,7 @@ func (t *Task) produceBatch(work context.Context, batch *host.SourceBatch, pacer
 	}
 
 	t.cfg.Metrics.polled.Add(float64(batch.Count))
+	t.cfg.Metrics.bytes.Add(float64(batch.Size()))
 	t.cfg.Log.Debug("records came from the plugin", "count", batch.Count)
 	now := time.Now()
 	clock := func() time.Time { return now } // saves reading the time for every record

@@ -114,6 +114,7 @@ func (l *exactlyOnceLoop) run(ctx, work context.Context) error {
 			if err := l.waitWhilePaused(ctx, work); err != nil {
 				return err
 			}
+			l.cfg.Metrics.bytes.Add(float64(batch.Size()))
 			if err := l.produceBatch(work, batch); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import "github.com/prometheus/client_golang/prometheus"
 type Metrics struct {
 	polled  *prometheus.CounterVec
 	written *prometheus.CounterVec
+	bytes   *prometheus.CounterVec
 	commit  *prometheus.HistogramVec
 }
 
@@ -13,6 +14,7 @@ type Metrics struct {
 type TaskMetrics struct {
 	polled  prometheus.Counter
 	written prometheus.Counter
+	bytes   prometheus.Counter
 	commit  prometheus.Observer
 }
 
@@ -28,6 +30,10 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 			Name: "penstock_source_records_written_total",
 			Help: "Records acknowledged by the broker.",
 		}, labels),
+		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_source_polled_bytes_total",
+			Help: "Bytes of the batches received from the plugin, before transforms and converters.",
+		}, labels),
 		commit: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "penstock_source_offset_commit_seconds",
 			Help:    "Time to make source offsets durable.",
@@ -35,7 +41,7 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 		}, labels),
 	}
 
-	registry.MustRegister(m.polled, m.written, m.commit)
+	registry.MustRegister(m.polled, m.written, m.bytes, m.commit)
 	return m
 }
 
@@ -44,6 +50,7 @@ func (m *Metrics) Task(connector, task string) *TaskMetrics {
 	return &TaskMetrics{
 		polled:  m.polled.WithLabelValues(connector, task),
 		written: m.written.WithLabelValues(connector, task),
+		bytes:   m.bytes.WithLabelValues(connector, task),
 		commit:  m.commit.WithLabelValues(connector, task),
 	}
 }
@@ -52,5 +59,6 @@ func (m *Metrics) Task(connector, task string) *TaskMetrics {
 func (m *Metrics) Forget(connector, task string) {
 	m.polled.DeleteLabelValues(connector, task)
 	m.written.DeleteLabelValues(connector, task)
+	m.bytes.DeleteLabelValues(connector, task)
 	m.commit.DeleteLabelValues(connector, task)
 }

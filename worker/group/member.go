@@ -26,6 +26,7 @@ type Config struct {
 	RebalanceTimeout  time.Duration
 	MaxRebalanceDelay time.Duration // how long the work of a worker that crashed is kept for it
 	View              View
+	Metrics           *Metrics // nil: they are not shown
 
 	// BeforeJoin is called before the worker joins a rebalance. It reads the config topic to its end, waits until
 	// this worker has stopped all tasks that the topic has replaced or removed, and returns the config offset up
@@ -99,6 +100,7 @@ type Member struct {
 	wasMember     bool          // it has got an assignment at least once since it started
 	hasAssignment bool          // OnAssigned was called, and OnLost was not called since
 	running       []assign.Unit // in the order in which they were assigned
+	members       int           // of the generation; 0 unless this worker leads
 	assigner      assigner
 }
 
@@ -107,6 +109,9 @@ func New(cfg Config, clients *kafka.Clients, log *slog.Logger) (*Member, error) 
 	client, err := clients.Raw("group", kgo.RetryTimeout(cfg.SessionTimeout), kgo.RequestRetries(3))
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Metrics == nil {
+		cfg.Metrics = NewMetrics(nil)
 	}
 	return &Member{
 		cfg:    cfg,
@@ -268,6 +273,7 @@ func (m *Member) awaitNextRebalance(ctx context.Context) error {
 func (m *Member) rebalance(ctx context.Context) (assignmentMessage, error) {
 	m.forgetRequests()
 	m.rebalancingSince.CompareAndSwap(0, time.Now().UnixNano())
+	m.cfg.Metrics.isRebalancing.Set(1)
 	attemptCtx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 
@@ -290,7 +296,10 @@ func (m *Member) rebalance(ctx context.Context) (assignmentMessage, error) {
 
 		case r := <-done:
 			if r.err == nil {
-				m.rebalancingSince.Store(0)
+				began := time.Unix(0, m.rebalancingSince.Swap(0))
+				if r.assigned.Error != errorConfigMismatch {
+					m.cfg.Metrics.endRebalance(began, m.generation, m.members)
+				}
 				return r.assigned, nil
 			}
 			if cause := context.Cause(attemptCtx); cause != nil && ctx.Err() == nil {
@@ -362,7 +371,7 @@ func (m *Member) join(ctx context.Context, configOffset int64) (*kmsg.JoinGroupR
 			return nil, fmt.Errorf("joining group %s: %w", m.cfg.Group, err)
 		}
 
-		m.id, m.generation = response.MemberID, response.Generation
+		m.id, m.generation, m.members = response.MemberID, response.Generation, len(response.Members)
 		m.lease.joined(m.id, m.generation, sent)
 		return response, nil
 	}
@@ -422,6 +431,7 @@ func (m *Member) checkMembership(ctx context.Context, err error) {
 func (m *Member) lose(ctx context.Context, cause error) {
 	hadAssignment := m.hasAssignment
 
+	m.cfg.Metrics.loseMembership()
 	m.lease.end()
 	m.generation = -1
 	m.hasAssignment = false

@@ -1,0 +1,140 @@
+package herder
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/assign"
+)
+
+// The leader shows these for the whole group. So they are also there for a connector whose worker has crashed.
+var (
+	groupTasks = prometheus.NewDesc("penstock_group_tasks",
+		"Tasks of a connector on all workers, by the state in their status. Those of a crashed worker are UNASSIGNED.",
+		[]string{"connector", "state"}, nil)
+	groupUnassigned = prometheus.NewDesc("penstock_group_unassigned_units",
+		"How many of a connector and its tasks no worker has been given.", []string{"connector"}, nil)
+	groupWarnings = prometheus.NewDesc("penstock_group_lasting_warnings",
+		"Warnings that data of a connector is missing or wrong, which nobody has acknowledged.", []string{"connector"}, nil)
+	groupConnectors = prometheus.NewDesc("penstock_group_connectors", "Connectors that exist.", nil, nil)
+)
+
+var connectorInfo = prometheus.NewDesc("penstock_connector_info",
+	"1 for a connector that runs on this worker, with its type, its connector.class and the version of its plugin.",
+	[]string{"connector", "type", "class", "version"}, nil)
+
+// Collectors returns the metrics that follow from the internal topics. They are empty until the worker has joined its
+// group.
+func (h *Herder) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{groupCollector{h}, infoCollector{h}}
+}
+
+type groupCollector struct{ *Herder }
+
+// Describe implements [prometheus.Collector].
+func (groupCollector) Describe(descs chan<- *prometheus.Desc) {
+	for _, desc := range []*prometheus.Desc{groupTasks, groupUnassigned, groupWarnings, groupConnectors} {
+		descs <- desc
+	}
+}
+
+// Collect implements [prometheus.Collector].
+func (c groupCollector) Collect(values chan<- prometheus.Metric) {
+	if !c.membership.leads() {
+		return
+	}
+
+	taskCounts := map[string]int{}
+	c.cfg.Configs.Each(func(name string, _ map[string]string, tasks int) { taskCounts[name] = tasks })
+	values <- gauge(groupConnectors, len(taskCounts))
+
+	for name, tasks := range taskCounts {
+		byState, unassigned := c.countTasks(name, tasks)
+		for state, count := range byState {
+			values <- gauge(groupTasks, count, name, string(state))
+		}
+		values <- gauge(groupUnassigned, unassigned, name)
+		values <- gauge(groupWarnings, len(c.cfg.Statuses.Warnings(name)), name)
+	}
+}
+
+// countTasks returns how many tasks of a connector are in each state, and how many of its units have no worker.
+func (c groupCollector) countTasks(name string, tasks int) (byState map[api.State]int, unassigned int) {
+	if _, isAssigned := c.membership.owner(assign.Unit{Connector: name, Task: runtime.ConnectorUnit}); !isAssigned {
+		unassigned++
+	}
+
+	byState = map[api.State]int{}
+	for task := range tasks {
+		status, _ := c.cfg.Statuses.Task(name, task)
+		if _, isAssigned := c.membership.owner(assign.Unit{Connector: name, Task: int32(task)}); !isAssigned {
+			status.State = ""
+			unassigned++
+		}
+		byState[cmp.Or(api.State(status.State), api.Unassigned)]++
+	}
+	return byState, unassigned
+}
+
+type infoCollector struct{ *Herder }
+
+// Describe implements [prometheus.Collector].
+func (infoCollector) Describe(descs chan<- *prometheus.Desc) { descs <- connectorInfo }
+
+// Collect implements [prometheus.Collector].
+func (c infoCollector) Collect(values chan<- prometheus.Metric) {
+	if state, _ := c.membership.get(); state != joined {
+		return
+	}
+
+	classes := map[string]string{}
+	c.cfg.Configs.Each(func(name string, config map[string]string, _ int) { classes[name] = config["connector.class"] })
+	for name, class := range classes {
+		status, _ := c.cfg.Statuses.Connector(name)
+		if status.WorkerID == c.cfg.WorkerID && api.State(status.State) != api.Unassigned {
+			kind := c.typeOf(map[string]string{"connector.class": class})
+			values <- gauge(connectorInfo, 1, name, kind, class, status.Version)
+		}
+	}
+}
+
+// gauge returns a series. The library panics if a label is not UTF-8.
+func gauge(desc *prometheus.Desc, value int, labels ...string) prometheus.Metric {
+	for i := range labels {
+		labels[i] = strings.ToValidUTF8(labels[i], "?")
+	}
+	return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
+}
+
+// BusyWorkers returns the ids of the leader and of the workers that run something, sorted. One of them may have crashed.
+func (h *Herder) BusyWorkers() []string {
+	if state, _ := h.membership.get(); state != joined {
+		return nil
+	}
+
+	var workers []string
+	add := func(worker, state string) {
+		if worker != "" && api.State(state) != api.Unassigned && !slices.Contains(workers, worker) {
+			workers = append(workers, worker)
+		}
+	}
+
+	leaderURL, _ := h.membership.leader()
+	_, leader, _ := strings.Cut(strings.TrimSuffix(leaderURL, "/"), "://")
+	add(leader, "")
+	for _, name := range h.cfg.Configs.Names() {
+		status, _ := h.cfg.Statuses.Connector(name)
+		add(status.WorkerID, status.State)
+		for _, task := range h.cfg.Statuses.Tasks(name) {
+			add(task.WorkerID, task.State)
+		}
+	}
+
+	slices.Sort(workers)
+	return workers
+}
