@@ -173,6 +173,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 
 	b.addCoordinators(values, log, registerer)
 	b.addServer(cfg, values, log, registerer)
+	if registerer != nil {
+		registerer.MustRegister(groupCollector{b})
+	}
 	return b, nil
 }
 

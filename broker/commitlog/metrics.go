@@ -46,7 +46,7 @@ func newMetrics(registerer prometheus.Registerer, store byte) *metrics {
 		isFenced: gauge("fenced", "1 when writing has stopped after a failed write or fsync, until a restart."),
 		syncSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    prefix + "fdatasync_seconds",
-			Help:    "Duration of one fdatasync.",
+			Help:    "Duration of one fdatasync. Every producer waits that long.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 14),
 		}),
 	}

@@ -15,6 +15,7 @@ type Listing struct {
 	ID           string
 	ProtocolType string
 	State        State
+	Members      int
 }
 
 // List returns the groups that are in one of the states, or all groups if there are no states. They are sorted by id.
@@ -27,7 +28,7 @@ func (c *Coordinator) List(states []string) []Listing {
 	var listings []Listing
 	for _, g := range c.allGroups() {
 		g.mu.Lock()
-		l := Listing{ID: g.id, ProtocolType: g.protocolType, State: g.state}
+		l := Listing{ID: g.id, ProtocolType: g.protocolType, State: g.state, Members: len(g.members)}
 		g.mu.Unlock()
 
 		isWanted := len(states) == 0 || wanted[strings.ToLower(string(l.State))]

@@ -12,7 +12,7 @@ func newMetrics(reg prometheus.Registerer, c *Coordinator) *metrics {
 	m := &metrics{
 		rebalances: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "penstock_broker_group_rebalances_total",
-			Help: "Rebalances begun, of all groups.",
+			Help: "Rebalances begun, of all groups. Steady growth means that a member comes and goes.",
 		}),
 		expired: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "penstock_broker_group_members_expired_total",

@@ -34,6 +34,7 @@ type fetchRequest struct {
 	// The partitions to read. Each of these lists has one element for each partition.
 	cursors    []store.Cursor
 	partitions []*kmsg.FetchResponseTopicPartition
+	topics     []*topic.Topic
 	epochs     []int32 // the leader epoch that the client knows, -1 if it does not say
 
 	seen map[queue.ID]bool // to find partitions that are named twice; nil if that is not necessary
@@ -194,6 +195,7 @@ func (f *fetchRequest) addPartition(
 		AllowFiles:    f.request.canSendFiles,
 	})
 	f.partitions = append(f.partitions, respPartition)
+	f.topics = append(f.topics, t)
 	f.epochs = append(f.epochs, reqPartition.CurrentLeaderEpoch)
 }
 
@@ -217,9 +219,11 @@ func (f *fetchRequest) refuseWrongEpochs() {
 			continue
 		}
 		f.cursors[kept], f.partitions[kept], f.epochs[kept] = cursor, f.partitions[i], f.epochs[i]
+		f.topics[kept] = f.topics[i]
 		kept++
 	}
 	f.cursors, f.partitions, f.epochs = f.cursors[:kept], f.partitions[:kept], f.epochs[:kept]
+	f.topics = f.topics[:kept]
 }
 
 func (f *fetchRequest) checkEpoch(q queue.ID, clientEpoch int32) int16 {
@@ -355,8 +359,11 @@ func (f *fetchRequest) fill(result *store.Result) {
 		if part.Batches != nil {
 			respPartition.RecordBatches = part.Batches
 		}
+		size, _ := part.Size()
+		if size > 0 {
+			f.server.metrics.traffic.of(f.topics[i].Name).fetchedBytes.Add(int64(size))
+		}
 		if part.Pieces != nil {
-			size, _ := part.Size()
 			f.recordBatches = append(f.recordBatches, partitionBatches{respPartition, part.Pieces, size})
 		}
 		respPartition.AbortedTransactions = appendAborted(respPartition.AbortedTransactions, part.Aborted)

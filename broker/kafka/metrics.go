@@ -28,6 +28,8 @@ const (
 )
 
 type metrics struct {
+	traffic         *traffic
+	produceErrors   *prometheus.CounterVec
 	refusals        *prometheus.CounterVec
 	requestBytes    prometheus.Counter
 	responseBytes   prometheus.Counter
@@ -37,12 +39,18 @@ type metrics struct {
 
 func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 	requestDuration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "penstock_broker_request_seconds",
-		Help:    "Time from when the broker begins to handle a request until its response is sent, including waiting.",
+		Name: "penstock_broker_request_seconds",
+		Help: "Time from when the broker begins to handle a request until its response is sent, including waiting. " +
+			"Fetches and joins wait on purpose.",
 		Buckets: []float64{.0001, .0005, .001, .005, .01, .05, .1, .5, 1, 5, 30},
 	}, []string{"request"})
 
 	m := &metrics{
+		traffic: newTraffic(s.topics),
+		produceErrors: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "penstock_broker_produce_errors_total",
+			Help: "Record batches that were refused, by Kafka's name of the error.",
+		}, []string{"error"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "penstock_broker_refusals_total",
 			Help: "Connections and requests that were refused, delayed or ended, by the limit or check that did it.",
@@ -78,7 +86,7 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 	}, func() float64 { return float64(s.requestBudget.inUse()) })
 	panics := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "penstock_broker_request_panics_total",
-		Help: "Requests whose handler panicked: each is a bug.",
+		Help: "Requests whose handler panicked: each is a bug. Please report it.",
 	}, func() float64 { return float64(s.panics.Load()) })
 	registerer.MustRegister(
 		fetchMemory,
@@ -88,6 +96,8 @@ func newMetrics(registerer prometheus.Registerer, s *Server) *metrics {
 		m.responseBytes,
 		m.connections,
 		m.refusals,
+		m.traffic,
+		m.produceErrors,
 		panics,
 	)
 	return m

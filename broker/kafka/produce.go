@@ -57,7 +57,14 @@ type produceAppend struct {
 	entries    []store.Entry
 	bytes      int
 	partitions []*kmsg.ProduceResponseTopicPartition // where the result of each entry goes
+	sizes      []batchSize                           // of each entry
 	pending    *store.PendingAppend
+}
+
+// batchSize is what a record batch adds to the traffic of its topic, if it is appended.
+type batchSize struct {
+	traffic        *topicTraffic
+	records, bytes int32
 }
 
 // produce appends record batches. It answers when they are as safe as the client asks with acks. With acks=0
@@ -168,6 +175,7 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 	}
 	p.next.entries = append(p.next.entries, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b})
 	p.next.partitions = append(p.next.partitions, respPartition)
+	p.next.sizes = append(p.next.sizes, batchSize{p.server.metrics.traffic.of(t.Name), b.Count(), int32(len(b))})
 	p.next.bytes += len(b)
 }
 
@@ -230,6 +238,7 @@ func (p *produceRequest) append() {
 	}
 	p.pending = append(p.pending, produceAppend{
 		partitions: p.next.partitions,
+		sizes:      p.next.sizes,
 		pending:    p.server.store.Append(durability, p.next.entries...),
 	})
 	p.next = produceAppend{}
@@ -277,6 +286,10 @@ func (p *produceRequest) setResults(a produceAppend) {
 		respPartition.BaseOffset = result.BaseOffset
 		respPartition.LogAppendTime = result.AppendTime
 		respPartition.LogStartOffset = result.LogStart
+
+		size := a.sizes[i]
+		size.traffic.producedRecords.Add(int64(size.records))
+		size.traffic.producedBytes.Add(int64(size.bytes))
 	}
 }
 
@@ -294,6 +307,9 @@ func (p *produceRequest) refuse(respPartition *kmsg.ProduceResponseTopicPartitio
 	}
 	if p.response.Version >= firstAbortableVersion && errors.Is(err, txn.ErrPartitionNotAdded) {
 		respPartition.ErrorCode = kerr.TransactionAbortable.Code
+	}
+	if known := kerr.TypedErrorForCode(respPartition.ErrorCode); known != nil {
+		p.server.metrics.produceErrors.WithLabelValues(known.Message).Inc()
 	}
 
 	var batchError *batch.Error

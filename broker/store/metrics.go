@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"math"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -42,6 +43,10 @@ func registerGauges(registerer prometheus.Registerer, s *Store) {
 		func() float64 { return float64(s.dir.Log.Durable()) })
 	gauge("index_position", "Log position up to which everything is in the index.",
 		func() float64 { return float64(s.applier.position.Load()) })
+	gauge("disk_free_bytes", "Space that is left on the file system of the data directory.",
+		func() float64 { return orNaN(s.dir.Options().Disk.Free(s.dir.Path)) })
+	gauge("disk_size_bytes", "Size of that file system.",
+		func() float64 { return orNaN(s.dir.Options().Disk.Total(s.dir.Path)) })
 	gauge("damaged_places", "Places of the log found damaged.", func() float64 { return float64(s.damage.Count()) })
 	gauge("healthy", "1 while the store can do all its work and nothing was lost.", func() float64 {
 		if s.Health() != nil {
@@ -64,4 +69,12 @@ func registerGauges(registerer prometheus.Registerer, s *Store) {
 			return 0
 		}))
 	}
+}
+
+// orNaN returns a measurement, or NaN if it has failed. A 0 would look like a full disk.
+func orNaN(value int64, err error) float64 {
+	if err != nil {
+		return math.NaN()
+	}
+	return float64(value)
 }

@@ -37,7 +37,8 @@ func newMetrics(reg prometheus.Registerer, c *Coordinator) *metrics {
 			return float64(open)
 		}),
 		newGauge("transactions_oldest_seconds",
-			"For how long the oldest open transaction has been open; 0 without one.",
+			"For how long the oldest open transaction has been open; 0 without one. "+
+				"Consumers with read_committed wait behind it.",
 			func() float64 {
 				_, oldest := c.openTransactions()
 				return oldest.Seconds()
