@@ -14,6 +14,7 @@ import (
 
 // publishStatement sends a statement of the log to the schema change topic, once for each table that it has changed.
 func (t *task) publishStatement(from origin, statement *schema.Statement, changes []schema.Change) {
+	t.counts.schemaChanges++
 	from.thread = 0
 	if len(changes) == 0 || len(statement.Tables) == 0 {
 		from.table = schema.TableID{Database: statement.Database}

@@ -27,6 +27,9 @@ var streamMetrics = []connectapi.Metric{
 	{Name: unloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
 }
 
+// interrupted is the activity of a task that connects again.
+const interrupted = "interrupted"
+
 // status tells users what a task does, and what goes wrong. It is safe for concurrent use.
 type status struct {
 	host      connectapi.SourceContext
@@ -63,7 +66,7 @@ func newStatus(host connectapi.SourceContext, connector string) *status {
 	return &status{
 		capturedUntil: time.Now(),
 		host:          host,
-		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0},
+		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0, "disconnects": 0},
 		warnedAt:      map[warning]time.Time{},
 		hints:         map[hint]string{},
 		connector:     connector,
@@ -81,8 +84,15 @@ func (s *status) reportInterruption(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.host.Report(reason, map[string]float64{"seconds_behind_source": time.Since(s.capturedUntil).Seconds()})
-	s.activity = "interrupted"
+	if s.activity != interrupted {
+		s.counters["disconnects"]++
+	}
+	s.host.Report(reason, map[string]float64{
+		"seconds_behind_source": time.Since(s.capturedUntil).Seconds(),
+		"connected":             0,
+		"disconnects":           s.counters["disconnects"],
+	})
+	s.activity = interrupted
 	s.reportActivity()
 }
 
@@ -102,6 +112,7 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 	} else {
 		metrics["seconds_behind_source"] = time.Since(s.capturedUntil).Seconds()
 	}
+	metrics["connected"], metrics["captured_until"] = 1, float64(s.capturedUntil.Unix())
 	maps.Copy(metrics, s.counters)
 	s.host.Report("", metrics)
 

@@ -293,6 +293,7 @@ func (s *stream) reportLag() error {
 
 	metrics := map[string]float64{"seconds_behind_source": float64(seconds), "bytes_behind_source": float64(bytes)}
 	activity := fmt.Sprintf("streaming, %d s and %d bytes behind", seconds, bytes) + s.incremental.describe(metrics)
+	s.addLogMetrics(metrics)
 	s.status.report(activity, &s.offset, metrics)
 	return nil
 }

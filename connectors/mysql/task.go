@@ -38,6 +38,7 @@ type task struct {
 	offset  offset
 	tables  *tables
 	history *history
+	counts  logCounts
 
 	isNew bool // the task has begun without an offset, and has not looked for an earlier history yet
 
@@ -206,6 +207,7 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 	if err := checkLogSettings(t.settings, t.conn); err != nil {
 		return err
 	}
+	t.measureRetention()
 
 	for {
 		t.status.setWaiting("")

@@ -99,6 +99,7 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 
 	if err == nil {
 		s.out.EndTransaction()
+		s.counts.transactions++
 	}
 	return err
 }
@@ -309,5 +310,6 @@ func (s *sender) noteSent(events, rows int) {
 
 func (s *sender) addChange(change *cdc.Change) {
 	s.out.AddChange(change)
+	s.counts.countChange(change)
 	s.incremental.observeChange(change, s.commit)
 }
