@@ -16,7 +16,7 @@ var (
 	// secretName matches the names of keys that hold secrets, and publicName those among them that only say something
 	// about a secret.
 	secretName = regexp.MustCompile(`(?i)pas+wo?r?d|pas+wrod|pas+wort|[._-](?:pass|pwd)$|passphrase|` +
-		`secret|token|credential|jaas|private|authorization|user\.info|(?:api|access|account|keystore)[._-]?key`)
+		`secret|token|credential|jaas|private|authorization|user\.info|^alerts\.webhook$|(?:api|access|account|keystore)[._-]?key`)
 	publicName = regexp.MustCompile(`(?i)\.(?:type|location|file|ms|credentials\.source|endpoint\.url|credentials\.client\.id)$`)
 
 	// aliasPrefix matches the part of a key that the user has chosen, such as transforms.maskPassword.

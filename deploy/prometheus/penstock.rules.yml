@@ -1,0 +1,175 @@
+# The alerts of Penstock; see docs/alerts.md. This file is written by go test ./rest/alerts -update.
+groups:
+  - name: penstock
+    rules:
+      - alert: PenstockDown
+        expr: 'up{job=~".*penstock.*"} == 0'
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A node does not answer"
+          description: "Prometheus can't scrape {{ $labels.instance }}."
+          advice: "See whether the process runs, and read its log. The rule covers jobs with penstock in their names."
+      - alert: PenstockStorageFails
+        expr: 'penstock_store_refusing == 1'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The broker's storage refuses writes, or is damaged"
+          description: "The storage of {{ $labels.instance }} has a problem: {{ $labels.reason }}."
+          advice: "GET /health of that node says what has happened, and what to do."
+      - alert: PenstockDiskWillFill
+        expr: '(predict_linear(penstock_store_disk_free_bytes[6h], 86400) < 0) and ((penstock_store_disk_free_bytes / penstock_store_disk_size_bytes) < 0.25)'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The broker's disk is three quarters full, and will be full within a day"
+          description: "The disk of {{ $labels.instance }} will be full within a day if it goes on as in the last hours."
+          advice: "Make the disk larger, or lower retention.ms or retention.bytes of the largest topics."
+      - alert: PenstockSlowDisk
+        expr: '(rate(penstock_log_fdatasync_seconds_sum[5m]) / rate(penstock_log_fdatasync_seconds_count[5m])) > 0.25'
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An fsync of the broker takes more than 250 ms on average"
+          description: "The disk of {{ $labels.instance }} is slow, and every producer waits for it."
+          advice: "See what else uses the disk, and whether the volume has reached a limit of its provider."
+      - alert: PenstockWorkerOutOfGroup
+        expr: 'penstock_worker_joined == 0'
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A worker is no member of its group"
+          description: "Worker {{ $labels.instance }} is no member of its group, so it runs nothing."
+          advice: "GET /health of that worker says why. Mostly it can't reach the broker, or the broker refuses it."
+      - alert: PenstockRebalanceStorm
+        expr: 'round(increase(penstock_worker_rebalance_seconds_count[5m])) > 5'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The workers rebalance more than once a minute"
+          description: "Worker {{ $labels.instance }} takes part in one rebalance after the other."
+          advice: "Look for a worker that starts again and again, or for a program that keeps changing connectors."
+      - alert: PenstockTasksUnassigned
+        expr: 'penstock_group_unassigned_units > 0'
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No worker runs a connector, or some of its tasks"
+          description: "Connector {{ $labels.connector }}, or a task of it, has no worker."
+          advice: "The work of a crashed worker waits for it for scheduled.rebalance.max.delay.ms. Start that worker again, or lower the delay."
+      - alert: PenstockConnectorFailed
+        expr: 'penstock_task_state{state="FAILED",task=""}'
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A connector has failed"
+          description: "Connector {{ $labels.connector }} has failed."
+          advice: "Its status has the reason. Mend that, and restart the connector."
+      - alert: PenstockTaskFailed
+        expr: 'penstock_task_state{state="FAILED",task!=""}'
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A task has failed"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has failed."
+          advice: "Its status has the reason. Mend that, and restart the task."
+      - alert: PenstockTaskFlapping
+        expr: '(round(increase(penstock_task_failures_total[30m])) > 3) and penstock_task_failures_total'
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "A task has failed more than three times in half an hour"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} fails again and again."
+          advice: "The connector's log has the reasons. If the plugin was killed, see whether memory is short."
+      - alert: PenstockTaskStalled
+        expr: '((penstock_task_waiting_seconds > 300) and ignoring(state) penstock_task_state{state="RUNNING"}) unless ignoring(metric) (penstock_plugin_report{metric="connected",target=""} == 0)'
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          summary: "A task runs, but has waited for something for five minutes"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} gets nowhere."
+          advice: "Its status says what it waits for. It goes on by itself when that is back."
+      - alert: PenstockLagGrowing
+        expr: '((delta(penstock_sink_unread_records[10m]) > 0) and (penstock_sink_unread_records > 1000)) and ignoring(state) penstock_task_state{state="RUNNING"}'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A sink falls further and further behind"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} reads more slowly than its topics grow."
+          advice: "While a source takes a snapshot, that can be normal. Otherwise see whether the target is slow, or raise tasks.max."
+      - alert: PenstockOffsetCommitsFail
+        expr: 'penstock_sink_failed_offset_commits > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A sink can't commit its offsets"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} can't commit, so it would write records again after a restart."
+          advice: "The connector's log has the broker's answer."
+      - alert: PenstockDeadLetters
+        expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dead_letter"}) < 3600'
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Records went to a dead letter queue in the last hour"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has put records into its dead letter queue."
+          advice: "See why with penstock dlq list, mend the cause, and replay them."
+      - alert: PenstockRecordsDropped
+        expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dropped"}) < 3600'
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Records were skipped in the last hour, and no dead letter queue has them"
+          description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has dropped records that have failed."
+          advice: "The connector's log names them. Set errors.deadletterqueue.topic.name to keep further ones."
+      - alert: PenstockDataMissingOrWrong
+        expr: 'penstock_group_lasting_warnings > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A connector has a lasting warning"
+          description: "Connector {{ $labels.connector }} warns that data may be missing or wrong."
+          advice: "Its status says what has happened, and how to mend it. The alert ends when you acknowledge the warning."
+      - alert: PenstockSourceDisconnected
+        expr: 'penstock_plugin_report{metric="connected",target=""} == 0'
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A source has lost its database"
+          description: "Connector {{ $labels.connector }} can't read from its database."
+          advice: "Its status has the last error. It goes on by itself when the database is back."
+      - alert: PenstockSourceLogExpiring
+        expr: '((time() - penstock_plugin_report{metric="captured_until",target=""}) / ignoring(metric) (penstock_plugin_report{metric="log_retention_seconds",target=""} > 0)) > 0.75'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A source is behind by three quarters of the time for which its database keeps the log"
+          description: "The database may soon delete a part of its log that connector {{ $labels.connector }} has not read."
+          advice: "Let the database keep its log for longer, now. Then find out why the connector is behind."
+      - alert: PenstockWebhookFails
+        expr: 'penstock_alerts_webhook_failing == 1'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Alerts do not reach the webhook"
+          description: "{{ $labels.instance }} can't deliver its alerts."
+          advice: "The log of that node has the error. Check alerts.webhook."

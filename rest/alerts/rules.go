@@ -1,0 +1,236 @@
+package alerts
+
+import (
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/rest/api"
+)
+
+// rule says when an alert fires, and what to do about it.
+type rule struct {
+	name     string
+	severity api.Severity
+	when     expr          // each series of the result is an alert
+	lasting  time.Duration // for how long it must have been in the result
+	summary  string
+	message  string // {label} stands for a label of the series, and {instance} for the node
+	advice   string
+
+	needsPrometheus bool // a node can't evaluate it
+}
+
+var placeholder = regexp.MustCompile(`\{\w+\}`)
+
+// fillMessage returns the message with a text for each label.
+func (r *rule) fillMessage(textOf func(label string) string) string {
+	return placeholder.ReplaceAllStringFunc(r.message, func(found string) string { return textOf(found[1 : len(found)-1]) })
+}
+
+var (
+	runningTasks = metric("penstock_task_state", is("state", "RUNNING"))
+	taskFailures = metric("penstock_task_failures_total")
+	unread       = metric("penstock_sink_unread_records")
+	diskFree     = metric("penstock_store_disk_free_bytes")
+	disconnected = reported("connected").equals(0)
+)
+
+// reported returns a metric that a plugin reports for its whole task.
+func reported(name string) expr {
+	return metric("penstock_plugin_report", is("metric", name), is("target", ""))
+}
+
+// skippedLately returns the tasks that have skipped a record in the last hour. It goes by a time, because Prometheus
+// misses the increase of a counter before its first scrape.
+func skippedLately(outcome string) expr {
+	return age(metric("penstock_task_last_skip_timestamp_seconds", is("outcome", outcome))).shorterThan(time.Hour)
+}
+
+// rules are all rules. After a change, run go test ./rest/alerts -update.
+var rules = []*rule{
+	{
+		name:     "PenstockDown",
+		severity: api.Critical,
+		when:     metric("up", matches("job", ".*penstock.*")).equals(0),
+		lasting:  3 * time.Minute,
+		summary:  "A node does not answer",
+		message:  "Prometheus can't scrape {instance}.",
+		advice:   "See whether the process runs, and read its log. The rule covers jobs with penstock in their names.",
+
+		needsPrometheus: true,
+	},
+	{
+		name:     "PenstockStorageFails",
+		severity: api.Critical,
+		when:     metric("penstock_store_refusing").equals(1),
+		lasting:  time.Minute,
+		summary:  "The broker's storage refuses writes, or is damaged",
+		message:  "The storage of {instance} has a problem: {reason}.",
+		advice:   "GET /health of that node says what has happened, and what to do.",
+	},
+	{
+		name:     "PenstockDiskWillFill",
+		severity: api.Warning,
+		when: predict(diskFree, 6*time.Hour, 24*time.Hour).below(0).
+			and(diskFree.dividedBy(metric("penstock_store_disk_size_bytes")).below(0.25)),
+		lasting: 15 * time.Minute,
+		summary: "The broker's disk is three quarters full, and will be full within a day",
+		message: "The disk of {instance} will be full within a day if it goes on as in the last hours.",
+		advice:  "Make the disk larger, or lower retention.ms or retention.bytes of the largest topics.",
+	},
+	{
+		name:     "PenstockSlowDisk",
+		severity: api.Warning,
+		when: rate(metric("penstock_log_fdatasync_seconds_sum"), 5*time.Minute).
+			dividedBy(rate(metric("penstock_log_fdatasync_seconds_count"), 5*time.Minute)).above(0.25),
+		lasting: 10 * time.Minute,
+		summary: "An fsync of the broker takes more than 250 ms on average",
+		message: "The disk of {instance} is slow, and every producer waits for it.",
+		advice:  "See what else uses the disk, and whether the volume has reached a limit of its provider.",
+	},
+	{
+		name:     "PenstockWorkerOutOfGroup",
+		severity: api.Critical,
+		when:     metric("penstock_worker_joined").equals(0),
+		lasting:  3 * time.Minute,
+		summary:  "A worker is no member of its group",
+		message:  "Worker {instance} is no member of its group, so it runs nothing.",
+		advice:   "GET /health of that worker says why. Mostly it can't reach the broker, or the broker refuses it.",
+	},
+	{
+		name:     "PenstockRebalanceStorm",
+		severity: api.Warning,
+		when:     increase(metric("penstock_worker_rebalance_seconds_count"), 5*time.Minute).above(5),
+		lasting:  15 * time.Minute,
+		summary:  "The workers rebalance more than once a minute",
+		message:  "Worker {instance} takes part in one rebalance after the other.",
+		advice:   "Look for a worker that starts again and again, or for a program that keeps changing connectors.",
+	},
+	{
+		name:     "PenstockTasksUnassigned",
+		severity: api.Critical,
+		when:     metric("penstock_group_unassigned_units").above(0),
+		lasting:  3 * time.Minute,
+		summary:  "No worker runs a connector, or some of its tasks",
+		message:  "Connector {connector}, or a task of it, has no worker.",
+		advice: "The work of a crashed worker waits for it for scheduled.rebalance.max.delay.ms. " +
+			"Start that worker again, or lower the delay.",
+	},
+	{
+		name:     "PenstockConnectorFailed",
+		severity: api.Critical,
+		when:     metric("penstock_task_state", is("state", "FAILED"), is("task", "")),
+		lasting:  5 * time.Minute,
+		summary:  "A connector has failed",
+		message:  "Connector {connector} has failed.",
+		advice:   "Its status has the reason. Mend that, and restart the connector.",
+	},
+	{
+		name:     "PenstockTaskFailed",
+		severity: api.Critical,
+		when:     metric("penstock_task_state", is("state", "FAILED"), isNot("task", "")),
+		lasting:  5 * time.Minute,
+		summary:  "A task has failed",
+		message:  "Task {task} of connector {connector} has failed.",
+		advice:   "Its status has the reason. Mend that, and restart the task.",
+	},
+	{
+		name:     "PenstockTaskFlapping",
+		severity: api.Warning,
+		when:     increase(taskFailures, 30*time.Minute).above(3).and(taskFailures),
+		summary:  "A task has failed more than three times in half an hour",
+		message:  "Task {task} of connector {connector} fails again and again.",
+		advice:   "The connector's log has the reasons. If the plugin was killed, see whether memory is short.",
+	},
+	{
+		name:     "PenstockTaskStalled",
+		severity: api.Critical,
+		when: metric("penstock_task_waiting_seconds").longerThan(5*time.Minute).
+			and(runningTasks, "state").unless(disconnected, "metric"),
+		summary: "A task runs, but has waited for something for five minutes",
+		message: "Task {task} of connector {connector} gets nowhere.",
+		advice:  "Its status says what it waits for. It goes on by itself when that is back.",
+	},
+	{
+		name:     "PenstockLagGrowing",
+		severity: api.Warning,
+		when:     delta(unread, 10*time.Minute).above(0).and(unread.above(1000)).and(runningTasks, "state"),
+		lasting:  15 * time.Minute,
+		summary:  "A sink falls further and further behind",
+		message:  "Task {task} of connector {connector} reads more slowly than its topics grow.",
+		advice: "While a source takes a snapshot, that can be normal. Otherwise see whether the target is slow, " +
+			"or raise tasks.max.",
+	},
+	{
+		name:     "PenstockOffsetCommitsFail",
+		severity: api.Warning,
+		when:     metric("penstock_sink_failed_offset_commits").above(0),
+		lasting:  5 * time.Minute,
+		summary:  "A sink can't commit its offsets",
+		message:  "Task {task} of connector {connector} can't commit, so it would write records again after a restart.",
+		advice:   "The connector's log has the broker's answer.",
+	},
+	{
+		name:     "PenstockDeadLetters",
+		severity: api.Warning,
+		when:     skippedLately("dead_letter"),
+		summary:  "Records went to a dead letter queue in the last hour",
+		message:  "Task {task} of connector {connector} has put records into its dead letter queue.",
+		advice:   "See why with penstock dlq list, mend the cause, and replay them.",
+	},
+	{
+		name:     "PenstockRecordsDropped",
+		severity: api.Warning,
+		when:     skippedLately("dropped"),
+		summary:  "Records were skipped in the last hour, and no dead letter queue has them",
+		message:  "Task {task} of connector {connector} has dropped records that have failed.",
+		advice:   "The connector's log names them. Set errors.deadletterqueue.topic.name to keep further ones.",
+	},
+	{
+		name:     "PenstockDataMissingOrWrong",
+		severity: api.Warning,
+		when:     metric("penstock_group_lasting_warnings").above(0),
+		lasting:  5 * time.Minute,
+		summary:  "A connector has a lasting warning",
+		message:  "Connector {connector} warns that data may be missing or wrong.",
+		advice:   "Its status says what has happened, and how to mend it. The alert ends when you acknowledge the warning.",
+	},
+	{
+		name:     "PenstockSourceDisconnected",
+		severity: api.Critical,
+		when:     disconnected,
+		lasting:  3 * time.Minute,
+		summary:  "A source has lost its database",
+		message:  "Connector {connector} can't read from its database.",
+		advice:   "Its status has the last error. It goes on by itself when the database is back.",
+	},
+	{
+		name:     "PenstockSourceLogExpiring",
+		severity: api.Critical,
+		when: age(reported("captured_until")).
+			dividedBy(reported("log_retention_seconds").above(0), "metric").above(0.75),
+		lasting: time.Minute,
+		summary: "A source is behind by three quarters of the time for which its database keeps the log",
+		message: "The database may soon delete a part of its log that connector {connector} has not read.",
+		advice:  "Let the database keep its log for longer, now. Then find out why the connector is behind.",
+	},
+	{
+		name:     "PenstockWebhookFails",
+		severity: api.Warning,
+		when:     metric("penstock_alerts_webhook_failing").equals(1),
+		lasting:  5 * time.Minute,
+		summary:  "Alerts do not reach the webhook",
+		message:  "{instance} can't deliver its alerts.",
+		advice:   "The log of that node has the error. Check " + WebhookKey + ".",
+	},
+}
+
+// Metrics returns the names of the metrics that the rules read, sorted.
+func Metrics() (names []string) {
+	for _, r := range rules {
+		names = append(names, r.when.metrics...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
