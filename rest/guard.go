@@ -107,7 +107,9 @@ func (g *guardedCall) admit() error {
 func (g *guardedCall) isPublic() bool { return g.right.isPublic || g.isForScraper() }
 
 // isForScraper reports whether the call is for the metrics on a listener that the operator has set aside for administration.
-func (g *guardedCall) isForScraper() bool { return g.endpoint.isAdmin && g.c.FullPath() == "/metrics" }
+func (g *guardedCall) isForScraper() bool {
+	return g.endpoint.isAdmin && (g.c.FullPath() == "/metrics" || g.c.FullPath() == "/metrics/kafka-connect")
+}
 
 // readBody reads and checks the body. Its memory is taken from a budget until release is called.
 func (g *guardedCall) readBody() (release func(), err error) {

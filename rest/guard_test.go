@@ -104,6 +104,7 @@ func allRoutes(s *Server) gin.RoutesInfo {
 	for _, add := range []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeSchemas, s.routeAdmin, routeOpenAPI} {
 		add(engine)
 	}
+	s.routeAlerts(engine)
 	return engine.Routes()
 }
 
@@ -139,12 +140,15 @@ func TestARouteWithoutARowIsRefused(t *testing.T) {
 func TestStrangersAndUsersWithoutRightsGetNothing(t *testing.T) {
 	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, isStarted: true})
 	fill := strings.NewReplacer(":name", "a%2Fb%20c", ":task", "0", ":id", "0:0", ":class", "x", ":logger", "root", ":user", "admin")
-	isForAll := regexp.MustCompile(`^GET /(|health.*|openapi.json|connectors|connectors/:name/topics)$`)
+	isForAll := regexp.MustCompile(`^GET /(|health.*|openapi.json|connectors|connectors/:name/topics|api/v1/alerts)$`)
 	isOfRegistry := regexp.MustCompile(` /(contexts|schemas|subjects|compatibility|config|mode|v1)`) // internal/e2e has a registry
 
 	for _, route := range allRoutes(s) {
 		row := rowOf(route.Method, route.Path)
 		line := route.Method + " " + fill.Replace(route.Path) + "?connector=no-status"
+		if strings.HasPrefix(route.Path, "/api/v1/alerts") {
+			line, _, _ = strings.Cut(line, "?") // these know no such parameter
+		}
 		if !rights[row].isPublic {
 			answer := expectAnswer(t, s, requestAs("", line, `{}`), 401, "")
 			if !strings.HasPrefix(answer.Header().Get("WWW-Authenticate"), "Basic") {

@@ -10,9 +10,12 @@ import (
 	"sync"
 
 	"github.com/gin-gonic/gin"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 	"golang.org/x/sync/singleflight"
+
+	"github.com/penstockio/penstock/rest/jmxnames"
 )
 
 // metricsPage answers GET /metrics. Gathering takes many times the memory of the answer, and scrapers may come without a
@@ -27,6 +30,26 @@ func (s *Server) routeMetrics(engine *gin.Engine) {
 	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
 	page := &metricsPage{handler: promhttp.HandlerFor(s.cfg.Metrics, options)}
 	engine.GET("/metrics", page.serve)
+
+	if s.worker != nil {
+		translated := jmxnames.New(s.cfg.Metrics, s.configOf)
+		page := &metricsPage{handler: promhttp.HandlerFor(translated, options)}
+		engine.GET("/metrics/kafka-connect", page.serve)
+	}
+}
+
+func (s *Server) configOf(connector string) map[string]string {
+	info, _ := s.worker.Info(connector) // it may just have been deleted
+	return info.Config
+}
+
+// BuildInfo returns the metric that names the version of this program.
+func BuildInfo(version, commit string) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name:        "penstock_build_info",
+		Help:        "1, with the version of Penstock.",
+		ConstLabels: prometheus.Labels{"version": version, "commit": commit},
+	}, func() float64 { return 1 })
 }
 
 func (p *metricsPage) serve(c *gin.Context) {

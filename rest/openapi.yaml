@@ -89,6 +89,51 @@ paths:
           description: OK
           content: {text/plain: {schema: {type: string}}}
 
+  /metrics/kafka-connect:
+    get:
+      operationId: getKafkaConnectMetrics
+      summary: Metrics by the names that the JMX exporter gives those of Kafka Connect and Debezium
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {text/plain: {schema: {type: string}}}
+
+  /api/v1/alerts:
+    get:
+      operationId: getAlerts
+      summary: The rules, and the alerts that fire on all workers
+      parameters:
+        - $ref: "#/components/parameters/local"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Alerts"}}}
+
+  /api/v1/alerts/{id}/silence:
+    put:
+      operationId: silenceAlert
+      summary: Keep a firing alert from the webhook, for 31 days at most
+      parameters:
+        - $ref: "#/components/parameters/alert"
+        - $ref: "#/components/parameters/local"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Silence"}}}
+      responses:
+        <<: *errors
+        "204": {description: Silenced}
+    delete:
+      operationId: endSilence
+      summary: End the silence of a firing alert
+      parameters:
+        - $ref: "#/components/parameters/alert"
+        - $ref: "#/components/parameters/local"
+      responses:
+        <<: *errors
+        "204": {description: Ended}
+
   /connectors:
     get:
       operationId: listConnectors
@@ -850,6 +895,11 @@ components:
       in: query
       description: Only lines after those of an earlier answer
       schema: {type: string}
+    alert:
+      name: id
+      in: path
+      required: true
+      schema: {type: string, minLength: 1}
     local:
       name: local
       in: query
@@ -1110,6 +1160,45 @@ components:
         result: {enum: [replayed, would be replayed, replayed before, superseded, dropped by a transform, failed]}
         topic: {type: string}
         error: {type: string}
+
+    Alerts:
+      type: object
+      required: [rules, firing]
+      properties:
+        rules: {type: array, items: {$ref: "#/components/schemas/AlertRule"}}
+        firing: {type: array, items: {$ref: "#/components/schemas/Alert"}}
+        warnings: {type: array, items: {type: string}}
+
+    AlertRule:
+      type: object
+      required: [name, severity, summary, advice, for_seconds, needs_prometheus]
+      properties:
+        name: {type: string}
+        severity: {enum: [critical, warning]}
+        summary: {type: string}
+        advice: {type: string}
+        for_seconds: {type: integer}
+        needs_prometheus: {type: boolean}
+
+    Alert:
+      type: object
+      required: [id, rule, severity, message, since]
+      properties:
+        id: {type: string}
+        rule: {type: string}
+        severity: {enum: [critical, warning]}
+        connector: {type: string}
+        task: {type: integer}
+        message: {type: string}
+        since: {type: string, format: date-time}
+        silenced_until: {type: string, format: date-time}
+
+    Silence:
+      type: object
+      required: [until]
+      additionalProperties: false
+      properties:
+        until: {type: string, format: date-time}
 
     Logs:
       type: object

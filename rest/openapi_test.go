@@ -15,6 +15,7 @@ func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
 	s.routeMonitoring(engine)
 	s.routeConnectors(engine)
 	s.routeAdmin(engine)
+	s.routeAlerts(engine)
 	s.routeAccess(engine)
 	s.routeBackup(engine)
 	routes := map[string]bool{}

@@ -65,8 +65,18 @@ func (s *Server) clientOf(worker string) *api.Client {
 }
 
 // peerTransport lets an api.Client make calls without a body to other workers.
+// peerTransport lets an api.Client make calls to other workers.
 type peerTransport struct{ server *Server }
 
 func (t peerTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	return t.server.callPeer(request, nil)
+	if request.Body == nil {
+		return t.server.callPeer(request, nil)
+	}
+
+	defer request.Body.Close()
+	body, err := io.ReadAll(request.Body) // the signature covers it
+	if err != nil {
+		return nil, err
+	}
+	return t.server.callPeer(request, body)
 }

@@ -50,6 +50,8 @@ type Config struct {
 
 	HidesConsole bool // its files are not served, but the calls that it makes are
 
+	Alerts Alerts
+
 	CrossOrigin CrossOrigin
 	Headers     []Header // are sent with every answer
 
@@ -81,6 +83,7 @@ type Server struct {
 	logins     *login.Authenticator
 	forwarded  *peer.Verifier
 	refusals   *prometheus.CounterVec
+	calls      *callMetrics
 	userLimits userLimits
 	cookies    cookieJar
 
@@ -101,6 +104,8 @@ func New(cfg Config, worker Worker) *Server {
 	if !cfg.HidesConsole {
 		routes = append(routes, routeConsole)
 	}
+	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, routeOpenAPI}
+	routes = append(routes, s.routeAlerts)
 	if cfg.Schemas != nil {
 		routes = append(routes, s.routeSchemas)
 	}
@@ -158,6 +163,7 @@ func newServer(cfg Config, health func(context.Context) (bool, error)) *Server {
 		forwarded: peer.NewVerifier(cfg.WorkerID, time.Now()),
 		refusals:  newRefusalCounter(),
 		started:   time.Now().UTC(),
+		calls:     newCallMetrics(cfg.Registerer),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if cfg.Registerer != nil {
@@ -262,7 +268,7 @@ func (s *Server) addEndpoint(e *endpoint, routes ...func(*gin.Engine)) {
 	}
 
 	engine := s.newEngine()
-	engine.Use(s.guard(e))
+	engine.Use(s.calls.observe, s.guard(e))
 	for _, add := range routes {
 		add(engine)
 	}

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/worker"
 )
 
@@ -158,7 +160,7 @@ func knownKeys() []string {
 	for _, flag := range nodeFlags {
 		keys = append(keys, flag.key)
 	}
-	for _, key := range worker.Keys() {
+	for _, key := range slices.Concat(worker.Keys(), alerts.Keys()) {
 		keys = append(keys, key.Name)
 	}
 	for _, key := range broker.Keys {

@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/rest"
+	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker"
@@ -31,7 +32,8 @@ type node struct {
 	log     *slog.Logger
 	levels  *logging.Levels
 	logRing *logging.Ring
-	metrics *prometheus.Registry
+	metrics *prometheus.Registry // parts register theirs through alerts.Registerer
+	alerts  *alerts.Monitor
 
 	audit    *audit.Log
 	security broker.Security // it is also that of a node without a broker
@@ -71,6 +73,9 @@ func newNode(s *settings, p parts) (*node, error) {
 		metrics:  prometheus.NewRegistry(),
 	}
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if err := n.openAlerts(); err != nil {
+		return nil, err
+	}
 	if n.shutdownTimeout, err = time.ParseDuration(s.get("shutdown.timeout", defaultShutdownTimeout)); err != nil {
 		return nil, fmt.Errorf("shutdown.timeout: %w", err)
 	}
@@ -143,7 +148,7 @@ func (n *node) startBroker(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if n.broker, err = broker.Open(cfg, n.log.With(logging.NameKey, "broker"), n.metrics); err != nil {
+	if n.broker, err = broker.Open(cfg, n.log.With(logging.NameKey, "broker"), n.alerts.Registerer()); err != nil {
 		return err
 	}
 	return n.broker.Start(ctx)
@@ -179,6 +184,7 @@ func (n *node) brokerConfig() (broker.Config, error) {
 // configured for that, and its users and rules on the local socket.
 func (n *node) runMonitor(ctx context.Context) error {
 	n.notifyReady()
+	defer n.startAlerts(ctx, n.broker.AdvertisedAddr())()
 	if len(n.restConfig.Listeners) == 0 && n.restConfig.Socket == nil {
 		<-ctx.Done()
 		return nil
@@ -214,6 +220,8 @@ func (n *node) runWorker(ctx context.Context) error {
 	}
 	n.restConfig.Schemas = w.Schemas()
 	n.restConfig.Security.KnowsAccess = w.KnowsAccess
+	n.restConfig.Alerts = rest.Alerts{Monitor: n.alerts, Workers: w.BusyWorkers}
+	defer n.startAlerts(ctx, n.restConfig.WorkerID)()
 	n.server = rest.New(n.restConfig, w)
 	serverEnded := make(chan error, 1)
 	go func() { serverEnded <- n.server.Serve() }()
@@ -258,7 +266,7 @@ func (n *node) newWorker() (*worker.Worker, error) {
 		Version:           version,
 		Commit:            commit(),
 		Log:               n.log,
-		Registry:          n.metrics,
+		Registry:          n.alerts.Registerer(),
 		LogLevelRequested: n.logLevelRequested,
 	}
 	if n.broker != nil {

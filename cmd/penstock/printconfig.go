@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/broker"
+	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker"
 )
@@ -56,6 +57,10 @@ func defaultValues(p parts) map[string]string {
 		"log.level":        "info",
 		"log.format":       "text",
 		"shutdown.timeout": defaultShutdownTimeout,
+	}
+
+	for _, key := range alerts.Keys() {
+		defaults[key.Name] = *key.Default
 	}
 
 	if p.broker {
