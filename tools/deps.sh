@@ -61,6 +61,9 @@ if [ "$what" = tests ]; then
   need kcat kcat
   need logrotate logrotate
   need sqlite3 sqlite3
+  need prometheus prometheus
+  need promtool promtool
+  need strace strace
   need javac default-jdk-headless
   need mvn maven
   need unzip unzip

@@ -4,54 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func operationGuide(t *testing.T) string {
 	return readFile(t, filepath.Join(testenv.Root(), "docs", "operation.md"))
-}
-
-func TestEveryMetricIsDocumented(t *testing.T) {
-	t.Parallel()
-	s := server(t, "file")
-	write(t, filepath.Join(s.Dir, "in"), "a\n")
-	s.Create(t, "crashing", fileSink(filepath.Join(s.Dir, "none"), "none"))
-	syscall.Kill(plugin(t, s, "file")[0], syscall.SIGKILL)
-	produce(t, s, value("lines", "first"))
-	s.Create(t, "in", fileSource(filepath.Join(s.Dir, "in"), "lines"))
-	s.Create(t, "out", fileSink(filepath.Join(s.Dir, "out"), "lines"))
-
-	// Some metrics appear only after a while.
-	guide, metrics := operationGuide(t), ""
-	for _, name := range regexp.MustCompile(`penstock_\w+`).FindAllString(guide, -1) {
-		if strings.HasPrefix(name, "penstock_tls_") || name == "penstock_broker_refusals_total" {
-			continue // they need TLS, or a client that is refused; see security_test.go
-		}
-		if name == "penstock_user_memory_bytes" || name == "penstock_user_memory_refusals_total" {
-			continue // they need an owner; see usermemory_test.go
-		}
-		testenv.Eventually(t, 30*time.Second, "the documented metric "+name+" exists", func() bool {
-			if strings.Contains(metrics, "# TYPE "+name+" ") {
-				return true
-			}
-			metrics = call(t, s, "GET", "/metrics", "").body
-			return false
-		})
-	}
-
-	for _, match := range regexp.MustCompile(`(?:# TYPE |metric=")(\w+)`).FindAllStringSubmatch(metrics, -1) {
-		name := strings.Replace(match[1], "_cold_log_", "_log_", 1)
-		isStandard := strings.HasPrefix(name, "go_") || strings.HasPrefix(name, "process_")
-		if !isStandard && !strings.Contains(guide, "`"+name+"`") {
-			t.Errorf("docs/operation.md does not explain %s", name)
-		}
-	}
 }
 
 // runFromGuide runs the block of commands in docs/operation.md that begins with a text.
