@@ -204,7 +204,9 @@ func provokeMissingPlugin(t *testing.T) watched {
 func provokeCrashes(t *testing.T) watched {
 	w := watchSink(t, newServer(t, "file"))
 	for crashes := range 4 {
-		awaitMetrics(t, w.Penstock, "/metrics", map[string]float64{`penstock_task_state{connector="out",state="RUNNING",task="0"}`: 1})
+		awaitMetrics(t, w.Penstock, "/metrics", map[string]float64{
+			`penstock_task_state{connector="out",state="RUNNING",task="0"}`: 1,
+		})
 		testenv.Eventually(t, time.Minute, "Prometheus has the count", func() bool {
 			results, _ := w.prometheus.Query(fmt.Sprint("penstock_task_failures_total == ", crashes))
 			return len(results) > 0
@@ -289,7 +291,9 @@ func provokeSlowDisk(t *testing.T) watched {
 // provokeFailingDisk lets the server write no more into any file, while a sink has a record to commit.
 func provokeFailingDisk(t *testing.T) watched {
 	w := watchSink(t, newServer(t, "file"))
-	testenv.Eventually(t, time.Minute, "the sink commits", func() bool { return committed(t, w.Penstock, "connect-out", "lines") == 1 })
+	testenv.Eventually(t, time.Minute, "the sink commits", func() bool {
+		return committed(t, w.Penstock, "connect-out", "lines") == 1
+	})
 	sink := plugin(t, w.Penstock, "file")[0]
 
 	syscall.Kill(sink, syscall.SIGSTOP)
@@ -352,7 +356,8 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 	keepProducing(t, w.Penstock, "lines", 100, 1)
 
 	awaitMetrics(t, w.Penstock, "/metrics", map[string]float64{mysqlReport("bytes_behind_source"): 0})
-	db.Exec(t, "USE watched; INSERT INTO t (n) VALUES (2), (2), (3); UPDATE t SET n = 4 WHERE n = 2; DELETE FROM t WHERE n = 3")
+	db.Exec(t, "USE watched; INSERT INTO t (n) VALUES (2), (2), (3); "+
+		"UPDATE t SET n = 4 WHERE n = 2; DELETE FROM t WHERE n = 3")
 	checkAgainstDebezium(t, w.Penstock)
 
 	// No rule takes longer to fire than 25 minutes.

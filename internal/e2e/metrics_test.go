@@ -45,8 +45,9 @@ import (
 type catalog map[string][]string
 
 var (
-	description = regexp.MustCompile(`fqName: "(\w+)", help: (".*"), unit: .*constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}`)
-	labelValue  = regexp.MustCompile(`=".*?"`)
+	description = regexp.MustCompile(
+		`fqName: "(\w+)", help: (".*"), unit: .*constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}`)
+	labelValue = regexp.MustCompile(`=".*?"`)
 )
 
 func (c catalog) Register(collector prometheus.Collector) error {
@@ -222,7 +223,9 @@ func TestMetricsAreDocumentedAndEndWithTheirSubjects(t *testing.T) {
 	for round := range testenv.Rounds(2, 100) {
 		name := fmt.Sprint("round-", round)
 		s.Create(t, name, jsonFileSink(filepath.Join(s.Dir, name), "dead", config{"errors.tolerance": "all"}))
-		awaitMetrics(t, s, "/metrics", map[string]float64{`penstock_task_records_skipped_total{connector="` + name + `",task="0"}`: 3})
+		awaitMetrics(t, s, "/metrics", map[string]float64{
+			`penstock_task_records_skipped_total{connector="` + name + `",task="0"}`: 3,
+		})
 		want(t, s, 204, "DELETE", "/connectors/"+name, "")
 		names = append(names, name)
 	}
@@ -266,8 +269,8 @@ func checkAgainstTheDocument(t *testing.T, page string) {
 	}
 }
 
-// checkAgainstKafkaConnect checks that a Java worker has each of our series, with the same type, and with the same value unless
-// that depends on time.
+// checkAgainstKafkaConnect checks that a Java worker has each of our series, with the same type, and with the same
+// value unless that depends on time.
 func checkAgainstKafkaConnect(t *testing.T, ours families) {
 	java := parseMetrics(t, readFile(t, "testdata/kafka-connect-metrics.txt"))
 	for name, family := range ours {
@@ -296,7 +299,8 @@ func checkAgainstDebezium(t *testing.T, s *testenv.Penstock) {
 	awaitMetrics(t, s, path, map[string]float64{"debezium_metrics_TotalNumberOfDeleteEventsSeen" + streaming: 1})
 
 	java := parseMetrics(t, readFile(t, "testdata/debezium-metrics.txt")).values()
-	differs := regexp.MustCompile(`MilliSeconds|CommittedTransactions|TotalNumberOfEventsSeen.*streaming`) // see docs/metrics.md
+	// docs/metrics.md explains these.
+	differs := regexp.MustCompile(`MilliSeconds|CommittedTransactions|TotalNumberOfEventsSeen.*streaming`)
 	for name, value := range parseMetrics(t, call(t, s, "GET", path, "").body).values() {
 		theirs, exists := java[name]
 		if strings.HasPrefix(name, "debezium_") && (!exists || theirs != value && !differs.MatchString(name)) {
