@@ -101,15 +101,14 @@ func refusalsFor(t *testing.T, s *Server, reason string) float64 {
 
 func allRoutes(s *Server) gin.RoutesInfo {
 	engine := s.newEngine()
-	for _, add := range []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeSchemas, s.routeAdmin, routeOpenAPI} {
+	for _, add := range append(s.workerRoutes(), s.routeSchemas, s.routeAdmin, routeOpenAPI, routeConsole) {
 		add(engine)
 	}
-	s.routeAlerts(engine)
 	return engine.Routes()
 }
 
 func TestEachRouteHasARowOfRights(t *testing.T) {
-	changesNothing := regexp.MustCompile(`^GET |/validate$|^POST /compatibility/|^POST /subjects/:subject$| /api/v1/access/`)
+	changesNothing := regexp.MustCompile(`^GET |/validate$|/search$|/session$|^POST /compatibility/|^POST /subjects/:subject$| /api/v1/access/`)
 
 	used := map[string]bool{}
 	for _, route := range allRoutes(New(newConfig(t), &fakeWorker{})) {
@@ -141,6 +140,7 @@ func TestStrangersAndUsersWithoutRightsGetNothing(t *testing.T) {
 	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, isStarted: true})
 	fill := strings.NewReplacer(":name", "a%2Fb%20c", ":task", "0", ":id", "0:0", ":class", "x", ":logger", "root", ":user", "admin")
 	isForAll := regexp.MustCompile(`^GET /(|health.*|openapi.json|connectors|connectors/:name/topics|api/v1/alerts)$`)
+	isOfConsole := regexp.MustCompile(` /ui|/session$|^GET /api/v1/(overview|connectors|series|topics|groups)$`)
 	isOfRegistry := regexp.MustCompile(` /(contexts|schemas|subjects|compatibility|config|mode|v1)`) // internal/e2e has a registry
 
 	for _, route := range allRoutes(s) {
@@ -155,7 +155,7 @@ func TestStrangersAndUsersWithoutRightsGetNothing(t *testing.T) {
 				t.Errorf("%s has no challenge", line)
 			}
 		}
-		if isForAll.MatchString(row) || isOfRegistry.MatchString(row) {
+		if isForAll.MatchString(row) || isOfConsole.MatchString(row) || isOfRegistry.MatchString(row) {
 			continue
 		}
 

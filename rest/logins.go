@@ -145,8 +145,9 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 }
 
 // forwardedPaths are the beginnings of the paths that workers call.
-var forwardedPaths = []string{"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/series", "/api/v1/node"}
-var forwardedPaths = []string{"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/alerts"}
+var forwardedPaths = []string{
+	"/connectors", "/api/v1/connectors/", "/api/v1/logs", "/api/v1/alerts", "/api/v1/series", "/api/v1/node",
+}
 
 // trustWorker logs in the caller for whom another worker makes a call. None of its errors has the status 401; see Server.callPeer.
 func (g *guardedCall) trustWorker() error {

@@ -12,12 +12,9 @@ import (
 func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
 	s := New(newConfig(t), &fakeWorker{})
 	engine := s.newEngine()
-	s.routeMonitoring(engine)
-	s.routeConnectors(engine)
-	s.routeAdmin(engine)
-	s.routeAlerts(engine)
-	s.routeAccess(engine)
-	s.routeBackup(engine)
+	for _, add := range append(s.workerRoutes(), s.routeAdmin) {
+		add(engine)
+	}
 	routes := map[string]bool{}
 	for _, route := range engine.Routes() {
 		routes[route.Method+" "+regexp.MustCompile(`:(\w+)`).ReplaceAllString(route.Path, "{$1}")] = true

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/peer"
 )
 
@@ -55,16 +54,6 @@ func callerOf(session *access.Session) peer.Caller {
 	}
 }
 
-// clientOf returns a client for the worker with an id.
-func (s *Server) clientOf(worker string) *api.Client {
-	scheme := "http://"
-	if s.cfg.IsAdvertisedHTTPS {
-		scheme = "https://"
-	}
-	return &api.Client{Base: scheme + worker, HTTP: &http.Client{Transport: peerTransport{s}}}
-}
-
-// peerTransport lets an api.Client make calls without a body to other workers.
 // peerTransport lets an api.Client make calls to other workers.
 type peerTransport struct{ server *Server }
 

@@ -64,6 +64,7 @@ var rights = map[string]right{
 	"GET /api/v1/groups/:group":           {check: onNamed(access.Describe, access.Group)},
 	"PATCH /api/v1/groups/:group/offsets": {check: onNamed(access.Read, access.Group), change: "reset-group"},
 	"DELETE /api/v1/groups/:group":        {check: onNamed(access.Delete, access.Group), change: "delete-group"},
+
 	"GET /metrics/kafka-connect":        {check: onCluster(access.Describe)},
 	"GET /api/v1/alerts":                {check: filtered},
 	"PUT /api/v1/alerts/:id/silence":    {check: maySilence, change: "silence-alert"},

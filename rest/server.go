@@ -99,13 +99,10 @@ func New(cfg Config, worker Worker) *Server {
 	s := newServer(cfg, worker.Health)
 	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
 
-	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, routeOpenAPI}
-	routes = append(routes, s.routeSession, s.routeOverview, s.routeTopics)
+	routes := append(s.workerRoutes(), routeOpenAPI)
 	if !cfg.HidesConsole {
 		routes = append(routes, routeConsole)
 	}
-	routes := []func(*gin.Engine){s.routeMonitoring, s.routeConnectors, s.routeAccess, routeOpenAPI}
-	routes = append(routes, s.routeAlerts)
 	if cfg.Schemas != nil {
 		routes = append(routes, s.routeSchemas)
 	}
@@ -124,6 +121,14 @@ func New(cfg Config, worker Worker) *Server {
 		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, withAdmin...)
 	}
 	return s
+}
+
+// workerRoutes returns the groups of calls that each listener of a worker has.
+func (s *Server) workerRoutes() []func(*gin.Engine) {
+	return []func(*gin.Engine){
+		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeAlerts,
+		s.routeSession, s.routeOverview, s.routeTopics,
+	}
 }
 
 // NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the

@@ -19,6 +19,10 @@ const (
 	// minReportedWait is how long a wait must last to be reported. Short ones are part of the work.
 	minReportedWait = 3 * time.Second
 
+	// minPluginWait is the same for a wait that the plugin names, if no record gets through meanwhile. That is mostly a
+	// system that is down, of which a user wants to know soon.
+	minPluginWait = 500 * time.Millisecond
+
 	// waitReportInterval is the least time between two reports of a wait whose reason changes, for example with each
 	// attempt.
 	waitReportInterval = 10 * time.Second
@@ -66,6 +70,7 @@ type observer struct {
 	shownMetrics       map[string]float64 // of the last report
 	pluginWaitingSince time.Time          // zero: the plugin does not report that it waits
 	progress           uint64
+	progressAt         time.Time
 	reportedWait       waiting.Reason
 	reportedAt         time.Time
 	reportedActivity   activity
@@ -84,6 +89,7 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 		defer o.metrics.forget()
 		tick := time.NewTicker(observeInterval)
 		defer tick.Stop()
+		var secondLook <-chan time.Time // at a wait that has just begun
 
 		for {
 			select {
@@ -92,6 +98,14 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 
 			case now := <-tick.C:
 				if o.keepWaitingWarnings(); ctx.Err() == nil {
+					o.update(now)
+				}
+				if o.pluginWaitingSince.Equal(now) {
+					secondLook = time.After(minPluginWait)
+				}
+
+			case now := <-secondLook:
+				if ctx.Err() == nil {
 					o.update(now)
 				}
 
@@ -129,7 +143,7 @@ func (o *observer) update(now time.Time) {
 	}
 
 	if progress := o.task.Progress(); progress != o.progress {
-		o.progress = progress
+		o.progress, o.progressAt = progress, now
 		o.showProgress(now)
 	}
 
@@ -187,7 +201,8 @@ func (o *observer) currentWait(pluginWaitsFor string, now time.Time) waiting.Rea
 		reason = waiting.Reason{For: pluginWaitsFor, Since: since}
 	}
 
-	if now.Sub(reason.Since) < minReportedWait {
+	isStuck := pluginWaitsFor != "" && now.Sub(o.pluginWaitingSince) >= minPluginWait && !o.progressAt.After(o.pluginWaitingSince)
+	if now.Sub(reason.Since) < minReportedWait && !isStuck {
 		return waiting.Reason{}
 	}
 	reason.For = o.hideSecrets(reason.For)

@@ -57,9 +57,7 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		return
 	}
 
-	var total int64
-	defer t.lag.Store(&total)
-	var unread int64
+	var total, unread int64
 	for tp, offset := range offsets {
 		end, ok := ends.Lookup(tp.Topic, tp.Partition)
 		if !ok || end.Err != nil {
@@ -76,6 +74,7 @@ func (t *Task) updateLag(ctx context.Context, admin *kadm.Client) {
 		total += max(end.Offset-max(offset, start.Offset), 0)
 		unread += t.partitions.unread(tp, start.Offset, end.Offset)
 	}
+	t.lag.Store(&total)
 	t.cfg.Metrics.unread.Set(float64(unread))
 }
 

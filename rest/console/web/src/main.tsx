@@ -55,7 +55,7 @@ const sections: Record<string, Section> = {
     page: (name) => (name ? <PluginPage name={name} /> : <PluginsPage />),
   },
   workers: { text: 'Workers', isShown: mayDescribe, page: () => <WorkersPage /> },
-  alerts: { text: 'Alerts', isShown: mayDescribe, page: () => <AlertsPage /> },
+  alerts: { text: 'Alerts', page: () => <AlertsPage /> },
   security: { text: 'Security', isShown: mayDescribe, page: () => <SecurityPage /> },
   audit: { text: 'Audit', isShown: () => mayOnCluster('alter'), page: () => <AuditPage /> },
 };

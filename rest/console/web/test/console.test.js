@@ -1,13 +1,27 @@
 // One user's afternoon, with the keyboard alone. Each test builds on those before it.
 import assert from 'node:assert/strict';
-import { after, afterEach, test } from 'node:test';
+import { after, test as plainTest } from 'node:test';
 import { api, database, eventually, inspect, keyboardOf, launch, openPage, server } from './browser.js';
 
 const browser = await launch();
 const { page, errors } = await openPage(browser);
 const keyboard = keyboardOf(page);
 after(() => browser.close());
-afterEach(() => assert.deepEqual(errors.splice(0), []));
+
+let hasFailed = false;
+function test(name, steps) {
+  plainTest(name, async (t) => {
+    if (hasFailed) return t.skip();
+    try {
+      await steps(t);
+      assert.deepEqual(errors.splice(0), []);
+    } catch (error) {
+      hasFailed = true;
+      t.diagnostic(await page.locator('body').innerText());
+      throw error;
+    }
+  });
+}
 
 const see = (text) => page.getByText(text).filter({ visible: true }).first().waitFor();
 const health = (text) => page.locator('.title .badge', { hasText: text }).waitFor({ timeout: 60_000 });
@@ -15,7 +29,7 @@ const visit = (address) => page.goto(`${server}/ui/#/${address}`);
 const countIn = (table) => () => database('target', `SELECT count(*) FROM ${table}`);
 
 const sink = 'shop-to-jdbc';
-const uglyName = '<img src=x onerror=alert(1)> a/b?c#d % שלום ' + 'long'.repeat(40);
+const uglyName = '<img src=x onerror=alert(1)> a/b?c#d % שלום ' + 'long'.repeat(35);
 
 test('a wrong password is refused, and the right one leads to an empty console', async () => {
   await keyboard.type('User', 'admin');

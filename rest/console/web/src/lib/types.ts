@@ -121,6 +121,7 @@ export interface Header {
 }
 
 export interface Alerts {
+  warnings?: string[];
   rules: {
     name: string;
     severity: string;

@@ -3,7 +3,7 @@ import { duration, moment } from '../lib/format';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import type { Alerts } from '../lib/types';
-import { Action, Badge, Card, Loaded, Time, Title } from '../parts/basics';
+import { Action, Badge, Card, Loaded, Time, Title, Warnings } from '../parts/basics';
 import { ConnectorName } from '../parts/health';
 import { Table } from '../parts/table';
 
@@ -37,6 +37,7 @@ export function AlertsPage() {
   return (
     <>
       <Title text={t('Alerts')} />
+      <Warnings of={alerts.data?.warnings} />
       <Loaded from={alerts}>
         {({ firing, rules }) => (
           <>

@@ -1,4 +1,4 @@
-import { mayOnCluster, query, session } from '../lib/api';
+import { query, session } from '../lib/api';
 import { count, duration } from '../lib/format';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
@@ -24,7 +24,7 @@ interface Overview {
 export function OverviewPage() {
   const overview = usePoll<Overview>('/api/v1/overview', 2000);
   const node = usePoll<{ warnings?: string[] }>('/health', 10000);
-  const alerts = usePoll<Alerts>(mayOnCluster('describe') ? '/api/v1/alerts' : undefined, 10000);
+  const alerts = usePoll<Alerts>('/api/v1/alerts', 10000);
 
   return (
     <>
@@ -78,9 +78,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
       <div class="figures">
         <Figure label={t('Connectors')} value={count(total)} href={link('connectors')} />
         {(['HEALTHY', 'STALLED', 'DEGRADED', 'UNHEALTHY'] as const).map(figureOf)}
-        {mayOnCluster('describe') && (
-          <Figure label={t('Alerts')} value={count(firing)} tone={firing ? 'bad' : undefined} href={link('alerts')} />
-        )}
+        <Figure label={t('Alerts')} value={count(firing)} tone={firing ? 'bad' : undefined} href={link('alerts')} />
       </div>
 
       <Plots
