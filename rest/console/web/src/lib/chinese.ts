@@ -166,6 +166,7 @@ export const chinese = {
   'No schema is registered yet.': '还没有注册 Schema。',
   'No sink is behind.': '没有目标端存在积压。',
   'No tasks': '无任务',
+  'Not all of them say where they came from.': '其中有些没有记录来源。',
   'Not replayed': '未重放',
   'Nothing has happened yet.': '还没有事件。',
   'Nothing matches.': '没有匹配项。',

@@ -20,6 +20,7 @@ interface FormProps {
 
 const toleranceKey = 'errors.tolerance';
 const queueKey = 'errors.deadletterqueue.topic.name';
+const contextKey = 'errors.deadletterqueue.context.headers.enable'; // without it, a dead letter has no origin or error
 
 /** These have a place of their own, or are seldom changed although Kafka Connect calls them important. */
 const notEssential = ['name', 'connector.class', 'tasks.max', toleranceKey, queueKey];
@@ -53,13 +54,14 @@ function Sections(props: FormProps & { definitions: Definition[] }) {
   Object.keys(findings).forEach((key) => hasFinding(key) && shown.add(key));
 
   const isElsewhere = (key: string) =>
-    ['name', toleranceKey, queueKey].includes(key) ||
+    ['name', toleranceKey, queueKey, contextKey].includes(key) ||
     (key === 'connector.class' && !hasFinding(key)) ||
     isOfTransform(key);
   const others = definitions.filter(({ name }) => !shown.has(name) && !isElsewhere(name));
 
   function keepFailedRecords(keeps: boolean) {
     props.set(toleranceKey, keeps ? 'all' : '');
+    props.set(contextKey, keeps ? 'true' : '');
     props.set(queueKey, keeps ? (draft.name ?? 'connector').replace(/[^\w.-]/g, '_') + '.failed' : '');
   }
 
@@ -85,6 +87,7 @@ function Sections(props: FormProps & { definitions: Definition[] }) {
           />
           {Boolean(hasFinding(toleranceKey)) && <Field {...props} definition={definitionOf(toleranceKey)} />}
           {(draft[toleranceKey] || draft[queueKey]) && <Field {...props} definition={definitionOf(queueKey)} />}
+          {(draft[queueKey] || draft[contextKey]) && <Field {...props} definition={definitionOf(contextKey)} />}
         </div>
       </Card>
 

@@ -4,7 +4,7 @@ import { t } from '../../lib/language';
 import { usePoll } from '../../lib/poll';
 import { link, parameter, setParameters } from '../../lib/route';
 import type { Config, Details, Header } from '../../lib/types';
-import { Action, Badge, Card, Check, Dialog, Empty, Loaded, Notice, open, tell, Time } from '../../parts/basics';
+import { Action, Badge, Card, Check, Dialog, Empty, Input, Loaded, Notice, open, tell, Time } from '../../parts/basics';
 import { RecordContent } from '../../parts/record';
 import { Name, Table } from '../../parts/table';
 
@@ -130,12 +130,13 @@ function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Lett
   const [ids, setIDs] = useState(letters.map(({ id }) => id));
   const [force, setForce] = useState(false);
   const [refused, setRefused] = useState<Outcome[]>([]);
+  const [topic, setTopic] = useState('');
   const again = letters.every((letter) => letter.replayed);
 
   async function submit() {
-    const { items } = await call<{ items: Outcome[] }>('POST', queuePath + '/replay', { ids, force, again });
+    const { items } = await call<{ items: Outcome[] }>('POST', queuePath + '/replay', { ids, topic, force, again });
     const left = items.filter(({ result }) => result !== 'replayed');
-    tell(t('Replayed: {count}', { count: items.length - left.length }));
+    if (left.length < items.length) tell(t('Replayed: {count}', { count: items.length - left.length }));
     setRefused(left);
     setIDs(left.map(({ id }) => id));
     return !left.length;
@@ -148,6 +149,14 @@ function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Lett
           count: ids.length,
         })}
       </p>
+      {letters.some((letter) => !letter.topic) && (
+        <Input
+          label={t('Topic')}
+          hint={t('Not all of them say where they came from.')}
+          value={topic}
+          onChange={setTopic}
+        />
+      )}
       {refused.length > 0 && (
         <>
           <div class="preview" tabIndex={0}>
