@@ -24,7 +24,7 @@ LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help build build-core build-iceberg java-libraries java-host demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help console console-check console-test build build-core build-iceberg java-libraries java-host demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -58,6 +58,22 @@ deb: build ## bin/penstock.deb, a Debian package
 
 manifests: ## write deploy/kubernetes/penstock.yaml after a change of the chart; that needs helm in the path
 	helm template penstock deploy/helm/penstock --namespace penstock > deploy/kubernetes/penstock.yaml
+
+WEB := rest/console/web
+
+$(WEB)/node_modules: $(WEB)/package-lock.json
+	cd $(WEB) && npm ci --silent --no-audit --no-fund --ignore-scripts
+	@touch $@
+
+console: $(WEB)/node_modules ## build the console after a change of it; that needs Node.js
+	cd $(WEB) && npm run --silent format && npm run --silent build
+
+console-check: console ## fail if the committed console is not what its sources give
+	@test -z "$$(git status --porcelain rest/console)" || { git status --short rest/console; echo "run make console, and commit"; exit 1; }
+
+console-test: console deps ## try the console in Chromium, against real databases
+	@tools/deps.sh browser
+	PENSTOCK_BROWSER=1 CGO_ENABLED=0 $(GO) test -trimpath -count 1 -timeout 20m -v -run 'TestConsole' ./internal/e2e
 
 deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside the tree
 	@tools/deps.sh tests

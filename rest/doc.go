@@ -18,6 +18,9 @@
 // context of the call. Another worker gets it in a signed header (peers.go), and checks the rights again. A connector or subject
 // that the caller may not see is answered like one that does not exist. Without users, everybody may do everything.
 //
+// The calls below /api/v1 are our own. Those for the console (package console) answer from one shared view of the group
+// (groupview.go), or look at topics and groups (topics.go). A browser logs in once and then has a cookie (cookies.go).
+//
 // A call that changes something is refused if a browser sends it from a page of another origin, unless the worker's
 // configuration allows that. The size of headers and bodies and the time of each call are bounded.
 package rest

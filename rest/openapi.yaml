@@ -802,6 +802,254 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: "#/components/schemas/AuditReport"}}}
 
+  /api/v1/session:
+    get:
+      operationId: getSession
+      summary: Who the caller is. It needs no login
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Session"}}}
+    post:
+      operationId: beginSession
+      summary: Get a cookie for the credentials of this call. It counts with the header X-Penstock-Console
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Session"}}}
+    delete:
+      operationId: endSession
+      summary: End the login of a cookie
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/overview:
+    get:
+      operationId: getOverview
+      summary: Connectors by health, traffic, and recent events
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}
+
+  /api/v1/connectors:
+    get:
+      operationId: listSummaries
+      summary: Health and traffic of connectors, at most a second old
+      parameters:
+        - $ref: "#/components/parameters/text"
+        - $ref: "#/components/parameters/pageOffset"
+        - $ref: "#/components/parameters/pageLimit"
+        - {name: health, in: query, schema: {$ref: "#/components/schemas/Condition"}}
+        - {name: plugin, in: query, schema: {type: string, minLength: 1}}
+        - {name: worker, in: query, schema: {type: string, minLength: 1}}
+        - {name: sort, in: query, schema: {enum: [name, plugin, health, rate, lag, delay, skipped]}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ConnectorPage"}}}
+
+  /api/v1/connectors/{name}:
+    get:
+      operationId: getDetails
+      summary: Health, traffic, events and neighbors of a connector
+      parameters:
+        - $ref: "#/components/parameters/name"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ConnectorDetails"}}}
+
+  /api/v1/series:
+    get:
+      operationId: getSeries
+      summary: The history of the traffic of one connector, or of all
+      parameters:
+        - {name: connector, in: query, schema: {type: string, minLength: 1}}
+        - {name: span, in: query, schema: {enum: [5m, 1h, 24h]}}
+        - $ref: "#/components/parameters/local"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Series"}}}
+
+  /api/v1/node:
+    get:
+      operationId: getNode
+      summary: This worker
+      parameters:
+        - {name: tasks, in: query, schema: {type: boolean}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/Node"}}}
+
+  /api/v1/workers:
+    get:
+      operationId: listWorkers
+      summary: The workers of the group
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/WorkerPage"}}}
+
+  /api/v1/plugins:
+    get:
+      operationId: listPluginDetails
+      summary: The classes of connectors, each once with all its names
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/PluginPage"}}}
+
+  /api/v1/topics:
+    get:
+      operationId: listTopics
+      summary: Topics
+      parameters:
+        - $ref: "#/components/parameters/text"
+        - $ref: "#/components/parameters/pageOffset"
+        - $ref: "#/components/parameters/pageLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/TopicPage"}}}
+
+  /api/v1/topics/{topic}:
+    get:
+      operationId: getTopic
+      summary: Partitions and settings of a topic
+      parameters:
+        - $ref: "#/components/parameters/topic"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/TopicDetails"}}}
+    post:
+      operationId: createTopic
+      summary: Create a topic
+      parameters:
+        - $ref: "#/components/parameters/topic"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/TopicChange"}}}
+      responses:
+        <<: *errors
+        "201":
+          description: Done
+    patch:
+      operationId: alterTopic
+      summary: Add partitions, or change settings
+      parameters:
+        - $ref: "#/components/parameters/topic"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/TopicChange"}}}
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+    delete:
+      operationId: deleteTopic
+      summary: Delete a topic
+      parameters:
+        - $ref: "#/components/parameters/topic"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/topics/{topic}/search:
+    post:
+      operationId: searchTopic
+      summary: One step of a search for records. Call it again with the cursor until there is none
+      parameters:
+        - $ref: "#/components/parameters/topic"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Search"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/SearchResult"}}}
+
+  /api/v1/groups:
+    get:
+      operationId: listGroups
+      summary: Consumer groups
+      parameters:
+        - $ref: "#/components/parameters/text"
+        - $ref: "#/components/parameters/pageOffset"
+        - $ref: "#/components/parameters/pageLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/GroupPage"}}}
+
+  /api/v1/groups/{group}:
+    get:
+      operationId: getGroup
+      summary: The offsets of a group
+      parameters:
+        - $ref: "#/components/parameters/group"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/GroupDetails"}}}
+    delete:
+      operationId: deleteGroup
+      summary: Delete a group without members
+      parameters:
+        - $ref: "#/components/parameters/group"
+      responses:
+        <<: *errors
+        "204":
+          description: Done
+
+  /api/v1/groups/{group}/offsets:
+    patch:
+      operationId: resetGroup
+      summary: Move the offsets of a group without members
+      parameters:
+        - $ref: "#/components/parameters/group"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupReset"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/OffsetMove"}}}}
+
+  /api/v1/access/audit/events:
+    get:
+      operationId: searchAudit
+      summary: The last 50 lines of the audit log of this node that have a text
+      parameters:
+        - $ref: "#/components/parameters/text"
+        - {name: before, in: query, schema: {type: integer, minimum: 0}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {type: object}}}}
+
 components:
   securitySchemes:
     basic: {type: http, scheme: basic}
@@ -814,6 +1062,11 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
 
   parameters:
+    topic: {name: topic, in: path, required: true, schema: {type: string, minLength: 1}, example: scratch}
+    group: {name: group, in: path, required: true, schema: {type: string, minLength: 1}, example: connect-orders}
+    text: {name: q, in: query, description: A text to look for, schema: {type: string, minLength: 1}}
+    pageOffset: {name: offset, in: query, schema: {type: integer, minimum: 0}}
+    pageLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
     name: {name: name, in: path, required: true, schema: {type: string, minLength: 1}, example: orders}
     task: {name: task, in: path, required: true, schema: {type: integer}, example: 0}
     class: {name: class, in: path, required: true, schema: {type: string, minLength: 1}, example: file-sink}
@@ -1390,3 +1643,277 @@ components:
         last: {type: integer}
         last_hash: {type: string}
         problem: {type: string}
+
+    Condition: {enum: [UNHEALTHY, DEGRADED, STALLED, IDLE, STARTING, HEALTHY, PAUSED, STOPPED]}
+
+    Session:
+      type: object
+      required: [needs_login, logged_in, methods, rights, may_create, has_schemas]
+      properties:
+        needs_login: {type: boolean}
+        logged_in: {type: boolean}
+        user: {type: string}
+        methods: {type: array, items: {type: string}}
+        rights: {type: array, items: {type: string}}
+        may_create: {type: boolean}
+        has_schemas: {type: boolean}
+
+    Traffic:
+      type: object
+      required: [records, skipped]
+      properties:
+        rate: {type: number, description: Records a second}
+        lag: {type: integer, description: Records that a sink has yet to write}
+        delay: {type: number, description: Seconds}
+        records: {type: integer}
+        skipped: {type: integer}
+
+    ConnectorSummary:
+      type: object
+      allOf: [{$ref: "#/components/schemas/Traffic"}]
+      required: [name, type, plugin, state, health, tasks, running_tasks, failed_tasks]
+      properties:
+        name: {type: string}
+        type: {$ref: "#/components/schemas/ConnectorType"}
+        plugin: {type: string}
+        state: {$ref: "#/components/schemas/State"}
+        health: {$ref: "#/components/schemas/Condition"}
+        reason: {type: string}
+        since: {type: string, format: date-time}
+        next_try: {type: string, format: date-time}
+        tasks: {type: integer}
+        running_tasks: {type: integer}
+        failed_tasks: {type: integer}
+        has_warnings: {type: boolean}
+
+    ConnectorPage:
+      type: object
+      required: [items, total, counts]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
+        total: {type: integer}
+        counts: {type: object, additionalProperties: {type: integer}}
+        warnings: {type: array, items: {type: string}}
+
+    TaskTraffic:
+      type: object
+      allOf: [{$ref: "#/components/schemas/Traffic"}]
+      required: [connector, task]
+      properties:
+        connector: {type: string}
+        task: {type: integer}
+        snapshot: {$ref: "#/components/schemas/Snapshot"}
+
+    Snapshot:
+      type: object
+      required: [rows, total_rows, seconds_left, tables_left, tables]
+      properties:
+        rows: {type: number}
+        total_rows: {type: number}
+        seconds_left: {type: number}
+        tables_left: {type: number}
+        tables: {type: array, items: {type: object, properties: {name: {type: string}, progress: {type: number}}}}
+
+    StateEvent:
+      type: object
+      required: [at, connector, state, worker]
+      properties:
+        at: {type: string, format: date-time}
+        connector: {type: string}
+        task: {type: integer}
+        state: {$ref: "#/components/schemas/State"}
+        worker: {type: string}
+        reason: {type: string}
+
+    ConnectorDetails:
+      type: object
+      allOf: [{$ref: "#/components/schemas/ConnectorSummary"}]
+      required: [status, task_traffic, events, topics, total_topics, neighbors, rights]
+      properties:
+        status: {type: object, description: "As in GET /connectors/{name}/status"}
+        task_traffic: {type: array, items: {$ref: "#/components/schemas/TaskTraffic"}}
+        events: {type: array, items: {$ref: "#/components/schemas/StateEvent"}}
+        topics: {type: array, items: {type: string}}
+        total_topics: {type: integer}
+        neighbors: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
+        rights: {type: array, items: {type: string}}
+        warnings: {type: array, items: {type: string}}
+
+    Overview:
+      type: object
+      required: [connectors, rate_in, rate_out, lag, troubled, behind, events]
+      properties:
+        connectors: {type: object, additionalProperties: {type: integer}}
+        rate_in: {type: number}
+        rate_out: {type: number}
+        lag: {type: integer}
+        troubled: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
+        behind: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
+        events: {type: array, items: {$ref: "#/components/schemas/StateEvent"}}
+        warnings: {type: array, items: {type: string}}
+
+    Series:
+      type: object
+      required: [times, in, out, skipped, lag, delay]
+      properties:
+        times: {type: array, items: {type: integer}}
+        in: {type: array, items: {type: [number, "null"]}}
+        out: {type: array, items: {type: [number, "null"]}}
+        skipped: {type: array, items: {type: [number, "null"]}}
+        lag: {type: array, items: {type: [number, "null"]}}
+        delay: {type: array, items: {type: [number, "null"]}}
+        warnings: {type: array, items: {type: string}}
+
+    Node:
+      type: object
+      required: [version, started, memory_bytes]
+      properties:
+        version: {type: string}
+        started: {type: string, format: date-time}
+        memory_bytes: {type: integer}
+        tasks: {type: array, items: {$ref: "#/components/schemas/TaskTraffic"}}
+
+    WorkerInfo:
+      type: object
+      required: [id, leader, connectors, tasks]
+      properties:
+        id: {type: string}
+        leader: {type: boolean}
+        connectors: {type: integer}
+        tasks: {type: integer}
+        node: {$ref: "#/components/schemas/Node"}
+        problem: {type: string}
+
+    PluginDetails:
+      type: object
+      required: [name, aliases, type, version, doc, java]
+      properties:
+        name: {type: string}
+        aliases: {type: array, items: {type: string}}
+        type: {$ref: "#/components/schemas/ConnectorType"}
+        version: {type: string}
+        doc: {type: string}
+        java: {type: boolean}
+        path: {type: string}
+
+    TopicSummary:
+      type: object
+      required: [name, partitions, offsets]
+      properties:
+        name: {type: string}
+        internal: {type: boolean}
+        partitions: {type: integer}
+        offsets: {type: integer}
+
+    TopicDetails:
+      type: object
+      allOf: [{$ref: "#/components/schemas/TopicSummary"}]
+      required: [ranges, settings, connectors]
+      properties:
+        ranges: {type: array, items: {type: object, required: [partition, start, end]}}
+        settings: {type: array, items: {type: object, required: [name, value, default]}}
+        connectors: {type: array, items: {type: string}}
+
+    TopicChange:
+      type: object
+      additionalProperties: false
+      properties:
+        partitions: {type: integer, format: int32}
+        settings: {type: object, additionalProperties: {type: [string, "null"]}}
+
+    Search:
+      type: object
+      additionalProperties: false
+      properties:
+        from: {type: string, description: "latest, which goes backward; earliest, an offset or a time"}
+        partition: {type: integer, format: int32}
+        text: {type: string}
+        limit: {type: integer, minimum: 0, maximum: 200}
+        cursor: {type: string}
+
+    FoundRecord:
+      type: object
+      required: [partition, offset, time, key, value, headers, bytes]
+      properties:
+        partition: {type: integer}
+        offset: {type: integer}
+        time: {type: string, format: date-time}
+        key: {type: string, description: A text of JSON}
+        value: {type: string, description: A text of JSON}
+        headers: {type: array, items: {type: object, required: [name, value]}}
+        bytes: {type: integer}
+        cut: {type: boolean}
+
+    SearchResult:
+      type: object
+      required: [records, scanned, left]
+      properties:
+        records: {type: array, items: {$ref: "#/components/schemas/FoundRecord"}}
+        scanned: {type: integer}
+        left: {type: integer}
+        cursor: {type: string}
+
+    GroupSummary:
+      type: object
+      required: [name, state, members, lag]
+      properties:
+        name: {type: string}
+        state: {type: string}
+        members: {type: integer}
+        lag: {type: integer}
+
+    GroupDetails:
+      type: object
+      allOf: [{$ref: "#/components/schemas/GroupSummary"}]
+      required: [partitions]
+      properties:
+        partitions: {type: array, items: {type: object, required: [topic, partition, committed, end, lag]}}
+
+    GroupReset:
+      type: object
+      additionalProperties: false
+      required: [to]
+      properties:
+        to: {type: string, description: "earliest, latest or a time"}
+        dry_run: {type: boolean}
+
+    OffsetMove:
+      type: object
+      required: [topic, partition, old, new]
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+        old: {type: integer}
+        new: {type: integer}
+
+    WorkerPage:
+      type: object
+      required: [items, total]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/WorkerInfo"}}
+        total: {type: integer}
+        warnings: {type: array, items: {type: string}}
+
+    PluginPage:
+      type: object
+      required: [items, total]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/PluginDetails"}}
+        total: {type: integer}
+        warnings: {type: array, items: {type: string}}
+
+    TopicPage:
+      type: object
+      required: [items, total]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/TopicSummary"}}
+        total: {type: integer}
+        warnings: {type: array, items: {type: string}}
+
+    GroupPage:
+      type: object
+      required: [items, total]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/GroupSummary"}}
+        total: {type: integer}
+        warnings: {type: array, items: {type: string}}

@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|schemathesis|postgres|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|browser|schemathesis|postgres|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -72,6 +72,10 @@ if [ "$what" = tests ]; then
   [ -e /usr/include/pthread.h ] || packages+=(libc6-dev)
   need node nodejs
   need npm npm
+fi
+if [ "$what" = browser ]; then
+  need chromium chromium
+  [ -d /usr/share/fonts/truetype/wqy ] || packages+=(fonts-wqy-microhei) # for the pictures in Chinese
 fi
 if [ "$what" = tests ] || [ "$what" = postgres ]; then
   ls /usr/lib/postgresql/*/bin/initdb > /dev/null 2>&1 || packages+=(postgresql)

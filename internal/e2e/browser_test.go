@@ -8,9 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // inBrowser runs a file of tests in rest/console/web/test, which drives Chromium. env has more variables for it.
@@ -75,4 +79,55 @@ func controlDatabases(source *testenv.MariaDB, targetPort int) http.Handler {
 		}
 		fmt.Fprint(w, output)
 	})
+}
+
+// The connectors are stopped, but for a few: 1,000 plugin processes would not fit on a small machine.
+func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
+	needBrowser(t)
+	s := server(t, "datagen")
+	want(t, s, 200, "GET", "/ui/", "")
+	if idle, err := process.ResidentMB(s.PID()); err != nil || idle > 100 {
+		t.Errorf("an idle server has %.0f MB: %v", idle, err)
+	} else {
+		t.Logf("an idle server has %.0f MB", idle)
+	}
+	create := func(from, to int, state string) {
+		for i := from; i < to; i++ {
+			want(t, s, 201, "POST", "/connectors", fmt.Sprintf(`{"name": "c%04d", "initial_state": %q, "config": {
+				"connector.class": "datagen", "quickstart": "orders", "kafka.topic": "t", "records.per.second": 1}}`, i, state))
+		}
+	}
+	create(0, 5, "RUNNING")
+	create(5, 200, "STOPPED")
+	s.AwaitRunning(t, "c0004")
+
+	without := shareOfACore(t, s, 0)
+	cost := shareOfACore(t, s, 50) - without
+	if t.Logf("50 consoles take %.1f %% of a core, besides %.1f %%", 100*cost, 100*without); cost > 0.02 {
+		t.Error("that is more than 2 %")
+	}
+
+	create(200, 1000, "STOPPED")
+	inBrowser(t, s, "speed.test.js")
+}
+
+// shareOfACore returns the server's CPU while consoles show the list of connectors, for which each asks every two seconds.
+func shareOfACore(t *testing.T, s *testenv.Penstock, consoles int) float64 {
+	const interval, rounds = 2 * time.Second, 10
+	var calls sync.WaitGroup
+	start, cpu := time.Now(), process.CPU(s.PID())
+	for i := range consoles {
+		calls.Go(func() {
+			client := api.Client{Base: s.REST, HTTP: &http.Client{Transport: &http.Transport{}}}
+			for round := range rounds {
+				time.Sleep(time.Until(start.Add(time.Duration(round*consoles+i) * interval / time.Duration(consoles))))
+				if err := client.Get(t.Context(), "/api/v1/connectors", nil); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	time.Sleep(rounds * interval) // the time that is measured
+	calls.Wait()
+	return (process.CPU(s.PID()) - cpu).Seconds() / time.Since(start).Seconds()
 }

@@ -249,6 +249,23 @@ test('a user who may only look sees one connector, and can change nothing', asyn
   await other.page.close();
 });
 
+test('a snapshot shows its progress by table', async () => {
+  const table = (name) =>
+    `CREATE TABLE large.${name} (PRIMARY KEY (id)) SELECT seq id, md5(seq) t FROM shop.seq_1_to_500000;`;
+  await database('source', `CREATE DATABASE large; ${table('events')} ${table('visits')} ${table('zones')}`);
+  const config = { ...(await api('GET', '/connectors/shop/config')), name: 'large', 'topic.prefix': 'large' };
+  await api('PUT', '/connectors/large/config', {
+    ...config,
+    'database.password': 'penstock',
+    'database.include.list': 'large',
+  });
+
+  await visit('connectors/large');
+  await page.locator('progress[aria-label="large.events"]:not([value="0"])').waitFor();
+  await inspect(page, 'snapshot');
+  await page.getByText('All tables').waitFor({ state: 'detached', timeout: 60_000 });
+});
+
 test('data is marked as stale while the server does not answer', async () => {
   await visit('connectors');
   await see('drain');

@@ -26,7 +26,7 @@ function Failure({ connector }: { connector: Details }) {
 
   return (
     <Notice tone={toneOf(connector.health)}>
-      <strong class="sentence">{connector.reason}</strong>
+      <p class="sentence">{connector.reason}</p>
       <small>
         {since && t('Since {time}.', { time: moment(since) })}{' '}
         {next_try && t('It is started again at {time}.', { time: moment(next_try) })}
