@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"maps"
@@ -43,7 +44,7 @@ func (j *cookieJar) add(login *access.Session) string {
 	if j.logins == nil {
 		j.logins = map[[sha256.Size]byte]*access.Session{}
 	}
-	maps.DeleteFunc(j.logins, func(_ [sha256.Size]byte, other *access.Session) bool { return isOver(other) })
+	j.removeEnded()
 
 	var own int
 	var first [sha256.Size]byte
@@ -65,6 +66,28 @@ func (j *cookieJar) add(login *access.Session) string {
 	cookie := rand.Text()
 	j.logins[sha256.Sum256([]byte(cookie))] = login
 	return cookie
+}
+
+// removeEnded is called with the lock.
+func (j *cookieJar) removeEnded() {
+	maps.DeleteFunc(j.logins, func(_ [sha256.Size]byte, login *access.Session) bool { return isOver(login) })
+}
+
+// follow removes the logins that a change of the users ends, until ctx ends. Otherwise those of a disabled user would be
+// valid again when the user is enabled.
+func (j *cookieJar) follow(ctx context.Context, store *access.Store) {
+	for {
+		changed := store.Changed()
+		j.mu.Lock()
+		j.removeEnded()
+		j.mu.Unlock()
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // find returns the login for the cookie of a request, or nil if it has none that is valid.

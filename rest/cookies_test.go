@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 func logInBrowser(t *testing.T, s *Server, user string) *http.Cookie {
@@ -80,4 +82,18 @@ func TestOnlyBrowsersAreLedToTheConsole(t *testing.T) {
 
 	expectAnswer(t, s, requestAs("", "GET /ui/", ""), 200, "<title>Penstock")
 	expectAnswer(t, s, requestAs("", "GET /ui/../doc.go", ""), 404, "")
+}
+
+func TestACookieIsForgottenWhenItsUserIsDisabled(t *testing.T) {
+	s := New(newSecuredConfig(t), &fakeWorker{isReady: true})
+	serveUntilCleanup(t, s)
+	logInBrowser(t, s, "shop")
+
+	accesstest.PutUser(t, s.access, access.User{Name: "shop", IsDisabled: true})
+
+	testenv.Eventually(t, 10*time.Second, "the login is removed", func() bool {
+		s.cookies.mu.Lock()
+		defer s.cookies.mu.Unlock()
+		return len(s.cookies.logins) == 0
+	})
 }

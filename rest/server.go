@@ -307,6 +307,7 @@ func (s *Server) Serve() error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer s.stop()
+	watching.Go(func() { s.cookies.follow(s.running, s.access) })
 	for _, certificates := range s.certificates() {
 		watching.Go(func() { certificates.Watch(s.running, func() {}) }) // each call verifies its client's certificate again
 	}

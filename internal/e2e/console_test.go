@@ -149,4 +149,8 @@ func TestAnyWorkerShowsTheTrafficOfAll(t *testing.T) {
 	if offset := committed(t, s, "connect-out", "lines"); offset != 0 {
 		t.Errorf("the group is at %d", offset)
 	}
+	var group api.GroupDetails
+	if want(t, s, 200, "GET", "/api/v1/groups/connect-out", "").into(t, &group); group.Lag < 100 {
+		t.Errorf("the group is %+v", group)
+	}
 }

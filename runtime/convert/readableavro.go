@@ -2,12 +2,17 @@ package convert
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/linkedin/goavro/v2"
 
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
+
+// maxCodecSize limits a schema that the library gets, with each name counted as often as it is used. The library writes
+// them all out, several times, and can't be interrupted.
+const maxCodecSize = 256 << 10
 
 type avroCodec struct {
 	*goavro.Codec
@@ -50,7 +55,9 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) 
 	if err != nil {
 		return nil, err
 	}
-	keepOnlyTypes(parsed, map[*avro.Schema]bool{})
+	if size := keepOnlyTypes(parsed, map[*avro.Schema]bool{}); size > maxCodecSize {
+		return nil, fmt.Errorf("with all names in full it has %d bytes, and only one of %d is decoded", size, maxCodecSize)
+	}
 	resolved, err := parsed.Format("resolved")
 	if err != nil {
 		return nil, err
@@ -61,20 +68,26 @@ func newAvroCodec(ctx context.Context, registry schemas.Registry, id schemaUse) 
 
 // keepOnlyTypes removes what is not needed to read data, since the library is not made for the schemas of strangers. It would
 // encode each default with all defaults within it, compute the power of ten of any scale, and compile patterns into a global
-// map that has no lock.
-func keepOnlyTypes(s *avro.Schema, seen map[*avro.Schema]bool) {
-	if s == nil || seen[s] {
-		return
+// map that has no lock. It returns about the size of what is left.
+func keepOnlyTypes(s *avro.Schema, seen map[*avro.Schema]bool) (size int) {
+	if s == nil {
+		return 0
+	}
+	if size = len(s.Kind) + len(s.Name); seen[s] {
+		return size
 	}
 	seen[s] = true
 
 	s.Properties = nil
+	for _, symbol := range s.Symbols {
+		size += len(symbol)
+	}
 	for _, field := range s.Fields {
 		field.Default, field.Properties = nil, nil
-		keepOnlyTypes(field.Type, seen)
+		size += len(field.Name) + keepOnlyTypes(field.Type, seen)
 	}
 	for _, branch := range s.Branches {
-		keepOnlyTypes(branch, seen)
+		size += keepOnlyTypes(branch, seen)
 	}
-	keepOnlyTypes(s.Elem, seen)
+	return size + keepOnlyTypes(s.Elem, seen)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/penstockio/penstock/access"
@@ -65,8 +66,13 @@ func Cut[T any](s Selection, items []T) []T {
 	return items[:min(s.Limit, len(items))]
 }
 
-// withAdmin calls use with a client, when it is the call's turn.
-func withAdmin[T any](ctx context.Context, b *Browser, use func(*kadm.Client) (T, error)) (result T, err error) {
+// withAdmin is withClient for those who need only kadm.
+func withAdmin[T any](ctx context.Context, b *Browser, use func(*kadm.Client) (T, error)) (T, error) {
+	return withClient(ctx, b, func(client *kgo.Client) (T, error) { return use(kadm.NewClient(client)) })
+}
+
+// withClient calls use with a client, when it is the call's turn.
+func withClient[T any](ctx context.Context, b *Browser, use func(*kgo.Client) (T, error)) (result T, err error) {
 	if err := b.calls.Acquire(ctx, 1); err != nil {
 		return result, fmt.Errorf("waiting for other calls about topics and groups: %w", err)
 	}
@@ -76,12 +82,12 @@ func withAdmin[T any](ctx context.Context, b *Browser, use func(*kadm.Client) (T
 	if caller := access.FromContext(ctx); !caller.IsSuper() && caller.User != access.Anonymous {
 		owner = caller.User
 	}
-	admin, err := b.cfg.Clients.OwnedBy(owner).Admin("console", nil)
+	client, err := b.cfg.Clients.OwnedBy(owner).Raw("console")
 	if err != nil {
 		return result, err
 	}
-	defer admin.Close()
-	return use(admin)
+	defer client.Close()
+	return use(client)
 }
 
 func (b *Browser) isInternal(topic string) bool {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
@@ -19,8 +20,8 @@ import (
 
 // Groups returns the consumer groups that the caller may see.
 func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSummary], error) {
-	return withAdmin(ctx, b, func(admin *kadm.Client) (page api.Page[api.GroupSummary], err error) {
-		listed, err := admin.ListGroups(ctx)
+	return withClient(ctx, b, func(client *kgo.Client) (page api.Page[api.GroupSummary], err error) {
+		listed, err := kadm.NewClient(client).ListGroups(ctx)
 		if err != nil {
 			return page, fmt.Errorf("listing the groups: %w", err)
 		}
@@ -29,83 +30,55 @@ func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSu
 		})
 
 		page = api.Page[api.GroupSummary]{Items: []api.GroupSummary{}, Total: len(names)}
-		if names = Cut(s, names); len(names) == 0 { // that would ask for all
-			return page, nil
-		}
-		lags, err := admin.Lag(ctx, names...)
-		if err != nil {
-			return page, fmt.Errorf("asking for the lag of groups: %w", err)
-		}
-		for _, group := range lags.Sorted() {
-			if err := group.Error(); err != nil {
-				page.Warnings = append(page.Warnings, fmt.Sprintf("the lag of %s is not known: %v", group.Group, err))
+		known := knownRanges{}
+		for _, name := range Cut(s, names) {
+			details, err := describeGroup(ctx, client, known, name)
+			if err != nil {
+				page.Warnings = append(page.Warnings, fmt.Sprintf("the lag of %s is not known: %v", name, err))
+				details.Name, details.State, details.Lag = name, listed[name].State, -1
 			}
-			page.Items = append(page.Items, describeGroup(ctx, group).GroupSummary)
+			page.Items = append(page.Items, details.GroupSummary)
 		}
-		return page, nil
+		return page, ctx.Err()
 	})
-}
-
-func describeGroup(ctx context.Context, group kadm.DescribedGroupLag) api.GroupDetails {
-	details := api.GroupDetails{
-		GroupSummary: api.GroupSummary{Name: group.Group, State: group.State, Members: len(group.Members)},
-		Partitions:   []api.GroupPartition{},
-	}
-	for _, lag := range group.Lag.Sorted() {
-		if !maySee(ctx, access.Topic, lag.Topic) {
-			continue
-		}
-
-		p := api.GroupPartition{
-			Topic:     lag.Topic,
-			Partition: lag.Partition,
-			Committed: lag.Commit.At,
-			End:       lag.End.Offset,
-			Lag:       lag.Lag,
-		}
-		if lag.Member != nil {
-			p.Client = lag.Member.ClientID
-		}
-		details.Lag += max(lag.Lag, 0)
-		details.Partitions = append(details.Partitions, p)
-	}
-	return details
-}
-
-func findGroup(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedGroupLag, error) {
-	groups, err := admin.Lag(ctx, name)
-	group := groups[name]
-	if group.State == "Dead" {
-		err = kerr.GroupIDNotFound
-	}
-	return group, explain(cmp.Or(err, group.Error()), "group "+name, "")
 }
 
 // Group returns the offsets of a group.
 func (b *Browser) Group(ctx context.Context, name string) (api.GroupDetails, error) {
-	return withAdmin(ctx, b, func(admin *kadm.Client) (api.GroupDetails, error) {
-		group, err := findGroup(ctx, admin, name)
-		details := describeGroup(ctx, group)
-		details.Partitions = Cut(Selection{Limit: maxPartitions}, details.Partitions)
-		return details, err
+	return withClient(ctx, b, func(client *kgo.Client) (api.GroupDetails, error) {
+		return describeGroup(ctx, client, knownRanges{}, name)
 	})
+}
+
+func describeGroup(ctx context.Context, client *kgo.Client, known knownRanges, name string) (api.GroupDetails, error) {
+	g, err := findGroup(ctx, client, name)
+	if err != nil {
+		return api.GroupDetails{}, err
+	}
+
+	details, err := known.describe(ctx, kadm.NewClient(client), g)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) { // it was deleted, and has no lag
+		return details, nil
+	}
+	return details, err
 }
 
 // ResetGroup moves the offsets of a group without members, in all topics for which it has some.
 func (b *Browser) ResetGroup(ctx context.Context, name string, reset api.GroupReset) ([]api.OffsetMove, error) {
-	return withAdmin(ctx, b, func(admin *kadm.Client) ([]api.OffsetMove, error) {
-		group, err := findGroup(ctx, admin, name)
+	return withClient(ctx, b, func(client *kgo.Client) ([]api.OffsetMove, error) {
+		admin := kadm.NewClient(client)
+		group, err := findGroup(ctx, client, name)
 		switch {
 		case err != nil:
 			return nil, err
-		case len(group.Members) > 0:
+		case group.Members > 0:
 			return nil, hasMembersError(name)
-		case len(group.Lag) == 0:
+		case len(group.committed) == 0:
 			return nil, errs.Errorf(errs.Invalid, "group %s has no offsets", name)
 		}
 
 		var topics []string
-		for topic := range group.Lag {
+		for topic := range group.committed {
 			if !access.FromContext(ctx).Check("", access.Read, access.Topic, topic) {
 				return nil, errs.Errorf(errs.Forbidden, "that needs the right to read all topics of group %s", name)
 			}
@@ -119,8 +92,8 @@ func (b *Browser) ResetGroup(ctx context.Context, name string, reset api.GroupRe
 		moves := []api.OffsetMove{}
 		for _, o := range offsets.Sorted() {
 			move := api.OffsetMove{Topic: o.Topic, Partition: o.Partition, Old: -1, New: o.At}
-			if lag, exists := group.Lag.Lookup(o.Topic, o.Partition); exists {
-				move.Old = lag.Commit.At
+			if old, exists := group.committed.Lookup(o.Topic, o.Partition); exists {
+				move.Old = old.At
 			}
 			moves = append(moves, move)
 		}

@@ -181,9 +181,13 @@ test('a table is loaded again', async () => {
 
   await visit('connectors/shop');
   await keyboard.button('Load a table again');
+  await keyboard.type('Tables', 'nothing');
+  await keyboard.button('Load');
+  await page.getByRole('dialog').getByText('matches no captured table').waitFor();
   await keyboard.type('Tables', 'shop.customers');
   await keyboard.button('Load');
 
+  await see('The source was asked.');
   await eventually(countIn('shop_shop_customers'), '4');
 });
 

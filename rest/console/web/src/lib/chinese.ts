@@ -4,6 +4,7 @@ export const chinese = {
   '24 hours': '24 小时',
   '5 minutes': '5 分钟',
   'A * at its end stands for any rest.': '末尾的 * 表示任意后缀。',
+  'A connector cannot be renamed. Copy it instead.': '连接器不能重命名，请改用复制。',
   'A copy of the sink fills a new target while the old one serves. At the end the new one replaces it.':
     '此连接器的一个副本会写入新目标，旧目标继续提供服务；完成后由新目标取代。',
   'A server without users keeps no audit log.': '没有用户的服务器不记录审计日志。',
@@ -163,8 +164,8 @@ export const chinese = {
   'No record has failed.': '没有失败的记录。',
   'No record has passed yet.': '还没有记录经过。',
   'No record was found.': '没有找到记录。',
+  'No running sink is behind.': '运行中的目标端都没有积压。',
   'No schema is registered yet.': '还没有注册 Schema。',
-  'No sink is behind.': '没有目标端存在积压。',
   'No tasks': '无任务',
   'Not all of them say where they came from.': '其中有些没有记录来源。',
   'Not replayed': '未重放',

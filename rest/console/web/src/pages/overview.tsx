@@ -110,7 +110,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
         <Table
           rows={overview.behind}
           keyOf={(c) => c.name}
-          empty={t('No sink is behind.')}
+          empty={t('No running sink is behind.')}
           columns={[
             { title: t('Connector'), cell: (c) => <ConnectorName name={c.name} /> },
             { title: t('Records/s'), width: '9rem', kind: 'number', cell: (c) => count(c.rate) },

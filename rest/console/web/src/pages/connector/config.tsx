@@ -22,6 +22,7 @@ export function ConfigTab({ connector: { name, rights } }: { connector: Details 
 
   async function save(first: Config, draft: Config) {
     const changes = changesOf(first, draft);
+    if (draft.name !== first.name) throw new Error(t('A connector cannot be renamed. Copy it instead.'));
     if (!Object.keys(changes).length) throw new Error(t('Nothing was changed.'));
 
     const byOthers = changesOf(first, await call<Config>('GET', configPath));

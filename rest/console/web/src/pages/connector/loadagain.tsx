@@ -26,12 +26,24 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
   return null;
 }
 
+/** awaitSignal waits some seconds until the activity of the task names a signal, and fails if that has failed. */
+async function awaitSignal(connector: string, id: string) {
+  for (let looks = 0; looks < 20; looks++) {
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    const { tasks } = await call<Details['status']>('GET', path`/connectors/${connector}/status`);
+    const [, outcome] = (tasks[0]?.activity ?? '').split(`signal ${id} `);
+    if (outcome?.startsWith('has failed: ')) throw new Error(outcome.replace(/^has failed: |; (signal|at) .*/g, ''));
+    if (outcome) return;
+  }
+}
+
 function SnapshotDialog({ connector }: { connector: Details }) {
   const [tables, setTables] = useState('');
 
   async function submit() {
     const signal = { type: 'execute-snapshot', data: { 'data-collections': splitList(tables) } };
-    await call('POST', path`/connectors/${connector.name}/signals`, signal);
+    const { id } = await call<{ id: string }>('POST', path`/connectors/${connector.name}/signals`, signal);
+    await awaitSignal(connector.name, id);
     tell(t('The source was asked. The activity of its task shows what becomes of it.'));
   }
 

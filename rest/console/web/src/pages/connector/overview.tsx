@@ -139,7 +139,11 @@ function Tasks({ connector }: { connector: Details }) {
             cell: (task) => <HealthBadge of={task.waiting_for ? 'STALLED' : task.state} />,
           },
           { title: t('Worker'), width: '10rem', cell: (task) => task.worker_id },
-          { title: t('Activity'), cell: (task) => task.trace?.split('\n')[0] ?? task.waiting_for ?? task.activity },
+          {
+            title: t('Activity'),
+            kind: 'wrap',
+            cell: (task) => task.trace?.split('\n')[0] ?? task.waiting_for ?? task.activity,
+          },
           { title: t('Records'), width: '8rem', kind: 'number', cell: (task) => count(trafficOf(task)?.records) },
           { title: t('Skipped'), width: '6rem', kind: 'number', cell: (task) => count(trafficOf(task)?.skipped) },
           { title: t('Action'), width: '7rem', kind: 'number', cell: restart },

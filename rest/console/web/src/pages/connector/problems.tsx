@@ -109,7 +109,7 @@ function DataWarnings({ connector }: { connector: Details }) {
   return (
     <Notice tone="warn">
       {warnings.map((text) => (
-        <p class="sentence">{text}</p>
+        <p>{text}</p>
       ))}
       <div class="buttons">
         {connector.skipped > 0 && (
