@@ -22,7 +22,7 @@ import (
 
 const (
 	// maxViewAge is how long all callers share a view. So its cost does not grow with the number of open consoles.
-	maxViewAge = time.Second
+	maxViewAge = 900 * time.Millisecond
 
 	// peerViewTimeout is how long a view waits for the numbers of another worker.
 	peerViewTimeout = 700 * time.Millisecond

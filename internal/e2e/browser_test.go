@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -101,33 +102,39 @@ func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
 	create(5, 200, "STOPPED")
 	s.AwaitRunning(t, "c0004")
 
-	without := shareOfACore(t, s, 0)
-	cost := shareOfACore(t, s, 50) - without
-	if t.Logf("50 consoles take %.1f %% of a core, besides %.1f %%", 100*cost, 100*without); cost > 0.02 {
-		t.Error("that is more than 2 %")
+	without := shareOfACore(t, s, nil)
+	list := shareOfACore(t, s, map[string]int{"/api/v1/connectors": 2}) - without
+	one := shareOfACore(t, s, map[string]int{"/api/v1/connectors/c0000": 1, "/api/v1/series?connector=c0000": 4}) - without
+	t.Logf("50 consoles take %.1f %% of a core on the list, and %.1f %% on the page of a connector, besides %.1f %%",
+		100*list, 100*one, 100*without)
+	if list > 0.02 { // the page of a connector misses that goal; see docs/benchmarks.md
+		t.Error("the list takes more than 2 %")
 	}
 
 	create(200, 1000, "STOPPED")
 	inBrowser(t, s, "speed.test.js")
 }
 
-// shareOfACore returns the server's CPU while consoles show the list of connectors, for which each asks every two seconds.
-func shareOfACore(t *testing.T, s *testenv.Penstock, consoles int) float64 {
-	const interval, rounds = 2 * time.Second, 10
+// shareOfACore returns the server's CPU while 50 consoles poll as usePoll does: each path every so many seconds.
+func shareOfACore(t *testing.T, s *testenv.Penstock, polls map[string]int) float64 {
+	const consoles, seconds = 50, 20
 	var calls sync.WaitGroup
 	start, cpu := time.Now(), process.CPU(s.PID())
-	for i := range consoles {
-		calls.Go(func() {
-			client := api.Client{Base: s.REST, HTTP: &http.Client{Transport: &http.Transport{}}}
-			for round := range rounds {
-				time.Sleep(time.Until(start.Add(time.Duration(round*consoles+i) * interval / time.Duration(consoles))))
-				if err := client.Get(t.Context(), "/api/v1/connectors", nil); err != nil {
-					t.Error(err)
+	for range consoles {
+		client := api.Client{Base: s.REST, HTTP: &http.Client{Transport: &http.Transport{}}}
+		offset := rand.N(50 * time.Millisecond) // clocks differ
+		for path, interval := range polls {
+			calls.Go(func() {
+				for second := 0; second < seconds; second += interval {
+					time.Sleep(time.Until(start.Add(time.Duration(second)*time.Second + offset)))
+					if err := client.Get(t.Context(), path, nil); err != nil {
+						t.Error(err)
+					}
 				}
-			}
-		})
+			})
+		}
 	}
-	time.Sleep(rounds * interval) // the time that is measured
+	time.Sleep(seconds * time.Second) // the time that is measured
 	calls.Wait()
 	return (process.CPU(s.PID()) - cpu).Seconds() / time.Since(start).Seconds()
 }

@@ -29,6 +29,12 @@ export const refresh = () => changes.dispatchEvent(new Event('change'));
 
 document.addEventListener('visibilitychange', () => document.hidden || refresh());
 
+/** untilNext lets all consoles ask at the same times. The server then wakes once, and makes one view for all of them. */
+function untilNext(intervalMs: number) {
+  const wait = intervalMs - (Date.now() % intervalMs);
+  return wait < 100 ? wait + intervalMs : wait;
+}
+
 export interface Polled<T> {
   data?: T;
   error?: CallError;
@@ -67,7 +73,8 @@ export function usePoll<T>(path: string | undefined, intervalMs?: number): Polle
       if (!isOutage) answeredAt = Date.now();
       setOutage(path, isOutage ? { since: answeredAt, reason: next.error?.message } : undefined);
       setPolled((last) => (isOutage && last.data ? last : next));
-      if (intervalMs || isOutage) timer = setTimeout(() => document.hidden || ask(), isOutage ? 2000 : intervalMs);
+      if (intervalMs || isOutage)
+        timer = setTimeout(() => document.hidden || ask(), untilNext(isOutage ? 2000 : intervalMs!));
     };
 
     ask();
