@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -47,7 +48,9 @@ func TestRepeatedTopicsOfOffsetFetchAreMerged(t *testing.T) {
 }
 
 func TestProduceExplainsOnlyItsFirstErrors(t *testing.T) {
-	p := &produceRequest{response: kmsg.NewPtrProduceResponse()}
+	server := &Server{}
+	server.metrics = newMetrics(prometheus.NewRegistry(), server)
+	p := &produceRequest{server: server, response: kmsg.NewPtrProduceResponse()}
 	var last kmsg.ProduceResponseTopicPartition
 
 	for range maxExplainedErrors + 1 {

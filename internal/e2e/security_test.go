@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -178,7 +177,7 @@ func checkSubjectsHaveTheRightsOfTopics(t *testing.T, s *testenv.Penstock) {
 func TestWorkersForwardOverTLS(t *testing.T) {
 	authority, sh := testenv.NewAuthority(t), shellAt(t, t.TempDir())
 	write(t, sh.path("https.properties"), "rest.advertised.listener=https\nlisteners.https.ssl.client.auth=required\n"+
-		"listeners.https.ssl.keystore.location="+authority.Issue("localhost").File+"\nlisteners.https.ssl.truststore.location="+authority.File)
+		"listeners.https.ssl.keystore.location="+authority.Issue("localhost").File+"\nlisteners.https.ssl.truststore.location="+authority.File+"\n")
 	withHTTPS := func(s *testenv.Penstock) (url string) {
 		url = "https://127.0.0.1:" + strconv.Itoa(testenv.FreePort())
 		s.Args = append(s.Args, "--config", sh.path("https.properties"), "--rest-listen", s.REST+","+url)
@@ -196,7 +195,7 @@ func TestWorkersForwardOverTLS(t *testing.T) {
 
 	sh.expect(7, "connector list --url "+url, "--ca-file")
 	metrics := call(t, first, "GET", "/metrics", "").body
-	for _, name := range regexp.MustCompile(`penstock_tls_\w+`).FindAllString(operationGuide(t), -1) {
+	for _, name := range []string{"penstock_tls_expiry_timestamp_seconds", "penstock_tls_reload_failing"} {
 		if !strings.Contains(metrics, name+`{listener="rest"}`) {
 			t.Errorf("there is no metric %s", name)
 		}
