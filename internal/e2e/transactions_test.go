@@ -54,7 +54,7 @@ func TestTransactionsOfAllClients(t *testing.T) {
 		}
 	}
 	franzTransactions(ctx, t, s, "tx-franz")
-	hangs := txnClient(t, s, "hangs")
+	hangs := txnClient(t, s, "hangs", kgo.TransactionTimeout(5*time.Minute)) // longer than the test may take
 	if err := hangs.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
