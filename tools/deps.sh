@@ -62,7 +62,8 @@ if [ "$what" = tests ]; then
   need logrotate logrotate
   need sqlite3 sqlite3
   need prometheus prometheus
-  need promtool promtool
+  # Until Debian 12, promtool is a part of that package.
+  if apt-cache show promtool > /dev/null 2>&1; then need promtool promtool; fi
   need strace strace
   need javac default-jdk-headless
   need mvn maven
