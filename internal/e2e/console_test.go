@@ -141,7 +141,9 @@ func TestAnyWorkerShowsTheTrafficOfAll(t *testing.T) {
 		})
 	}
 
-	want(t, s, 400, "PATCH", "/api/v1/groups/connect-out/offsets", `{"to": "earliest"}`)
+	testenv.Eventually(t, time.Minute, "a group with members is not set back", func() bool { // it has none while the task moves
+		return call(t, s, "PATCH", "/api/v1/groups/connect-out/offsets", `{"to": "earliest", "dry_run": true}`).code == 400
+	})
 	want(t, s, 204, "PUT", "/connectors/out/stop", "")
 	testenv.Eventually(t, time.Minute, "the group is set back", func() bool {
 		return call(t, s, "PATCH", "/api/v1/groups/connect-out/offsets", `{"to": "earliest"}`).code == 200

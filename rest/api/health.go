@@ -24,7 +24,7 @@ const (
 // Conditions has all conditions, the worst one first.
 var Conditions = []Condition{Unhealthy, Degraded, Stalled, Idle, Starting, Healthy, IsPaused, IsStopped}
 
-// ConnectorHealth says how a connector is, and why.
+// ConnectorHealth is the condition of a connector, with its reason.
 type ConnectorHealth struct {
 	Health  Condition `json:"health"`
 	Reason  string    `json:"reason,omitempty"`

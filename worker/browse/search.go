@@ -168,6 +168,7 @@ type step struct {
 
 func newStep(c cursor, search api.Search, reader *convert.Reader) *step {
 	reader.MaxSize = maxDecodedBytes
+
 	s := &step{
 		isBackward: c.IsBackward,
 		limit:      search.Limit,
@@ -176,6 +177,7 @@ func newStep(c cursor, search api.Search, reader *convert.Reader) *step {
 		windows:    map[int32]*api.PartitionRange{},
 		found:      map[int32][]api.Record{},
 	}
+
 	for _, r := range c.Left {
 		if c.IsBackward {
 			r.Start = max(r.Start, r.End-c.Window)

@@ -125,7 +125,7 @@ func (s *session) listConnectors(ctx context.Context, _ []string) error {
 			Class:        info.Config[classKey],
 			State:        status.Connector.State,
 			Tasks:        len(status.Tasks),
-			RunningTasks: countTasks(status, api.Running),
+			RunningTasks: status.CountTasks(api.Running),
 			Problem:      problemOf(status),
 			Warnings:     taskWarnings(status),
 		}

@@ -19,8 +19,8 @@ const (
 	defaultDataDir  = "penstock-data"
 )
 
-// administrative makes run the action of a command for users, rules or backups. It goes through the local socket of a server, where it
-// needs no login, if there is one and the user names no other server.
+// administrative makes run the action of a command for users, rules or backups. It goes through the local
+// socket of a server, where it needs no login, if there is one and the user names no other server.
 func (s *session) administrative(command *cobra.Command, run action) *cobra.Command {
 	var dataDir string
 	command.Flags().StringVar(&dataDir, "data-dir", "",

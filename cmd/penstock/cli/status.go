@@ -186,17 +186,8 @@ func describeWait(task api.TaskState) string {
 	return "waits since " + task.WaitingSince + ": " + task.WaitingFor
 }
 
-func countTasks(status api.StateInfo, state api.State) (count int) {
-	for _, task := range status.Tasks {
-		if task.State == state {
-			count++
-		}
-	}
-	return count
-}
-
 func hasFailed(status api.StateInfo) bool {
-	return status.Connector.State == api.Failed || countTasks(status, api.Failed) > 0
+	return status.Connector.State == api.Failed || status.CountTasks(api.Failed) > 0
 }
 
 // problemOf returns why a connector is not healthy, or "" if it is. A paused or stopped connector is healthy.
