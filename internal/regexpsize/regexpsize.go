@@ -3,37 +3,58 @@ package regexpsize
 import (
 	"regexp"
 	"regexp/syntax"
+	"strconv"
+	"strings"
+	"unicode/utf8"
 )
 
-// To ignore case, the parser visits each character of a range, which takes milliseconds for a wide one. So such a range counts
-// as many instructions, and a pattern with more than a few is not parsed at all.
+// Some short patterns take milliseconds to parse. To ignore case, the parser visits each character of a range, and it
+// copies a table for each class such as \pL. That work counts as instructions, and a pattern with too much of it is not
+// parsed at all.
 const (
-	wideRangeInstructions = 500
-	tooMany               = 1 << 24 // more instructions than any caller allows
-	maxParsedWideRanges   = 2
+	lastCasedRune       = 0x1e943
+	stepsPerClass       = 2500
+	stepsPerInstruction = 250
+	maxSteps            = 3 * lastCasedRune
+	tooMany             = 1 << 24 // more instructions than any caller allows
 )
 
 var (
 	ignoreCaseFlag = regexp.MustCompile(`\(\?[msU]*i`)
-	wideRangeEnd   = regexp.MustCompile(`-(?:\\x\{[[:xdigit:]]{4}|[\x{1000}-\x{10ffff}])`)
+	rangeEnd       = regexp.MustCompile(`-(?:\\x\{([[:xdigit:]]+)|[^\x00-\x7f])`)
 )
 
-// Instructions estimates the size of a pattern without compiling it. An instruction takes about 40 bytes. A pattern that is
-// not valid has none.
+// Instructions estimates the size of a pattern without compiling it. An instruction takes about 40 bytes. For a pattern
+// that is not valid, only the work of parsing it counts.
 func Instructions(pattern string) int {
-	wideRanges := 0
-	if ignoreCaseFlag.MatchString(pattern) {
-		wideRanges = len(wideRangeEnd.FindAllStringIndex(pattern, -1))
-	}
-	if wideRanges > maxParsedWideRanges {
+	steps := stepsToParse(pattern)
+	if steps > maxSteps {
 		return tooMany
 	}
 
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return wideRanges * wideRangeInstructions
+	instructions := steps / stepsPerInstruction
+	if parsed, err := syntax.Parse(pattern, syntax.Perl); err == nil {
+		instructions += count(parsed)
 	}
-	return wideRanges*wideRangeInstructions + count(parsed)
+	return instructions
+}
+
+// stepsToParse estimates the work that does not depend on the length of a pattern. Each range counts from zero.
+func stepsToParse(pattern string) int {
+	steps := stepsPerClass * (strings.Count(pattern, `\p`) + strings.Count(pattern, `\P`))
+	if !ignoreCaseFlag.MatchString(pattern) {
+		return steps
+	}
+
+	for _, match := range rangeEnd.FindAllStringSubmatch(pattern, -1) {
+		end, _ := utf8.DecodeLastRuneInString(match[0])
+		if digits := match[1]; digits != "" {
+			n, _ := strconv.ParseInt(digits, 16, 32) // one that is too large becomes the largest
+			end = rune(n)
+		}
+		steps += int(min(end, lastCasedRune))
+	}
+	return steps
 }
 
 func count(re *syntax.Regexp) int {
