@@ -219,7 +219,7 @@ func (r *Runtime) newPipeline(
 	cfg map[string]string, rights *connectorRights, account *budget.Account,
 ) (source.Pipeline, error) {
 	transforms, transformsErr := transform.NewCharged(cfg, account)
-	options := convert.Options{Registry: r.schemasFor(rights), Account: account}
+	options := r.converterOptions(rights, account)
 	converters, err := newConverters(cfg, r.cfg.Defaults, options)
 	return converters.after(transforms), errors.Join(transformsErr, err)
 }

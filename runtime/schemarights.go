@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -19,6 +20,10 @@ func (r *Runtime) schemasFor(rights registry.Rights) schemas.Registry {
 		return r.cfg.Schemas
 	}
 	return r.cfg.Schemas.WithRights(rights)
+}
+
+func (r *Runtime) converterOptions(rights registry.Rights, account *budget.Account) convert.Options {
+	return convert.Options{Registry: r.schemasFor(rights), LimitedUser: rights.LimitedUser(), Account: account}
 }
 
 // NewReader returns a reader of records for the caller in ctx. It uses the schemas that the caller may read.

@@ -111,7 +111,7 @@ func (b *taskBuilder) readConfig() (err error) {
 		b.transforms.ExpectTopics(nil, b.knownTopics())
 	}
 
-	options := convert.Options{Registry: b.rt.schemasFor(b.rights), Account: b.account}
+	options := b.rt.converterOptions(b.rights, b.account)
 	b.converters, err = newConverters(b.connectorConfig, b.rt.cfg.Defaults, options)
 	return err
 }

@@ -51,6 +51,9 @@ type Options struct {
 	// Registry is the worker's own schema registry. Converters use it unless their configuration names another one.
 	Registry schemas.Registry
 
+	// LimitedUser is the owner of the connector, or the caller, unless that is a super user.
+	LimitedUser string
+
 	// Account is charged with the caches. It may be nil.
 	Account *budget.Account
 

@@ -59,6 +59,30 @@ func TestALatestVersionWithoutANumberIsAWrongAnswer(t *testing.T) {
 	}
 }
 
+func TestSchemasFromTheRegistryOfAUserAreTriedInAChild(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"id":1,"version":1,"schema":"[`+strings.Repeat(" ", 3000)+`"}`)
+	}))
+	defer server.Close()
+	c, err := New("AvroConverter", Options{Kind: Value, LimitedUser: "shop"}, map[string]string{
+		"schema.registry.url":   server.URL,
+		"auto.register.schemas": "false",
+		"use.latest.version":    "true",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, encodeErr := c.Encode(t.Context(), &kgo.Record{Topic: "t"}, value(t, connectapi.Int32Schema, int32(1)))
+	_, decodeErr := c.Decode(t.Context(), &kgo.Record{Topic: "t"}, []byte{0, 0, 0, 0, 1, 2})
+
+	for _, err := range []error{encodeErr, decodeErr} {
+		if err == nil || !strings.Contains(err.Error(), "Invalid schema of type AVRO") {
+			t.Errorf("got %v, want the error of the trial", err)
+		}
+	}
+}
+
 func TestRegistryWithTLSAndAPasswordIsNeededOnlyForNewSchemas(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "shop" || password != "right" {

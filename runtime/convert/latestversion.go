@@ -21,7 +21,7 @@ func (c *registeredConverter) useLatestVersion(
 		return schemas.Errorf(schemas.InvalidSchema,
 			"the latest schema is of type %s, and not %s", latest.Type, own.Type)
 	}
-	dependencies, err := fetchDependencies(ctx, c.registry, latest.Schema)
+	dependencies, err := c.prepareToParse(ctx, latest.Schema)
 	if err != nil {
 		return err
 	}

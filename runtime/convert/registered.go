@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert/avrorow"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
 	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/trial"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -77,7 +78,8 @@ type registeredConverter struct {
 	usesLatestVersion bool
 	options           schemas.RegisterOptions
 	maxDecodedSize    int
-	maxKept           int // see keptBufferSize
+	maxKept           int    // see keptBufferSize
+	trialUser         string // for whom fetched schemas must pass a trial; "": nobody
 
 	encoders *lastUsed[encoderKey, *registeredEncoder]
 	decoders *lastUsed[schemaUse, decoder]
@@ -140,6 +142,7 @@ func newRegistered(options Options, cfg map[string]any, format schemaFormat) (Co
 	}
 	if url := cfg["schema.registry.url"].(string); url != "" {
 		c.registry, err = newRegistryClient(url, cfg)
+		c.trialUser = options.LimitedUser // the worker's own registry has tried its schemas
 	}
 	return c, err
 }
@@ -257,7 +260,7 @@ func (c *registeredConverter) formatAfterLatest(ctx context.Context, subject str
 		}
 		var dependencies []schemas.Dependency
 		if err == nil {
-			dependencies, err = fetchDependencies(ctx, c.registry, version.Schema)
+			dependencies, err = c.prepareToParse(ctx, version.Schema)
 		}
 		if err != nil && !isNotFound(err) {
 			return nil, err
@@ -281,6 +284,15 @@ func (c *registeredConverter) formatAfterLatest(ctx context.Context, subject str
 func isNotFound(err error) bool {
 	code := schemas.CodeOf(err)
 	return code == schemas.SubjectNotFound || code == schemas.VersionNotFound
+}
+
+// prepareToParse returns the schemas that a fetched schema uses, or an error if it must not be parsed.
+func (c *registeredConverter) prepareToParse(ctx context.Context, s schemas.Schema) ([]schemas.Dependency, error) {
+	dependencies, err := fetchDependencies(ctx, c.registry, s)
+	if err != nil {
+		return nil, err
+	}
+	return dependencies, trial.RunInPlace(trial.ForUser(ctx, c.trialUser), s, dependencies)
 }
 
 // fetchDependencies returns the schemas that a schema uses.
@@ -379,7 +391,7 @@ func (c *registeredConverter) newDecoder(ctx context.Context, topic string, id s
 			"use the converter for that", c.kind, topic, schema.Type, id, c.format.schemaType()))
 	}
 
-	dependencies, err := fetchDependencies(ctx, c.registry, schema)
+	dependencies, err := c.prepareToParse(ctx, schema)
 	if err != nil {
 		return fail(err)
 	}
