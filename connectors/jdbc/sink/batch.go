@@ -53,10 +53,13 @@ func (b *batch) reset() {
 	*b = batch{changes: b.changes[:0], cells: b.cells[:0], data: b.data[:0]}
 }
 
-func (b *batch) add(c change) {
-	c.place = len(b.changes)
-	b.changes = append(b.changes, c)
+// add adds an empty change for a record. The pointer is valid until the next call.
+func (b *batch) add(record *connectapi.Record) *change {
+	b.changes = append(b.changes, change{record: *record, place: len(b.changes)})
+	return &b.changes[len(b.changes)-1]
 }
+
+func (b *batch) removeLast() { b.changes = slices.Delete(b.changes, len(b.changes)-1, len(b.changes)) }
 
 // value returns the cell of a change for the column with an index in its shape.
 func (b *batch) value(c *change, index int) (value []byte, isNull bool) {

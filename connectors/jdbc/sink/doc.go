@@ -11,8 +11,8 @@
 //     (batch.go).
 //  4. The changes are grouped into few statements (plan.go, statement.go). Where their order can't matter (order.go),
 //     they are first sorted and collapsed by key. The statements run in one transaction (write.go, execute.go,
-//     postgresql.go). If the database refuses a row, the transaction is made again, and the changes are halved until
-//     that row is alone.
+//     postgresql.go, binary.go). If the database refuses a row, the transaction is made again, and the changes are
+//     halved until that row is alone.
 //
 // With exactly_once the transaction also moves the offsets in a table of the same database (offsets.go).
 //

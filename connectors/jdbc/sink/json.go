@@ -119,10 +119,12 @@ func (r *jsonReader) readValue(v connectapi.Value) (connectapi.Value, error) {
 }
 
 // membersOf returns the members of a value, if it is an object without a schema.
-func membersOf(v connectapi.Value) (members map[string]json.RawMessage, isObject bool) {
+func membersOf(v connectapi.Value) (_ map[string]json.RawMessage, isObject bool) {
 	if v.Schema() != nil {
 		return nil, false
 	}
+
+	var members map[string]json.RawMessage
 	err := json.Unmarshal(v.Encoded(), &members)
 	return members, err == nil && members != nil
 }

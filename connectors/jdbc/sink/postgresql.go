@@ -3,7 +3,6 @@ package sink
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/hex"
 	"slices"
 
@@ -43,32 +42,16 @@ func mayCopyUpserts(s statement, rows []*change) bool {
 		!slices.ContainsFunc(rows, func(c *change) bool { return c.hasLooseKey })
 }
 
-// runWithArrays sends the first columns of the rows to PostgreSQL, each as one array of texts or bytes in the binary
-// format. It returns the number of rows that the statement has found.
+// runWithArrays sends the first columns of the rows to PostgreSQL, each as one array. It returns the number of rows
+// that the statement has found.
 func (t *task) runWithArrays(
 	ctx context.Context, tx *transaction, sql string, columns []*column, rows []*change,
 ) (int64, error) {
 	arrays, types := make([][]byte, len(columns)), make([]uint32, len(columns))
 	buffer := t.buffer[:0]
 	for i, c := range columns {
-		element := uint32(pgtype.TextOID)
-		if types[i] = pgtype.TextArrayOID; c.kind == bytesKind {
-			element, types[i] = pgtype.ByteaOID, pgtype.ByteaArrayOID
-		}
-
 		start := len(buffer)
-		const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
-		for _, n := range [...]uint32{dimensions, mayHaveNulls, element, uint32(len(rows)), firstIndex} {
-			buffer = binary.BigEndian.AppendUint32(buffer, n)
-		}
-		for _, row := range rows {
-			value, isNull := t.batch.value(row, i)
-			length := int32(len(value))
-			if isNull {
-				length = -1
-			}
-			buffer = append(binary.BigEndian.AppendUint32(buffer, uint32(length)), value...)
-		}
+		buffer, types[i] = t.batch.appendArray(buffer, c.Type, rows, i)
 		arrays[i] = buffer[start:]
 	}
 	t.keepBuffer(buffer)

@@ -196,12 +196,12 @@ func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 		}
 	}
 
-	c := change{record: *record}
-	if c.err = t.fill(ctx, &c); c.err != nil && !isRecordError(c.err) {
+	c := t.batch.add(record)
+	switch c.err = t.fill(ctx, c); {
+	case c.err != nil && !isRecordError(c.err):
 		return c.err
-	}
-	if c.verb != nothing || c.err != nil {
-		t.batch.add(c)
+	case c.err == nil && c.verb == nothing:
+		t.batch.removeLast()
 	}
 	return nil
 }
