@@ -24,6 +24,9 @@ const (
 	// maxViewAge is how long all callers share a view. So its cost does not grow with the number of open consoles.
 	maxViewAge = 900 * time.Millisecond
 
+	// maxNumbersAge is that time for calls that take only numbers and neighbors from the view, and no health of their own.
+	maxNumbersAge = maxViewAge + time.Second
+
 	// peerViewTimeout is how long a view waits for the numbers of another worker.
 	peerViewTimeout = 700 * time.Millisecond
 	maxPeerCalls    = 16 // at a time
@@ -46,13 +49,15 @@ type sharedView struct {
 	view *groupView
 }
 
-// currentView returns a view that is at most maxViewAge old. None is made while nobody asks.
-func (s *Server) currentView() *groupView {
+func (s *Server) currentView() *groupView { return s.viewNotOlderThan(maxViewAge) }
+
+// viewNotOlderThan returns the shared view, or makes a new one. None is made while nobody asks.
+func (s *Server) viewNotOlderThan(maxAge time.Duration) *groupView {
 	shared := &s.sharedView
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 
-	if shared.view == nil || time.Since(shared.view.at) > maxViewAge {
+	if shared.view == nil || time.Since(shared.view.at) > maxAge {
 		shared.view = s.newView()
 	}
 	return shared.view
@@ -170,7 +175,8 @@ func (s *Server) getSeries(c *gin.Context) (response, error) {
 
 	query := c.Request.URL.Query()
 	query.Set("local", "true")
-	for _, answer := range askPeers[api.Series](c.Request.Context(), s, s.currentView().workers, "/api/v1/series?"+query.Encode()) {
+	workers := s.viewNotOlderThan(maxNumbersAge).workers
+	for _, answer := range askPeers[api.Series](c.Request.Context(), s, workers, "/api/v1/series?"+query.Encode()) {
 		series.Add(answer.value)
 		series.Warnings = answer.warn(series.Warnings)
 	}

@@ -159,7 +159,7 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	view := s.currentView()
+	view := s.viewNotOlderThan(maxNumbersAge)
 	details.TaskTraffic, details.Warnings = append([]api.TaskTraffic{}, view.tasks[name]...), view.warnings
 	for _, task := range details.TaskTraffic {
 		details.Add(task.Traffic)
@@ -169,7 +169,7 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
 	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
 	details.Neighbors = []api.ConnectorSummary{}
-	for _, other := range s.usersOf(session, topics) {
+	for _, other := range view.usersOf(session, topics) {
 		if other.Type != details.Type && len(details.Neighbors) < maxNeighbors {
 			details.Neighbors = append(details.Neighbors, *other)
 		}
@@ -178,8 +178,8 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 }
 
 // usersOf returns the connectors that the caller may see, and that have used one of the topics.
-func (s *Server) usersOf(session *access.Session, topics []string) (users []*api.ConnectorSummary) {
-	byTopic := s.currentView().byTopic()
+func (v *groupView) usersOf(session *access.Session, topics []string) (users []*api.ConnectorSummary) {
+	byTopic := v.byTopic()
 	isSeen := map[*api.ConnectorSummary]bool{}
 	for _, topic := range topics {
 		for _, summary := range byTopic[topic] {

@@ -107,8 +107,8 @@ func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
 	one := shareOfACore(t, s, map[string]int{"/api/v1/connectors/c0000": 1, "/api/v1/series?connector=c0000": 4}) - without
 	t.Logf("50 consoles take %.1f %% of a core on the list, and %.1f %% on the page of a connector, besides %.1f %%",
 		100*list, 100*one, 100*without)
-	if list > 0.02 { // the page of a connector misses that goal; see docs/benchmarks.md
-		t.Error("the list takes more than 2 %")
+	if max(list, one) > 0.02 {
+		t.Error("they take more than 2 %")
 	}
 
 	create(200, 1000, "STOPPED")

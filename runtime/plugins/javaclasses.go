@@ -104,8 +104,13 @@ func findJavaClass(name string) *javaClass {
 
 // isClassName reports whether a name as users write it stands for a class.
 func isClassName(name, class string) bool {
-	withoutPackage := class[strings.LastIndexByte(class, '.')+1:]
-	return name == class || name == withoutPackage || name == strings.TrimSuffix(withoutPackage, "Connector")
+	return name == class || isSimpleName(name, class) || isSimpleName(name, strings.TrimSuffix(class, "Connector"))
+}
+
+// isSimpleName reports whether a name is that of a class without its package.
+func isSimpleName(name, class string) bool {
+	pkg, hasName := strings.CutSuffix(class, name)
+	return hasName && (pkg == "" || strings.HasSuffix(pkg, ".")) && !strings.Contains(name, ".")
 }
 
 // ownName returns the name of our connector for a Java class, and other names unchanged.

@@ -42,14 +42,14 @@ func (c *ConnectorClass) Names() []string {
 	return append(names, c.Name)
 }
 
-// isNamed reports whether a user may mean this class by a name.
+// isNamed reports whether a name is that of this class, or one of the aliases that its plugin declares.
 func (c *ConnectorClass) isNamed(name string) bool {
 	if c.IsJava {
 		return isClassName(name, c.Name)
 	}
 
 	isAlias := func(alias string) bool { return isClassName(name, alias) }
-	return c.Name == name || c.Name == ownName(name) || slices.ContainsFunc(c.Aliases, isAlias)
+	return c.Name == name || slices.ContainsFunc(c.Aliases, isAlias)
 }
 
 // Registry knows the plugins in some folders. It is safe for concurrent use.
@@ -115,12 +115,27 @@ func (r *Registry) Close() error {
 // All returns all connector classes by name, sinks before sources, as Kafka Connect lists them. The newest version
 // of a class comes first. Of two files with the same version, that in the earlier folder counts.
 func (r *Registry) All() []*ConnectorClass {
+	return r.classesWhere(func(*ConnectorClass) bool { return true })
+}
+
+// allVersions returns the classes that a selector names, whatever their versions, in the order of All.
+func (r *Registry) allVersions(wanted Selector) []*ConnectorClass {
+	own := ownName(wanted.Class)
+	return r.classesWhere(func(c *ConnectorClass) bool {
+		return wanted.allowsPlugin(c) && (c.isNamed(wanted.Class) || !c.IsJava && c.Name == own)
+	})
+}
+
+func (r *Registry) classesWhere(isWanted func(*ConnectorClass) bool) (all []*ConnectorClass) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	var all []*ConnectorClass
 	for _, f := range r.files {
-		all = append(all, f.classes...)
+		for _, c := range f.classes {
+			if isWanted(c) {
+				all = append(all, c)
+			}
+		}
 	}
 	folderOf := func(c *ConnectorClass) int {
 		return slices.IndexFunc(r.dirs, func(dir string) bool { return filepath.Clean(dir) == filepath.Dir(c.Path) })
@@ -140,8 +155,8 @@ func (r *Registry) Lookup(name string) *ConnectorClass { return r.Select(Selecto
 // Select returns a connector class by our own name, an alias that the plugin declares, or the name of a Java class. It
 // returns nil if none is known, and does not scan the folders. If both a jar and one of our own connectors fit, ours is chosen.
 func (r *Registry) Select(wanted Selector) (java *ConnectorClass) {
-	for _, c := range r.All() {
-		if !c.isNamed(wanted.Class) || !wanted.allowsPlugin(c) || !wanted.allows(c.Version) {
+	for _, c := range r.allVersions(wanted) {
+		if !wanted.allows(c.Version) {
 			continue
 		}
 		if !c.IsJava {
@@ -154,10 +169,8 @@ func (r *Registry) Select(wanted Selector) (java *ConnectorClass) {
 
 // Versions returns the installed versions of the selector's class, the newest first, whether it allows them or not.
 func (r *Registry) Versions(wanted Selector) (versions []string) {
-	for _, c := range r.All() {
-		if c.isNamed(wanted.Class) && wanted.allowsPlugin(c) {
-			versions = append(versions, c.Version)
-		}
+	for _, c := range r.allVersions(wanted) {
+		versions = append(versions, c.Version)
 	}
 	return versions
 }

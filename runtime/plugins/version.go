@@ -90,6 +90,9 @@ func (r versionRange) contains(version string) bool {
 
 // allows reports whether a version may be used. If the selector is malformed, none may.
 func (s Selector) allows(version string) bool {
+	if s.Versions == "" {
+		return true
+	}
 	ranges, _ := parseRanges(s.Versions)
 	return slices.ContainsFunc(ranges, func(r versionRange) bool { return r.contains(version) })
 }
