@@ -171,7 +171,7 @@ func (l admittingListener) Accept() (net.Conn, error) {
 			continue
 		}
 		if l.server.needsLogin() {
-			c.ticket.BeginLogin()
+			c.ticket.BeginLogin(nil)
 		}
 
 		if l.tls != nil {

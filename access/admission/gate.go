@@ -70,6 +70,8 @@ type Ticket struct {
 	network  *network
 	conn     io.Closer
 	isClosed bool
+
+	onEviction func() // may be nil
 }
 
 // NewGate returns a gate. It calls onRefusal each time that a limit is reached.
@@ -171,10 +173,11 @@ func (g *Gate) networkLocked(from netip.Addr, perSecond rate.Limit, burst int) *
 }
 
 // BeginLogin counts the connection as one that has not logged in yet. If there are too many of those, it closes the
-// oldest one of the address that has the most.
-func (t *Ticket) BeginLogin() {
+// oldest one of the address that has the most, and calls the onEviction that was given for that one, unless it is nil.
+func (t *Ticket) BeginLogin(onEviction func()) {
 	g := t.gate
 	g.mu.Lock()
+	t.onEviction = onEviction
 	g.pending = append(g.pending, t)
 	t.network.pending++
 
@@ -185,9 +188,13 @@ func (t *Ticket) BeginLogin() {
 	}
 	g.mu.Unlock()
 
-	if victim != nil {
-		g.onRefusal(TooManyPending)
-		victim.conn.Close()
+	if victim == nil {
+		return
+	}
+	g.onRefusal(TooManyPending)
+	victim.conn.Close()
+	if victim.onEviction != nil {
+		victim.onEviction()
 	}
 }
 

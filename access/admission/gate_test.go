@@ -89,15 +89,19 @@ func TestConnectionsThatComeTooFastAreClosedOrWait(t *testing.T) {
 func TestPendingLoginsPushOutThoseOfTheirOwnAddress(t *testing.T) {
 	g := newTestGate(t, func(l *Limits) { l.Pending = 10 })
 	slow, done := g.expect("10.0.0.1", 1, 1)[0], g.expect("10.0.0.2", 1, 1)[0]
-	slow.BeginLogin()
-	done.BeginLogin()
+	slow.BeginLogin(nil)
+	done.BeginLogin(nil)
 	done.EndLogin()
 
 	flood := g.expect("10.0.0.2", 30, 30)
+	evictions := 0
 	for _, ticket := range flood {
-		ticket.BeginLogin()
+		ticket.BeginLogin(func() { evictions++ })
 	}
 
+	if evictions != 21 {
+		t.Errorf("%d logins were told of their end", evictions)
+	}
 	isClosed := func(t *Ticket) bool { return t.conn.(*fakeConn).isClosed }
 	if isClosed(slow) || isClosed(done) || !isClosed(flood[20]) || isClosed(flood[21]) || g.refusals[TooManyPending] != 21 {
 		t.Errorf("the wrong ones were closed; refusals: %v", g.refusals)

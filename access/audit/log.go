@@ -64,7 +64,8 @@ const (
 	countingTime = 10 * time.Second // between two lines about equal events
 	maxNotes     = 10_000           // different events that are counted
 
-	// maxNotesPerSource keeps one client from pushing out the events of all others.
+	// maxNotesPerSource keeps one client from pushing out the events of all others. It holds for each class, so that a
+	// client can't hide what it does behind many denials.
 	maxNotesPerSource = 500
 
 	// These keep one client from pushing older lines out of the files. Its events are counted while its share is used up.
@@ -84,7 +85,7 @@ type Log struct {
 	mu        sync.Mutex
 	notes     map[noteKey]*note
 	queue     []*note                  // the same notes, the oldest first
-	bySource  map[string]int           // how many notes each source has
+	byClass   map[noteClass]int        // how many notes there are
 	shares    map[string]*rate.Limiter // by source
 	dropped   int
 	droppedAt time.Time   // when a line last said so
@@ -99,6 +100,14 @@ type noteKey struct {
 	ok                                    bool
 }
 
+type noteClass struct {
+	source string
+	kind   Kind
+	ok     bool
+}
+
+func (k noteKey) class() noteClass { return noteClass{k.source, k.kind, k.ok} }
+
 type note struct {
 	key       noteKey
 	event     Event
@@ -111,12 +120,12 @@ type note struct {
 // New returns a log. It opens no file until there is something to write.
 func New(cfg Config, log *slog.Logger) *Log {
 	return &Log{
-		cfg:      cfg,
-		log:      log,
-		files:    newFiles(cfg),
-		notes:    map[noteKey]*note{},
-		bySource: map[string]int{},
-		shares:   map[string]*rate.Limiter{},
+		cfg:     cfg,
+		log:     log,
+		files:   newFiles(cfg),
+		notes:   map[noteKey]*note{},
+		byClass: map[noteClass]int{},
+		shares:  map[string]*rate.Limiter{},
 	}
 }
 
@@ -166,13 +175,13 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 		return
 	case n != nil:
 		n.count++
-	case len(l.notes) >= maxNotes || l.bySource[key.source] >= maxNotesPerSource:
+	case len(l.notes) >= maxNotes || l.byClass[key.class()] >= maxNotesPerSource:
 		l.dropped++
 	default:
 		event.Time = time.Now()
 		n = &note{key: key, event: event, complete: complete, count: 1, size: sizeOf(event)}
 		l.notes[key], l.queue = n, append(l.queue, n)
-		l.bySource[key.source]++
+		l.byClass[key.class()]++
 	}
 
 	if l.timer == nil {
@@ -253,8 +262,8 @@ func (l *Log) takeNotes(maxLines int, minAge time.Duration) (due []note) {
 		switch isOld := now.Sub(n.writtenAt) >= minAge; {
 		case isOld && n.count == 0:
 			delete(l.notes, n.key)
-			if l.bySource[n.key.source]--; l.bySource[n.key.source] == 0 {
-				delete(l.bySource, n.key.source)
+			if l.byClass[n.key.class()]--; l.byClass[n.key.class()] == 0 {
+				delete(l.byClass, n.key.class())
 			}
 		case isOld && len(due) < maxLines && l.takeShare(n, now):
 			due, written = append(due, *n), append(written, n)

@@ -149,6 +149,23 @@ func TestAFloodIsCountedWholeInFewLinesAndHidesNoOtherClient(t *testing.T) {
 	})
 }
 
+func TestDenialsDoNotHideWhatElseTheirClientDoes(t *testing.T) {
+	dir := t.TempDir()
+	l := newLog(t, Config{Dir: dir})
+
+	for i := range 2 * maxNotesPerSource {
+		l.Note(Event{Kind: Check, Source: "10.0.0.1", Resource: fmt.Sprint("topic:", i)}, nil)
+	}
+	l.Note(Event{Kind: Check, Source: "10.0.0.1", Resource: "topic:read", OK: true}, nil)
+	l.Note(Event{Kind: Login, Source: "10.0.0.1"}, nil)
+	l.Close()
+
+	others := slices.DeleteFunc(readEvents(t, dir), func(e Event) bool { return !e.OK && e.Kind != Login })
+	if len(others) != 2 {
+		t.Errorf("got %+v", others)
+	}
+}
+
 func TestNoClientPushesOlderLinesOut(t *testing.T) {
 	for name, eventOf := range map[string]func(text string) Event{
 		"an address":  func(text string) Event { return Event{Kind: Check, Source: "10.0.0.1", Resource: text, Why: text} },

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/audit"
@@ -64,7 +62,7 @@ const (
 
 // hashing limits how many passwords are checked at a time, to half the CPUs. A wrong one keeps its turn for ten times as long
 // as its check took, but at most maxGuessPause longer. So guesses leave most of the CPUs to others.
-var hashing = semaphore.NewWeighted(int64(max(runtime.GOMAXPROCS(0)/2, 1)))
+var hashing = &turns{free: max(runtime.GOMAXPROCS(0)/2, 1)}
 
 // New returns an authenticator.
 func New(cfg Config) *Authenticator {
@@ -120,10 +118,11 @@ type attempt struct {
 func (a *Authenticator) checkInTurn(
 	ctx context.Context, from access.Origin, user access.User, try attempt,
 ) (bool, error) {
-	if err := hashing.Acquire(ctx, 1); err != nil {
+	network := admission.NetworkOf(from.Address)
+	if err := hashing.take(ctx, network, a.hasLoggedIn(from, try.name)); err != nil {
 		return false, fmt.Errorf("waiting to check the password: %w", err)
 	}
-	defer hashing.Release(1)
+	defer hashing.end()
 	if a.isBlocked(from, try.name) { // by the attempts that it has waited for
 		return false, ErrTooManyFailures
 	}
@@ -139,6 +138,7 @@ func (a *Authenticator) checkInTurn(
 		return false, nil
 	}
 
+	hashing.forgive(network)
 	a.addProof(try.name, try.hash, from)
 	return true, nil
 }

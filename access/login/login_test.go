@@ -196,11 +196,13 @@ func TestAnAddressThatGuessesIsRefusedAlsoWithTheRightPassword(t *testing.T) {
 
 // takeAllTurns makes passwords wait for their check, until release is called.
 func takeAllTurns() (release func()) {
-	var taken int64
-	for hashing.TryAcquire(1) {
-		taken++
+	taken := hashing.free
+	hashing.free = 0
+	return func() {
+		for range taken {
+			hashing.end()
+		}
 	}
-	return func() { hashing.Release(taken) }
 }
 
 // Only the remembered password is answered without a wait. So a client need not stay for the answer to a guess.

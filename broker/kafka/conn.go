@@ -114,7 +114,7 @@ func (c *conn) run(ctx context.Context) {
 		c.readRequests(ctx)
 	})
 	goroutines.Go(func() {
-		c.writeResponses()
+		c.writeResponses(cancel)
 		cancel()
 		c.netConn.Close() // ends the reader
 	})
@@ -303,8 +303,8 @@ func (c *conn) callHandler(r *request) (resp response, err error) {
 }
 
 // writeResponses sends responses in the order of their requests (invariant 1). When sending has failed, it
-// still completes and releases the remaining ones.
-func (c *conn) writeResponses() {
+// calls onBroken, and still completes and releases the remaining ones.
+func (c *conn) writeResponses(onBroken func()) {
 	isBroken := false
 	for r := range c.responses {
 		if r.complete != nil {
@@ -325,6 +325,9 @@ func (c *conn) writeResponses() {
 				isBroken = true
 				c.socket.Close()
 			}
+		}
+		if isBroken {
+			onBroken() // or the requests that the reader has in its buffer would still be served
 		}
 
 		if r.release != nil {

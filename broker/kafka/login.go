@@ -29,10 +29,10 @@ func (c *conn) logIn(ctx context.Context) error {
 		return nil
 	}
 
-	c.ticket.BeginLogin()
-	defer c.ticket.EndLogin()
 	ctx, cancel := context.WithTimeout(ctx, c.limits.LoginTimeout)
 	defer cancel()
+	c.ticket.BeginLogin(cancel)
+	defer c.ticket.EndLogin()
 	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
 	defer stop()
 

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/access/audit"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -204,14 +203,13 @@ func (s *Server) createMissingTopics(r *request, req *kmsg.MetadataRequest) []er
 	}
 
 	r.turn.end()
-	results := s.topics.Create(s.limitPartitions(r.ctx, r), specs, topic.Apply)
+	results := s.createAudited(r.ctx, r, specs, topic.Apply)
 	r.takeTurn() // without one, reserveResponse fails
 
 	created := 0
 	for i, result := range results {
 		switch {
 		case result.Err == nil:
-			r.session.Record(audit.Change, "topic:"+specs[i].Name, "created on first use")
 			if created++; created <= maxTopicLines {
 				s.log.Info("topic created on first use", "topic", specs[i].Name, "partitions", specs[i].Partitions,
 					"client", r.session.clientID)

@@ -259,3 +259,13 @@ func TestDecodersDoNotKeepTheirLastData(t *testing.T) {
 		runtime.KeepAlive(d)
 	}
 }
+
+func TestWhatAReaderShowsIsValidUTF8(t *testing.T) {
+	for _, data := range []string{`{"schema":null,"payload":"` + "\xff" + `"}`, `{"a":"` + "\xff" + `"}`, "\xff"} {
+		shown := NewReader(nil, nil).JSON(t.Context(), &kgo.Record{}, Value, []byte(data))
+
+		if !strings.HasPrefix(string(shown), `{"base64"`) {
+			t.Errorf("%q is shown as %q", data, shown)
+		}
+	}
+}

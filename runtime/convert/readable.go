@@ -57,7 +57,7 @@ func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data [
 		return json.RawMessage("null")
 	}
 	if len(data) <= r.MaxSize {
-		if text := r.text(ctx, record, kind, data); text != nil && len(text) <= r.MaxSize {
+		if text := r.text(ctx, record, kind, data); text != nil && len(text) <= r.MaxSize && utf8.Valid(text) {
 			return text
 		}
 	}
@@ -82,7 +82,7 @@ func (r *Reader) text(ctx context.Context, record *kgo.Record, kind Kind, data [
 	switch {
 	case err == nil && isEnvelope(members):
 		return members[1].Value
-	case err == nil && utf8.Valid(data):
+	case err == nil:
 		return data
 	case utf8.Valid(data) && !bytes.ContainsRune(data, 0): // text has no zero bytes
 		return jsonvalue.AppendString(nil, data)

@@ -30,7 +30,7 @@ func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSu
 		})
 
 		page = api.Page[api.GroupSummary]{Items: []api.GroupSummary{}, Total: len(names)}
-		known := knownRanges{}
+		known := newKnownRanges()
 		for _, name := range Cut(s, names) {
 			details, err := describeGroup(ctx, client, known, name)
 			if err != nil {
@@ -46,11 +46,11 @@ func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSu
 // Group returns the offsets of a group.
 func (b *Browser) Group(ctx context.Context, name string) (api.GroupDetails, error) {
 	return withClient(ctx, b, func(client *kgo.Client) (api.GroupDetails, error) {
-		return describeGroup(ctx, client, knownRanges{}, name)
+		return describeGroup(ctx, client, newKnownRanges(), name)
 	})
 }
 
-func describeGroup(ctx context.Context, client *kgo.Client, known knownRanges, name string) (api.GroupDetails, error) {
+func describeGroup(ctx context.Context, client *kgo.Client, known *knownRanges, name string) (api.GroupDetails, error) {
 	g, err := findGroup(ctx, client, name)
 	if err != nil {
 		return api.GroupDetails{}, err

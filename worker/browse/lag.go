@@ -65,22 +65,38 @@ func clientsOf(described kmsg.DescribeGroupsResponseGroup) map[string]map[int32]
 	return clients
 }
 
+// maxMissingTopics is for how many topics that don't exist one call may ask, before it ignores assignments.
+const maxMissingTopics = 1000
+
 // knownRanges has the offsets of the topics that one call has asked for, and that exist.
-type knownRanges map[string][]api.PartitionRange
+type knownRanges struct {
+	byTopic map[string][]api.PartitionRange
+	missing int
+}
+
+func newKnownRanges() *knownRanges { return &knownRanges{byTopic: map[string][]api.PartitionRange{}} }
+
+// topicsOf returns the topics of a group that the caller may see.
+func (known *knownRanges) topicsOf(ctx context.Context, g group) []string {
+	topics := slices.Collect(maps.Keys(g.committed))
+	if known.missing < maxMissingTopics {
+		topics = slices.AppendSeq(topics, maps.Keys(g.clients))
+	}
+	slices.Sort(topics)
+	return slices.DeleteFunc(slices.Compact(topics), func(topic string) bool { return !maySee(ctx, access.Topic, topic) })
+}
 
 // describe returns the lag of a group in the topics that the caller may see. It lists the first partitions.
-func (known knownRanges) describe(ctx context.Context, admin *kadm.Client, g group) (api.GroupDetails, error) {
-	topics := slices.AppendSeq(slices.Collect(maps.Keys(g.committed)), maps.Keys(g.clients))
-	slices.Sort(topics)
-	topics = slices.DeleteFunc(slices.Compact(topics), func(topic string) bool { return !maySee(ctx, access.Topic, topic) })
-
-	unknown := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return known[topic] != nil })
+func (known *knownRanges) describe(ctx context.Context, admin *kadm.Client, g group) (api.GroupDetails, error) {
+	topics := known.topicsOf(ctx, g)
+	unknown := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return known.byTopic[topic] != nil })
 	ranges, err := listRanges(ctx, admin, unknown...)
-	maps.Copy(known, ranges)
+	maps.Copy(known.byTopic, ranges)
+	known.missing += len(unknown) - len(ranges)
 
 	details := api.GroupDetails{GroupSummary: g.GroupSummary, Partitions: []api.GroupPartition{}}
 	for _, topic := range topics {
-		for _, r := range known[topic] {
+		for _, r := range known.byTopic[topic] {
 			p := api.GroupPartition{Topic: topic, Partition: r.Partition, Committed: -1, End: r.End}
 			client, isAssigned := g.clients[topic][r.Partition]
 			if offset, hasOffset := g.committed.Lookup(topic, r.Partition); hasOffset {

@@ -3,7 +3,10 @@ package browse
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/access"
 )
 
 func TestHugeAssignmentsAreNotDecoded(t *testing.T) {
@@ -18,5 +21,16 @@ func TestHugeAssignmentsAreNotDecoded(t *testing.T) {
 
 	if len(clients) != 1 || clients["honest"][0] != "c" {
 		t.Errorf("got %d topics, and %v", len(clients), clients["honest"])
+	}
+}
+
+func TestAssignmentsAreIgnoredAfterManyMadeUpTopics(t *testing.T) {
+	ctx := access.NewContext(t.Context(), access.NewStore(access.Config{}).LocalSession("root"))
+	g := group{committed: kadm.OffsetResponses{"read": nil}, clients: map[string]map[int32]string{"claimed": nil}}
+
+	first, later := (&knownRanges{}).topicsOf(ctx, g), (&knownRanges{missing: maxMissingTopics}).topicsOf(ctx, g)
+
+	if len(first) != 2 || len(later) != 1 || later[0] != "read" {
+		t.Errorf("got %v, and then %v", first, later)
 	}
 }
