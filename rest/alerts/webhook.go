@@ -123,7 +123,7 @@ func (w *webhook) news(firing []api.Alert, now time.Time) notification {
 }
 
 // markup is what chat programs would take for links and mentions. Users choose the names in a message.
-var markup = strings.NewReplacer("<", "‹", ">", "›", "@", "(at)")
+var markup = strings.NewReplacer("<", "‹", ">", "›", "@", "(at)", "](", "] (")
 
 func (n notification) describe() string {
 	var lines []string

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/runtime/convert/avrorow"
 	"github.com/penstockio/penstock/runtime/convert/jsonrow"
 	"github.com/penstockio/penstock/runtime/convert/protorow"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
@@ -124,17 +126,53 @@ func TestTypeThatIsUsedVeryOftenIsRefusedEarly(t *testing.T) {
 		protobufFormat{}: `syntax = "proto3"; message M {` + numbered("E a# = #;", " ", count) +
 			`} enum E { Z = 0; ` + numbered(symbol+" = #;", " ", symbols) + `}`,
 	} {
-		allocated, err := allocatedBy(func() error {
-			d, err := format.newDecoder(strings.ReplaceAll(text, "%", "#"), nil)
-			if err == nil {
-				_, err = d.Decode(new([]byte), []byte{0})
-			}
-			return err
-		})
+		allocated, err := allocatedBy(func() error { return decodeEmpty(format, text) })
 
 		if allocated > 200<<20 || !strings.Contains(fmt.Sprint(err), "the schema takes more than 32 MiB") {
 			t.Errorf("%s: got %.200v after %d MiB", format.schemaType(), err, allocated>>20)
 		}
+	}
+}
+
+// decodeEmpty decodes a value without any fields.
+func decodeEmpty(format schemaFormat, text string) error {
+	d, err := format.newDecoder(strings.ReplaceAll(text, "%", "#"), nil)
+	if err == nil {
+		_, err = d.Decode(new([]byte), []byte{0})
+	}
+	return err
+}
+
+func TestWorkOnPartsOfASchemaThatAreNotKeptIsLimited(t *testing.T) {
+	defer func(usual time.Duration) { schemasize.MaxCPUTime = usual }(schemasize.MaxCPUTime)
+	schemasize.MaxCPUTime = 20 * time.Millisecond
+	uses := func(name string) string {
+		return `"type":"object","properties":{` + numbered(`"p#":{"$ref":"%/definitions/`+name+`"}`, ",", 99) + `}`
+	}
+
+	for format, text := range map[schemaFormat]string{
+		jsonSchemaFormat{}: `{` + uses("A") + `,"definitions":{"A":{` + uses("B") + `},"B":{"type":"object",` +
+			`"properties":{},"required":[` + numbered(`"#"`, ",", 2000) + `]}}}`,
+		protobufFormat{}: `syntax = "proto3"; import "confluent/meta.proto"; message R {` + numbered("A a# = #;", " ", 99) +
+			`} message A {` + numbered("B b# = #;", " ", 99) + `} message B { option (confluent.message_meta) = {params: [` +
+			numbered(`{key: "#"}`, ",", 500) + `]}; }`,
+	} {
+		if err := decodeEmpty(format, text); !strings.Contains(fmt.Sprint(err), "of CPU time") {
+			t.Errorf("%s: got %.200v", format.schemaType(), err)
+		}
+	}
+}
+
+func TestADeepChainOfMessagesGetsAShortError(t *testing.T) {
+	text := `syntax = "proto3";`
+	for i := range 300 {
+		text += fmt.Sprintf("message M%d { M%d %s = 1; }", i, min(i+1, 299), strings.Repeat("a", 900))
+	}
+
+	err := decodeEmpty(protobufFormat{}, text)
+
+	if got := fmt.Sprint(err); len(got) > 20_000 || !strings.Contains(got, "nested deeper") {
+		t.Errorf("got %d bytes: %.200s", len(got), got)
 	}
 }
 

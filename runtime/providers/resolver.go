@@ -48,17 +48,24 @@ func (r Resolver) HasChanged(connector string, earlier *Resolved) (bool, error) 
 func (r Resolver) resolve(
 	connector string, cfg map[string]string, keys *connectapi.ConfigDef, onRead func(secret string),
 ) (*Resolved, error) {
+	const maxFailures = 10 // each can be a slow call to another server
+	failures := 0
 	resolved, err := r.Providers.resolveWithinLimits(cfg, func(key string, ref Reference) (string, error) {
 		if ref.Provider == sealedProvider {
 			prefix, _, _ := strings.Cut(key, saltMarker)
 			return r.Keyring.open(connector, prefix, fmt.Sprintf("${%s:%s:%s}", ref.Provider, ref.Path, ref.Key))
 		}
 
-		value, err := r.read(ref)
-		if err == nil {
-			onRead(ref.Secret())
+		if failures >= maxFailures {
+			return "", fmt.Errorf("it was not read, since %d others have failed", failures)
 		}
-		return value, err
+		value, err := r.read(ref)
+		if err != nil {
+			failures++
+			return "", err
+		}
+		onRead(ref.Secret())
+		return value, nil
 	})
 
 	problems := []error{err}

@@ -62,6 +62,9 @@ func (t *Task) convert(ctx context.Context, batch *host.SinkBatch, r *kgo.Record
 	if t.cfg.ErrorPolicy.SkipIfListed(r) {
 		return nil
 	}
+	if err := ctx.Err(); err != nil { // each record may have a schema that takes long to read
+		return err
+	}
 
 	err := t.tryConvert(ctx, batch, r)
 	if !convert.IsRegistryUnavailable(err) {

@@ -26,8 +26,12 @@ const (
 	// maxClockSkew is how far the time of a call may be from that of the worker that gets it.
 	maxClockSkew = time.Minute
 
-	// maxNonces limits how many calls a Verifier remembers.
-	maxNonces = 200_000
+	// These limit how many calls a Verifier remembers. Once it has sharedNonces, the rest is kept for the workers
+	// themselves, and for users who have made few calls.
+	maxNonces        = 200_000
+	sharedNonces     = 100_000
+	maxNoncesForUser = 20_000
+	fewNonces        = 200
 )
 
 // Caller is the client for which a worker makes a call.
@@ -88,13 +92,24 @@ type Verifier struct {
 	startedAt time.Time
 
 	mu      sync.Mutex
-	nonces  map[string]time.Time // of the calls that were accepted, with when they are too old anyway
+	nonces  map[string]acceptedCall
+	byUser  map[string]int // how many of those each user has made
 	sweptAt time.Time
+}
+
+type acceptedCall struct {
+	user  string    // "" for a local caller
+	until time.Time // when it is too old anyway
 }
 
 // NewVerifier returns the verifier of a worker that starts now.
 func NewVerifier(workerID string, now time.Time) *Verifier {
-	return &Verifier{workerID: workerID, startedAt: now.Truncate(time.Millisecond), nonces: map[string]time.Time{}}
+	return &Verifier{
+		workerID:  workerID,
+		startedAt: now.Truncate(time.Millisecond),
+		nonces:    map[string]acceptedCall{},
+		byUser:    map[string]int{},
+	}
 }
 
 // Verify returns the claim in the ForwardedHeader of a request. It does not read the body: the caller has to check that with
@@ -121,27 +136,43 @@ func (v *Verifier) Verify(k Key, request *http.Request, now time.Time) (Claim, e
 	case signedAt.Before(v.startedAt): // an earlier process may have answered it
 		return Claim{}, errs.Errorf(errs.NotReady, "The call was signed before this worker started")
 	}
-	return claim, v.remember(claim.Nonce, now)
+	return claim, v.remember(claim, now)
 }
 
-// remember returns an error if a nonce was used before.
-func (v *Verifier) remember(nonce string, now time.Time) error {
+// remember returns an error if the nonce of a call was used before, or if there is no room for it.
+func (v *Verifier) remember(claim Claim, now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
 	if now.Sub(v.sweptAt) > maxClockSkew/4 {
-		maps.DeleteFunc(v.nonces, func(_ string, until time.Time) bool { return now.After(until) })
-		v.sweptAt = now
+		v.sweep(now)
 	}
-
-	if _, isUsed := v.nonces[nonce]; isUsed {
+	if _, isUsed := v.nonces[claim.Nonce]; isUsed {
 		return refusal("was used before")
 	}
-	if len(v.nonces) >= maxNonces {
-		return errs.Errorf(errs.NotReady, "This worker gets too many calls from other workers")
+
+	user, share := claim.User, maxNoncesForUser
+	switch {
+	case claim.IsLocal:
+		user, share = "", maxNonces
+	case len(v.nonces) >= sharedNonces:
+		share = fewNonces
 	}
-	v.nonces[nonce] = now.Add(2 * maxClockSkew)
+	if len(v.nonces) >= maxNonces || v.byUser[user] >= share {
+		return errs.Errorf(errs.NotReady, "This worker gets too many calls from other workers for %.300s", claim.User)
+	}
+
+	v.nonces[claim.Nonce] = acceptedCall{user, now.Add(2 * maxClockSkew)}
+	v.byUser[user]++
 	return nil
+}
+
+func (v *Verifier) sweep(now time.Time) {
+	maps.DeleteFunc(v.nonces, func(_ string, call acceptedCall) bool { return now.After(call.until) })
+	v.byUser, v.sweptAt = map[string]int{}, now
+	for _, call := range v.nonces {
+		v.byUser[call.user]++
+	}
 }
 
 func refusal(why string) error {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
@@ -98,7 +99,10 @@ type Decoder struct {
 
 // NewDecoder returns a decoder for data that was written with an Avro schema.
 func NewDecoder(a *avro.Schema) (*Decoder, error) {
-	r := schemaReader{built: map[*avro.Schema]*step{}}
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+
+	r := schemaReader{built: map[*avro.Schema]*step{}, timer: timer}
 	root, err := r.schema(a, fieldInfo{})
 	if err != nil {
 		return nil, fmt.Errorf("reading an Avro schema as one of Kafka Connect: %w", err)

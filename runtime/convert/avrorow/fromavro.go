@@ -23,6 +23,7 @@ type schemaReader struct {
 	built map[*avro.Schema]*step // as they are without a field around them
 
 	pending      schemasize.Pending
+	timer        *schemasize.Timer
 	defaultsSize defaultsSize
 	defaultSizes map[*connectapi.Schema]int // what the default of each schema has added to defaultsSize
 }
@@ -36,6 +37,9 @@ type fieldInfo struct {
 
 // schema returns the step for an Avro schema. The step has the schema of Kafka Connect.
 func (r *schemaReader) schema(a *avro.Schema, field fieldInfo) (*step, error) {
+	if err := r.timer.Check(); err != nil {
+		return nil, err
+	}
 	if a.Kind == avro.Union {
 		return r.union(a, field)
 	}
@@ -83,7 +87,7 @@ func (r *schemaReader) field(a *avro.Schema, field fieldInfo) (*step, error) {
 // plainSchema returns the step for a schema that is no union, without regard to the field that has it.
 func (r *schemaReader) plainSchema(a *avro.Schema) (*step, error) {
 	if slices.Contains(r.open, a) {
-		return nil, fmt.Errorf("the record %s contains itself, which schemas of Kafka Connect can't", a.Name)
+		return nil, fmt.Errorf("the record %.200s contains itself, which schemas of Kafka Connect can't", a.Name)
 	}
 	if len(r.open) > connectapi.MaxSchemaDepth {
 		return nil, fmt.Errorf("it is nested deeper than %d", connectapi.MaxSchemaDepth)
@@ -177,7 +181,7 @@ func (r *schemaReader) step(a *avro.Schema) (*step, *connectapi.Builder, error) 
 		for _, f := range a.Fields {
 			part, err := r.field(f.Type, newFieldInfo(f))
 			if err != nil {
-				return nil, nil, fmt.Errorf("field %s: %w", f.Name, err)
+				return nil, nil, fmt.Errorf("field %.100s: %w", f.Name, err)
 			}
 			s.parts = append(s.parts, part)
 			builder.Field(f.Name, part.schema)

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/convert/fit"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
@@ -19,7 +20,10 @@ type translation func(dst []byte, r *connectapi.Reader) ([]byte, error)
 // NewTranslator returns a function that appends the data of an [Encoder], whose schema is from, as data of another
 // schema. Fields are found by their names and aliases. A value that the other schema can't hold is an error.
 func NewTranslator(from, to *avro.Schema) (func(dst, data []byte) ([]byte, error), error) {
-	t := translationBuilder{built: map[[2]*avro.Schema]builtTranslation{}}
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+
+	t := translationBuilder{built: map[[2]*avro.Schema]builtTranslation{}, timer: timer}
 	translate, err := t.value(from, to, "")
 	if err != nil {
 		return nil, err
@@ -42,6 +46,7 @@ func NewTranslator(from, to *avro.Schema) (func(dst, data []byte) ([]byte, error
 type translationBuilder struct {
 	built    map[[2]*avro.Schema]builtTranslation
 	defaults defaultWriter
+	timer    *schemasize.Timer
 }
 
 type builtTranslation struct {
@@ -54,6 +59,9 @@ func (t *translationBuilder) value(from, to *avro.Schema, path string) (translat
 	b, ok := t.built[pair]
 	if ok {
 		return b.translate, b.err
+	}
+	if err := t.timer.Check(); err != nil {
+		return nil, err
 	}
 
 	switch {

@@ -27,6 +27,9 @@ func (r *schemaReader) add(c *conjunction, s *compiler.Schema) error {
 	if r.count++; r.count > maxSchemaSize {
 		return fmt.Errorf("it consists of more than %d schemas", maxSchemaSize)
 	}
+	if err := r.timer.Check(); err != nil {
+		return err
+	}
 	if c.added[s] {
 		return nil
 	}

@@ -26,7 +26,11 @@ func ReadSchema(s *jsonschema.Schema) (*connectapi.Schema, error) {
 
 // ReadSchemaAndProperties is like [ReadSchema]. It also returns what a writer must know about the properties.
 func ReadSchemaAndProperties(s *jsonschema.Schema) (*connectapi.Schema, jsonvalue.Properties, error) {
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+
 	r := schemaReader{
+		timer:      timer,
 		texts:      jsonschema.NewTexts(s),
 		known:      map[*compiler.Schema]keywords{},
 		properties: jsonvalue.Properties{},
@@ -50,6 +54,7 @@ type schemaReader struct {
 	open       []*compiler.Schema // what is being read, from the outermost to the innermost
 	count      int
 	pending    schemasize.Pending
+	timer      *schemasize.Timer
 }
 
 // keywords are those that the compiler leaves out, or whose order it does not keep.
@@ -151,6 +156,10 @@ func (r *schemaReader) described(s *compiler.Schema, c conjunction) *compiler.Sc
 
 // build completes a schema with the name, the default and the other annotations of s.
 func (r *schemaReader) build(builder *connectapi.Builder, s *compiler.Schema) (*connectapi.Schema, error) {
+	if err := r.timer.Check(); err != nil {
+		return nil, err
+	}
+
 	plain, err := builder.Build()
 	if err != nil {
 		return nil, err

@@ -66,7 +66,7 @@ func (r *schemaReader) structure(c conjunction) (*connectapi.Builder, error) {
 			err = r.pending.Add(field)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("property %s: %w", p.name, err)
+			return nil, fmt.Errorf("property %.100s: %w", p.name, err)
 		}
 
 		// Converters require no properties. They allow null for those that are optional.
@@ -96,6 +96,9 @@ func (r *schemaReader) declaredProperties(c conjunction) ([]*property, error) {
 	var properties []*property
 	byName := map[string]*property{}
 	for i, s := range all {
+		if err := r.timer.Check(); err != nil {
+			return nil, err
+		}
 		names, err := r.propertyNames(s)
 		if err != nil {
 			return nil, err
@@ -136,7 +139,7 @@ func (r *schemaReader) propertyNames(s *compiler.Schema) ([]string, error) {
 			continue
 		}
 		if err := r.readKeywords(declared); err != nil {
-			return nil, fmt.Errorf("property %s: %w", member.Name, err)
+			return nil, fmt.Errorf("property %.100s: %w", member.Name, err)
 		}
 		names = append(names, member.Name)
 		positions[member.Name] = *cmp.Or(r.known[declared].Index, &i)

@@ -139,7 +139,7 @@ func (d *Decoder) newRoot(indexes []int) (*rootMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := newPlanner().message(descriptor)
+	plan, err := planOf(descriptor)
 	if err != nil {
 		return nil, fmt.Errorf("reading a Protobuf schema as one of Kafka Connect: %w", err)
 	}

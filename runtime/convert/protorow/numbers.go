@@ -2,6 +2,7 @@ package protorow
 
 import (
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -57,6 +58,9 @@ func (n *fieldNumbers) of(name string) (protowire.Number, error) {
 	return n.highest, nil
 }
 
+// maxReservedBytes limits what reserved returns for a whole schema. One earlier message can stand for many new ones.
+const maxReservedBytes = 4 << 20
+
 // reserved returns the lines that keep numbers from being used again: those that the earlier version has, and one for each
 // field that was dropped. The earlier ones stay as they are, so that a message that has not changed keeps its text.
 func (n *fieldNumbers) reserved(indent string, names map[string]bool) string {
@@ -64,24 +68,24 @@ func (n *fieldNumbers) reserved(indent string, names map[string]bool) string {
 		return ""
 	}
 
-	text := ""
+	var text strings.Builder
 	for _, ranges := range []protoreflect.FieldRanges{n.earlier.ReservedRanges(), n.earlier.ExtensionRanges()} {
 		for i := range ranges.Len() {
 			start, end := ranges.Get(i)[0], ranges.Get(i)[1]
-			text += fmt.Sprintf("%sreserved %d to %d;\n", indent, start, end-1)
+			fmt.Fprintf(&text, "%sreserved %d to %d;\n", indent, start, end-1)
 		}
 	}
 	for i := range n.earlier.Fields().Len() {
 		if field := n.earlier.Fields().Get(i); !names[string(field.Name())] {
-			text += fmt.Sprintf("%sreserved %d;\n", indent, field.Number())
+			fmt.Fprintf(&text, "%sreserved %d;\n", indent, field.Number())
 		}
 	}
 	for i := range n.earlier.ReservedNames().Len() {
 		if name := string(n.earlier.ReservedNames().Get(i)); !names[name] {
-			text += fmt.Sprintf("%sreserved %s;\n", indent, quoted(name))
+			fmt.Fprintf(&text, "%sreserved %s;\n", indent, quoted(name))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // earlierRoot returns the message with a full name in an earlier version of a schema, or nil.

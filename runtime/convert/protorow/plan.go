@@ -55,16 +55,28 @@ type planner struct {
 	open     []protoreflect.FullName
 	count    int
 	pending  schemasize.Pending
+	timer    *schemasize.Timer
 	defaults jsonvalue.Defaults
 }
 
-func newPlanner() *planner {
-	return &planner{defaults: jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}}
+func newPlanner(timer *schemasize.Timer) *planner {
+	defaults := jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}
+	return &planner{timer: timer, defaults: defaults}
+}
+
+// planOf returns the plan of a message that is a whole value.
+func planOf(d protoreflect.MessageDescriptor) (*message, error) {
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+	return newPlanner(timer).message(d)
 }
 
 func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 	if slices.Contains(p.open, d.FullName()) {
-		return nil, fmt.Errorf("the message %s contains itself, which schemas of Kafka Connect can't", d.FullName())
+		return nil, fmt.Errorf("the message %.200s contains itself, which schemas of Kafka Connect can't", d.FullName())
+	}
+	if len(p.open) > connectapi.MaxSchemaDepth {
+		return nil, fmt.Errorf("it is nested deeper than %d", connectapi.MaxSchemaDepth)
 	}
 	if p.count++; p.count > maxMessages {
 		return nil, fmt.Errorf("it consists of more than %d messages", maxMessages)
@@ -90,7 +102,7 @@ func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 			err = p.pending.Add(f.schema)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("field %s: %w", d.Fields().Get(i).Name(), err)
+			return nil, fmt.Errorf("field %.100s: %w", d.Fields().Get(i).Name(), err)
 		}
 		m.fields = append(m.fields, f)
 		m.positions[f.number] = i
@@ -103,6 +115,10 @@ func (p *planner) message(d protoreflect.MessageDescriptor) (*message, error) {
 }
 
 func (p *planner) field(d protoreflect.FieldDescriptor) (field, error) {
+	if err := p.timer.Check(); err != nil {
+		return field{}, err
+	}
+
 	doc, params := metaOf(d.Options())
 	f := field{number: d.Number(), isList: d.IsList()}
 	if oneof := d.ContainingOneof(); oneof != nil && oneof.Fields().Len() > 1 {

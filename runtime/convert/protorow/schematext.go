@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
@@ -66,7 +67,10 @@ var logicalTypes = map[string]struct{ name, file string }{
 
 // SchemaText returns the Protobuf schema for a schema of Kafka Connect. Its first message is the one for the values.
 func SchemaText(s *connectapi.Schema, options Options) (string, error) {
-	w := schemaWriter{options: options, imports: map[string]bool{}}
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+
+	w := schemaWriter{options: options, imports: map[string]bool{}, timer: timer}
 	w.defaults = jsonvalue.Defaults{Format: jsonvalue.Format{IsJSONSchema: true}, MaxBytes: maxDefaultsBytes}
 	name, err := w.fullName(s.Name())
 	if err != nil {
@@ -119,6 +123,9 @@ type schemaWriter struct {
 	options      Options
 	imports      map[string]bool
 	unnamedCount int
+
+	timer         *schemasize.Timer
+	reservedBytes int // of all lines that reserve numbers and names
 }
 
 // fullName returns the name of a message, with its package.
@@ -201,6 +208,10 @@ func (w *schemaWriter) newMessageWriter(indent string, earlier protoreflect.Mess
 
 // definition returns the definition of a struct's message.
 func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, error) {
+	if err := w.timer.Check(); err != nil {
+		return "", err
+	}
+
 	outer := w.indent[2:]
 	text := outer + "message " + name + " {\n"
 	params := schemaParams(s)
@@ -222,7 +233,12 @@ func (w *messageWriter) definition(s *connectapi.Schema, name string) (string, e
 	}
 
 	numbers := newFieldNumbers(w.earlier)
-	text += numbers.reserved(w.indent, names)
+	reserved := numbers.reserved(w.indent, names)
+	if w.reservedBytes += len(reserved); w.reservedBytes > maxReservedBytes {
+		return "", fmt.Errorf("what the latest version of the schema reserves would take more than %d MiB", maxReservedBytes>>20)
+	}
+	text += reserved
+
 	var lines []string
 	for i, f := range s.Fields() {
 		number, err := numbers.of(fieldNames[i])

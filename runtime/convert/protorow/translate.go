@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/penstockio/penstock/runtime/convert/fit"
+	"github.com/penstockio/penstock/runtime/convert/schemasize"
 )
 
 // translation returns a value of one schema as a value of another.
@@ -20,7 +21,10 @@ func NewTranslator(from, to protoreflect.MessageDescriptor) (func(dst, data []by
 	if isWrapper(from) && to.Fields().ByName("value") == nil {
 		return nil, fit.Mismatch("", string(from.Name()), string(to.FullName()))
 	}
-	translate, err := messageTranslation(from, to, "")
+
+	timer := schemasize.StartTimer()
+	defer timer.Stop()
+	translate, err := translationBuilder{timer}.message(from, to, "")
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +42,10 @@ func NewTranslator(from, to protoreflect.MessageDescriptor) (func(dst, data []by
 	}, nil
 }
 
-func messageTranslation(from, to protoreflect.MessageDescriptor, path string) (translation, error) {
+// translationBuilder builds the translations of a message and of all within it.
+type translationBuilder struct{ timer *schemasize.Timer }
+
+func (b translationBuilder) message(from, to protoreflect.MessageDescriptor, path string) (translation, error) {
 	var fields []translatedField
 	columns, targets := fieldsByColumn(from), fieldsByColumn(to)
 	for i := range to.Fields().Len() {
@@ -51,7 +58,7 @@ func messageTranslation(from, to protoreflect.MessageDescriptor, path string) (t
 			continue
 		}
 
-		f, err := newTranslatedField(source, target, path+"."+string(target.Name()))
+		f, err := b.field(source, target, fmt.Sprintf("%s.%.100s", path, target.Name()))
 		if err != nil {
 			return nil, err
 		}
@@ -76,7 +83,11 @@ type translatedField struct {
 	value    translation // of the field, or of the elements of a list or a map
 }
 
-func newTranslatedField(from, to protoreflect.FieldDescriptor, path string) (f translatedField, err error) {
+func (b translationBuilder) field(from, to protoreflect.FieldDescriptor, path string) (f translatedField, err error) {
+	if err := b.timer.Check(); err != nil {
+		return f, err
+	}
+
 	f = translatedField{from: from, to: to}
 	if shape(from) != shape(to) {
 		return f, fit.Mismatch(path, shape(from), shape(to))
@@ -85,12 +96,12 @@ func newTranslatedField(from, to protoreflect.FieldDescriptor, path string) (f t
 	_, fromParams := metaOf(from.Options())
 	_, toParams := metaOf(to.Options())
 	if from.IsMap() {
-		if f.key, err = valueTranslation(fieldType{from.MapKey(), nil}, fieldType{to.MapKey(), nil}, path); err != nil {
+		if f.key, err = b.value(fieldType{from.MapKey(), nil}, fieldType{to.MapKey(), nil}, path); err != nil {
 			return f, err
 		}
 		from, to = from.MapValue(), to.MapValue()
 	}
-	f.value, err = valueTranslation(fieldType{from, fromParams}, fieldType{to, toParams}, path)
+	f.value, err = b.value(fieldType{from, fromParams}, fieldType{to, toParams}, path)
 	return f, err
 }
 

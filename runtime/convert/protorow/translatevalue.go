@@ -34,7 +34,7 @@ func (t fieldType) isStruct() bool {
 
 // schema returns the schema that says what the values mean.
 func (t fieldType) schema() (*connectapi.Schema, error) {
-	v, err := newPlanner().value(t.FieldDescriptor, t.params)
+	v, err := newPlanner(nil).value(t.FieldDescriptor, t.params) // it is no struct
 	if err != nil {
 		return nil, err
 	}
@@ -58,12 +58,12 @@ func isWrapper(d protoreflect.MessageDescriptor) bool {
 	return f.Name() == "value" && f.Message() == nil && !f.IsList()
 }
 
-func valueTranslation(from, to fieldType, path string) (translation, error) {
+func (b translationBuilder) value(from, to fieldType, path string) (translation, error) {
 	switch {
 	case from.isStruct() && to.isStruct():
-		return messageTranslation(from.Message(), to.Message(), path)
+		return b.message(from.Message(), to.Message(), path)
 	case to.isStruct() && isWrapper(to.Message()):
-		return wrapperTranslation(from, to, path)
+		return b.wrapper(from, to, path)
 	case from.isStruct() || to.isStruct():
 		return nil, fit.Mismatch(path, from.String(), to.String())
 	}
@@ -81,7 +81,7 @@ func valueTranslation(from, to fieldType, path string) (translation, error) {
 	}
 
 	if from.Message() != nil && from.String() == to.String() {
-		return messageTranslation(from.Message(), to.Message(), path)
+		return b.message(from.Message(), to.Message(), path)
 	}
 	isWholeDecimal := written.Name() == connectapi.DecimalName && from.params[scaleParameter] == "0"
 	return func(v protoreflect.Value) (result protoreflect.Value, err error) {
@@ -104,9 +104,9 @@ func valueTranslation(from, to fieldType, path string) (translation, error) {
 	}, nil
 }
 
-func wrapperTranslation(from, to fieldType, path string) (translation, error) {
+func (b translationBuilder) wrapper(from, to fieldType, path string) (translation, error) {
 	wrapped := to.Message().Fields().Get(0)
-	translate, err := valueTranslation(from, fieldType{wrapped, to.params}, path)
+	translate, err := b.value(from, fieldType{wrapped, to.params}, path)
 	if err != nil {
 		return nil, err
 	}
