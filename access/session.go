@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -229,7 +230,7 @@ func (s *Session) Check(request string, op Operation, t ResourceType, name strin
 
 // explainLater returns a function that adds the deciding rule to an event. Most events are only counted, and need none.
 func (s *Session) explainLater(op Operation, t ResourceType, name string) func(*audit.Event) {
-	name = name[:min(len(name), maxNameBytes+1)] // no rule tells longer names apart
+	name = strings.Clone(name[:min(len(name), maxNameBytes+1)]) // no rule tells longer names apart
 	return func(e *audit.Event) {
 		if decision := s.Explain(op, t, name); decision.Rule != nil {
 			e.Rule = decision.Rule.ID()

@@ -848,6 +848,7 @@ paths:
         - {name: health, in: query, schema: {$ref: "#/components/schemas/Condition"}}
         - {name: plugin, in: query, schema: {type: string, minLength: 1}}
         - {name: worker, in: query, schema: {type: string, minLength: 1}}
+        - {name: owner, in: query, schema: {type: string, minLength: 1}}
         - {name: sort, in: query, schema: {enum: [name, plugin, health, rate, lag, delay, skipped]}}
       responses:
         <<: *errors
@@ -1735,6 +1736,7 @@ components:
         events: {type: array, items: {$ref: "#/components/schemas/StateEvent"}}
         topics: {type: array, items: {type: string}}
         total_topics: {type: integer}
+        owner: {type: string, description: Only for the owner and for callers who may describe the cluster}
         neighbors: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
         rights: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}

@@ -79,7 +79,7 @@ type connectorList struct {
 }
 
 func (s *Server) listSummaries(c *gin.Context) (response, error) {
-	selection, err := parseSelection(c, "health", "plugin", "worker", "sort")
+	selection, err := parseSelection(c, "health", "plugin", "worker", "owner", "sort")
 	if err != nil {
 		return response{}, err
 	}
@@ -92,9 +92,12 @@ func (s *Server) listSummaries(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "health must be one of %v", api.Conditions)
 	}
 
-	view := s.currentView()
+	view, session, owner := s.currentView(), sessionOf(c), c.Query("owner")
 	list := connectorList{Counts: map[api.Condition]int{}}
-	list.Items = slices.DeleteFunc(view.visibleTo(sessionOf(c)), func(summary *api.ConnectorSummary) bool {
+	list.Items = slices.DeleteFunc(view.visibleTo(session), func(summary *api.ConnectorSummary) bool {
+		if owner != "" && shownOwner(session, summary) != owner {
+			return true
+		}
 		_, isOnWorker := summary.Workers[worker]
 		if !selection.Matches(summary.Name) || plugin != "" && summary.Plugin != plugin || worker != "" && !isOnWorker {
 			return true
@@ -165,6 +168,7 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 		details.Add(task.Traffic)
 	}
 	details.Rights = rightsOn(session, access.Connector, name)
+	details.ShownOwner = shownOwner(session, &details.ConnectorSummary)
 
 	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
 	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
@@ -175,6 +179,14 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 		}
 	}
 	return success(details), nil
+}
+
+// shownOwner returns the owner of a connector, or "" if the caller may not learn the names of other users.
+func shownOwner(session *access.Session, summary *api.ConnectorSummary) string {
+	if summary.Owner == session.User || session.IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
+		return summary.Owner
+	}
+	return ""
 }
 
 // usersOf returns the connectors that the caller may see, and that have used one of the topics.

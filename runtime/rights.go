@@ -13,11 +13,13 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/sink"
 )
 
 // All connectors of a worker use its connections, so a broker gives them its rights. The runtime checks theirs itself.
 
-// OwnerKey is the key of a stored configuration that says whose rights the connector has. Users can neither set nor see it.
+// OwnerKey is the key of a stored configuration that says whose rights the connector has. Users can neither set nor see it,
+// but a super user can remove it by giving it an empty value.
 const OwnerKey = "penstock.owner"
 
 // FormatOwner returns the value of OwnerKey for a user. It escapes all that could be taken for a reference.
@@ -182,6 +184,18 @@ func (c *connectorRights) checkDeadLetterQueue(cfg map[string]string) error {
 		return nil
 	}
 	return c.check(wanted)
+}
+
+// CheckKeepsTopics returns an error if a sink would no longer be allowed to read a topic that it has used and still names.
+// With topics.regex it would not even fail.
+func (r *Runtime) CheckKeepsTopics(cfg map[string]string, used []string) error {
+	rights, reads := r.rightsOf(cfg["name"], cfg), sink.Guess(cfg)
+	for _, topic := range used {
+		if wanted := (right{access.Read, access.Topic, topic}); !rights.has(wanted) && reads(topic) {
+			return rights.check(wanted)
+		}
+	}
+	return nil
 }
 
 // requireForTask checks all that is known before a task starts. The topics of a source are not.

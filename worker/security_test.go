@@ -26,6 +26,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/worker/errs"
 )
@@ -361,6 +362,61 @@ func TestAPatternSkipsTheTopicsThatASinkMayNotRead(t *testing.T) {
 	w.produce("shop.a", "shop.b")
 	w.awaitFile("sink", "shop.a\nbank\nshop.b\n")
 	w.awaitTask("sink", api.Running, "")
+}
+
+func TestASinkWithAPatternLosesNoTopicInSilence(t *testing.T) {
+	w := startSecuredWorker(t)
+	w.produce("bank")
+	w.check(w.put(w.admin, "sink", "file-sink", "topics.regex", "bank.*"))
+	w.awaitFile("sink", "bank\n")
+	w.await("the topic counts as used", func() bool {
+		topics, _ := w.ActiveTopics("sink")
+		return len(topics) > 0
+	})
+
+	if err := w.patch(w.shop, "sink", "tasks.max", "1"); !strings.Contains(fmt.Sprint(err), "--user shop --topic bank") {
+		t.Fatalf("a user without the right has got %v", err)
+	}
+
+	accesstest.Allow(t, w.store, "User:shop", access.Topic, "bank", access.Read)
+	w.check(w.patch(w.shop, "sink", "tasks.max", "1"))
+	w.produce("bank")
+	w.awaitFile("sink", "bank\nbank\n")
+	w.deny(access.Topic, "bank")
+	w.await("the sink warns", func() bool {
+		status, _ := w.Status("sink")
+		return len(status.Tasks) > 0 && strings.Contains(status.Tasks[0].Warning, "no more records of bank")
+	})
+
+	if w.patch(w.shop, "sink", runtime.OwnerKey, "") == nil {
+		t.Error("the owner has removed itself")
+	}
+	w.check(w.patch(w.admin, "sink", runtime.OwnerKey, ""))
+	w.produce("bank")
+	w.awaitFile("sink", "bank\nbank\nbank\n")
+}
+
+func TestAStatusDoesNotSearchTheConfigurationForSecretsAgain(t *testing.T) {
+	w := startSecuredWorker(t)
+	padding := strings.Repeat("password", 1000)
+	w.check(w.put(w.shop, "sink", "file-sink", "topics", "bank", "padding", padding))
+	w.awaitTask("sink", api.Failed, "lacks the right")
+	fastest := func(work func()) time.Duration {
+		best := time.Hour
+		for range 5 {
+			start := time.Now()
+			work()
+			best = min(best, time.Since(start))
+		}
+		return best
+	}
+
+	search := fastest(func() { providers.LiteralSecrets(map[string]string{"padding": padding}, nil) })
+	status := fastest(func() { _, _ = w.Details("sink") })
+
+	if status > search/2 {
+		t.Errorf("a status takes %v, and a search %v", status, search)
+	}
 }
 
 func TestANewSecretRestartsTheConnector(t *testing.T) {

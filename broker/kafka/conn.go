@@ -106,6 +106,9 @@ func (c *conn) run(ctx context.Context) {
 		c.netConn.Close()
 		return
 	}
+	if c.ticket != nil && c.session.Mechanism == "" && !c.server.access.IsOpen() {
+		c.chargeMemoryTo(access.Anonymous)
+	}
 
 	var goroutines sync.WaitGroup
 	goroutines.Go(func() {

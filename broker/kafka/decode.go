@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +40,9 @@ func decodeRequest(data []byte, reserve func(n int64) error) (decodedRequest, er
 	r.version = b.Int16()
 	r.correlationID = b.Int32()
 	if id := b.NullableString(); id != nil {
-		r.clientID = (*id)[:min(len(*id), maxClientID)]
+		if r.clientID = *id; len(*id) > maxClientID {
+			r.clientID = strings.Clone((*id)[:maxClientID]) // or whoever keeps it would keep all of it
+		}
 	}
 	if !b.Ok() {
 		return r, errors.New("reading a request: its header is cut short")

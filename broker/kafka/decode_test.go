@@ -2,10 +2,44 @@ package kafka
 
 import (
 	"encoding/binary"
+	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+func TestStringsAreNoLongerThanInKafka(t *testing.T) {
+	for length, isValid := range map[int]bool{1<<15 - 1: true, 1 << 15: false} {
+		req := &kmsg.ProduceRequest{Version: 9, TransactionID: new(strings.Repeat("x", length))}
+		data := new(kmsg.RequestFormatter).AppendRequest(nil, req, 1)[4:]
+
+		if _, err := decodeRequest(data, func(int64) error { return nil }); (err == nil) != isValid {
+			t.Errorf("%d bytes: got %v", length, err)
+		}
+	}
+}
+
+func TestACutClientIDDoesNotKeepItsRest(t *testing.T) {
+	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID(strings.Repeat("x", 30_000)))
+	data := format.AppendRequest(nil, &kmsg.HeartbeatRequest{}, 1)[4:]
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+
+	before, ids := heap(), []string{}
+	for range 1000 {
+		decoded, _ := decodeRequest(data, func(int64) error { return nil })
+		ids = append(ids, decoded.clientID)
+	}
+
+	if kept := heap() - before; kept > 10<<20 || len(ids[999]) != maxClientID {
+		t.Errorf("the ids have %d bytes each, and keep %d", len(ids[999]), kept)
+	}
+}
 
 func FuzzDecodeRequest(f *testing.F) {
 	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID("fuzz"))

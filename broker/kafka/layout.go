@@ -3,6 +3,8 @@ package kafka
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"math"
 	"reflect"
 	"slices"
 
@@ -136,6 +138,9 @@ func (l layout) scan(body []byte) (contents, error) {
 	if !s.Ok() {
 		return contents{}, errors.New("it is cut short")
 	}
+	if s.longestString > math.MaxInt16 { // as in Kafka; a name can be looked up for each of many partitions
+		return contents{}, fmt.Errorf("it has a string of %d bytes, and the limit is %d", s.longestString, math.MaxInt16)
+	}
 	return s.contents, nil
 }
 
@@ -143,14 +148,17 @@ func (l layout) scan(body []byte) (contents, error) {
 type scanner struct {
 	kbin.Reader
 	contents
-	isFlexible bool
+	isFlexible    bool
+	longestString int
 }
 
 func (s *scanner) skip(t *wireType) {
 	switch t.kind {
 	case wireFixed:
 		s.Span(t.size)
-	case wireString, wireBytes:
+	case wireString:
+		s.longestString = max(s.longestString, len(s.Span(s.length(t.kind))))
+	case wireBytes:
 		s.Span(s.length(t.kind))
 	case wireArray:
 		s.skipArray(&t.parts[0])

@@ -182,8 +182,10 @@ func (c *conn) setIdentity(identified *access.Session) error {
 		if err := c.server.addConnOfUser(c, identified.User); err != nil {
 			return err
 		}
-		c.requestShare.setUser(identified.User)
-		c.responseShare.setUser(identified.User)
+		c.chargeMemoryTo(identified.User)
+	}
+	if certificates := c.certificates.Load(); certificates != nil && time.Now().After((*certificates)[0].NotAfter) {
+		return errors.New("the client's certificate has expired")
 	}
 
 	c.session = &session{Session: identified, peer: c.session.peer, clientID: c.session.clientID}
@@ -198,6 +200,12 @@ func (c *conn) setIdentity(identified *access.Session) error {
 		c.stopExpiry = time.AfterFunc(lifetime, func() { c.endSession("the session has expired") }).Stop
 	}
 	return identified.Ended() // the user may have been disabled before endSessions could see this connection
+}
+
+// chargeMemoryTo makes the requests and responses of the connection count for a user.
+func (c *conn) chargeMemoryTo(user string) {
+	c.requestShare.setUser(user)
+	c.responseShare.setUser(user)
 }
 
 // sessionLifetime returns for how long the client's login is valid from now on, or 0 if it does not expire.

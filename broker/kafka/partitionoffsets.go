@@ -17,19 +17,22 @@ import (
 func (s *Server) findPartition(
 	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
-	// A request can name one huge topic with very many partitions. Cut to this length, it is still the name of no topic.
-	const tooLong = 250
-	topicName = topicName[:min(len(topicName), tooLong)]
-
+	topicName = cutTopicName(topicName)
 	if !r.isAllowed(op, access.Topic, topicName) {
 		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.TopicAuthorizationFailed)
 	}
 	return s.lookUpPartition(topicName, partition)
 }
 
+// cutTopicName is for requests that name one huge topic with very many partitions. The result is still the name of no topic.
+func cutTopicName(name string) string {
+	const tooLong = 250
+	return name[:min(len(name), tooLong)]
+}
+
 // lookUpPartition is findPartition for requests that have checked a right on the cluster instead.
 func (s *Server) lookUpPartition(topicName string, partition int32) (*topic.Topic, queue.ID, error) {
-	t := s.topics.Get(topicName)
+	t := s.topics.Get(cutTopicName(topicName))
 	if t == nil {
 		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.UnknownTopicOrPartition)
 	}
@@ -70,7 +73,7 @@ func (s *Server) listOffsets(r *request) kmsg.Response {
 			p.Offset, p.Timestamp, p.LeaderEpoch = -1, -1, -1
 			p.OldStyleOffsets = []int64{}
 
-			if repeated[partitionName{reqTopic.Topic, reqPartition.Partition}] {
+			if repeated[partitionName{cutTopicName(reqTopic.Topic), reqPartition.Partition}] {
 				p.ErrorCode = kerr.InvalidRequest.Code
 			} else {
 				p.ErrorCode = errorCode(s.listOffset(r, reqTopic.Topic, reqPartition, &p))
@@ -97,7 +100,7 @@ func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionName]bool {
 	seen, repeated := map[partitionName]bool{}, map[partitionName]bool{}
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			name := partitionName{req.Topics[i].Topic, req.Topics[i].Partitions[j].Partition}
+			name := partitionName{cutTopicName(req.Topics[i].Topic), req.Topics[i].Partitions[j].Partition}
 			if seen[name] {
 				repeated[name] = true
 			}

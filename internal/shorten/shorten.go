@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Cut returns the beginning of a text, without a mark.
+// Cut returns the beginning of a text, without a mark. It does not keep the rest in memory.
 func Cut(text string, maxBytes int) string {
 	if len(text) <= maxBytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxBytes], "")
+	return strings.Clone(strings.ToValidUTF8(text[:maxBytes], ""))
 }
 
 // End leaves out the end of a text.

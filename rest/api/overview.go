@@ -23,6 +23,8 @@ type ConnectorSummary struct {
 	FailedTasks  int  `json:"failed_tasks"`
 	HasWarnings  bool `json:"has_warnings,omitempty"` // about its data
 
+	Owner string `json:"-"` // "" if it has none
+
 	// Workers has the number of its tasks on each worker. The worker of the connector itself is always there.
 	Workers map[string]int `json:"-"`
 }
@@ -90,6 +92,9 @@ type ConnectorDetails struct {
 
 	// Neighbors are the sinks that read the topics of a source, or the sources that write those of a sink.
 	Neighbors []ConnectorSummary `json:"neighbors"`
+
+	// ShownOwner is only set for the owner, and for callers who may describe the cluster.
+	ShownOwner string `json:"owner,omitempty"`
 
 	Rights   []string `json:"rights"`             // the operations on it that the caller may do
 	Warnings []string `json:"warnings,omitempty"` // about numbers that are missing

@@ -165,7 +165,6 @@ func TestReaderShowsAvroThatCannotBeARow(t *testing.T) {
 	}
 }
 
-// The library would compute the power of ten of the scale, and compile the pattern into a global map.
 func TestReaderIgnoresLogicalTypesInAvroThatCannotBeARow(t *testing.T) {
 	const start = `{"type":"record","name":"L","fields":[{"name":"next","type":["null","L"]},{"name":"f",`
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/runtime/schemas"
+	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
 // Reader shows keys and values of any topic as JSON, whichever converter has written them. It is used by one goroutine.
@@ -21,13 +22,13 @@ type Reader struct {
 	// MaxSize is about the most bytes that JSON returns. It may be lowered before the first call.
 	MaxSize int
 
-	registry   schemas.Registry // nil: there is none, or it does not answer
-	log        *slog.Logger
-	converters map[readerKey]Converter
-	types      *lastUsed[schemaUse, schemas.Type] // "" if the schema was not found
-	warned     *lastUsed[schemaUse, struct{}]
-	avroCodecs *lastUsed[schemaUse, *avroCodec]
-	parser     jsonvalue.Parser
+	registry    schemas.Registry // nil: there is none, or it does not answer
+	log         *slog.Logger
+	converters  map[readerKey]Converter
+	types       *lastUsed[schemaUse, schemas.Type] // "" if the schema was not found
+	warned      *lastUsed[schemaUse, struct{}]
+	avroSchemas *lastUsed[schemaUse, *avro.Schema]
+	parser      jsonvalue.Parser
 }
 
 type readerKey struct {
@@ -39,13 +40,13 @@ type readerKey struct {
 // If the registry does not answer, it goes on without.
 func NewReader(registry schemas.Registry, log *slog.Logger) *Reader {
 	return &Reader{
-		MaxSize:    256 << 20,
-		registry:   registry,
-		log:        log,
-		converters: map[readerKey]Converter{},
-		types:      newLastUsed[schemaUse, schemas.Type](maxCachedSchemas, nil),
-		avroCodecs: newLastUsed[schemaUse, *avroCodec](maxCachedSchemas, nil),
-		warned:     newLastUsed[schemaUse, struct{}](maxCachedSchemas, nil),
+		MaxSize:     256 << 20,
+		registry:    registry,
+		log:         log,
+		converters:  map[readerKey]Converter{},
+		types:       newLastUsed[schemaUse, schemas.Type](maxCachedSchemas, nil),
+		avroSchemas: newLastUsed[schemaUse, *avro.Schema](maxCachedSchemas, nil),
+		warned:      newLastUsed[schemaUse, struct{}](maxCachedSchemas, nil),
 	}
 }
 
@@ -127,7 +128,7 @@ func (r *Reader) registered(ctx context.Context, record *kgo.Record, kind Kind, 
 	case schemas.Protobuf:
 		text, err = r.decode(ctx, readerKey{kind, "ProtobufConverter"}, record, data)
 	case schemas.Avro:
-		_, isNoRow := r.avroCodecs.get(id)
+		_, isNoRow := r.avroSchemas.get(id)
 		if !isNoRow {
 			text, err = r.decode(ctx, readerKey{kind, "AvroConverter"}, record, data)
 		}

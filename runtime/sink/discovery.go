@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,6 +56,7 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 	interval, _ := t.client.OptValue(kgo.MetadataMaxAge).(time.Duration)
 	matcher := topicMatcher{pattern: pattern, listing: &kafka.Listing{}}
 	var subscribed []string
+	var lost lostTopics
 
 	for since := start; ; {
 		listing, err := list.Since(ctx, since)
@@ -63,15 +65,19 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 				wanted := readable(matcher.matches, t.cfg.MayRead)
 				t.changeSubscription(ctx, subscribed, wanted)
 				subscribed = wanted
+				err = lost.update(ctx, t, without(matcher.matches, wanted))
 			}
 		}
 
 		switch {
+		case lost.warning != "":
+			t.warnOfMissingTopics(lost.warning)
 		case time.Since(start) < missingTopicsDelay || ctx.Err() != nil:
 		case err != nil:
 			t.warnOfMissingTopics("new topics are not found: " + err.Error())
 		case len(subscribed) == 0:
-			t.warnOfMissingTopics(fmt.Sprintf("no topic matches topics.regex=%s so far; it must match a whole name", pattern))
+			t.warnOfMissingTopics(fmt.Sprintf("no topic matches topics.regex=%s so far; it must match a whole name, "+
+				"and the sink must be allowed to read the topic", pattern))
 		default:
 			t.warnOfMissingTopics("")
 		}
@@ -89,6 +95,31 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 			since = time.Now().Add(-eagerDiscoveryInterval)
 		}
 	}
+}
+
+// lostTopics finds the topics that a sink has read before, and now leaves out for lack of the right.
+type lostTopics struct {
+	denied  []string // that match the pattern; sorted
+	warning string   // "" if the sink has read none of them
+}
+
+func (l *lostTopics) update(ctx context.Context, t *Task, denied []string) error {
+	if slices.Equal(denied, l.denied) {
+		return nil
+	}
+	committed, err := kadm.NewClient(t.client).FetchOffsets(ctx, t.cfg.Group)
+	if err != nil {
+		return fmt.Errorf("fetching the committed offsets: %w", err)
+	}
+
+	// The others are not named, since the owner may not know that they exist.
+	lost := slices.DeleteFunc(slices.Clone(denied), func(topic string) bool { return len(committed[topic]) == 0 })
+	l.denied, l.warning = denied, ""
+	if len(lost) > 0 {
+		l.warning = connectapi.LastingPrefix + fmt.Sprintf("the sink gets no more records of %.500s, which it may no longer "+
+			"read. Give the right to the connector or to its owner, or leave them out of topics.regex", strings.Join(lost, ", "))
+	}
+	return nil
 }
 
 // topicMatcher holds the topics of a listing that match a pattern.

@@ -25,11 +25,11 @@ func (h *Herder) shownConfig(name string, stored map[string]string) map[string]s
 	if h.cfg.ShowsSecrets {
 		return h.plainConfig(name, stored)
 	}
-	return h.maskedConfig(stored)
+	return h.maskedConfig(name, stored)
 }
 
-func (h *Herder) maskedConfig(stored map[string]string) map[string]string {
-	masked := providers.Mask(stored, h.cfg.Runtime.KeysOf(stored))
+func (h *Herder) maskedConfig(name string, stored map[string]string) map[string]string {
+	masked := maps.Clone(h.factsOf(name, stored).masked())
 	delete(masked, runtime.OwnerKey)
 	return masked
 }
@@ -37,7 +37,7 @@ func (h *Herder) maskedConfig(stored map[string]string) map[string]string {
 func (h *Herder) plainConfig(name string, stored map[string]string) map[string]string {
 	plain, err := h.cfg.Secrets.Keyring.Unseal(name, stored)
 	if err != nil { // the connector's status says why
-		return h.maskedConfig(stored)
+		return h.maskedConfig(name, stored)
 	}
 	delete(plain, runtime.OwnerKey)
 	return plain
@@ -54,11 +54,11 @@ func (h *Herder) shownTaskConfig(name string, task, connector map[string]string)
 }
 
 // shownTrace returns the trace of a failure without secrets. A Java worker, or an earlier version, may have written it.
-func (h *Herder) shownTrace(trace *string, stored map[string]string) string {
+func (h *Herder) shownTrace(name string, trace *string, stored map[string]string) string {
 	if trace == nil {
 		return ""
 	}
-	return providers.LiteralSecrets(stored, h.cfg.Runtime.KeysOf(stored)).Hide(*trace)
+	return h.factsOf(name, stored).secrets().Hide(*trace)
 }
 
 // limitedCaller returns the session of the user who has made a call, or nil if the caller may do everything.
@@ -82,7 +82,8 @@ func (h *Herder) keyring() *providers.Keyring {
 // resolves nothing, and starts no plugin for it. stored is nil for a new connector.
 func (h *Herder) configToStore(ctx context.Context, given, stored map[string]string) (map[string]string, error) {
 	name, caller := given["name"], h.limitedCaller(ctx)
-	if _, isSet := given[runtime.OwnerKey]; isSet {
+	owner, removesOwner := given[runtime.OwnerKey]
+	if removesOwner && (owner != "" || caller != nil) {
 		return nil, errs.Errorf(errs.Invalid, "configuration %s: only a worker sets this key: remove it", runtime.OwnerKey)
 	}
 	class, err := h.cfg.Runtime.ClassOf(ctx, given)
@@ -98,7 +99,8 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 		return nil, errs.Errorf(errs.Invalid, "%v", err)
 	}
 	config = h.keyring().Seal(name, config, class.Config)
-	if owner, hasOwner := stored[runtime.OwnerKey]; hasOwner {
+	delete(config, runtime.OwnerKey)
+	if owner, hasOwner := stored[runtime.OwnerKey]; hasOwner && !removesOwner {
 		config[runtime.OwnerKey] = owner
 	}
 	if caller == nil {
@@ -111,11 +113,18 @@ func (h *Herder) configToStore(ctx context.Context, given, stored map[string]str
 	if err != nil {
 		return nil, err
 	}
-	if len(changed) > 0 || runtime.OwnerOf(stored).User == caller.User { // the roles of the owner's token may be new
-		config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
-		return config, h.checkUserLimits(caller.User, config)
+	wasOwner := runtime.OwnerOf(stored).User == caller.User
+	if len(changed) == 0 && !wasOwner { // the roles of the owner's token may be new
+		return config, nil
 	}
-	return config, nil
+
+	config[runtime.OwnerKey] = runtime.FormatOwner(caller.Identity)
+	if stored != nil && !wasOwner {
+		if err := h.cfg.Runtime.CheckKeepsTopics(config, h.ActiveTopics(name)); err != nil {
+			return nil, errs.Errorf(errs.Forbidden, "Whoever changes a connector becomes its owner, and then %v", err)
+		}
+	}
+	return config, h.checkUserLimits(caller.User, config)
 }
 
 // checkRights returns an error unless a user may use the plugin and the secrets of a configuration.

@@ -70,7 +70,7 @@ type Herder struct {
 	reloads      *reloadTracker
 
 	unsealedWarning sync.Once
-	keyWarningCache keyWarningCache
+	configCache     configCache
 
 	// The fields below belong to the goroutine of loop.
 	units      unitSet // the connectors and tasks that are assigned to this worker

@@ -61,6 +61,7 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		RunningTasks:    states.CountTasks(api.Running),
 		FailedTasks:     states.CountTasks(api.Failed),
 		HasWarnings:     len(h.cfg.Statuses.Warnings(name)) > 0,
+		Owner:           runtime.OwnerOf(connector.Config).User,
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
 	if class := h.cfg.Runtime.Plugins().Lookup(connector.Config["connector.class"]); class != nil {
@@ -94,7 +95,7 @@ func (h *Herder) Events(name string) []api.Event {
 			event.Task = &e.Task
 		}
 		if e.Reason != "" {
-			event.Reason = policy.CutAtWord(h.shownTrace(&e.Reason, connector.Config), maxSummaryReason)
+			event.Reason = policy.CutAtWord(h.shownTrace(name, &e.Reason, connector.Config), maxSummaryReason)
 		}
 		events = append(events, event)
 	}

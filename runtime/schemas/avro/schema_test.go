@@ -221,8 +221,38 @@ func TestDataThatStandsForEndlessValuesIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if err := s.CheckData([]byte(c.data), 1<<30); (err == nil) != c.isValid {
+		if _, err := s.DataAsJSON([]byte(c.data), 1<<20); (err == nil) != c.isValid {
 			t.Errorf("%s with %.20q: got %v", c.fieldType, c.data, err)
+		}
+	}
+}
+
+func TestDataIsShownInAvrosJSONEncoding(t *testing.T) {
+	for _, c := range []struct{ schema, data, want string }{
+		{`"boolean"`, "\x01", `true`},
+		{`"long"`, "\x03", `-2`},
+		{`"float"`, "\xcd\xcc\xcc\x3d", `0.1`},
+		{`"double"`, "\x00\x00\x00\x00\x00\x00\xf0\x7f", `"+Inf"`},
+		{`"bytes"`, "\x04a\xff", `"aÿ"`},
+		{`{"type":"enum","name":"E","symbols":["A","B"]}`, "\x02", `"B"`},
+		{`{"type":"array","items":["null","string"]}`, "\x02\x00\x01\x06\x02\x02a\x00", `[null,{"string":"a"}]`},
+		{`{"type":"map","values":"int"}`, "\x04\x02a\x02\x02b\x04\x00", `{"a":1,"b":2}`},
+		{ // two types have the simple name X
+			`{"type":"record","name":"X","fields":[{"name":"a","type":{"type":"fixed","name":"n.X","size":1}},` +
+				`{"name":"b","type":["X","n.X"]}]}`,
+			"p\x02q", `{"a":"p","b":{"n.X":"q"}}`,
+		},
+	} {
+		s, err := Parse(c.schema, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got, err := s.DataAsJSON([]byte(c.data), 100); string(got) != c.want {
+			t.Errorf("%s: got %s, %v", c.schema, got, err)
+		}
+		if got, err := s.DataAsJSON([]byte(c.data[:len(c.data)-1]), 100); err == nil {
+			t.Errorf("%s: got %s for data that is cut short", c.schema, got)
 		}
 	}
 }

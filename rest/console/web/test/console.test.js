@@ -28,6 +28,14 @@ const health = (text) => page.locator('.title .badge', { hasText: text }).waitFo
 const visit = (address) => page.goto(`${server}/ui/#/${address}`);
 const countIn = (table) => () => database('target', `SELECT count(*) FROM ${table}`);
 
+/** createConnector chooses Create again if the console first shows warnings. */
+async function createConnector() {
+  await keyboard.button('Create');
+  const warned = page.getByText('Nothing was created yet.');
+  await warned.or(page.locator('.title .badge')).first().waitFor();
+  if (await warned.count()) await keyboard.button('Create');
+}
+
 const sink = 'shop-to-jdbc';
 const uglyName = '<img src=x onerror=alert(1)> a/b?c#d % שלום ' + 'long'.repeat(35);
 
@@ -81,7 +89,7 @@ test('a sink needs only its database, and the rows arrive', async () => {
   await keyboard.type('connection.user', 'postgres');
   await keyboard.type('connection.password', 'secret');
   await keyboard.check(/^Go on after a record that fails/);
-  await keyboard.button('Create');
+  await createConnector();
 
   await health('Healthy');
   await see('1,006');
@@ -103,15 +111,17 @@ test('a pasted configuration becomes a connector', async () => {
 
   await keyboard.type(paste, JSON.stringify({ name: uglyName, config }));
   await keyboard.button('Continue');
-  await keyboard.button('Create');
+  await createConnector();
   await health('Healthy');
 
   await keyboard.keys('g', 'n');
   await keyboard.type(
     paste,
-    '# a comment\nname=drain\nconnector.class = blackhole\ntopics.regex: cli\\\n  cks\\\\w*\n',
+    '# a comment\nname=drain\ntasks.mux=2\nconnector.class = blackhole\ntopics.regex: cli\\\n  cks\\\\w*\n',
   );
   await keyboard.button('Continue');
+  await keyboard.button('Create');
+  await see(/did you mean tasks.max/i);
   await keyboard.button('Create');
   await health('Healthy');
   assert.equal((await api('GET', '/connectors/drain/config'))['topics.regex'], 'clicks\\w*');
@@ -149,7 +159,7 @@ test('a dead letter is shown and replayed', async () => {
   await keyboard.keys('Escape');
 
   await database('target', 'ALTER TABLE shop_shop_products DROP CONSTRAINT cheap');
-  await keyboard.button('Replay');
+  await keyboard.button('Replay all');
   await keyboard.button('Replay');
   await page.locator('.badge', { hasText: 'Replayed' }).waitFor();
   await eventually(countIn('shop_shop_products'), '4');
@@ -251,6 +261,70 @@ test('a user who may only look sees one connector, and can change nothing', asyn
     [],
   );
   await other.page.close();
+});
+
+test('the owner of a connector is named, and can be removed', async () => {
+  const allow = (type, name) => ({ subject: 'User:viewer', op: 'all', type, name, from: '*' });
+  await api('PATCH', '/api/v1/access/rules', {
+    add: [allow('connector', 'drain'), allow('plugin', '*'), allow('topic', 'clicks')],
+  });
+  const changed = await fetch(`${server}/connectors/drain/config`, {
+    method: 'PATCH',
+    headers: { Authorization: 'Basic ' + btoa('viewer:viewer-password'), 'Content-Type': 'application/json' },
+    body: '{"tasks.max": "1"}',
+  });
+  assert.equal(changed.status, 200, await changed.text());
+  await eventually(async () => (await api('GET', '/api/v1/connectors?owner=viewer')).total, 1);
+
+  await visit('security');
+  await keyboard.button('Delete');
+  await see(/It owns these connectors.*drain/);
+  await keyboard.keys('Escape');
+
+  await visit('connectors/drain/config');
+  await see('its owner viewer');
+  await inspect(page, 'owner');
+  await keyboard.button('Remove the owner');
+  await keyboard.button('Remove');
+  await page.getByText('its owner viewer').waitFor({ state: 'detached' });
+});
+
+test('a topic is created, changed and deleted', async () => {
+  await visit('topics');
+  await keyboard.button('New topic');
+  await keyboard.type('Name', 'notes');
+  await keyboard.button('Create');
+  await see('notes');
+
+  await visit('topics/notes/partitions');
+  await keyboard.button('Add partitions');
+  await keyboard.type('Partitions afterwards', '7');
+  await keyboard.button('Add partitions');
+  await see('Partitions: 7');
+
+  await keyboard.button('Delete');
+  await keyboard.type('Type notes to confirm', 'notes');
+  await keyboard.button('Delete');
+  await see('notes was deleted.');
+});
+
+test('the group of a deleted sink is moved and deleted', async () => {
+  await api('PUT', '/connectors/brief/config', { 'connector.class': 'blackhole', topics: 'shop.shop.orders' });
+  await eventually(async () => (await api('GET', '/api/v1/connectors/brief')).records > 0, true);
+  await api('DELETE', '/connectors/brief');
+  await eventually(async () => (await api('GET', '/api/v1/groups/connect-brief')).members, 0);
+
+  await visit('groups/connect-brief');
+  await keyboard.button('Move the position');
+  await keyboard.button('Preview');
+  await see('Afterwards');
+  await keyboard.button('Move');
+  await see('The position was moved.');
+
+  await keyboard.button('Delete');
+  await keyboard.type('Type connect-brief to confirm', 'connect-brief');
+  await keyboard.button('Delete');
+  await see('connect-brief was deleted.');
 });
 
 test('a snapshot shows its progress by table', async () => {

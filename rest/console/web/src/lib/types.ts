@@ -70,6 +70,7 @@ export interface Details extends Summary {
   topics: string[];
   total_topics: number;
   neighbors: Summary[];
+  owner?: string;
   rights: string[];
   warnings?: string[];
 }

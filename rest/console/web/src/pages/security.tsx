@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
-import { call, mayOnCluster, path, session } from '../lib/api';
+import { call, mayOnCluster, path, query, session } from '../lib/api';
 import { splitList } from '../lib/draft';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import { parameter } from '../lib/route';
+import type { Page, Summary } from '../lib/types';
 import {
   Action,
   Badge,
@@ -96,6 +97,7 @@ export function SecurityPage() {
           onSubmit={() => call('DELETE', userPath(user))}
         >
           <p>{t('Its connections end at once. The rules that name it stay.')}</p>
+          <OwnedConnectors user={user.name} />
         </Dialog>,
         'danger',
       )}
@@ -185,6 +187,16 @@ export function SecurityPage() {
 }
 
 const resourceOf = (rule: Rule) => `${rule.type}:${rule.name}${rule.prefix ? '*' : ''}`;
+
+function OwnedConnectors({ user }: { user: string }) {
+  const owned = usePoll<Page<Summary>>('/api/v1/connectors' + query({ owner: user })).data?.items ?? [];
+  if (!owned.length) return null;
+
+  const names = owned.map(({ name }) => name).join(', ');
+  return (
+    <Notice tone="warn">{t('It owns these connectors, which lose the rights of its roles: {names}', { names })}</Notice>
+  );
+}
 
 /** EditUser changes a user, or creates one. */
 function EditUser({ user }: { user?: User }) {

@@ -258,6 +258,7 @@ export function Dialog(
     action?: string;
     danger?: boolean;
     mustType?: string;
+    closeText?: string;
     onSubmit?(): Promise<unknown>;
   },
 ) {
@@ -273,9 +274,10 @@ export function Dialog(
     if (isBlocked) return;
     setBusy(true);
     setError('');
+    const address = location.href;
     try {
       if ((await props.onSubmit?.()) !== false) element.current?.close();
-      refresh();
+      if (location.href === address) refresh(); // otherwise what the page shows may have been deleted
     } catch (error) {
       setError(messageOf(error));
     }
@@ -293,7 +295,7 @@ export function Dialog(
         {error && <Notice tone="bad">{error}</Notice>}
         <footer class="actions">
           <button type="button" onClick={() => element.current!.close()}>
-            {props.action ? t('Cancel') : t('Close')}
+            {props.closeText ?? (props.action ? t('Cancel') : t('Close'))}
           </button>
           {props.action && (
             <button class={props.danger ? 'primary danger' : 'primary'} aria-disabled={isBlocked}>

@@ -57,17 +57,26 @@ export function Editor(props: {
     const validation = await validate(draft);
     const findings = findingsOf(validation);
     setChecked({ draft, findings, errors: validation.error_count });
-    if (Object.values(findings).some((finding) => finding?.errors.length || finding?.warnings)) setJSON(undefined);
-    return validation.error_count;
+    const hasFindings = Object.values(findings).some((finding) => finding?.errors.length || finding?.warnings);
+    if (hasFindings) setJSON(undefined);
+    return { hasFindings, errors: validation.error_count };
   }
 
   // The server validates a draft when it is saved. Only a call of its own tells which key each error belongs to.
   async function save() {
+    // A new connector is not created before its user has seen the warnings, such as one of a clash with another.
+    if (props.isNew && checked?.draft !== draft) {
+      const { hasFindings, errors } = await check();
+      if (errors) return;
+      if (hasFindings)
+        throw new Error(t('Nothing was created yet. Read the warnings at the fields, and choose Create again.'));
+    }
+
     try {
       await props.save(draft);
     } catch (error) {
       const isInvalid = error instanceof CallError && error.status === 400;
-      if (!isInvalid || !(await check())) throw error;
+      if (!isInvalid || !(await check()).errors) throw error;
     }
   }
 

@@ -131,7 +131,7 @@ function MoreSettings(props: FormProps & { definitions: Definition[] }) {
           ))}
         </div>
       )}
-      {text && !found.length && <Empty>{t('Nothing matches.')}</Empty>}
+      {text && !found.length && <Empty>{t('The form has no such key. Any key can be set in the JSON view.')}</Empty>}
     </Card>
   );
 }

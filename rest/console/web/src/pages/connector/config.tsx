@@ -1,14 +1,14 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call, path } from '../../lib/api';
+import { call, mayOnCluster, path } from '../../lib/api';
 import { changesOf, draftAsJSON } from '../../lib/draft';
 import { t } from '../../lib/language';
 import type { Polled } from '../../lib/poll';
 import { go, link } from '../../lib/route';
 import type { Config, Details } from '../../lib/types';
-import { Loaded, tell } from '../../parts/basics';
+import { Action, Dialog, Loaded, Notice, open, tell } from '../../parts/basics';
 import { Editor } from '../../parts/editor';
 
-export function ConfigTab({ connector: { name, rights } }: { connector: Details }) {
+export function ConfigTab({ connector: { name, owner, rights } }: { connector: Details }) {
   const configPath = path`/connectors/${name}/config`;
 
   // It is read only once, since the changes are those against what the user has seen.
@@ -59,15 +59,47 @@ export function ConfigTab({ connector: { name, rights } }: { connector: Details 
   return (
     <Loaded from={stored}>
       {(first) => (
-        <Editor
-          first={first}
-          isNew={false}
-          allowed={rights.includes('alter-configs')}
-          saveText={t('Save')}
-          save={(draft) => save(first, draft)}
-          footer={(draft) => footer(first, draft)}
-        />
+        <>
+          {owner && <Owner owner={owner} configPath={configPath} />}
+          <Editor
+            first={first}
+            isNew={false}
+            allowed={rights.includes('alter-configs')}
+            saveText={t('Save')}
+            save={(draft) => save(first, draft)}
+            footer={(draft) => footer(first, draft)}
+          />
+        </>
       )}
     </Loaded>
+  );
+}
+
+function Owner({ owner, configPath }: { owner: string; configPath: string }) {
+  const remove = () => call('PATCH', configPath, { 'penstock.owner': '' });
+  const askToRemove = () =>
+    open(
+      <Dialog title={t('Remove the owner')} action={t('Remove')} danger onSubmit={remove}>
+        <p>
+          {t(
+            'It may then use all topics and secrets that no rule denies. Look at its configuration first. Only a super user can do this.',
+          )}
+        </p>
+      </Dialog>,
+    );
+
+  return (
+    <Notice tone="quiet">
+      <p>
+        {t('It runs with the rights of its owner {owner}, who has changed it last without being a super user.', {
+          owner,
+        })}
+      </p>
+      <div class="buttons">
+        <Action allowed={mayOnCluster('alter')} onClick={askToRemove}>
+          {t('Remove the owner')}
+        </Action>
+      </div>
+    </Notice>
   );
 }

@@ -19,13 +19,35 @@ interface Letter {
   error?: string;
 }
 
+interface Letters {
+  topic: string;
+  items: Letter[];
+  next?: string;
+}
+
+/** perCall is the most dead letters that one call lists or replays. */
+const perCall = 1000;
+const maxInOneReplay = 100_000;
+
+/** listWaiting returns the dead letters that were not replayed yet. */
+async function listWaiting(queuePath: string) {
+  const waiting: Letter[] = [];
+  let cursor: string | undefined;
+  do {
+    const page: Letters = await call('GET', queuePath + query({ cursor, limit: perCall }));
+    waiting.push(...page.items.filter((letter) => !letter.replayed));
+    cursor = page.next;
+  } while (cursor && waiting.length < maxInOneReplay);
+  return waiting;
+}
+
 export function DeadLettersTab({ connector }: { connector: Details }) {
   const config = usePoll<Config>(path`/connectors/${connector.name}/config`);
   return (
     <Loaded from={config}>
       {(config) =>
         config['errors.deadletterqueue.topic.name'] ? (
-          <Letters connector={connector} />
+          <Queue connector={connector} />
         ) : (
           <Card>
             <Empty>
@@ -41,13 +63,12 @@ export function DeadLettersTab({ connector }: { connector: Details }) {
   );
 }
 
-function Letters({ connector }: { connector: Details }) {
+function Queue({ connector }: { connector: Details }) {
   const queuePath = path`/api/v1/connectors/${connector.name}/dlq`;
   const cursor = parameter('cursor');
-  const page = usePoll<{ topic: string; items: Letter[]; next?: string }>(queuePath + query({ cursor }), 3000);
+  const page = usePoll<Letters>(queuePath + query({ cursor }), 3000);
   const allowed = connector.rights.includes('alter');
   const replay = (letters: Letter[]) => open(<ReplayDialog queuePath={queuePath} letters={letters} />);
-  const waiting = page.data?.items.filter((letter) => !letter.replayed) ?? [];
 
   const origin = ({ topic, partition, offset }: Letter) =>
     topic &&
@@ -68,9 +89,14 @@ function Letters({ connector }: { connector: Details }) {
       </Action>
     </div>
   );
-  const replayAll = waiting.length > 1 && (
-    <Action allowed={allowed} onClick={() => replay(waiting)}>
-      {t('Replay these {count}', { count: waiting.length })}
+  async function replayWaiting() {
+    const waiting = await listWaiting(queuePath);
+    if (!waiting.length) throw new Error(t('All dead letters were replayed before.'));
+    replay(waiting);
+  }
+  const replayAll = Boolean(page.data?.items.length) && (
+    <Action allowed={allowed} onClick={replayWaiting}>
+      {t('Replay all')}
     </Action>
   );
 
@@ -134,11 +160,16 @@ function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Lett
   const again = letters.every((letter) => letter.replayed);
 
   async function submit() {
-    const { items } = await call<{ items: Outcome[] }>('POST', queuePath + '/replay', { ids, topic, force, again });
-    const left = items.filter(({ result }) => result !== 'replayed');
-    if (left.length < items.length) tell(t('Replayed: {count}', { count: items.length - left.length }));
-    setRefused(left);
-    setIDs(left.map(({ id }) => id));
+    const left: Outcome[] = [];
+    for (let done = 0; done < ids.length; done += perCall) {
+      const request = { ids: ids.slice(done, done + perCall), topic, force, again };
+      const { items } = await call<{ items: Outcome[] }>('POST', queuePath + '/replay', request);
+      left.push(...items.filter(({ result }) => result !== 'replayed'));
+      setIDs([...left.map(({ id }) => id), ...ids.slice(done + perCall)]); // so that it goes on here after an error
+    }
+
+    if (left.length < ids.length) tell(t('Replayed: {count}', { count: ids.length - left.length }));
+    setRefused(left.slice(0, 100));
     return !left.length;
   }
 

@@ -71,6 +71,8 @@ interface Reload {
 function ReloadDialog({ name }: { name: string }) {
   const reloadPath = path`/api/v1/connectors/${name}/reload`;
   const [fromSnapshot, setFromSnapshot] = useState(false);
+  const [force, setForce] = useState(false);
+  const [skipsBadRecords, setSkipsBadRecords] = useState(false);
   const [reload, setReload] = useState<Reload>();
   const isUnderWay = reload && !['DONE', 'CANCELLED'].includes(reload.state);
 
@@ -87,7 +89,7 @@ function ReloadDialog({ name }: { name: string }) {
   }, [isUnderWay]);
 
   async function submit() {
-    const request = fromSnapshot ? { from_snapshot: 'auto' } : {};
+    const request = { from_snapshot: fromSnapshot ? 'auto' : undefined, force, skip_bad_records: skipsBadRecords };
     setReload(await (isUnderWay ? call<Reload>('DELETE', reloadPath) : call<Reload>('POST', reloadPath, request)));
     return false;
   }
@@ -95,13 +97,31 @@ function ReloadDialog({ name }: { name: string }) {
   return (
     <Dialog
       title={t('Build the target anew')}
-      action={isUnderWay ? t('Give up') : t('Start')}
+      action={isUnderWay ? t('Cancel the reload') : t('Start')}
       danger={isUnderWay}
+      closeText={t('Close')}
       onSubmit={submit}
     >
       <p>{t('A copy of the sink fills a new target while the old one serves. At the end the new one replaces it.')}</p>
+      <p>{t('The old target may then be deleted. Messages call this a reload.')}</p>
       {!isUnderWay && (
-        <Check label={t('Have the source read its tables again')} value={fromSnapshot} onChange={setFromSnapshot} />
+        <>
+          <Check
+            label={t('Have the source read its tables again (from-snapshot)')}
+            value={fromSnapshot}
+            onChange={setFromSnapshot}
+          />
+          <Check
+            label={t('Skip the records that the sink would skip (skip-bad-records)')}
+            value={skipsBadRecords}
+            onChange={setSkipsBadRecords}
+          />
+          <Check
+            label={t('Even if the new target may lack what the old one has (force)')}
+            value={force}
+            onChange={setForce}
+          />
+        </>
       )}
       {reload && (
         <Notice tone={reload.problem ? 'bad' : 'quiet'}>

@@ -1,0 +1,58 @@
+package herder
+
+import (
+	"maps"
+	"sync"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/runtime/plugins"
+	"github.com/penstockio/penstock/runtime/providers"
+)
+
+// configCache remembers what follows from each connector's configuration. Tools and consoles ask for all statuses every
+// few seconds, and one large configuration must not make that slow.
+type configCache struct {
+	mu      sync.Mutex
+	entries map[string]*configFacts // by connector
+}
+
+// configFacts has what follows from a stored configuration. Each is worked out when it is first needed, and must not be
+// changed.
+type configFacts struct {
+	config map[string]string
+	class  *plugins.ConnectorClass
+	keys   *connectapi.ConfigDef
+
+	keyWarnings func() []string
+	secrets     func() *providers.Resolved
+	masked      func() map[string]string
+}
+
+func (h *Herder) factsOf(name string, config map[string]string) *configFacts {
+	class, keys := h.cfg.Runtime.Plugins().Select(plugins.SelectorOf(config)), h.cfg.Runtime.KeysOf(config)
+	cache := &h.configCache
+	cache.mu.Lock()
+	facts := cache.entries[name]
+	cache.mu.Unlock()
+	if facts != nil && facts.class == class && facts.keys == keys && maps.Equal(facts.config, config) {
+		return facts
+	}
+
+	facts = &configFacts{
+		config:      config,
+		class:       class,
+		keys:        keys,
+		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(h.cfg.Runtime.UnusedKeys(config)) }),
+		secrets:     sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
+		masked:      sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
+	}
+	connectors := len(h.cfg.Configs.Names())
+
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.entries == nil || len(cache.entries) > 2*connectors { // most are of deleted connectors
+		cache.entries = map[string]*configFacts{}
+	}
+	cache.entries[name] = facts
+	return facts
+}
