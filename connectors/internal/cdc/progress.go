@@ -68,8 +68,12 @@ func (p Progress) Describe(left Jobs, metrics map[string]float64) string {
 	if len(left) == 0 {
 		return fmt.Sprintf("finished with %d rows", p.Rows)
 	}
-	return fmt.Sprintf("table %s and %d more; %d of about %d rows, %.0f rows/s, %s left",
-		left[0].Table, len(left)-1, p.Rows, total, rate, time.Duration(secondsLeft)*time.Second)
+	tables := left[0].Table.String()
+	if len(left) > 1 {
+		tables += fmt.Sprintf(" and %d more", len(left)-1)
+	}
+	return fmt.Sprintf("table %s; %d of about %d rows, %.0f rows/s, %s left",
+		tables, p.Rows, total, rate, time.Duration(secondsLeft)*time.Second)
 }
 
 func (p Progress) describeTables(left Jobs, metrics map[string]float64) {
