@@ -332,6 +332,8 @@ func TestChangesAndDenialsAreAudited(t *testing.T) {
 	_, _ = admin.CreateTopic(t.Context(), 1, 1, nil, "bank")
 	_, _ = admin.UpdatePartitions(t.Context(), 3, "bank")
 	_, _ = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("5")}}, "bank")
+	_, _ = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("banana")}}, "bank")
+	_, _ = admin.CreateTopic(t.Context(), 2_000_000, 1, nil, "wide")
 	_, _ = kadm.NewClient(b.client(t, "SASL_PLAINTEXT", as("shop"))).DeleteTopic(t.Context(), "bank")
 	_, _ = admin.DeleteTopic(t.Context(), "bank")
 
@@ -339,6 +341,8 @@ func TestChangesAndDenialsAreAudited(t *testing.T) {
 		`"who":"User:admin","mech":"SCRAM-SHA-256","op":"create","res":"topic:bank","ok":true,"after":{"bank":{"partitions":1}}`,
 		`"before":{"partitions":1},"after":{"partitions":3}`,
 		`"before":{},"after":{"retention.ms":"5"}`,
+		`"op":"alter-configs","res":"topic:bank","ok":false`,
+		`"op":"create","res":"topic:wide","ok":false`,
 		`"who":"User:shop","mech":"SCRAM-SHA-256","req":"DeleteTopics","op":"delete","res":"topic:bank","ok":false`,
 		`"op":"delete","res":"topic:bank","ok":true,"before":{"bank":{"partitions":3`)
 }

@@ -63,6 +63,10 @@ func (w *fakeWorker) CatchUp(context.Context) error {
 
 func (w *fakeWorker) Connectors() []string { return []string{existing, "no-status"} }
 
+func (w *fakeWorker) Summaries() []api.ConnectorSummary {
+	return []api.ConnectorSummary{{Name: existing, FailedTasks: 1}}
+}
+
 func (w *fakeWorker) HasConfig(string, api.Config) bool { return false }
 
 func (w *fakeWorker) Info(name string) (api.ConnectorInfo, error) {

@@ -94,7 +94,7 @@ func (s *Server) newView() *groupView {
 		byTopic := map[string][]*api.ConnectorSummary{}
 		for i, summary := range v.summaries {
 			topics, _ := s.worker.ActiveTopics(summary.Name) // there are none if they are not tracked
-			for _, topic := range topics {
+			for _, topic := range slices.Concat(topics, summary.OwnTopics) {
 				byTopic[topic] = append(byTopic[topic], &v.summaries[i])
 			}
 		}

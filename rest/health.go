@@ -84,18 +84,8 @@ func (s *Server) describeHealthy() string {
 	message := "Worker has completed startup and is ready to handle requests."
 
 	failed, waiting := 0, 0
-	for _, name := range s.worker.Connectors() {
-		status, err := s.worker.Status(name)
-		if err != nil {
-			continue // it has just been created or deleted
-		}
-		for _, task := range status.Tasks {
-			if task.State == api.Failed {
-				failed++
-			} else if task.WaitingFor != "" {
-				waiting++
-			}
-		}
+	for _, summary := range s.worker.Summaries() {
+		failed, waiting = failed+summary.FailedTasks, waiting+summary.WaitingTasks
 	}
 	if failed+waiting > 0 {
 		message += fmt.Sprintf(" Tasks that have failed: %d, that wait for something: %d; "+

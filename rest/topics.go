@@ -95,11 +95,13 @@ func (s *Server) searchTopic(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 	topic := pathParam(c, "topic")
-	sessionOf(c).Record(audit.Check, "topic:"+topic, "its records are read through the REST interface")
 
 	ctx, cancel := requestContext(c)
 	defer cancel()
 	result, err := s.worker.Browser().Search(ctx, topic, search)
+	if err == nil {
+		sessionOf(c).Record(audit.Check, "topic:"+topic, "its records are read through the REST interface")
+	}
 	return success(result), err
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/runtime/deadletter"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/sink"
 )
@@ -93,7 +95,34 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 // historyTopicOf returns the topic with the schema history of a source of database changes.
 func historyTopicOf(cfg map[string]string) string {
 	named := cmp.Or(cfg[historyTopicKey], cfg["database.history.kafka.topic"])
-	return cmp.Or(strings.TrimSpace(named), strings.TrimSpace(cfg[topicPrefixKey])+".schema-history")
+	return cmp.Or(strings.TrimSpace(named), prefixOf(cfg)+".schema-history")
+}
+
+// OwnTopics returns the topics that a connector keeps for itself: those of its schema history, its signals, its offsets
+// and its dead letters. They are not among its active topics. class may be nil. References are not resolved.
+func OwnTopics(cfg map[string]string, class *plugins.ConnectorClass) []string {
+	hasDefaultFor := func(key string) bool {
+		if class == nil || class.IsJava {
+			return false
+		}
+		_, hasKey := class.Config.Key(key)
+		return hasKey
+	}
+
+	history, signals := strings.TrimSpace(cfg[historyTopicKey]), strings.TrimSpace(cfg[signalTopicKey])
+	if hasDefaultFor(historyTopicKey) {
+		history = historyTopicOf(cfg)
+	}
+	if signals == "" && hasDefaultFor(signalTopicKey) {
+		signals = prefixOf(cfg) + "-signal"
+	}
+
+	topics := []string{history, signals, strings.TrimSpace(cfg[offsetTopicKey]), deadletter.TopicOf(cfg)}
+	return slices.DeleteFunc(topics, func(topic string) bool { return topic == "" })
+}
+
+func prefixOf(cfg map[string]string) string {
+	return strings.TrimSpace(cmp.Or(cfg[topicPrefixKey], cfg["database.server.name"]))
 }
 
 // onSameServer returns those of the other connectors that name the same database server.

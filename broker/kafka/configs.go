@@ -352,7 +352,7 @@ func (s *Server) newAlteration(r *request, validateOnly bool) *alteration {
 func (a *alteration) alter(
 	resourceType kmsg.ConfigResourceType, name string, change func(settings map[string]string) error,
 ) error {
-	s, r := a.server, a.request
+	r := a.request
 	resource := configResource{resourceType, name}
 	if a.altered[resource] {
 		return fmt.Errorf("%.250q is named twice in one request: %w", name, kerr.InvalidRequest)
@@ -364,14 +364,7 @@ func (a *alteration) alter(
 		if !r.isAllowed(access.AlterConfigs, access.Topic, name) {
 			return fmt.Errorf("changing settings of topic %.250q: %w", name, kerr.TopicAuthorizationFailed)
 		}
-		r.turn.end()
-		if err := s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), a.audited(name, change)); err != nil {
-			return err
-		}
-		if !a.validateOnly {
-			s.log.Info("topic settings changed", "topic", name, "client", r.session.clientID)
-		}
-		return nil
+		return a.alterTopic(name, change)
 
 	case kmsg.ConfigResourceTypeBroker:
 		if !r.isAllowedOnCluster(access.AlterConfigs) {
@@ -383,15 +376,34 @@ func (a *alteration) alter(
 	return fmt.Errorf("resources of type %d have no settings: %w", resourceType, kerr.InvalidRequest)
 }
 
-// audited returns a function that makes a change of a topic's settings, and writes it into the audit log.
-func (a *alteration) audited(name string, change func(map[string]string) error) func(map[string]string) error {
-	return func(settings map[string]string) error {
+// alterTopic changes the settings of a topic, after it has written that into the audit log.
+func (a *alteration) alterTopic(name string, change func(map[string]string) error) error {
+	s, r := a.server, a.request
+	r.turn.end()
+	end, err := s.awaitChangeTurn(r.ctx, r)
+	if err != nil {
+		return err
+	}
+	defer end()
+
+	isAudited := false
+	err = s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), func(settings map[string]string) error {
 		before := maps.Clone(settings)
 		if err := change(settings); err != nil || a.validateOnly || maps.Equal(before, settings) {
 			return err
 		}
-		return a.request.session.RecordChange("alter-configs", "topic:"+name, before, settings)
+		err := r.session.RecordChange("alter-configs", "topic:"+name, before, settings)
+		isAudited = err == nil
+		return err
+	})
+
+	switch {
+	case isAudited && err != nil:
+		r.session.RecordFailure("alter-configs", "topic:"+name, err.Error())
+	case isAudited:
+		s.log.Info("topic settings changed", "topic", name, "client", r.session.clientID)
 	}
+	return err
 }
 
 // listConfigResources returns the names of the resources that have settings (KIP-1142): topics and this broker.

@@ -58,6 +58,7 @@ type Server struct {
 	checkTurns      userTurns
 	largeBatchTurns userTurns
 	searchTurns     userTurns
+	changeTurns     userTurns // at the lock of all topics
 
 	mu          sync.Mutex
 	conns       map[*conn]struct{}
@@ -90,6 +91,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		responseBudget: newBudget(config.responseMemory(), connAllowance),
 		fetchBudget:    fetchBudget{size: fetchMemory, minimum: minFetchMemory},
 		turns:          newHandlerTurns(),
+		changeTurns:    userTurns{size: 1},
 		conns:          map[*conn]struct{}{},
 		connsByUser:    map[string]int{},
 		accounts:       accounts{paidAt: map[string]time.Time{}},

@@ -80,8 +80,29 @@ func (s *Server) createTopics(r *request) kmsg.Response {
 	return resp
 }
 
+// awaitChangeTurn lets only one request of each user wait for the lock of all topics. Otherwise a user with many
+// connections could make everybody else wait for minutes. Unless it returns an error, end has to be called.
+func (s *Server) awaitChangeTurn(ctx context.Context, r *request) (end func(), err error) {
+	user := r.session.limitedUser()
+	if s.access.IsOpen() || user == "" {
+		return func() {}, nil
+	}
+
+	turn := s.changeTurns.of(user)
+	if err := awaitPlace(ctx, turn); err != nil {
+		return nil, fmt.Errorf("waiting for the user's earlier topic changes: %w: %w", err, kerr.RequestTimedOut)
+	}
+	return func() { <-turn }, nil
+}
+
 // createAudited creates topics, after it has written those that do not exist yet into the audit log.
 func (s *Server) createAudited(ctx context.Context, r *request, specs []topic.Spec, mode topic.Mode) []topic.CreateResult {
+	end, err := s.awaitChangeTurn(ctx, r)
+	if err != nil {
+		return slices.Repeat([]topic.CreateResult{{Err: err}}, len(specs))
+	}
+	defer end()
+
 	states := map[string]topicState{}
 	for _, spec := range specs {
 		if mode == topic.Apply && s.topics.Get(spec.Name) == nil && topic.CheckName(spec.Name) == nil {
@@ -94,7 +115,14 @@ func (s *Server) createAudited(ctx context.Context, r *request, specs []topic.Sp
 			return slices.Repeat([]topic.CreateResult{{Err: err}}, len(specs))
 		}
 	}
-	return s.topics.Create(s.limitPartitions(ctx, r), specs, mode)
+
+	results := s.topics.Create(s.limitPartitions(ctx, r), specs, mode)
+	for i, result := range results {
+		if _, isAudited := states[specs[i].Name]; isAudited && result.Err != nil {
+			r.session.RecordFailure("create", "topic:"+specs[i].Name, result.Err.Error())
+		}
+	}
+	return results
 }
 
 // limitPartitions returns the context for a change that adds partitions.
@@ -107,6 +135,12 @@ func (s *Server) limitPartitions(ctx context.Context, r *request) context.Contex
 
 // deleteAudited deletes topics, after it has written that into the audit log.
 func (s *Server) deleteAudited(ctx context.Context, r *request, ids []topic.ID) []error {
+	end, err := s.awaitChangeTurn(ctx, r)
+	if err != nil {
+		return slices.Repeat([]error{err}, len(ids))
+	}
+	defer end()
+
 	states := map[string]topicState{}
 	for _, id := range ids {
 		if t := s.topics.GetByID(id); t != nil {
@@ -347,7 +381,13 @@ func (s *Server) growTopic(ctx context.Context, r *request, reqTopic *kmsg.Creat
 	}
 
 	ctx = s.limitPartitions(ctx, r)
-	err := s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.ValidateOnly)
+	end, err := s.awaitChangeTurn(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer end()
+
+	err = s.topics.CreatePartitions(ctx, name, reqTopic.Count, topic.ValidateOnly)
 	if err != nil || req.ValidateOnly || t == nil {
 		return err
 	}

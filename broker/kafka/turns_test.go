@@ -237,3 +237,20 @@ func TestDeletingTopicsReservesMemoryForTheirSettingsInTheAuditLog(t *testing.T)
 		t.Errorf("%d bytes are reserved for a setting of %d", reserved, len(long))
 	}
 }
+
+func TestOnlyOneRequestOfAUserWaitsToChangeTopics(t *testing.T) {
+	s := newTurnServer(t)
+	await := func(user string) error {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		identity := s.access.NewSession(access.Origin{}, access.Identity{User: user})
+		_, err := s.awaitChangeTurn(ctx, &request{session: &session{Session: identity}})
+		return err
+	}
+
+	first, second, ofOther := await("shop"), await("shop"), await("bank")
+
+	if first != nil || second == nil || ofOther != nil {
+		t.Errorf("got %v, %v and %v", first, second, ofOther)
+	}
+}

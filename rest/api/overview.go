@@ -21,9 +21,11 @@ type ConnectorSummary struct {
 	Tasks        int  `json:"tasks"`
 	RunningTasks int  `json:"running_tasks"`
 	FailedTasks  int  `json:"failed_tasks"`
+	WaitingTasks int  `json:"-"`
 	HasWarnings  bool `json:"has_warnings,omitempty"` // about its data
 
-	Owner string `json:"-"` // "" if it has none
+	Owner     string   `json:"-"` // "" if it has none
+	OwnTopics []string `json:"-"` // such as that of its schema history
 
 	// Workers has the number of its tasks on each worker. The worker of the connector itself is always there.
 	Workers map[string]int `json:"-"`

@@ -15,7 +15,10 @@ import (
 // batch. It keeps the records before that batch, and fetches the rest again.
 type fetchBudget struct {
 	kgo.Decompressor
-	used atomic.Int64 // since the last answer
+
+	// Since the last answer:
+	used    atomic.Int64 // bytes of records
+	decoded atomic.Int64 // what they take besides; see decodingMemory
 }
 
 var errFetchIsCut = errors.New("the rest of the fetch is too large for now")
@@ -24,22 +27,19 @@ var errFetchIsCut = errors.New("the rest of the fetch is too large for now")
 func (b *fetchBudget) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if key == kmsg.Fetch.Int16() {
 		b.used.Store(0)
+		b.decoded.Store(0)
 	}
 }
 
 // Decompress returns the records of a batch.
 func (b *fetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	const usualRatio = 16 // up to which it is not worth counting the records
-
-	if b.used.Load() >= MaxDecompressed {
+	if max(b.used.Load(), b.decoded.Load()) >= MaxDecompressed {
 		return nil, errFetchIsCut
 	}
 
 	records, err := b.Decompressor.Decompress(compressed, codec)
 	b.used.Add(int64(len(records)))
-	if len(records) > usualRatio*len(compressed) {
-		b.used.Add(decodingMemory(records))
-	}
+	b.decoded.Add(decodingMemory(records))
 	return records, err
 }
 

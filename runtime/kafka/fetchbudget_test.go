@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"encoding/binary"
 	"log/slog"
 	"testing"
 	"time"
@@ -51,5 +52,30 @@ func TestAFetchOfManyLargeBatchesComesInPartsAndLosesNothing(t *testing.T) {
 			}
 			next++
 		}
+	}
+}
+
+// unchanged is a decompressor for batches that have not become smaller.
+type unchanged struct{}
+
+func (unchanged) Decompress(batch []byte, _ kgo.CompressionCodecType) ([]byte, error) {
+	return batch, nil
+}
+
+func TestHeadersCountHoweverBadlyTheyAreCompressed(t *testing.T) {
+	const headers = 450_000
+	record := append(binary.AppendVarint([]byte{0, 0, 0, 1, 1}, headers), make([]byte, 2*headers)...)
+	batch := append(binary.AppendVarint(nil, int64(len(record))), record...)
+	limit := fetchBudget{Decompressor: unchanged{}}
+
+	batches := 0
+	for ; ; batches++ {
+		if _, err := limit.Decompress(batch, kgo.CodecZstd); err != nil {
+			break
+		}
+	}
+
+	if want := MaxDecompressed/(headers*headerMemory) + 1; batches != want {
+		t.Errorf("a fetch has %d batches, want %d", batches, want)
 	}
 }

@@ -175,7 +175,7 @@ func (c *Clients) readRanges(ctx context.Context, read topicRead, each func(*kgo
 	client, err := c.Internal("read-"+topic,
 		selection,
 		kgo.MetadataMaxAge(5*time.Second),
-		kgo.FetchMaxBytes(int32(c.account.BufferSize(maxRequestBytes/2))),
+		kgo.FetchMaxBytes(int32(c.account.BufferSize(maxFetchPerBroker))), // decoded, they can take 32 times as much
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords()) // the last record may be one, and its offset shows that the end was reached

@@ -1,6 +1,8 @@
 package herder
 
 import (
+	"cmp"
+	"hash/maphash"
 	"maps"
 	"sync"
 
@@ -17,7 +19,7 @@ type configCache struct {
 }
 
 // configFacts has what follows from a stored configuration. Each is worked out when it is first needed, and must not be
-// changed.
+// changed. It is safe for concurrent use.
 type configFacts struct {
 	config map[string]string
 	class  *plugins.ConnectorClass
@@ -26,6 +28,33 @@ type configFacts struct {
 	keyWarnings func() []string
 	secrets     func() *providers.Resolved
 	masked      func() map[string]string
+
+	mu     sync.Mutex
+	traces map[uint64]string // without secrets, by the hash of the original; "" if that has none
+}
+
+var traceSeed = maphash.MakeSeed()
+
+// hide returns a trace without the secrets of the configuration. It remembers maxTraces results at most.
+func (f *configFacts) hide(trace string, maxTraces int) string {
+	hash := maphash.String(traceSeed, trace)
+	f.mu.Lock()
+	shown, isKnown := f.traces[hash]
+	f.mu.Unlock()
+
+	if !isKnown {
+		if shown = f.secrets().Hide(trace); shown == trace {
+			shown = ""
+		}
+
+		f.mu.Lock()
+		if f.traces == nil || len(f.traces) >= maxTraces {
+			f.traces = map[uint64]string{}
+		}
+		f.traces[hash] = shown
+		f.mu.Unlock()
+	}
+	return cmp.Or(shown, trace)
 }
 
 func (h *Herder) factsOf(name string, config map[string]string) *configFacts {

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 // A configuration is stored with its owner and with its secrets sealed. Users see it without the one, and with masks in place of
@@ -54,11 +55,12 @@ func (h *Herder) shownTaskConfig(name string, task, connector map[string]string)
 }
 
 // shownTrace returns the trace of a failure without secrets. A Java worker, or an earlier version, may have written it.
-func (h *Herder) shownTrace(name string, trace *string, stored map[string]string) string {
-	if trace == nil {
+func (h *Herder) shownTrace(name, trace string, connector topics.Connector) string {
+	if trace == "" {
 		return ""
 	}
-	return h.factsOf(name, stored).secrets().Hide(*trace)
+	const room = 100 // for the connector's own trace, and for its events
+	return h.factsOf(name, connector.Config).hide(trace, 2*len(connector.Tasks)+room)
 }
 
 // limitedCaller returns the session of the user who has made a call, or nil if the caller may do everything.

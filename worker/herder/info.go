@@ -68,6 +68,7 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	}
 
 	info := h.states(name, connector, status)
+	h.hideSecrets(&info, connector)
 	info.Warnings = append(h.keyWarnings(name, connector.Config), h.pipelineWarnings(name, connector.Config)...)
 	if status.Warning != "" {
 		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
@@ -101,7 +102,7 @@ func (h *Herder) states(name string, connector topics.Connector, status topics.S
 			State:       api.State(status.State),
 			WorkerID:    status.WorkerID,
 			Version:     cmp.Or(status.Version, installed),
-			Trace:       h.shownTrace(name, status.Trace, connector.Config),
+			Trace:       textOf(status.Trace),
 			NextRestart: formatTime(status.NextRestart),
 		},
 		Tasks: []api.TaskState{},
@@ -121,7 +122,7 @@ func (h *Herder) states(name string, connector topics.Connector, status topics.S
 			State:           api.State(task.State),
 			WorkerID:        task.WorkerID,
 			Version:         cmp.Or(task.Version, installed),
-			Trace:           h.shownTrace(name, task.Trace, connector.Config),
+			Trace:           textOf(task.Trace),
 			RestartAttempts: task.RestartAttempts,
 			NextRestart:     formatTime(task.NextRestart),
 			FailedRecord:    task.FailedRecord,
@@ -133,6 +134,21 @@ func (h *Herder) states(name string, connector topics.Connector, status topics.S
 		})
 	}
 	return info
+}
+
+func textOf(trace *string) string {
+	if trace == nil {
+		return ""
+	}
+	return *trace
+}
+
+// hideSecrets has to be called for what states returns, before that is shown.
+func (h *Herder) hideSecrets(info *api.StateInfo, connector topics.Connector) {
+	info.Connector.Trace = h.shownTrace(info.Name, info.Connector.Trace, connector)
+	for i := range info.Tasks {
+		info.Tasks[i].Trace = h.shownTrace(info.Name, info.Tasks[i].Trace, connector)
+	}
 }
 
 // explainSharedFailures adds a line to the traces of tasks that have failed at the same record.

@@ -50,6 +50,8 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 	status, _ := h.cfg.Statuses.Connector(name)
 	status.State = cmp.Or(status.State, string(api.Unassigned))
 	states := h.states(name, connector, status)
+	keepFirstTrace(states.Tasks)
+	h.hideSecrets(&states, connector)
 
 	summary := api.ConnectorSummary{
 		Name:            name,
@@ -64,11 +66,16 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		Owner:           runtime.OwnerOf(connector.Config).User,
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
-	if class := h.cfg.Runtime.Plugins().Lookup(connector.Config["connector.class"]); class != nil {
+	class := h.cfg.Runtime.Plugins().Lookup(connector.Config["connector.class"])
+	if class != nil {
 		summary.Plugin = class.Name
 	}
+	summary.OwnTopics = runtime.OwnTopics(connector.Config, class)
 	for _, task := range states.Tasks {
 		summary.Workers[task.WorkerID]++
+		if task.State != api.Failed && task.WaitingFor != "" {
+			summary.WaitingTasks++
+		}
 		summary.HasWarnings = summary.HasWarnings || task.Warning != ""
 	}
 
@@ -84,6 +91,16 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 	return summary, states, exists
 }
 
+// keepFirstTrace removes the traces that a summary does not need. Hiding the secrets in all of them can take seconds.
+func keepFirstTrace(tasks []api.TaskState) {
+	first := slices.IndexFunc(tasks, func(t api.TaskState) bool { return t.State == api.Failed && !t.IsOutdated })
+	for i := range tasks {
+		if i != first {
+			tasks[i].Trace = ""
+		}
+	}
+}
+
 // Events returns the recent changes in the status of a connector, the newest first.
 func (h *Herder) Events(name string) []api.Event {
 	connector, _ := h.cfg.Configs.Get(name)
@@ -95,7 +112,7 @@ func (h *Herder) Events(name string) []api.Event {
 			event.Task = &e.Task
 		}
 		if e.Reason != "" {
-			event.Reason = policy.CutAtWord(h.shownTrace(name, &e.Reason, connector.Config), maxSummaryReason)
+			event.Reason = policy.CutAtWord(h.shownTrace(name, e.Reason, connector), maxSummaryReason)
 		}
 		events = append(events, event)
 	}

@@ -96,6 +96,36 @@ test('a sink needs only its database, and the rows arrive', async () => {
   await eventually(countIn('shop_shop_orders'), '1000');
 });
 
+test('the topics that a connector keeps for itself name it', async () => {
+  for (const topic of ['shop.schema-history', 'shop-signal']) {
+    await api('POST', `/api/v1/topics/${topic}`, {}).catch(() => {}); // the source may have created it
+    await visit(`topics/${topic}/connectors`);
+    await page.getByRole('table').getByRole('link', { name: 'shop', exact: true }).waitFor();
+  }
+});
+
+test('a sink follows changes whatever transforms its source has', async () => {
+  const draftAfter = async (type, plugin) => {
+    const config = { ...(await api('GET', '/connectors/shop/config')), 'database.password': 'penstock' };
+    const own = { name: 'other', 'topic.prefix': 'other', transforms: 'a', 'transforms.a.type': type };
+    await api('POST', '/connectors', { name: 'other', initial_state: 'STOPPED', config: { ...config, ...own } });
+    await visit(`new/${plugin}?for=other`);
+    await page.getByText('JSON', { exact: true }).click();
+    const draft = JSON.parse(await page.locator('textarea.json').inputValue());
+    await visit('connectors');
+    await api('DELETE', '/connectors/other');
+    return draft.config ?? draft;
+  };
+
+  const jdbc = await draftAfter('ExtractNewRecordState', 'jdbc-sink');
+  const ofRows = await draftAfter('ExtractNewRecordState', 'elasticsearch');
+  const ofEnvelopes = await draftAfter('TimestampRouter', 'elasticsearch');
+
+  assert.deepEqual([jdbc['delete.enabled'], jdbc['topics.regex']], ['true', 'other\\..+\\..+']);
+  assert.deepEqual([ofRows['behavior.on.null.values'], ofRows.transforms], ['DELETE', undefined]);
+  assert.deepEqual([ofEnvelopes.transforms, ofEnvelopes['topics.regex']], ['unwrap', undefined]);
+});
+
 test('a pasted configuration becomes a connector', async () => {
   const config = {
     'connector.class': 'datagen',

@@ -162,7 +162,7 @@ export const chinese = {
   'No alert is firing.': '当前没有告警。',
   'No answer': '无响应',
   'No connector has a problem.': '所有连接器都正常。',
-  'No connector has used this topic.': '没有连接器使用过此主题。',
+  'No connector that you may see is known to use this topic.': '你可见的连接器中，没有已知使用此主题的。',
   'No connector writes these topics.': '没有连接器写入这些主题。',
   'No line of the log was changed or removed.': '日志中没有任何一行被修改或删除。',
   'No plugin is installed. Copy one into the folder that plugin.path names.':
@@ -311,7 +311,7 @@ export const chinese = {
     '警告将被清除，带有警告的任务会重启。这不会修复任何数据。',
   'The whole message': '完整信息',
   'There are no connectors yet.': '还没有连接器。',
-  'There are no consumer groups. Each sink has one.': '没有消费者组。每个目标端连接器都有一个。',
+  'There are no consumer groups that you may see. Each sink has one.': '没有你可见的消费者组。每个目标端都有一个。',
   'There are no rules, so only super users may do something.': '没有规则，因此只有超级用户可以操作。',
   'There is no such page.': '页面不存在。',
   'These connectors use it: {names}': '以下连接器在使用它：{names}',

@@ -78,12 +78,11 @@ const copyOfChanges: Record<string, Config> = {
     'auto.evolve': 'true',
   },
   elasticsearch: {
-    'write.method': 'UPSERT',
     'behavior.on.null.values': 'DELETE',
-    transforms: 'unwrap',
-    'transforms.unwrap.type': 'io.debezium.transforms.ExtractNewRecordState',
   },
 };
+
+const unwrap = { transforms: 'unwrap', 'transforms.unwrap.type': 'io.debezium.transforms.ExtractNewRecordState' };
 
 /** Source is a source for which a sink is made. */
 export interface Source {
@@ -100,11 +99,23 @@ export function sinkFor(source: Source, plugin: string): Config {
     if (/^(key|value)\.converter/.test(key) && !value.includes(hidden)) draft[key] = value;
   }
 
-  const prefix = `${source.config['topic.prefix']}.`;
-  const hasRoutes = Boolean(source.config.transforms);
-  if (source.plugin !== 'mysql' || hasRoutes) {
-    const isOfData = (topic: string) => !/^__|schema.?history/.test(topic) && `${topic}.` !== prefix;
-    return withValue(draft, 'topics', source.topics.filter(isOfData).join(','));
+  const { config } = source;
+  const steps = splitList(config.transforms).map((alias) => `transforms.${alias}.`);
+  const unwraps = (step: string) => /ExtractNewRecordState$|UnwrapFromEnvelope$/.test(config[step + 'type']?.trim());
+  const sendsChanges = source.plugin === 'mysql' || /^io\.debezium\.connector\.(?!mongodb)/.test(source.plugin);
+  if (sendsChanges) {
+    Object.assign(draft, copyOfChanges[plugin], plugin === 'elasticsearch' && !steps.some(unwraps) && unwrap);
   }
-  return { ...draft, 'topics.regex': prefix.replaceAll('.', '\\.') + '.+\\..+', ...copyOfChanges[plugin] };
+
+  // A pattern also finds later tables, but any other transform may choose other topics.
+  const prefix = `${config['topic.prefix'] ?? config['database.server.name']}.`;
+  const keepsTopics = steps.every((step) => unwraps(step) && !config[step + 'route.by.field']);
+  if (sendsChanges && keepsTopics && !config['topic.delimiter']) {
+    return { ...draft, 'topics.regex': prefix.replaceAll('.', '\\.') + '.+\\..+' };
+  }
+
+  const history = config['schema.history.internal.kafka.topic'] ?? config['database.history.kafka.topic'];
+  const isOfData = (topic: string) =>
+    !/^__|schema.?history/.test(topic) && topic !== history && ![prefix, prefix + 'transaction.'].includes(`${topic}.`);
+  return withValue(draft, 'topics', source.topics.filter(isOfData).join(','));
 }

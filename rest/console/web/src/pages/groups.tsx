@@ -50,7 +50,7 @@ export function GroupsPage() {
             <Table
               rows={items}
               keyOf={(group) => group.name}
-              empty={q ? t('Nothing matches.') : t('There are no consumer groups. Each sink has one.')}
+              empty={q ? t('Nothing matches.') : t('There are no consumer groups that you may see. Each sink has one.')}
               columns={[
                 { title: t('Name'), cell: ({ name }) => <Name text={name} href={link('groups', name)} /> },
                 { title: t('State'), width: '13rem', cell: (group) => <GroupState state={group.state} /> },

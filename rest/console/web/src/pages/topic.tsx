@@ -64,7 +64,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
               <Card>
                 <Table
                   rows={topic.connectors}
-                  empty={t('No connector has used this topic.')}
+                  empty={t('No connector that you may see is known to use this topic.')}
                   columns={[{ title: t('Connector'), cell: (name) => <ConnectorName name={name} /> }]}
                 />
               </Card>
