@@ -434,10 +434,11 @@ func mayReadLogs(g *guardedCall) error {
 // mayDescribePlugin lets those see the keys of classes who may use some class. A class has several names, which only the worker
 // knows.
 func mayDescribePlugin(g *guardedCall) error {
-	if g.session.IsAllowedAny(access.Describe, access.Plugin) {
+	mayDescribeAll := g.session.IsAllowed(access.Describe, access.Cluster, access.ClusterName)
+	if mayDescribeAll || g.session.IsAllowedAny(access.Describe, access.Plugin) {
 		return nil
 	}
-	return g.require(access.Describe, access.Cluster, access.ClusterName)
+	return g.require(access.Describe, access.Plugin, pathParam(g.c, "class")) // the smaller right is the one to ask for
 }
 
 // mayValidate needs the right to store the configuration, since a validation connects to the servers that it names.

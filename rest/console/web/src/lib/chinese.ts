@@ -172,7 +172,7 @@ export const chinese = {
   'No record has passed yet.': '还没有记录经过。',
   'No record was found.': '没有找到记录。',
   'No running sink is behind.': '运行中的目标端都没有积压。',
-  'No schema is registered yet.': '还没有注册 Schema。',
+  'No schema that you may see is registered yet.': '还没有注册你可见的 Schema。',
   'No tasks': '无任务',
   'Not all of them say where they came from.': '其中有些没有记录来源。',
   'Not replayed': '未重放',

@@ -37,7 +37,7 @@ export function SchemasPage() {
             <Table
               rows={found.slice(offset, offset + pageSize)}
               keyOf={(name) => name}
-              empty={parameter('q') ? t('Nothing matches.') : t('No schema is registered yet.')}
+              empty={parameter('q') ? t('Nothing matches.') : t('No schema that you may see is registered yet.')}
               columns={[{ title: t('Subject'), cell: (name) => <Name text={name} href={link('schemas', name)} /> }]}
             />
             <Pager total={found.length} />
