@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strings"
@@ -438,7 +439,7 @@ func mayDescribePlugin(g *guardedCall) error {
 	if mayDescribeAll || g.session.IsAllowedAny(access.Describe, access.Plugin) {
 		return nil
 	}
-	return g.require(access.Describe, access.Plugin, pathParam(g.c, "class")) // the smaller right is the one to ask for
+	return g.require(access.Describe, access.Plugin, cmp.Or(pathParam(g.c, "class"), access.Any)) // the smaller right is the one to ask for
 }
 
 // mayValidate needs the right to store the configuration, since a validation connects to the servers that it names.

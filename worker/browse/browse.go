@@ -23,6 +23,9 @@ const (
 	// one user make three.
 	maxCalls = 4
 
+	// maxSearches is how many of them may be searches, which take the most time and memory. One user can make one.
+	maxSearches = 2
+
 	// maxPartitions is how many partitions an answer lists, and a search reads.
 	maxPartitions = 1000
 )
@@ -40,13 +43,13 @@ type Config struct {
 // Browser is safe for concurrent use. The context of each call has the caller's session. Errors may have a kind; see
 // package errs.
 type Browser struct {
-	cfg   Config
-	calls *semaphore.Weighted
+	cfg             Config
+	calls, searches *semaphore.Weighted
 }
 
 // New returns a browser. It connects for each call, and so needs no closing.
 func New(cfg Config) *Browser {
-	return &Browser{cfg: cfg, calls: semaphore.NewWeighted(maxCalls)}
+	return &Browser{cfg: cfg, calls: semaphore.NewWeighted(maxCalls), searches: semaphore.NewWeighted(maxSearches)}
 }
 
 // Selection is a part of a sorted list.

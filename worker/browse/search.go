@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -67,6 +68,11 @@ func (b *Browser) Search(ctx context.Context, topic string, search api.Search) (
 	if err := b.refuseInternal(topic); err != nil {
 		return api.SearchResult{}, err
 	}
+
+	if err := b.searches.Acquire(ctx, 1); err != nil {
+		return api.SearchResult{}, fmt.Errorf("waiting for other searches: %w", err)
+	}
+	defer b.searches.Release(1)
 
 	return withAdmin(ctx, b, func(admin *kadm.Client) (result api.SearchResult, err error) {
 		c, err := findCursor(ctx, admin, topic, search)
