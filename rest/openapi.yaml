@@ -1685,7 +1685,7 @@ components:
         tasks: {type: integer}
         running_tasks: {type: integer}
         failed_tasks: {type: integer}
-        has_warnings: {type: boolean}
+        warning: {type: string, description: "The beginning of its latest lasting warning, or else of the first one of a task"}
 
     ConnectorPage:
       type: object

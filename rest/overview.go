@@ -126,7 +126,7 @@ func (s *Server) getOverview(c *gin.Context) (response, error) {
 	}
 
 	overview.Troubled = firstOf(visible, summaryOrders["health"], func(summary *api.ConnectorSummary) bool {
-		return summary.Reason != "" || summary.HasWarnings
+		return summary.Reason != "" || summary.Warning != ""
 	})
 	overview.Behind = firstOf(visible, summaryOrders["lag"], func(summary *api.ConnectorSummary) bool {
 		return orZero(summary.Lag) > 0

@@ -18,11 +18,13 @@ type ConnectorSummary struct {
 	ConnectorHealth
 	Traffic
 
-	Tasks        int  `json:"tasks"`
-	RunningTasks int  `json:"running_tasks"`
-	FailedTasks  int  `json:"failed_tasks"`
-	WaitingTasks int  `json:"-"`
-	HasWarnings  bool `json:"has_warnings,omitempty"` // about its data
+	Tasks        int `json:"tasks"`
+	RunningTasks int `json:"running_tasks"`
+	FailedTasks  int `json:"failed_tasks"`
+	WaitingTasks int `json:"-"`
+
+	// Warning is the beginning of its latest lasting warning, or else of the first one of a task.
+	Warning string `json:"warning,omitempty"`
 
 	Owner     string   `json:"-"` // "" if it has none
 	OwnTopics []string `json:"-"` // such as that of its schema history

@@ -1,6 +1,24 @@
 package console
 
-import "testing"
+import (
+	"regexp"
+	"testing"
+)
+
+// A build gives the script a new name, which is easily left out of a commit.
+func TestThePageNamesOnlyFilesThatExist(t *testing.T) {
+	page, _ := dist.ReadFile("dist/index.html")
+	names := regexp.MustCompile(`assets/[^"]+`).FindAllString(string(page), -1)
+
+	for _, name := range names {
+		if _, err := dist.ReadFile("dist/" + name); err != nil {
+			t.Error(err)
+		}
+	}
+	if len(names) < 2 {
+		t.Errorf("the page names only %v", names)
+	}
+}
 
 func TestAllFilesTogetherAreSmall(t *testing.T) {
 	size := 0

@@ -17,6 +17,7 @@ import (
 
 const (
 	maxSummaryReason  = 1000 // bytes
+	maxSummaryWarning = 300
 	maxSnapshotTables = 30
 )
 
@@ -62,7 +63,6 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		Tasks:           len(connector.Tasks),
 		RunningTasks:    states.CountTasks(api.Running),
 		FailedTasks:     states.CountTasks(api.Failed),
-		HasWarnings:     len(h.cfg.Statuses.Warnings(name)) > 0,
 		Owner:           runtime.OwnerOf(connector.Config).User,
 		Workers:         map[string]int{status.WorkerID: 0},
 	}
@@ -71,13 +71,17 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		summary.Plugin = class.Name
 	}
 	summary.OwnTopics = runtime.OwnTopics(connector.Config, class)
+	if lasting := h.cfg.Statuses.Warnings(name); len(lasting) > 0 {
+		summary.Warning = lasting[len(lasting)-1].Text
+	}
 	for _, task := range states.Tasks {
 		summary.Workers[task.WorkerID]++
 		if task.State != api.Failed && task.WaitingFor != "" {
 			summary.WaitingTasks++
 		}
-		summary.HasWarnings = summary.HasWarnings || task.Warning != ""
+		summary.Warning = cmp.Or(summary.Warning, task.Warning)
 	}
+	summary.Warning, _, _ = strings.Cut(policy.CutAtWord(summary.Warning, maxSummaryWarning), "\n")
 
 	// Tasks have no state before their first start, and the connector has not said yet that it makes none.
 	lacksStates := len(states.Tasks) < len(connector.Tasks) || connector.AppliedConfig == nil

@@ -193,6 +193,8 @@ test('a dead letter is shown and replayed', async () => {
   await keyboard.button('Replay');
   await page.locator('.badge', { hasText: 'Replayed' }).waitFor();
   await eventually(countIn('shop_shop_products'), '4');
+  await keyboard.button('Go to the first that waits');
+  await see('All dead letters were replayed before.');
 });
 
 test('a change keeps the password, and the record that then fails can be seen and skipped', async () => {

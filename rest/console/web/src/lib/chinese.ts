@@ -95,6 +95,7 @@ export const chinese = {
   'Furthest behind': '积压最多',
   'Go on after a record that fails, and keep it as a dead letter that can be replayed':
     '记录失败后继续运行，并把它保存为可重放的死信',
+  'Go to the first that waits': '跳到第一条未重放的',
   Groups: '消费者组',
   'Have the source read its tables again (from-snapshot)': '让源端重新读取其表（from-snapshot）',
   Header: '消息头',
@@ -106,7 +107,6 @@ export const chinese = {
   'It goes on by itself when the cause is gone.': '原因消除后会自动继续。',
   'It has no tasks.': '没有任务。',
   'It has stored no offsets yet.': '还没有保存偏移量。',
-  'It has warnings.': '有警告。',
   'It is started again at {time}.': '将于 {time} 自动重启。',
   'It may then use all topics and secrets that no rule denies. Look at its configuration first. Only a super user can do this.':
     '之后它可以使用所有未被规则拒绝的主题和密钥。请先检查其配置。只有超级用户可以这样做。',
@@ -313,6 +313,7 @@ export const chinese = {
   'There are no connectors yet.': '还没有连接器。',
   'There are no consumer groups that you may see. Each sink has one.': '没有你可见的消费者组。每个目标端都有一个。',
   'There are no rules, so only super users may do something.': '没有规则，因此只有超级用户可以操作。',
+  'There are no topics that you may see.': '没有你可见的主题。',
   'There is no such page.': '页面不存在。',
   'These connectors use it: {names}': '以下连接器在使用它：{names}',
   'This connector keeps no dead letters.': '此连接器不保存死信。',

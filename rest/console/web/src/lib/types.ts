@@ -41,7 +41,7 @@ export interface Summary extends Traffic {
   tasks: number;
   running_tasks: number;
   failed_tasks: number;
-  has_warnings?: boolean;
+  warning?: string;
 }
 
 export interface Task {

@@ -20,7 +20,7 @@ export const actions = {
   Delete: (name: string) => call('DELETE', path`/connectors/${name}`),
 } satisfies Partial<Record<Text, unknown>>;
 
-export const reasonOf = (c: Summary) => c.reason ?? (c.has_warnings ? t('It has warnings.') : '');
+export const reasonOf = (c: Summary) => c.reason ?? c.warning ?? '';
 
 export const NewConnectorLink = () =>
   session.value!.may_create ? (

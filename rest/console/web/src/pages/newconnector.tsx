@@ -102,8 +102,8 @@ async function firstDraft(plugin: string): Promise<Config> {
     return sinkFor({ ...details, config: await configOf(source) }, plugin);
   }
   if (copy) {
-    const withoutSecrets = Object.entries(await configOf(copy)).filter(([, value]) => !value.includes(hidden));
-    return { ...Object.fromEntries(withoutSecrets), name: `${copy}-copy` };
+    const isKept = ([key, value]: [string, string]) => !value.includes(hidden) && key !== 'errors.skip.records';
+    return { ...Object.fromEntries(Object.entries(await configOf(copy)).filter(isKept)), name: `${copy}-copy` };
   }
 
   const draft = pasted?.['connector.class'] === plugin ? pasted : { 'connector.class': plugin };

@@ -49,7 +49,7 @@ export function TopicsPage() {
             <Table
               rows={items}
               keyOf={(topic) => topic.name}
-              empty={t('Nothing matches.')}
+              empty={q ? t('Nothing matches.') : t('There are no topics that you may see.')}
               columns={[
                 { title: t('Name'), cell: ({ name }) => <Name text={name} href={link('topics', name)} /> },
                 {

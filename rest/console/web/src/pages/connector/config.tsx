@@ -89,17 +89,19 @@ function Owner({ owner, configPath }: { owner: string; configPath: string }) {
     );
 
   return (
-    <Notice tone="quiet">
-      <p>
-        {t('It runs with the rights of its owner {owner}, who has changed it last without being a super user.', {
-          owner,
-        })}
-      </p>
-      <div class="buttons">
-        <Action allowed={mayOnCluster('alter')} onClick={askToRemove}>
-          {t('Remove the owner')}
-        </Action>
-      </div>
-    </Notice>
+    <div class="editor">
+      <Notice tone="quiet">
+        <p>
+          {t('It runs with the rights of its owner {owner}, who has changed it last without being a super user.', {
+            owner,
+          })}
+        </p>
+        <div class="buttons">
+          <Action allowed={mayOnCluster('alter')} onClick={askToRemove}>
+            {t('Remove the owner')}
+          </Action>
+        </div>
+      </Notice>
+    </div>
   );
 }

@@ -29,15 +29,16 @@ interface Letters {
 const perCall = 1000;
 const maxInOneReplay = 100_000;
 
-/** listWaiting returns the dead letters that were not replayed yet. */
-async function listWaiting(queuePath: string) {
+/** listWaiting returns dead letters that were not replayed, until it has enough. It fails if there are none. */
+async function listWaiting(queuePath: string, enough: number, cursor?: string) {
   const waiting: Letter[] = [];
-  let cursor: string | undefined;
   do {
     const page: Letters = await call('GET', queuePath + query({ cursor, limit: perCall }));
     waiting.push(...page.items.filter((letter) => !letter.replayed));
     cursor = page.next;
-  } while (cursor && waiting.length < maxInOneReplay);
+  } while (cursor && waiting.length < enough);
+
+  if (!waiting.length) throw new Error(t('All dead letters were replayed before.'));
   return waiting;
 }
 
@@ -89,21 +90,21 @@ function Queue({ connector }: { connector: Details }) {
       </Action>
     </div>
   );
-  async function replayWaiting() {
-    const waiting = await listWaiting(queuePath);
-    if (!waiting.length) throw new Error(t('All dead letters were replayed before.'));
-    replay(waiting);
-  }
-  const replayAll = Boolean(page.data?.items.length) && (
-    <Action allowed={allowed} onClick={replayWaiting}>
-      {t('Replay all')}
-    </Action>
+  const items = page.data?.items ?? [];
+  const skipReplayed = async () => setParameters({ cursor: (await listWaiting(queuePath, 1, cursor))[0].id });
+  const actions = items.length > 0 && (
+    <div class="actions">
+      {items[0].replayed && <Action onClick={skipReplayed}>{t('Go to the first that waits')}</Action>}
+      <Action allowed={allowed} onClick={async () => replay(await listWaiting(queuePath, maxInOneReplay))}>
+        {t('Replay all')}
+      </Action>
+    </div>
   );
 
   return (
     <Loaded from={page}>
       {({ topic, items, next }) => (
-        <Card title={topic} actions={replayAll}>
+        <Card title={topic} actions={actions}>
           <Table
             rows={items}
             keyOf={(letter) => letter.id}
