@@ -38,9 +38,14 @@ func (b *fetchBudget) Decompress(compressed []byte, codec kgo.CompressionCodecTy
 	}
 
 	records, err := b.Decompressor.Decompress(compressed, codec)
+	if err != nil { // it may have failed only at its end
+		b.used.Add(MaxDecompressed)
+		return nil, err
+	}
+
 	b.used.Add(int64(len(records)))
 	b.decoded.Add(decodingMemory(records))
-	return records, err
+	return records, nil
 }
 
 // Poll is PollRecords for the clients of this package, which must not be polled in another way. A limit of 0 is none.

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"testing"
 	"time"
@@ -77,5 +78,22 @@ func TestHeadersCountHoweverBadlyTheyAreCompressed(t *testing.T) {
 
 	if want := MaxDecompressed/(headers*headerMemory) + 1; batches != want {
 		t.Errorf("a fetch has %d batches, want %d", batches, want)
+	}
+}
+
+type refusing struct{}
+
+func (refusing) Decompress([]byte, kgo.CompressionCodecType) ([]byte, error) {
+	return nil, kgo.ErrMaxDecompress
+}
+
+func TestABatchThatIsRefusedEndsItsFetch(t *testing.T) {
+	limit := fetchBudget{Decompressor: refusing{}}
+
+	_, first := limit.Decompress(nil, kgo.CodecZstd)
+	_, second := limit.Decompress(nil, kgo.CodecZstd)
+
+	if !errors.Is(first, kgo.ErrMaxDecompress) || !errors.Is(second, errFetchIsCut) {
+		t.Errorf("got %v and %v", first, second)
 	}
 }
