@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 // The members of a group can claim whatever they like as their subscriptions and assignments. kadm's Lag would make a
@@ -54,6 +55,9 @@ func clientsOf(described kmsg.DescribeGroupsResponseGroup) map[string]map[int32]
 		}
 
 		for _, topic := range assignment.Topics {
+			if topic.Topic == "" || kafka.CheckTopicName(topic.Topic) != nil {
+				continue
+			}
 			if clients[topic.Topic] == nil {
 				clients[topic.Topic] = map[int32]string{}
 			}

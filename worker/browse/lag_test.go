@@ -9,13 +9,15 @@ import (
 	"github.com/penstockio/penstock/access"
 )
 
-func TestHugeAssignmentsAreNotDecoded(t *testing.T) {
+func TestHugeAssignmentsAndInvalidNamesAreIgnored(t *testing.T) {
 	member := func(topic string, partitions int) kmsg.DescribeGroupsResponseGroupMember {
 		claimed := kmsg.ConsumerMemberAssignmentTopic{Topic: topic, Partitions: make([]int32, partitions)}
 		assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{claimed}}
 		return kmsg.DescribeGroupsResponseGroupMember{ClientID: "c", MemberAssignment: assignment.AppendTo(nil)}
 	}
-	members := []kmsg.DescribeGroupsResponseGroupMember{member("honest", 1), member("made-up", 250_000)}
+	members := []kmsg.DescribeGroupsResponseGroupMember{
+		member("honest", 1), member("", 1), member("no name", 1), member("made-up", 250_000),
+	}
 
 	clients := clientsOf(kmsg.DescribeGroupsResponseGroup{Members: members})
 

@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/providers"
+	"github.com/penstockio/penstock/runtime/transform"
 )
 
 // configCache remembers what follows from each connector's configuration. Tools and consoles ask for all statuses every
@@ -28,6 +29,7 @@ type configFacts struct {
 	keyWarnings func() []string
 	secrets     func() *providers.Resolved
 	masked      func() map[string]string
+	changes     func() transform.Changes // of a source
 
 	mu     sync.Mutex
 	traces map[uint64]string // without secrets, by the hash of the original; "" if that has none
@@ -74,6 +76,7 @@ func (h *Herder) factsOf(name string, config map[string]string) *configFacts {
 		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(h.cfg.Runtime.UnusedKeys(config)) }),
 		secrets:     sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
 		masked:      sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
+		changes:     sync.OnceValue(func() transform.Changes { return changesOf(config) }),
 	}
 	connectors := len(h.cfg.Configs.Names())
 

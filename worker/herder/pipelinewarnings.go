@@ -50,22 +50,20 @@ func (h *Herder) sourceWarnings(name string, config map[string]string) []string 
 			continue
 		}
 
-		problem := mismatch(source.Config, config)
-		if problem == "" {
+		written := h.ActiveTopics(other)
+		shared := slices.IndexFunc(written, isRead)
+		if shared < 0 {
 			continue
 		}
-
-		written := h.ActiveTopics(other)
-		if i := slices.IndexFunc(written, isRead); i >= 0 {
-			return []string{"the source of topic " + written[i] + " " + problem}
+		if problem := mismatch(h.factsOf(other, source.Config).changes(), config); problem != "" {
+			return []string{"the source of topic " + written[shared] + " " + problem}
 		}
 	}
 	return nil
 }
 
 // mismatch returns "" if a source sends what a sink expects. Otherwise it completes a sentence that begins with the source.
-func mismatch(source, sink map[string]string) string {
-	sent := changesOf(source)
+func mismatch(sent transform.Changes, sink map[string]string) string {
 	losesDeletes := deletesOnTombstones(sink) && !sent.After(sink).HasTombstones && allChanges.After(sink).HasTombstones
 	unwrapsTwice := !sent.AreEvents && unwrapsAllRecords(sink)
 

@@ -37,7 +37,7 @@ func TestASinkIsWarnedOfWhatItsSourceDoesNotSend(t *testing.T) {
 		{unwraps, unwraps, "adds no field"},
 		{unwraps, deletes + unwraps, "drops the tombstones"},
 	} {
-		got := mismatch(configOf(c.source), configOf(c.sink))
+		got := mismatch(changesOf(configOf(c.source)), configOf(c.sink))
 
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("source %q, sink %q: the warning is %q, want %q", c.source, c.sink, got, c.want)
