@@ -24,7 +24,7 @@ const (
 	// maxViewAge is how long all callers share a view. So its cost does not grow with the number of open consoles.
 	maxViewAge = 900 * time.Millisecond
 
-	// maxNumbersAge is that time for calls that take only numbers and neighbors from the view, and no health of their own.
+	// maxNumbersAge is how old the view may be for the page of one connector, which gets its health elsewhere.
 	maxNumbersAge = maxViewAge + time.Second
 
 	// peerViewTimeout is how long a view waits for the numbers of another worker.
@@ -37,7 +37,7 @@ type groupView struct {
 	at        time.Time
 	summaries []api.ConnectorSummary       // sorted by name
 	tasks     map[string][]api.TaskTraffic // by connector, sorted by task
-	workers   []string                     // the others that run a task
+	workers   []string                     // the others that have a running or a failed task
 	warnings  []string                     // about workers that have not answered
 
 	byTopic func() map[string][]*api.ConnectorSummary
@@ -65,15 +65,16 @@ func (s *Server) viewNotOlderThan(maxAge time.Duration) *groupView {
 
 func (s *Server) newView() *groupView {
 	v := &groupView{summaries: s.worker.Summaries(), tasks: map[string][]api.TaskTraffic{}}
-	tasksOn := map[string]int{}
+	others := map[string]bool{}
 	for _, summary := range v.summaries {
 		for worker := range summary.Workers {
-			if summary.RunningTasks > 0 && worker != s.cfg.WorkerID && worker != "" {
-				tasksOn[worker]++
+			hasHistory := summary.RunningTasks+summary.FailedTasks > 0
+			if hasHistory && worker != s.cfg.WorkerID && worker != "" {
+				others[worker] = true
 			}
 		}
 	}
-	v.workers = slices.Sorted(maps.Keys(tasksOn))
+	v.workers = slices.Sorted(maps.Keys(others))
 
 	tasks := s.worker.Traffic()
 	asWorker := access.NewContext(s.running, s.access.LocalSession(peer.Self.User))

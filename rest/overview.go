@@ -173,7 +173,7 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
 	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
 	details.Neighbors = []api.ConnectorSummary{}
-	for _, other := range view.usersOf(session, topics) {
+	for _, other := range view.connectorsUsing(session, topics) {
 		if other.Type != details.Type && len(details.Neighbors) < maxNeighbors {
 			details.Neighbors = append(details.Neighbors, *other)
 		}
@@ -189,8 +189,8 @@ func shownOwner(session *access.Session, summary *api.ConnectorSummary) string {
 	return ""
 }
 
-// usersOf returns the connectors that the caller may see, and that have used one of the topics.
-func (v *groupView) usersOf(session *access.Session, topics []string) (users []*api.ConnectorSummary) {
+// connectorsUsing returns the connectors that the caller may see, and that have used one of the topics.
+func (v *groupView) connectorsUsing(session *access.Session, topics []string) (users []*api.ConnectorSummary) {
 	byTopic := v.byTopic()
 	isSeen := map[*api.ConnectorSummary]bool{}
 	for _, topic := range topics {

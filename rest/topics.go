@@ -62,7 +62,7 @@ func (s *Server) getTopic(c *gin.Context) (response, error) {
 	details, err := s.worker.Browser().Topic(ctx, pathParam(c, "topic"))
 
 	details.Connectors = []string{}
-	for _, user := range s.currentView().usersOf(sessionOf(c), []string{details.Name}) {
+	for _, user := range s.currentView().connectorsUsing(sessionOf(c), []string{details.Name}) {
 		details.Connectors = append(details.Connectors, user.Name)
 	}
 	return success(details), err

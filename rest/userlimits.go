@@ -41,7 +41,7 @@ type userLimits struct {
 type userLimit struct {
 	bodyBytes      *rate.Limiter
 	reads, changes *semaphore.Weighted // calls about connectors
-	schemas        *semaphore.Weighted // calls that may parse a schema, one at a time
+	schemas        *semaphore.Weighted // searches, and calls that may parse a schema; one at a time
 	others         *semaphore.Weighted
 	fromWorkers    *semaphore.Weighted // others that a worker has passed on, so that workers don't wait for each other
 

@@ -334,6 +334,7 @@ func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {
 	}
 	expect(t, s, "POST "+path+" {}", 202)
 	awaitAnswer(t, s, path, "the swap has failed")
+	awaitAnswer(t, s, "/api/v1/connectors?q=out", "a reload has got stuck")
 	if status, body, err := es.Do("PUT", "/unswapped/_settings", `{"index.blocks.read_only":false}`); status != 200 {
 		t.Fatalf("unblocking the index: %s, %v", body, err)
 	}
@@ -342,6 +343,9 @@ func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {
 	awaitHits(t, es, "unswapped", "*", 2)
 	awaitAnswer(t, s, "/connectors/out-reload/offsets", `"kafka_offset":2`)
 	expect(t, s, "DELETE "+path, 200, "CANCELLED")
+	testenv.Eventually(t, time.Minute, "the warning is gone", func() bool {
+		return !strings.Contains(call(t, s, "GET", "/connectors/out/status", "").body, "a reload has got stuck")
+	})
 }
 
 // Updates have no versions, so nothing but the offsets keeps a change from being lost in the swap.

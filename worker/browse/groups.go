@@ -39,6 +39,10 @@ func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSu
 			}
 			page.Items = append(page.Items, details.GroupSummary)
 		}
+		if known.missing >= maxMissingTopics {
+			page.Warnings = append(page.Warnings, "a group claims very many topics that don't exist, "+
+				"so the lag of later groups counts only the partitions with a committed offset")
+		}
 		return page, ctx.Err()
 	})
 }

@@ -69,7 +69,7 @@ func clientsOf(described kmsg.DescribeGroupsResponseGroup) map[string]map[int32]
 	return clients
 }
 
-// maxMissingTopics is for how many topics that don't exist one call may ask, before it ignores assignments.
+// maxMissingTopics limits the made-up topics that one call looks up. After that it looks only at committed offsets.
 const maxMissingTopics = 1000
 
 // knownRanges has the offsets of the topics that one call has asked for, and that exist.

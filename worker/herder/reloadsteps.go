@@ -159,7 +159,19 @@ func (h *Herder) stepReload(ctx context.Context, listed reload, p *reloadProgres
 	if info.Problem != "" && info.Problem != last.Problem {
 		h.log.Warn("a reload makes no progress", "connector", r.sink, "id", r.id(), "problem", info.Problem)
 	}
+	if info.State == api.ReloadFailing && last.State != api.ReloadFailing {
+		h.warnOfStuckReload(r.sink, info.Problem)
+	}
 	h.reloads.setInfo(r.sink, info)
+}
+
+// stuckReloadPrefix begins a lasting warning, which is deleted when the reload ends.
+const stuckReloadPrefix = "a reload has got stuck, and the old target still serves: "
+
+// warnOfStuckReload tells those who look only at the sink's status, or at alerts.
+func (h *Herder) warnOfStuckReload(sink, problem string) {
+	h.statusWriter.deleteWarnings(sink, stuckReloadPrefix)
+	h.statusWriter.putWarning(sink, runtime.ConnectorUnit, stuckReloadPrefix+policy.CutAtWord(problem, maxSummaryReason))
 }
 
 // advanceReload finds out how far a reload has come, and finishes it when it is time.
@@ -465,6 +477,7 @@ func (h *Herder) endReload(ctx context.Context, r reload, outcome api.ReloadStat
 		return err
 	}
 	h.reloads.setInfo(r.sink, r.info(outcome))
+	h.statusWriter.deleteWarnings(r.sink, stuckReloadPrefix)
 	h.log.Info("reload ended", "connector", r.sink, "id", r.id(), "outcome", outcome)
 
 	// The group goes last, because a swap that is repeated needs its offsets. It does no harm if it stays.

@@ -1,4 +1,5 @@
-import { useState } from 'preact/hooks';
+import { diffLines } from 'diff';
+import { useMemo, useState } from 'preact/hooks';
 import { call, path } from '../lib/api';
 import { indent } from '../lib/format';
 import { t } from '../lib/language';
@@ -108,21 +109,22 @@ export function SchemaPage({ subject }: { subject: string }) {
   );
 }
 
-/** Difference marks the lines between the beginning and the end that two texts have in common. */
+/** Difference marks the lines that differ, or all if that would take too long. */
 function Difference({ before, after }: { before: string; after: string }) {
-  const [old, now] = [before.split('\n'), after.split('\n')];
-  const shorter = Math.min(old.length, now.length);
-  let [start, end] = [0, 0];
-  while (start < shorter && old[start] === now[start]) start++;
-  while (start + end < shorter && old.at(-1 - end) === now.at(-1 - end)) end++;
+  const changes = useMemo(() => diffLines(before, after, { timeout: 500 }), [before, after]);
+  const signed = (text: string, sign: string) => text.replace(/\n$/, '').replace(/^/gm, sign + ' ') + '\n';
 
-  const part = (lines: string[], sign: string) => lines.map((line) => `${sign} ${line}\n`).join('');
   return (
     <pre tabIndex={0}>
-      {part(now.slice(0, start), ' ')}
-      <del>{part(old.slice(start, old.length - end), '-')}</del>
-      <ins>{part(now.slice(start, now.length - end), '+')}</ins>
-      {part(now.slice(now.length - end), ' ')}
+      {!changes && (
+        <>
+          <del>{signed(before, '-')}</del>
+          <ins>{signed(after, '+')}</ins>
+        </>
+      )}
+      {changes?.map(({ value, added, removed }) =>
+        added ? <ins>{signed(value, '+')}</ins> : removed ? <del>{signed(value, '-')}</del> : signed(value, ' '),
+      )}
     </pre>
   );
 }

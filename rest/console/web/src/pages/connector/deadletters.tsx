@@ -30,7 +30,8 @@ const perCall = 1000;
 const maxInOneReplay = 100_000;
 
 /** listWaiting returns dead letters that were not replayed, until it has enough. It fails if there are none. */
-async function listWaiting(queuePath: string, enough: number, cursor?: string) {
+async function listWaiting(queuePath: string, enough: number) {
+  let cursor: string | undefined;
   const waiting: Letter[] = [];
   do {
     const page: Letters = await call('GET', queuePath + query({ cursor, limit: perCall }));
@@ -91,7 +92,7 @@ function Queue({ connector }: { connector: Details }) {
     </div>
   );
   const items = page.data?.items ?? [];
-  const skipReplayed = async () => setParameters({ cursor: (await listWaiting(queuePath, 1, cursor))[0].id });
+  const skipReplayed = async () => setParameters({ cursor: (await listWaiting(queuePath, 1))[0].id });
   const actions = items.length > 0 && (
     <div class="actions">
       {items[0].replayed && <Action onClick={skipReplayed}>{t('Go to the first that waits')}</Action>}
