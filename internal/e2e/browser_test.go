@@ -103,8 +103,11 @@ func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
 	s.AwaitRunning(t, "c0004")
 
 	without := shareOfACore(t, s, nil)
-	list := shareOfACore(t, s, map[string]int{"/api/v1/connectors": 2}) - without
-	one := shareOfACore(t, s, map[string]int{"/api/v1/connectors/c0000": 1, "/api/v1/series?connector=c0000": 4}) - without
+	list := shareOfACore(t, s, polls{"/api/v1/connectors": 2 * time.Second}) - without
+	one := shareOfACore(t, s, polls{
+		"/api/v1/connectors/c0000":       1250 * time.Millisecond,
+		"/api/v1/series?connector=c0000": 5 * time.Second,
+	}) - without
 	t.Logf("50 consoles take %.1f %% of a core on the list, and %.1f %% on the page of a connector, besides %.1f %%",
 		100*list, 100*one, 100*without)
 	if max(list, one) > 0.02 {
@@ -115,18 +118,21 @@ func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
 	inBrowser(t, s, "speed.test.js")
 }
 
-// shareOfACore returns the server's CPU while 50 consoles poll as usePoll does: each path every so many seconds.
-func shareOfACore(t *testing.T, s *testenv.Penstock, polls map[string]int) float64 {
-	const consoles, seconds = 50, 20
+// polls has the intervals of a page's calls, by their paths.
+type polls map[string]time.Duration
+
+// shareOfACore returns the server's CPU while 50 consoles poll as usePoll does.
+func shareOfACore(t *testing.T, s *testenv.Penstock, page polls) float64 {
+	const consoles, measured = 50, 20 * time.Second
 	var calls sync.WaitGroup
 	start, cpu := time.Now(), process.CPU(s.PID())
 	for range consoles {
 		client := api.Client{Base: s.REST, HTTP: &http.Client{Transport: &http.Transport{}}}
 		offset := rand.N(50 * time.Millisecond) // clocks differ
-		for path, interval := range polls {
+		for path, interval := range page {
 			calls.Go(func() {
-				for second := 0; second < seconds; second += interval {
-					time.Sleep(time.Until(start.Add(time.Duration(second)*time.Second + offset)))
+				for at := offset; at < measured; at += interval {
+					time.Sleep(time.Until(start.Add(at)))
 					if err := client.Get(t.Context(), path, nil); err != nil {
 						t.Error(err)
 					}
@@ -134,7 +140,7 @@ func shareOfACore(t *testing.T, s *testenv.Penstock, polls map[string]int) float
 			})
 		}
 	}
-	time.Sleep(seconds * time.Second) // the time that is measured
+	time.Sleep(measured)
 	calls.Wait()
 	return (process.CPU(s.PID()) - cpu).Seconds() / time.Since(start).Seconds()
 }

@@ -14,8 +14,11 @@ import { PositionTab } from './connector/position';
 import { Problems } from './connector/problems';
 import { actions } from './connectors';
 
+/** A fault takes about 1.4 seconds to reach the status, and must be on the page within 3. */
+const intervalMs = 1250;
+
 export function ConnectorPage({ name, tab }: { name: string; tab: string }) {
-  const details = usePoll<Details>(path`/api/v1/connectors/${name}`, 1000);
+  const details = usePoll<Details>(path`/api/v1/connectors/${name}`, intervalMs);
   const tabOf = (id: string, text: string): [string, string, string] => [id, text, link('connectors', name, id)];
 
   return (

@@ -22,7 +22,7 @@ export interface Chart {
 /** Plots shows the history of a connector, or of all. */
 export function Plots({ connector, charts }: { connector?: string; charts: Chart[] }) {
   const span = parameter('span') || '5m';
-  const { data } = usePoll<Series>('/api/v1/series' + query({ connector, span }), span === '5m' ? 4000 : 10000);
+  const { data } = usePoll<Series>('/api/v1/series' + query({ connector, span }), span === '5m' ? 5000 : 10000);
   const spans: [string, string][] = [
     ['5m', t('5 minutes')],
     ['1h', t('1 hour')],
