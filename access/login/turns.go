@@ -27,6 +27,10 @@ type waiter struct {
 // take waits for a turn. Unless it returns an error, end has to be called. isKnown says that the user has logged in from
 // that network before, which decides between equals.
 func (t *turns) take(ctx context.Context, from netip.Prefix, isKnown bool) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
 	w := t.enqueue(from, isKnown)
 	select {
 	case <-w.hasTurn:
