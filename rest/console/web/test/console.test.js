@@ -359,6 +359,26 @@ test('the group of a deleted sink is moved and deleted', async () => {
   await see('connect-brief was deleted.');
 });
 
+test('dead letters that may come from several topics are not replayed to one', async () => {
+  await api('PUT', '/connectors/mixed/config', {
+    'connector.class': 'blackhole',
+    topics: 'shop.shop.customers,shop.shop.products',
+    'value.converter': 'org.apache.kafka.connect.json.JsonConverter',
+    'errors.tolerance': 'all',
+    'errors.deadletterqueue.topic.name': 'mixed.failed',
+  });
+  await eventually(async () => (await api('GET', '/api/v1/connectors/mixed/dlq')).items.length > 1, true);
+
+  await visit('connectors/mixed/dead-letters');
+  await keyboard.button('Replay all');
+  await see('Left out, since they do not name their topic');
+
+  assert.deepEqual(await page.getByRole('dialog').getByRole('button').allInnerTexts(), ['Close']);
+  await keyboard.keys('Escape');
+  await visit('connectors');
+  await api('DELETE', '/connectors/mixed');
+});
+
 test('a snapshot shows its progress by table', async () => {
   const table = (name) =>
     `CREATE TABLE large.${name} (PRIMARY KEY (id)) SELECT seq id, md5(seq) t FROM shop.seq_1_to_500000;`;

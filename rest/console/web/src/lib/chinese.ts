@@ -131,6 +131,8 @@ export const chinese = {
   'Leave it empty for a user with a certificate or a token.': '使用证书或令牌的用户请留空。',
   'Leave it empty for the default.': '留空表示使用默认值。',
   'Leave it empty to keep it.': '留空表示不修改。',
+  'Left out, since they do not name their topic: {count}. Replay those one at a time, or move the position back. With errors.deadletterqueue.context.headers.enable=true, later ones name it.':
+    '因未注明来源主题而被略过：{count}。请逐条重放，或将位置回退。设置 errors.deadletterqueue.context.headers.enable=true 后，之后的死信会注明来源。',
   Level: '级别',
   Light: '浅色',
   'Line {number}': '第 {number} 行',
@@ -174,7 +176,6 @@ export const chinese = {
   'No running sink is behind.': '运行中的目标端都没有积压。',
   'No schema that you may see is registered yet.': '还没有注册你可见的 Schema。',
   'No tasks': '无任务',
-  'Not all of them say where they came from.': '其中有些没有记录来源。',
   'Not replayed': '未重放',
   'Nothing has happened yet.': '还没有事件。',
   'Nothing matches.': '没有匹配项。',
@@ -295,6 +296,8 @@ export const chinese = {
   'The key connector.class is missing.': '缺少配置项 connector.class。',
   'The newest, backwards': '从最新往前',
   'The old target may then be deleted. Messages call this a reload.': '之后旧目标可能被删除。消息中将此称为 reload。',
+  'The origin is not known. A record in the wrong topic reaches all sinks of that topic.':
+    '来源未知。写入错误主题的记录会到达该主题的所有目标端。',
   'The position was moved.': '位点已调整。',
   'The records of an internal topic are not shown, since they may have secrets.':
     '内部主题的记录可能包含机密，因此不予显示。',

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { call, path, query } from '../../lib/api';
+import { splitList } from '../../lib/draft';
 import { t } from '../../lib/language';
 import { usePoll } from '../../lib/poll';
 import { link, parameter, setParameters } from '../../lib/route';
@@ -43,13 +44,19 @@ async function listWaiting(queuePath: string, enough: number) {
   return waiting;
 }
 
+/** onlyTopicOf returns the topic of a sink that reads just one. */
+function onlyTopicOf(config: Config) {
+  const topics = splitList(config.topics);
+  return topics.length === 1 ? topics[0] : undefined;
+}
+
 export function DeadLettersTab({ connector }: { connector: Details }) {
   const config = usePoll<Config>(path`/connectors/${connector.name}/config`);
   return (
     <Loaded from={config}>
       {(config) =>
         config['errors.deadletterqueue.topic.name'] ? (
-          <Queue connector={connector} />
+          <Queue connector={connector} onlyTopic={onlyTopicOf(config)} />
         ) : (
           <Card>
             <Empty>
@@ -65,12 +72,13 @@ export function DeadLettersTab({ connector }: { connector: Details }) {
   );
 }
 
-function Queue({ connector }: { connector: Details }) {
+function Queue({ connector, onlyTopic }: { connector: Details; onlyTopic?: string }) {
   const queuePath = path`/api/v1/connectors/${connector.name}/dlq`;
   const cursor = parameter('cursor');
   const page = usePoll<Letters>(queuePath + query({ cursor }), 3000);
   const allowed = connector.rights.includes('alter');
-  const replay = (letters: Letter[]) => open(<ReplayDialog queuePath={queuePath} letters={letters} />);
+  const replay = (letters: Letter[]) =>
+    open(<ReplayDialog queuePath={queuePath} letters={letters} onlyTopic={onlyTopic} />);
 
   const origin = ({ topic, partition, offset }: Letter) =>
     topic &&
@@ -154,12 +162,21 @@ interface Outcome {
   error?: string;
 }
 
-function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Letter[] }) {
-  const [ids, setIDs] = useState(letters.map(({ id }) => id));
+/**
+ * ReplayDialog replays letters to where they came from. For those that don't say, the user names the topic, but one letter
+ * at a time unless the sink has only one: a record in the wrong topic reaches all sinks of that topic.
+ */
+function ReplayDialog({ queuePath, letters, onlyTopic }: { queuePath: string; letters: Letter[]; onlyTopic?: string }) {
+  const withOrigin = letters.filter((letter) => letter.topic);
+  const asksForTopic = withOrigin.length === 0 && (letters.length === 1 || Boolean(onlyTopic));
+  const chosen = asksForTopic ? letters : withOrigin;
+
+  const [ids, setIDs] = useState(chosen.map(({ id }) => id));
   const [force, setForce] = useState(false);
   const [refused, setRefused] = useState<Outcome[]>([]);
-  const [topic, setTopic] = useState('');
+  const [topic, setTopic] = useState(asksForTopic ? (onlyTopic ?? '') : '');
   const again = letters.every((letter) => letter.replayed);
+  const action = again ? t('Replay once more') : t('Replay');
 
   async function submit() {
     const left: Outcome[] = [];
@@ -176,16 +193,25 @@ function ReplayDialog({ queuePath, letters }: { queuePath: string; letters: Lett
   }
 
   return (
-    <Dialog title={t('Replay')} action={again ? t('Replay once more') : t('Replay')} onSubmit={submit}>
+    <Dialog title={t('Replay')} action={chosen.length ? action : undefined} onSubmit={submit}>
       <p>
         {t('Dead letters: {count}. They are written to their topics again, where all readers get them.', {
           count: ids.length,
         })}
       </p>
-      {letters.some((letter) => !letter.topic) && (
+      {chosen.length < letters.length && (
+        <Notice tone="warn">
+          {t(
+            'Left out, since they do not name their topic: {count}. Replay those one at a time, or move the position back. With errors.deadletterqueue.context.headers.enable=true, later ones name it.',
+            { count: letters.length - chosen.length },
+          )}
+        </Notice>
+      )}
+      {asksForTopic && (
         <Input
           label={t('Topic')}
-          hint={t('Not all of them say where they came from.')}
+          hint={t('The origin is not known. A record in the wrong topic reaches all sinks of that topic.')}
+          required
           value={topic}
           onChange={setTopic}
         />
