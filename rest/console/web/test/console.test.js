@@ -126,6 +126,21 @@ test('a sink follows changes whatever transforms its source has', async () => {
   assert.deepEqual([ofEnvelopes.transforms, ofEnvelopes['topics.regex']], ['unwrap', undefined]);
 });
 
+test('the form promises no dead letters without a topic for them', async () => {
+  await visit('new');
+  await keyboard.type(
+    'JSON or properties of Kafka Connect or Debezium',
+    'name=x\nconnector.class=blackhole\nerrors.tolerance=all',
+  );
+  await keyboard.button('Continue');
+  await see('Records that fail are dropped');
+
+  await keyboard.check(/^Go on after a record that fails/);
+
+  await page.getByText('Records that fail are dropped').waitFor({ state: 'detached' });
+  await visit('connectors');
+});
+
 test('a pasted configuration becomes a connector', async () => {
   const config = {
     'connector.class': 'datagen',

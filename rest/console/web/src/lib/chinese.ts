@@ -213,6 +213,7 @@ export const chinese = {
   Records: '记录',
   'Records left: {count}.': '剩余 {count} 条记录。',
   'Records that fail': '失败的记录',
+  'Records that fail are dropped, since no topic is named for them.': '未指定死信主题，失败的记录将被丢弃。',
   'Records that the new value does not keep are deleted for good.': '新值不再保留的记录将被永久删除。',
   'Records, at most': '记录数（至多）',
   'Records/s': '条/秒',

@@ -5,7 +5,7 @@ import { hidden, splitList } from '../lib/draft';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import type { Config, Definition, Finding } from '../lib/types';
-import { Card, Check, Empty, Loaded } from './basics';
+import { Card, Check, Empty, Loaded, Notice } from './basics';
 
 /** Findings are what a validation has said, by key. */
 export type Findings = Record<string, Finding | undefined>;
@@ -65,6 +65,9 @@ function Sections(props: FormProps & { definitions: Definition[] }) {
     props.set(queueKey, keeps ? (draft.name ?? 'connector').replace(/[^\w.-]/g, '_') + '.failed' : '');
   }
 
+  const isTolerant = draft[toleranceKey]?.toLowerCase() === 'all';
+  const hasQueue = Boolean(draft[queueKey]?.trim());
+
   return (
     <>
       <Card title={t('Settings')}>
@@ -82,10 +85,15 @@ function Sections(props: FormProps & { definitions: Definition[] }) {
         <div class="fields">
           <Check
             label={t('Go on after a record that fails, and keep it as a dead letter that can be replayed')}
-            value={draft[toleranceKey]?.toLowerCase() === 'all'}
+            value={isTolerant && hasQueue}
             onChange={keepFailedRecords}
           />
-          {Boolean(hasFinding(toleranceKey)) && <Field {...props} definition={definitionOf(toleranceKey)} />}
+          {isTolerant && !hasQueue && (
+            <Notice tone="warn">{t('Records that fail are dropped, since no topic is named for them.')}</Notice>
+          )}
+          {Boolean(hasFinding(toleranceKey) || (isTolerant && !hasQueue)) && (
+            <Field {...props} definition={definitionOf(toleranceKey)} />
+          )}
           {(draft[toleranceKey] || draft[queueKey]) && <Field {...props} definition={definitionOf(queueKey)} />}
           {(draft[queueKey] || draft[contextKey]) && <Field {...props} definition={definitionOf(contextKey)} />}
         </div>
