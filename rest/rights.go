@@ -439,7 +439,9 @@ func mayDescribePlugin(g *guardedCall) error {
 	if mayDescribeAll || g.session.IsAllowedAny(access.Describe, access.Plugin) {
 		return nil
 	}
-	return g.require(access.Describe, access.Plugin, cmp.Or(pathParam(g.c, "class"), access.Any)) // the smaller right is the one to ask for
+
+	// The refusal names the smaller of the two rights, since an administrator will grant the one that it names.
+	return g.require(access.Describe, access.Plugin, cmp.Or(pathParam(g.c, "class"), access.Any))
 }
 
 // mayValidate needs the right to store the configuration, since a validation connects to the servers that it names.

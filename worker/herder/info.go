@@ -88,7 +88,8 @@ func awaitsNewTasks(connector topics.Connector) bool {
 	return connector.Target == runtime.TargetStarted && !maps.Equal(connector.AppliedConfig, connector.Config)
 }
 
-// states returns the status of a connector without the warnings, which take longer to find.
+// states returns the status of a connector without the warnings, which take longer to find. Its traces must go through
+// hideSecrets before they are shown.
 func (h *Herder) states(name string, connector topics.Connector, status topics.Status) api.StateInfo {
 	// A unit whose plugin has not started yet shows the version that it would get.
 	installed := ""
@@ -143,7 +144,7 @@ func textOf(trace *string) string {
 	return *trace
 }
 
-// hideSecrets has to be called for what states returns, before that is shown.
+// hideSecrets removes the connector's secrets from the traces in a status.
 func (h *Herder) hideSecrets(info *api.StateInfo, connector topics.Connector) {
 	info.Connector.Trace = h.shownTrace(info.Name, info.Connector.Trace, connector)
 	for i := range info.Tasks {

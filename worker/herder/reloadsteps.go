@@ -168,7 +168,7 @@ func (h *Herder) stepReload(ctx context.Context, listed reload, p *reloadProgres
 // stuckReloadPrefix begins a lasting warning, which is deleted when the reload ends.
 const stuckReloadPrefix = "a reload has got stuck, and the old target still serves: "
 
-// warnOfStuckReload tells those who look only at the sink's status, or at alerts.
+// warnOfStuckReload gives a sink a lasting warning with the problem of its reload, so that its status and the alerts show it.
 func (h *Herder) warnOfStuckReload(sink, problem string) {
 	h.statusWriter.deleteWarnings(sink, stuckReloadPrefix)
 	h.statusWriter.putWarning(sink, runtime.ConnectorUnit, stuckReloadPrefix+policy.CutAtWord(problem, maxSummaryReason))
