@@ -265,10 +265,13 @@ func (r *Reader) Value(s *Schema) Value {
 	}
 
 	var data []byte
-	if s.typ == TypeString || s.typ == TypeBytes {
+	switch start := r.off; s.typ {
+	case TypeString, TypeBytes:
 		data = r.Bytes() // without the length, since it is a whole value now
-	} else {
-		start := r.off
+	case TypeInt32, TypeInt64: // the most frequent ones
+		r.Uvarint()
+		data = r.buf[start:r.off:r.off]
+	default:
 		r.SkipPresent(s)
 		data = r.buf[start:r.off:r.off]
 	}

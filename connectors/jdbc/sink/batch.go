@@ -15,9 +15,13 @@ const maxBatchBytes = 4 << 20
 // batch has the changes of one transaction, in the order of their records. Its memory is used again.
 type batch struct {
 	changes []change
+	records []connectapi.Record // of each change; they are large, and seldom needed
 	cells   []cell
 	data    []byte
-	records int // including those that ask for nothing
+	seen    int // the number of records, including those that ask for nothing
+
+	copyable           int // the number of its first changes that a stream can write
+	hasAbandonedStream bool
 
 	// The records that were left out:
 	skippedDeletes, skippedTruncations, repeated int
@@ -28,10 +32,10 @@ type batch struct {
 // change is a record that is ready for the database, or has failed.
 type change struct {
 	statement
-	record   connectapi.Record
 	place    int    // among the changes of the batch
 	first    int    // of its cells, of which it has one for each column of its shape
 	keyCells cell   // all cells of its key, each followed by its length
+	rowCells cell   // see binaryRow
 	size     int    // of its cells
 	lacks    string // the columns whose values the source has left out
 	err      error  // why it can't be written; the shape may then be nil
@@ -47,19 +51,25 @@ var nullCell = cell{-1, -1}
 
 func (b *batch) reset() {
 	clear(b.changes)
+	clear(b.records)
 	if cap(b.data) > 2*maxBatchBytes {
 		b.data = nil
 	}
-	*b = batch{changes: b.changes[:0], cells: b.cells[:0], data: b.data[:0]}
+	*b = batch{changes: b.changes[:0], records: b.records[:0], cells: b.cells[:0], data: b.data[:0]}
 }
 
 // add adds an empty change for a record. The pointer is valid until the next call.
 func (b *batch) add(record *connectapi.Record) *change {
-	b.changes = append(b.changes, change{record: *record, place: len(b.changes)})
+	b.changes, b.records = append(b.changes, change{place: len(b.changes)}), append(b.records, *record)
 	return &b.changes[len(b.changes)-1]
 }
 
-func (b *batch) removeLast() { b.changes = slices.Delete(b.changes, len(b.changes)-1, len(b.changes)) }
+func (b *batch) removeLast() {
+	last := len(b.changes) - 1
+	b.changes, b.records = slices.Delete(b.changes, last, last+1), slices.Delete(b.records, last, last+1)
+}
+
+func (b *batch) recordOf(c *change) *connectapi.Record { return &b.records[c.place] }
 
 // value returns the cell of a change for the column with an index in its shape.
 func (b *batch) value(c *change, index int) (value []byte, isNull bool) {
@@ -70,10 +80,13 @@ func (b *batch) value(c *change, index int) (value []byte, isNull bool) {
 	return b.data[at.from:at.to], false
 }
 
-// writable returns the changes that have not failed.
-func (b *batch) writable() []*change {
-	changes := make([]*change, 0, len(b.changes))
-	for i := range b.changes {
+// binaryRow returns all cells of a change with a binary shape, as a row of COPY.
+func (b *batch) binaryRow(c *change) []byte { return b.data[c.rowCells.from:c.rowCells.to] }
+
+// writableFrom returns the changes that have not failed, from an index on.
+func (b *batch) writableFrom(first int) []*change {
+	changes := make([]*change, 0, len(b.changes)-first)
+	for i := first; i < len(b.changes); i++ {
 		if c := &b.changes[i]; c.err == nil {
 			changes = append(changes, c)
 		}
@@ -97,20 +110,40 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 		return err
 	}
 
-	b, s := &t.batch, t.settings
-	replacesNulls := s.ReplacesNulls || s.replacesNullsUnwrapped && e.source.IsNull()
+	if s := t.settings; s.ReplacesNulls || s.replacesNullsUnwrapped && e.source.IsNull() {
+		t.replaceNulls(l)
+	}
+
+	b := &t.batch
 	start := len(b.data)
 	c.shape, c.first, c.keyCells = l.shape, len(b.cells), cell{start, start}
+	if l.binaryEncoders != nil {
+		if t.encodeBinary(c, l) {
+			return nil
+		}
+		b.data, b.cells, c.keyCells, c.rounded = b.data[:start], b.cells[:c.first], cell{start, start}, nil
+	}
+	return t.encodeText(c, l)
+}
+
+// replaceNulls puts the defaults of their fields in the place of those values of the task that are null.
+func (t *task) replaceNulls(l *layout) {
+	for _, e := range l.encoders {
+		if f := &e.field; t.values[f.index].IsNull() {
+			t.values[f.index] = connectapi.NewValue(f.schema, f.schema.EncodedDefault())
+		}
+	}
+}
+
+// encodeText adds the values of the task to the batch, as the texts that the database reads.
+func (t *task) encodeText(c *change, l *layout) error {
+	b, s := &t.batch, t.settings
+	start := len(b.data)
 
 	var leftOut []*column
 	for _, encoder := range l.encoders {
 		f := &encoder.field
-		v := t.values[f.index]
-		if v.IsNull() && replacesNulls {
-			v = connectapi.NewValue(f.schema, f.schema.EncodedDefault())
-		}
-
-		switch {
+		switch v := t.values[f.index]; {
 		case v.IsNull() && f.isKey:
 			return nullKeyError(f.name)
 		case v.IsNull() && encoder.column.replacesNull:

@@ -1,168 +1,270 @@
 package sink
 
 import (
-	"bytes"
 	"encoding/binary"
+	"encoding/hex"
 	"math"
-	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// PostgreSQL spends a quarter of an upsert on reading numbers and times from text. So the usual ones are sent in its
-// binary format. Any other text is left to the server, which then also refuses what is wrong.
+// Writing numbers and times as text, and reading them back, is a third of the work for both the task and PostgreSQL. So
+// a row goes in PostgreSQL's binary format if each of its values simply belongs into its column. Any other row goes as
+// text, and only there are values converted, rounded or refused.
 
-// arrayFormat is a type of PostgreSQL's arrays.
-type arrayFormat struct {
-	arrayOID, elementOID uint32
+// binaryType is a type of PostgreSQL with its arrays.
+type binaryType struct{ oid, arrayOID uint32 }
 
-	// appendCell appends a cell in the binary format of the elements, and reports whether it could.
-	appendCell func(dst, cell []byte) ([]byte, bool)
+var textType = binaryType{pgtype.TextOID, pgtype.TextArrayOID}
+
+// binaryTypes has the types by their names in columns.
+var binaryTypes = map[string]binaryType{
+	"text":                        textType,
+	"character varying":           textType,
+	"character":                   textType,
+	"json":                        textType,
+	"jsonb":                       {pgtype.JSONBOID, pgtype.JSONBArrayOID},
+	"uuid":                        {pgtype.UUIDOID, pgtype.UUIDArrayOID},
+	"bytea":                       {pgtype.ByteaOID, pgtype.ByteaArrayOID},
+	"boolean":                     {pgtype.BoolOID, pgtype.BoolArrayOID},
+	"smallint":                    {pgtype.Int2OID, pgtype.Int2ArrayOID},
+	"integer":                     {pgtype.Int4OID, pgtype.Int4ArrayOID},
+	"bigint":                      {pgtype.Int8OID, pgtype.Int8ArrayOID},
+	"real":                        {pgtype.Float4OID, pgtype.Float4ArrayOID},
+	"double precision":            {pgtype.Float8OID, pgtype.Float8ArrayOID},
+	"numeric":                     {pgtype.NumericOID, pgtype.NumericArrayOID},
+	"date":                        {pgtype.DateOID, pgtype.DateArrayOID},
+	"timestamp without time zone": {pgtype.TimestampOID, pgtype.TimestampArrayOID},
+	"timestamp with time zone":    {pgtype.TimestamptzOID, pgtype.TimestamptzArrayOID},
 }
 
-var textFormat = arrayFormat{pgtype.TextArrayOID, pgtype.TextOID, appendUnchanged}
+// binaryEncoder appends a value that is not null in the binary format of its column, and reports whether it could.
+type binaryEncoder func(dst []byte, v connectapi.Value) ([]byte, bool)
 
-// arrayFormats has the formats by the type of the column.
-var arrayFormats = map[string]arrayFormat{
-	"bytea":                       {pgtype.ByteaArrayOID, pgtype.ByteaOID, appendUnchanged},
-	"boolean":                     {pgtype.BoolArrayOID, pgtype.BoolOID, appendBinaryBool},
-	"smallint":                    {pgtype.Int2ArrayOID, pgtype.Int2OID, binaryInteger(2)},
-	"integer":                     {pgtype.Int4ArrayOID, pgtype.Int4OID, binaryInteger(4)},
-	"bigint":                      {pgtype.Int8ArrayOID, pgtype.Int8OID, binaryInteger(8)},
-	"double precision":            {pgtype.Float8ArrayOID, pgtype.Float8OID, appendBinaryFloat},
-	"numeric":                     {pgtype.NumericArrayOID, pgtype.NumericOID, appendBinaryNumeric},
-	"timestamp without time zone": {pgtype.TimestampArrayOID, pgtype.TimestampOID, binaryTimestamp("")},
-	"timestamp with time zone":    {pgtype.TimestamptzArrayOID, pgtype.TimestamptzOID, binaryTimestamp("+00:00")},
-}
-
-// appendArray appends one column of the rows as an array, and returns its type.
-func (b *batch) appendArray(dst []byte, columnType string, rows []*change, index int) (_ []byte, oid uint32) {
-	if format, ok := arrayFormats[columnType]; ok {
-		if array, fits := b.appendArrayAs(dst, format, rows, index); fits {
-			return array, format.arrayOID
+// binaryEncodersOf returns an encoder for each column of a layout, or nil if one of them needs text.
+func binaryEncodersOf(l *layout) (all []binaryEncoder) {
+	for _, e := range l.encoders {
+		encode := e.binaryEncoder()
+		if encode == nil {
+			return nil
 		}
+		all = append(all, encode)
 	}
-
-	dst, _ = b.appendArrayAs(dst, textFormat, rows, index)
-	return dst, textFormat.arrayOID
+	return all
 }
 
-func (b *batch) appendArrayAs(dst []byte, format arrayFormat, rows []*change, index int) (_ []byte, fits bool) {
-	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
-	for _, n := range [...]uint32{dimensions, mayHaveNulls, format.elementOID, uint32(len(rows)), firstIndex} {
-		dst = binary.BigEndian.AppendUint32(dst, n)
+func (e *encoder) binaryEncoder() binaryEncoder {
+	if e.dialect != sqldb.PostgreSQL {
+		return nil
 	}
 
-	for _, row := range rows {
-		const nullLength = math.MaxUint32
-		dst = binary.BigEndian.AppendUint32(dst, nullLength)
-		cell, isNull := b.value(row, index)
-		if isNull {
-			continue
-		}
-
-		start := len(dst)
-		if dst, fits = format.appendCell(dst, cell); !fits {
-			return nil, false
-		}
-		binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
+	f, c := e.field, e.column
+	hasStrings := f.schema.Type() == connectapi.TypeString
+	hasTexts := hasStrings && (f.kind == textKind || f.kind == jsonKind || f.kind == uuidKind)
+	keepsAllDigits := c.Size < 0 || e.scale <= c.Scale
+	switch oid := binaryTypes[c.Type].oid; {
+	case oid == pgtype.TextOID && hasTexts:
+		return e.appendBinaryText
+	case oid == pgtype.JSONBOID && hasTexts:
+		return appendBinaryJSON
+	case oid == pgtype.UUIDOID && hasTexts:
+		return appendBinaryUUID
+	case oid == pgtype.ByteaOID && f.kind == bytesKind:
+		return appendBinaryBytes
+	case oid == pgtype.BoolOID && f.kind == booleanKind:
+		return appendBinaryBool
+	case oid == pgtype.Int2OID && f.kind.isInteger():
+		return appendBinaryInt16
+	case oid == pgtype.Int4OID && f.kind.isInteger():
+		return appendBinaryInt32
+	case oid == pgtype.Int8OID && f.kind.isInteger():
+		return appendBinaryInt64
+	case oid == pgtype.Float4OID && f.kind == float32Kind:
+		return appendBinaryFloat32
+	case oid == pgtype.Float8OID && f.schema.Type() == connectapi.TypeFloat64:
+		return appendBinaryFloat64
+	case oid == pgtype.NumericOID && f.schema.Name() == connectapi.DecimalName && f.kind == decimalKind && keepsAllDigits:
+		return e.appendBinaryDecimal
+	case oid == pgtype.DateOID && f.kind == dateKind && !hasStrings:
+		return appendBinaryDate
+	case oid == pgtype.TimestamptzOID && f.kind == zonedTimestampKind:
+		return appendBinaryZonedTimestamp
+	case (oid == pgtype.TimestampOID || oid == pgtype.TimestamptzOID) && !hasStrings && e.keepsTimestamps():
+		return e.appendBinaryTimestamp
 	}
-	return dst, true
+	return nil
 }
 
-func appendUnchanged(dst, cell []byte) ([]byte, bool) { return append(dst, cell...), true }
-
-func appendBinaryBool(dst, cell []byte) ([]byte, bool) {
-	if string(cell) != "0" && string(cell) != "1" {
-		return nil, false
-	}
-	return append(dst, cell[0]-'0'), true
+// keepsTimestamps reports whether the field has timestamps that are neither rounded nor moved to another time zone.
+func (e *encoder) keepsTimestamps() bool {
+	k := e.field.kind
+	isMoved := (k == instantKind) != (e.column.kind == zonedTimestampKind) && e.zone != time.UTC
+	return (k == instantKind || k == localTimestampKind) && e.field.unit >= time.Microsecond && !isMoved
 }
 
-func binaryInteger(size int) func(dst, cell []byte) ([]byte, bool) {
-	return func(dst, cell []byte) ([]byte, bool) {
-		n, err := strconv.ParseInt(string(cell), 10, 8*size)
-		var all [8]byte
-		binary.BigEndian.PutUint64(all[:], uint64(n))
-		return append(dst, all[len(all)-size:]...), err == nil
-	}
-}
-
-func appendBinaryFloat(dst, cell []byte) ([]byte, bool) {
-	if _, _, isPlain := splitPlainNumber(cell); !isPlain {
-		return nil, false
-	}
-	f, err := strconv.ParseFloat(string(cell), 64)
-	return binary.BigEndian.AppendUint64(dst, math.Float64bits(f)), err == nil
-}
-
-// appendBinaryNumeric appends a decimal as groups of four digits. The server removes those at the ends that are zero.
-func appendBinaryNumeric(dst, cell []byte) ([]byte, bool) {
-	whole, fraction, isPlain := splitPlainNumber(cell)
-	if !isPlain {
-		return nil, false
-	}
-
-	sign := 0
-	if cell[0] == '-' {
-		sign = 0x4000
-	}
-	wholeGroups, fractionGroups := (len(whole)+3)/4, (len(fraction)+3)/4
-	for _, n := range [...]int{wholeGroups + fractionGroups, wholeGroups - 1, sign, len(fraction)} {
-		dst = binary.BigEndian.AppendUint16(dst, uint16(n))
-	}
-
-	const zeros = "000"
-	digits := append(make([]byte, 0, maxPlainNumber+2*len(zeros)), zeros[:4*wholeGroups-len(whole)]...)
-	digits = append(append(append(digits, whole...), fraction...), zeros...)
-	for ; len(digits) >= 4; digits = digits[4:] {
-		dst = binary.BigEndian.AppendUint16(dst, uint16(valueOfDigits(digits[:4])))
-	}
-	return dst, true
-}
-
-// maxPlainNumber is a length at which no number is too large or too small for a float64.
-const maxPlainNumber = 48
-
-// splitPlainNumber returns the digits before and after the point of a number like -12.50.
-func splitPlainNumber(cell []byte) (whole, fraction []byte, isPlain bool) {
-	whole, fraction, _ = bytes.Cut(bytes.TrimPrefix(cell, []byte("-")), []byte("."))
-	return whole, fraction, len(cell) <= maxPlainNumber && len(whole) > 0 && areDigits(whole) && areDigits(fraction)
-}
-
-func areDigits(text []byte) bool {
-	for _, b := range text {
-		if b < '0' || b > '9' {
+// encodeBinary adds the values of the task to the batch as a row of COPY's binary format, and reports whether it could.
+// The cells of the change lie within that row. Its key is also added as text, which all changes are compared by.
+func (t *task) encodeBinary(c *change, l *layout) bool {
+	b := &t.batch
+	for _, e := range l.encoders[:l.shape.keyCount] {
+		if v := t.values[e.field.index]; v.IsNull() || t.encodeCell(c, e, v) != nil {
 			return false
 		}
 	}
+
+	start := len(b.data)
+	data, cells := binary.BigEndian.AppendUint16(b.data, uint16(len(l.encoders))), b.cells[:c.first]
+	for i, e := range l.encoders {
+		data = binary.BigEndian.AppendUint32(data, nullLength)
+		v := t.values[e.field.index]
+		if v.IsNull() {
+			cells = append(cells, nullCell)
+			continue
+		}
+
+		from, fits := len(data), false
+		if data, fits = l.binaryEncoders[i](data, v); !fits || isLeftOut(t.settings.placeholders, v) {
+			return false
+		}
+		binary.BigEndian.PutUint32(data[from-4:], uint32(len(data)-from))
+		cells = append(cells, cell{from, len(data)})
+	}
+
+	b.data, b.cells = data, cells
+	c.shape, c.rowCells = l.shape.binaryShape(), cell{start, len(data)}
 	return true
 }
 
-func valueOfDigits(digits []byte) (n int) {
-	for _, b := range digits {
-		n = 10*n + int(b-'0')
-	}
-	return n
+// nullLength stands in the place of the length of a value that is null.
+const nullLength = math.MaxUint32
+
+func (e *encoder) appendBinaryText(dst []byte, v connectapi.Value) ([]byte, bool) {
+	text := v.Encoded()
+	return append(dst, text...), utf8.Valid(text) && !e.losesSpaces(text)
 }
 
-var postgreSQLEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+func appendBinaryJSON(dst []byte, v connectapi.Value) ([]byte, bool) {
+	const version = 1
+	return append(append(dst, version), v.Encoded()...), utf8.Valid(v.Encoded())
+}
 
-// binaryTimestamp returns a function for cells like 2026-12-27 10:30:00.25 that end with the suffix.
-func binaryTimestamp(suffix string) func(dst, cell []byte) ([]byte, bool) {
-	return func(dst, cell []byte) ([]byte, bool) {
-		cell, hasSuffix := bytes.CutSuffix(cell, []byte(suffix))
-		const seconds, maxLength = len(time.DateTime), len(time.DateTime + ".999999")
-		if !hasSuffix || len(cell) < seconds || len(cell) > maxLength || cell[len(time.DateOnly)] != ' ' ||
-			bytes.IndexByte(cell, ',') >= 0 {
+func appendBinaryUUID(dst []byte, v connectapi.Value) ([]byte, bool) {
+	text := v.Encoded()
+	if !isUsualUUID(text) {
+		return nil, false
+	}
+
+	var err error
+	for _, digits := range [...][]byte{text[:8], text[9:13], text[14:18], text[19:23], text[24:]} {
+		if dst, err = hex.AppendDecode(dst, digits); err != nil {
 			return nil, false
 		}
-
-		// Go has a fast parser only for RFC 3339.
-		text := append(append(make([]byte, 0, maxLength+1), cell...), 'Z')
-		text[len(time.DateOnly)] = 'T'
-		t, err := time.Parse(time.RFC3339, string(text))
-		return binary.BigEndian.AppendUint64(dst, uint64(t.UnixMicro()-postgreSQLEpoch)), err == nil && t.Year() > 0
 	}
+	return dst, true
+}
+
+func appendBinaryBytes(dst []byte, v connectapi.Value) ([]byte, bool) {
+	return append(dst, v.Encoded()...), true
+}
+
+func appendBinaryBool(dst []byte, v connectapi.Value) ([]byte, bool) {
+	isTrue, err := v.Bool()
+	if isTrue {
+		return append(dst, 1), err == nil
+	}
+	return append(dst, 0), err == nil
+}
+
+func appendBinaryInt16(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	return binary.BigEndian.AppendUint16(dst, uint16(n)), err == nil && n == int64(int16(n))
+}
+
+func appendBinaryInt32(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	return binary.BigEndian.AppendUint32(dst, uint32(n)), err == nil && n == int64(int32(n))
+}
+
+func appendBinaryInt64(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	return binary.BigEndian.AppendUint64(dst, uint64(n)), err == nil
+}
+
+func appendBinaryFloat32(dst []byte, v connectapi.Value) ([]byte, bool) {
+	f, err := v.Float64()
+	return binary.BigEndian.AppendUint32(dst, math.Float32bits(float32(f))), err == nil
+}
+
+func appendBinaryFloat64(dst []byte, v connectapi.Value) ([]byte, bool) {
+	f, err := v.Float64()
+	return binary.BigEndian.AppendUint64(dst, math.Float64bits(f)), err == nil
+}
+
+// appendBinaryDecimal appends a decimal of up to 64 bits. The format has its digits in groups of four, counted from the
+// point. Before them are their number, the power of 10,000 of the first one, the sign and the scale.
+func (e *encoder) appendBinaryDecimal(dst []byte, v connectapi.Value) ([]byte, bool) {
+	const maxSmallScale = 64
+	size, isNegative, isSmall := smallUnscaled(v.Encoded())
+	if !isSmall || e.scale < 0 || e.scale > maxSmallScale {
+		return nil, false
+	}
+
+	groups := make([]uint16, 0, 6) // the last one is first
+	if digits := e.scale % 4; digits > 0 {
+		limit := [...]uint64{1, 10, 100, 1000}[digits]
+		groups, size = append(groups, uint16(size%limit*(10_000/limit))), size/limit
+	}
+	for ; size > 0; size /= 10_000 {
+		groups = append(groups, uint16(size%10_000))
+	}
+
+	sign := 0
+	if isNegative {
+		sign = 0x4000
+	}
+	for _, n := range [...]int{len(groups), len(groups) - 1 - (e.scale+3)/4, sign, e.scale} {
+		dst = binary.BigEndian.AppendUint16(dst, uint16(n))
+	}
+	for i := len(groups) - 1; i >= 0; i-- {
+		dst = binary.BigEndian.AppendUint16(dst, groups[i])
+	}
+	return dst, true
+}
+
+// These are microseconds since 1970. Before the usual times there is more than one calendar, and after them infinity.
+var (
+	postgreSQLEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+	firstUsualTime  = time.Date(1583, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+	endOfUsualTimes = time.Date(10_000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
+)
+
+// sinceEpoch returns the microseconds since PostgreSQL's epoch for so many units since 1970.
+func sinceEpoch(n int64, unit time.Duration) (micros int64, isUsual bool) {
+	perUnit := unit.Microseconds()
+	return n*perUnit - postgreSQLEpoch, firstUsualTime/perUnit <= n && n < endOfUsualTimes/perUnit
+}
+
+func appendBinaryDate(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	micros, isUsual := sinceEpoch(n, day)
+	return binary.BigEndian.AppendUint32(dst, uint32(micros/day.Microseconds())), err == nil && isUsual
+}
+
+func (e *encoder) appendBinaryTimestamp(dst []byte, v connectapi.Value) ([]byte, bool) {
+	n, err := v.Int64()
+	micros, isUsual := sinceEpoch(n, e.field.unit)
+	return binary.BigEndian.AppendUint64(dst, uint64(micros)), err == nil && isUsual
+}
+
+// appendBinaryZonedTimestamp appends a timestamp in UTC, as Debezium writes it.
+func appendBinaryZonedTimestamp(dst []byte, v connectapi.Value) ([]byte, bool) {
+	t, err := time.Parse(time.RFC3339, string(v.Encoded()))
+	micros, isUsual := sinceEpoch(t.UnixMicro(), time.Microsecond)
+	isPlain := err == nil && t.Location() == time.UTC && len(v.Encoded()) <= len(time.DateTime+".999999Z")
+	return binary.BigEndian.AppendUint64(dst, uint64(micros)), isPlain && isUsual
 }

@@ -8,11 +8,11 @@
 //     seen, the task first creates or alters the table (table.go, types.go).
 //  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,
 //     temporal.go, timetext.go, bits.go), unless it would be cut (loss.go). The record is now a change in the batch
-//     (batch.go).
+//     (batch.go). For PostgreSQL, a row of usual values gets its binary format instead (binary.go).
 //  4. The changes are grouped into few statements (plan.go, statement.go). Where their order can't matter (order.go),
 //     they are first sorted and collapsed by key. The statements run in one transaction (write.go, execute.go,
-//     postgresql.go, binary.go). If the database refuses a row, the transaction is made again, and the changes are
-//     halved until that row is alone.
+//     postgresql.go). If the database refuses a row, the transaction is made again, and the changes are halved until
+//     that row is alone. Inserts into PostgreSQL begin before the batch is complete (stream.go).
 //
 // With exactly_once the transaction also moves the offsets in a table of the same database (offsets.go).
 //

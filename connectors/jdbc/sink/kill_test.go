@@ -64,7 +64,9 @@ func (p *plugin) send(records []record) error {
 		History: "first",
 	}
 	for _, r := range records {
-		must(p.t, batch.Append(route, connectapi.NoTime, p.sent, r.key.Encoded(), r.value.Encoded()))
+		if err := batch.Append(route, connectapi.NoTime, p.sent, r.key.Encoded(), r.value.Encoded()); err != nil {
+			return err
+		}
 		p.sent++
 	}
 	return p.sink.Send(p.t.Context(), batch, connectapi.Offsets{testPartition: p.sent})

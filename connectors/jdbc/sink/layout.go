@@ -19,9 +19,10 @@ type layoutKey struct {
 
 // layout says which values of an event go into which columns.
 type layout struct {
-	encoders []*encoder // one for each column of the shape
-	shape    *shape
-	err      error // why such events can't be written
+	encoders       []*encoder      // one for each column of the shape
+	binaryEncoders []binaryEncoder // the same for PostgreSQL's binary format; nil: it can't be used
+	shape          *shape
+	err            error // why such events can't be written
 }
 
 // recordError is an error for which one record is to blame. The others can go on.
@@ -92,7 +93,7 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 		return nil, blame(errNoFields)
 	}
 
-	l.shape = target.shapeOf(columns, countKeys(fields))
+	l.shape, l.binaryEncoders = target.shapeOf(columns, countKeys(fields)), binaryEncodersOf(l)
 	if e.verb == upsert {
 		return l, t.checkUniqueKey(ctx, l.shape)
 	}

@@ -3,8 +3,11 @@ package sink
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/hex"
+	"io"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -13,24 +16,37 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// allowsCopyQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows.
-const allowsCopyQuery = `
-SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity), false)
+// shortcutsQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows. And it
+// asks whether MERGE can be used, which would also change the rows of tables that inherit from this one.
+const shortcutsQuery = `
+SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity), false),
+	COALESCE(bool_and(NOT relhassubclass), false) AND current_setting('server_version_num')::int >= 150000
 FROM pg_class WHERE oid = to_regclass($1)`
 
 // minCopiedUpserts is the number of rows from which it pays to ask whether their keys are new.
 const minCopiedUpserts = 100
 
+// upsertsPerQuestion is how many statements are not copied after one of them has had a key that exists.
+const upsertsPerQuestion = 8
+
 // upsertMany copies the rows if none of their keys is in the table, as during a snapshot. That takes the server half the
-// time of an upsert. If somebody else inserts one of the keys meanwhile, the error is that of a record, and the next
-// attempt upserts.
+// time of an upsert. Otherwise it merges them, which saves a tenth. If somebody else inserts one of the keys meanwhile,
+// the error is that of a record, and the next attempt upserts.
 func (t *task) upsertMany(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
-	existing, err := t.runWithArrays(ctx, tx, s.findKeySQL(), s.keyShape.columns, rows)
-	switch {
-	case err != nil:
-		return 0, err
-	case existing == 0:
-		return t.runCopy(ctx, tx, s, rows)
+	if s.table.unaskedUpserts == 0 {
+		existing, err := t.runWithArrays(ctx, tx, s.findKeySQL(), s.keyShape.columns, rows)
+		if err != nil {
+			return 0, err
+		}
+		if existing == 0 {
+			return t.runCopy(ctx, tx, s, rows)
+		}
+		s.table.unaskedUpserts = upsertsPerQuestion
+	}
+
+	s.table.unaskedUpserts--
+	if s.table.allowsMerge {
+		return t.runWithArrays(ctx, tx, s.mergeSQL(), s.columns, rows)
 	}
 	return t.runWithArrays(ctx, tx, s.sql(sqldb.PostgreSQL, len(rows)), s.columns, rows)
 }
@@ -51,7 +67,7 @@ func (t *task) runWithArrays(
 	buffer := t.buffer[:0]
 	for i, c := range columns {
 		start := len(buffer)
-		buffer, types[i] = t.batch.appendArray(buffer, c.Type, rows, i)
+		buffer, types[i] = t.batch.appendArray(buffer, c, rows, i)
 		arrays[i] = buffer[start:]
 	}
 	t.keepBuffer(buffer)
@@ -66,29 +82,68 @@ func (t *task) runWithArrays(
 	return found, err
 }
 
-// runCopy inserts rows with COPY, in its text format.
+// appendArray appends one column of the rows as an array, and returns its type.
+func (b *batch) appendArray(dst []byte, c *column, rows []*change, index int) (_ []byte, oid uint32) {
+	element := textType
+	if rows[0].isBinary || c.Type == "bytea" {
+		element = binaryTypes[c.Type]
+	}
+
+	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
+	for _, n := range [...]uint32{dimensions, mayHaveNulls, element.oid, uint32(len(rows)), firstIndex} {
+		dst = binary.BigEndian.AppendUint32(dst, n)
+	}
+	for _, row := range rows {
+		if value, isNull := b.value(row, index); isNull {
+			dst = binary.BigEndian.AppendUint32(dst, nullLength)
+		} else {
+			dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(value))), value...)
+		}
+	}
+	return dst, element.arrayOID
+}
+
+// runCopy inserts rows with COPY.
 func (t *task) runCopy(ctx context.Context, tx *transaction, s statement, rows []*change) (int64, error) {
 	buffer := t.buffer[:0]
 	for _, row := range rows {
-		for i, c := range s.columns {
-			switch value, isNull := t.batch.value(row, i); {
-			case isNull:
-				buffer = append(buffer, `\N`...)
-			case c.kind == bytesKind:
-				buffer = hex.AppendEncode(append(buffer, `\\x`...), value)
-			default:
-				buffer = appendEscaped(buffer, value)
-			}
-			buffer = append(buffer, '\t')
+		if s.isBinary {
+			buffer = append(buffer, t.batch.binaryRow(row)...)
+		} else {
+			buffer = t.batch.appendTextRow(buffer, row)
 		}
-		buffer[len(buffer)-1] = '\n'
 	}
 	t.keepBuffer(buffer)
 
-	return int64(len(rows)), tx.withPostgreSQL(func(server *pgconn.PgConn) error {
-		_, err := server.CopyFrom(ctx, bytes.NewReader(buffer), s.copySQL())
+	return int64(len(rows)), tx.copyRows(ctx, s, bytes.NewReader(buffer))
+}
+
+// copyRows runs COPY with rows in the format of the statement's shape.
+func (tx *transaction) copyRows(ctx context.Context, s statement, rows io.Reader) error {
+	if s.isBinary {
+		const signature, noFlags, noExtension = "PGCOPY\n\xff\r\n\x00", "\x00\x00\x00\x00", "\x00\x00\x00\x00"
+		rows = io.MultiReader(strings.NewReader(signature+noFlags+noExtension), rows, strings.NewReader("\xff\xff"))
+	}
+	return tx.withPostgreSQL(func(server *pgconn.PgConn) error {
+		_, err := server.CopyFrom(ctx, rows, s.copySQL())
 		return err
 	})
+}
+
+func (b *batch) appendTextRow(dst []byte, row *change) []byte {
+	for i, c := range row.columns {
+		switch value, isNull := b.value(row, i); {
+		case isNull:
+			dst = append(dst, `\N`...)
+		case c.kind == bytesKind:
+			dst = hex.AppendEncode(append(dst, `\\x`...), value)
+		default:
+			dst = appendEscaped(dst, value)
+		}
+		dst = append(dst, '\t')
+	}
+	dst[len(dst)-1] = '\n'
+	return dst
 }
 
 // copyEscapes has the letter that follows a backslash in the place of a byte, or 0.

@@ -122,12 +122,12 @@ func castType(c *column) string {
 	return typeModifier.ReplaceAllString(c.Declaration, "")
 }
 
-// rowsOfArrays returns the table v, whose columns are the first parameters.
-func rowsOfArrays(columns int) string {
+// rowsOfArrays returns the table v, whose columns are the first parameters. Each is written in the format.
+func rowsOfArrays(format string, columns int) string {
 	// After FROM, unnest would first store all elements, which makes an upsert a third slower.
 	var arrays []string
 	for i := range columns {
-		arrays = append(arrays, fmt.Sprintf("unnest($%d) AS c%[1]d", i+1))
+		arrays = append(arrays, fmt.Sprintf("unnest("+format+") AS c%[1]d", i+1))
 	}
 	return "(SELECT " + strings.Join(arrays, ", ") + ") AS v"
 }
@@ -137,12 +137,12 @@ func rowsOfArrays(columns int) string {
 func (s statement) findKeySQL() string {
 	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
 	return fmt.Sprintf("SELECT FROM %s WHERE EXISTS (SELECT FROM %s AS t WHERE %s OFFSET 0) LIMIT 1",
-		rowsOfArrays(s.keyCount), w.dialect.QuoteTable(s.table.name), w.list(w.keyColumns(), "t.# = ?", " AND "))
+		rowsOfArrays("$%d", s.keyCount), w.dialect.QuoteTable(s.table.name), w.list(w.keyColumns(), "t.# = ?", " AND "))
 }
 
 // withArrays returns a statement for PostgreSQL.
 func (w *sqlWriter) withArrays() string {
-	rows := rowsOfArrays(len(w.columns))
+	rows := rowsOfArrays("$%d", len(w.columns))
 	match := w.list(w.keyColumns(), "t.# = ?", " AND ")
 
 	switch w.verb {
@@ -152,18 +152,41 @@ func (w *sqlWriter) withArrays() string {
 		return fmt.Sprintf("UPDATE %s AS t SET %s FROM %s WHERE %s", w.name, w.assignments("t."), rows, match)
 	}
 
-	overriding := ""
-	if w.writesIdentity() {
-		overriding = " OVERRIDING SYSTEM VALUE"
-	}
 	return fmt.Sprintf("INSERT INTO %s (%s)%s SELECT %s FROM %s%s",
-		w.name, w.list(w.columns, "#", ", "), overriding, w.list(w.columns, "?", ", "), rows, w.onConflict())
+		w.name, w.list(w.columns, "#", ", "), w.overriding(), w.list(w.columns, "?", ", "), rows, w.onConflict())
+}
+
+// overriding returns what lets PostgreSQL take the values of a column that it would count itself.
+func (w *sqlWriter) overriding() string {
+	if w.writesIdentity() {
+		return " OVERRIDING SYSTEM VALUE"
+	}
+	return ""
+}
+
+// mergeSQL returns an upsert for PostgreSQL that fails if somebody else inserts one of its keys meanwhile.
+func (s statement) mergeSQL() string {
+	// The subqueries hide the number of rows from the planner. It then looks up each key, and does not read the table.
+	rows := rowsOfArrays("(SELECT $%d)", len(s.columns))
+
+	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
+	text := fmt.Sprintf("MERGE INTO %s AS t USING %s ON %s",
+		w.dialect.QuoteTable(s.table.name), rows, w.list(w.keyColumns(), "t.# = ?", " AND "))
+	if len(w.otherColumns()) > 0 {
+		text += " WHEN MATCHED THEN UPDATE SET " + w.assignments("")
+	}
+	return fmt.Sprintf("%s WHEN NOT MATCHED THEN INSERT (%s)%s VALUES (%s)",
+		text, w.list(s.columns, "#", ", "), w.overriding(), w.list(s.columns, "?", ", "))
 }
 
 // copySQL returns the statement with which PostgreSQL inserts rows fastest.
 func (s statement) copySQL() string {
 	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
-	return fmt.Sprintf("COPY %s (%s) FROM STDIN", w.dialect.QuoteTable(s.table.name), w.list(s.columns, "#", ", "))
+	text := fmt.Sprintf("COPY %s (%s) FROM STDIN", w.dialect.QuoteTable(s.table.name), w.list(s.columns, "#", ", "))
+	if s.isBinary {
+		return text + " (FORMAT binary)"
+	}
+	return text
 }
 
 // writesIdentity reports whether the rows have values for a column that the database would count itself.

@@ -20,8 +20,12 @@ type table struct {
 	shapes      map[string]*shape
 	whole       *shape // without columns, as for a truncation
 	allowsCopy  bool   // in PostgreSQL
+	allowsMerge bool   // in PostgreSQL
 	isLinked    bool   // a change may affect other rows, as through a foreign key or a trigger
 	maxRowBytes int    // that the server accepts; 0: there is no limit
+
+	unaskedUpserts int    // so many more statements do not ask whether their keys are new
+	checkedVersion string // at which it was last found to be as the task knows it; see versionOf
 }
 
 // shape is a list of columns of a table. Changes with the same shape and verb can be in one statement.
@@ -30,6 +34,16 @@ type shape struct {
 	columns  []*column // those of the key are first
 	keyCount int
 	keyShape *shape // with only the columns of the key
+
+	isBinary bool   // its cells have PostgreSQL's binary format
+	binary   *shape // the same columns in that format, once it was needed
+}
+
+func (s *shape) binaryShape() *shape {
+	if s.binary == nil {
+		s.binary = &shape{table: s.table, columns: s.columns, keyCount: s.keyCount, keyShape: s.keyShape, isBinary: true}
+	}
+	return s.binary
 }
 
 // columnOf returns the column for a field, or nil. It stays the same when the table gets more columns. Its name may
@@ -97,6 +111,8 @@ func (t *task) tableOf(ctx context.Context, e *event) (*table, error) {
 
 // describe reads what the database says about a table now.
 func (t *task) describe(ctx context.Context, target *table) error {
+	t.abandonStream()
+
 	description, err := t.db.Describe(ctx, t.db, target.name)
 	if err != nil {
 		return err
@@ -120,7 +136,8 @@ func (t *task) describe(ctx context.Context, target *table) error {
 
 	switch d := t.db.Dialect; {
 	case d == sqldb.PostgreSQL:
-		return t.db.QueryRowContext(ctx, allowsCopyQuery, d.QuoteTable(target.name)).Scan(&target.allowsCopy)
+		row := t.db.QueryRowContext(ctx, shortcutsQuery, d.QuoteTable(target.name))
+		return row.Scan(&target.allowsCopy, &target.allowsMerge)
 	case d.IsMySQL(): // it closes the connection after a larger row, which would look like an outage
 		return t.db.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.maxRowBytes)
 	}
@@ -147,6 +164,14 @@ func withoutTransactionsError(name sqldb.TableName) error {
 // checkUnchanged returns errOutdated if somebody else has altered one of the tables in the batch.
 func (t *task) checkUnchanged(ctx context.Context, q sqldb.Querier) error {
 	for _, target := range t.batch.tables() {
+		version, err := t.versionOf(ctx, q, target)
+		if err != nil {
+			return err
+		}
+		if version != "" && version == target.checkedVersion {
+			continue
+		}
+
 		now, err := t.db.Describe(ctx, q, target.name)
 		if err != nil {
 			return err
@@ -157,8 +182,24 @@ func (t *task) checkUnchanged(ctx context.Context, q sqldb.Querier) error {
 		if !reflect.DeepEqual(now, target.description) || now != nil && slices.ContainsFunc(now.Columns, isAltered) {
 			return errOutdated
 		}
+		target.checkedVersion = version
 	}
 	return nil
+}
+
+// versionQuery lists the transactions that have last written a table's rows in the catalog of PostgreSQL.
+const versionQuery = `
+SELECT concat(id, ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = id AND attnum > 0),
+	ARRAY(SELECT xmin FROM pg_index WHERE indrelid = id))
+FROM (SELECT (SELECT to_regclass($1))::oid AS id) AS t`
+
+// versionOf returns a text that changes when the columns or the indexes of a table do, or "" if the database has none.
+// It costs a fraction of a description.
+func (t *task) versionOf(ctx context.Context, q sqldb.Querier, target *table) (version string, err error) {
+	if t.db.Dialect == sqldb.PostgreSQL {
+		err = q.QueryRowContext(ctx, versionQuery, t.db.Dialect.QuoteTable(target.name)).Scan(&version)
+	}
+	return version, err
 }
 
 // prepareTable creates a table, or adds columns, so that it has the fields.
@@ -201,6 +242,8 @@ func (t *task) prepareTable(ctx context.Context, target *table, fields []field, 
 
 // alter runs a statement that creates or alters a table. It may fail if another task has just done the same.
 func (t *task) alter(ctx context.Context, target *table, statement string, isDone func() bool) error {
+	t.abandonStream()
+
 	_, alterErr := t.db.ExecContext(ctx, statement)
 	if err := t.describe(ctx, target); err != nil {
 		return err

@@ -51,6 +51,7 @@ type task struct {
 	cachedBytes  int
 
 	batch  batch
+	stream *stream            // writes the beginning of the batch; nil: none does
 	values []connectapi.Value // of the current event
 	buffer []byte             // of the current statement for PostgreSQL
 
@@ -146,6 +147,8 @@ func (t *task) Write(ctx context.Context, records *connectapi.Records) error {
 
 // writeRecords writes the records that an earlier call has not committed.
 func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) error {
+	defer t.abandonStream()
+
 	t.beginBatch()
 	seen := 0
 	for record := range records.All() {
@@ -156,18 +159,21 @@ func (t *task) writeRecords(ctx context.Context, records *connectapi.Records) er
 			return err
 		}
 
-		isFull := t.batch.records >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
-		if isFull || seen == records.Len() || t.cachedBytes > maxCachedBytes {
-			if err := t.writeBatch(ctx); err != nil {
-				return err
-			}
-			t.status.count(&t.batch)
-			t.status.warnOfRounding(&t.batch)
-			t.checkTruncations()
-			t.noteWrittenTables()
-			t.done = seen
-			t.beginBatch()
+		isFull := t.batch.seen >= int(t.settings.BatchSize) || len(t.batch.data) >= maxBatchBytes
+		if !isFull && seen < records.Len() && t.cachedBytes <= maxCachedBytes {
+			t.streamChanges(ctx)
+			continue
 		}
+
+		if err := t.writeBatch(ctx); err != nil {
+			return err
+		}
+		t.status.count(&t.batch)
+		t.status.warnOfRounding(&t.batch)
+		t.checkTruncations()
+		t.noteWrittenTables()
+		t.done = seen
+		t.beginBatch()
 	}
 
 	t.done = 0
@@ -189,7 +195,7 @@ func (t *task) forgetTables() {
 
 // add adds the change of a record to the batch, if it has one.
 func (t *task) add(ctx context.Context, record *connectapi.Record) error {
-	t.batch.records++
+	t.batch.seen++
 	if t.settings.isExactlyOnce {
 		if isNew, err := t.admit(record.Original); !isNew {
 			return err
@@ -197,18 +203,22 @@ func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 	}
 
 	c := t.batch.add(record)
-	switch c.err = t.fill(ctx, c); {
+	switch c.err = t.fill(ctx, c, record); {
 	case c.err != nil && !isRecordError(c.err):
 		return c.err
-	case c.err == nil && c.verb == nothing:
+	case c.err != nil:
+		t.abandonStream()
+	case c.verb == nothing:
 		t.batch.removeLast()
+	case t.mayStream(c):
+		t.batch.copyable++
 	}
 	return nil
 }
 
 // fill sets what the record of a change asks for.
-func (t *task) fill(ctx context.Context, c *change) error {
-	e, err := t.events.read(&c.record)
+func (t *task) fill(ctx context.Context, c *change, record *connectapi.Record) error {
+	e, err := t.events.read(record)
 	if err != nil || t.skips(&e) {
 		return blame(err)
 	}
@@ -227,7 +237,7 @@ func (t *task) fill(ctx context.Context, c *change) error {
 	if e.verb == truncate {
 		return nil
 	}
-	if err := t.events.readKey(&e, &c.record); err != nil {
+	if err := t.events.readKey(&e, record); err != nil {
 		return blame(err)
 	}
 	wasMissing := target.description == nil
@@ -235,7 +245,7 @@ func (t *task) fill(ctx context.Context, c *change) error {
 	if err != nil {
 		return err
 	}
-	if wasMissing && t.hadEarlierRecords(target, &c.record) {
+	if wasMissing && t.hadEarlierRecords(target, record) {
 		t.status.warnOfLostTable(target)
 	}
 	return blame(t.encode(c, l, &e))

@@ -31,7 +31,8 @@ func (t *task) checkTruncations() {
 
 	for i := range t.batch.changes {
 		c := &t.batch.changes[i]
-		if c.err != nil || c.verb == remove || c.record.Time.IsZero() {
+		record := t.batch.recordOf(c)
+		if c.err != nil || c.verb == remove || record.Time.IsZero() {
 			continue
 		}
 
@@ -40,7 +41,7 @@ func (t *task) checkTruncations() {
 			line = &timeline{latest: map[connectapi.TopicPartition]time.Time{}}
 			t.timelines[c.table.name] = line
 		}
-		if !line.add(c) {
+		if !line.add(c.verb, record) {
 			t.status.warn("table %s was truncated out of order with the records of another partition, "+
 				"so it lacks rows or has old ones. Empty it, and take a new snapshot. "+
 				"A topic with one partition keeps the order", c.table.name)
@@ -49,10 +50,10 @@ func (t *task) checkTruncations() {
 }
 
 // add notes a change, and reports whether it is in order.
-func (l *timeline) add(c *change) (isInOrder bool) {
-	at, origin := c.record.Time, c.record.Original
+func (l *timeline) add(v verb, record *connectapi.Record) (isInOrder bool) {
+	at, origin := record.Time, record.Original
 	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
-	if c.verb != truncate {
+	if v != truncate {
 		l.latest[tp] = at
 		return tp == l.truncatedIn || !at.Before(l.truncatedAt)
 	}

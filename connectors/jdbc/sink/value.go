@@ -280,25 +280,36 @@ func (e *encoder) appendDecimal(dst []byte, v connectapi.Value) ([]byte, error) 
 	if scale < -maxScale || scale > maxScale {
 		return nil, fmt.Errorf("its scale is %d, and the limit is %d", scale, maxScale)
 	}
-	if len(unscaled) == 0 || len(unscaled) > 8 || scale < 0 {
+	size, isNegative, isSmall := smallUnscaled(unscaled)
+	if !isSmall || scale < 0 {
 		decimal := connectapi.Decimal{Unscaled: connectapi.ParseUnscaled(unscaled), Scale: int(scale)}
 		return append(dst, decimal.String()...), nil
 	}
 
-	// Most decimals fit into 64 bits, and need no allocation.
-	n := int64(int8(unscaled[0]))
-	for _, b := range unscaled[1:] {
-		n = n<<8 | int64(b)
-	}
-	size := uint64(n)
-	if n < 0 {
-		dst, size = append(dst, '-'), -size
+	if isNegative {
+		dst = append(dst, '-')
 	}
 	dst = appendPadded(dst, size, int(scale)+1)
 	if scale == 0 {
 		return dst, nil
 	}
 	return slices.Insert(dst, len(dst)-int(scale), '.'), nil
+}
+
+// smallUnscaled reads the digits of a decimal if they fit into 64 bits. Most do, and so need no allocation.
+func smallUnscaled(unscaled []byte) (size uint64, isNegative, isSmall bool) {
+	if len(unscaled) == 0 || len(unscaled) > 8 {
+		return 0, false, false
+	}
+
+	n := int64(int8(unscaled[0]))
+	for _, b := range unscaled[1:] {
+		n = n<<8 | int64(b)
+	}
+	if n < 0 {
+		return -uint64(n), true, true
+	}
+	return uint64(n), false, true
 }
 
 // appendPadded appends a number with zeros before it, so that it has at least so many digits.

@@ -30,9 +30,13 @@ func (t *task) writeBatch(ctx context.Context) error {
 	}
 
 	// What an engine without transactions has written can't be taken back, so it must get one row at a time.
-	changes := t.batch.writable()
+	changes := t.batch.writableFrom(0)
 	isWhole := len(changes) == len(t.batch.changes)
-	if isWhole && canRollBack(changes) {
+	if t.stream != nil {
+		if err := t.finishStream(); !isRecordError(err) {
+			return err
+		}
+	} else if isWhole && canRollBack(changes) {
 		if err := t.write(ctx, changes, allAtOnce); !isRecordError(err) {
 			return err
 		}
@@ -66,10 +70,7 @@ func (t *task) write(ctx context.Context, changes []*change, how attempt) error 
 			return err
 		}
 		if how == allAtOnce {
-			if err := t.apply(ctx, tx, changes); err != nil {
-				return err
-			}
-			return t.checkUnchanged(ctx, tx) // I7
+			return t.applyAndCheck(ctx, tx, changes)
 		}
 
 		if how == inHalvesUndeferred {
@@ -103,6 +104,13 @@ func (t *task) checkConstraints(ctx context.Context, tx *transaction) error {
 	}
 	_, err := tx.ExecContext(ctx, "SET CONSTRAINTS ALL IMMEDIATE")
 	return t.blameRows(err)
+}
+
+func (t *task) applyAndCheck(ctx context.Context, tx *transaction, changes []*change) error {
+	if err := t.apply(ctx, tx, changes); err != nil {
+		return err
+	}
+	return t.checkUnchanged(ctx, tx) // I7
 }
 
 func (t *task) apply(ctx context.Context, tx *transaction, changes []*change) error {
@@ -179,7 +187,7 @@ func savepointStatements(d sqldb.Dialect) (set, undo, release string) {
 func (t *task) reportFailures() error {
 	for i := range t.batch.changes {
 		if c := &t.batch.changes[i]; c.err != nil {
-			c.record.Fail(c.err)
+			t.batch.recordOf(c).Fail(c.err)
 		}
 	}
 

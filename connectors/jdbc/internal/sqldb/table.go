@@ -43,6 +43,7 @@ type Column struct {
 // Querier is a [sql.DB], a [sql.Conn] or a [sql.Tx].
 type Querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
 // Column returns the column with a name, or nil. If no column has exactly that name, the case does not matter.
@@ -106,8 +107,12 @@ var typeArguments = regexp.MustCompile(`(?s)\s*\((?:\s*(\d+)\s*(?:,\s*(-?\d+)\s*
 
 // ParseType returns the parts of a type's declaration, see [Column].
 func ParseType(declaration string) (name string, size, scale int) {
-	size, scale = -1, -1
-	if match := typeArguments.FindStringSubmatch(declaration); match != nil {
+	name, size, scale = declaration, -1, -1
+	if strings.Contains(declaration, "(") { // each transaction of the sink gets here, and the pattern is slow
+		name = typeArguments.ReplaceAllString(declaration, "")
+	}
+	if name != declaration {
+		match := typeArguments.FindStringSubmatch(declaration)
 		if n, err := strconv.Atoi(match[1]); err == nil {
 			size = n
 		}
@@ -116,8 +121,7 @@ func ParseType(declaration string) (name string, size, scale int) {
 		}
 	}
 
-	name = strings.ToLower(typeArguments.ReplaceAllString(declaration, ""))
-	name, _, _ = strings.Cut(name, " /*") // MariaDB adds comments
+	name, _, _ = strings.Cut(strings.ToLower(name), " /*") // MariaDB adds comments
 	return strings.TrimSuffix(name, " zerofill"), size, scale
 }
 
