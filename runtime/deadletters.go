@@ -122,6 +122,7 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		CheckCompare: d.checkCompare,
 	}
 	if d.isSink {
+		target.HasSeveralTopics = mayReadSeveralTopics(cfg)
 		target.Cluster = d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer"))
 	} else {
 		account, err := d.openAccount(stop)
@@ -168,6 +169,10 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 		outcomes[i].Topic, outcomes[i].Err = d.config.Hide(outcomes[i].Topic), d.config.HideInError(outcomes[i].Err)
 	}
 	return outcomes, err
+}
+
+func mayReadSeveralTopics(sink map[string]string) bool {
+	return len(kafka.SplitList(sink["topics"])) != 1
 }
 
 // openAccount charges the replay of a source to the owner of the connector, as if it were one more task.

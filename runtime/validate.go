@@ -181,6 +181,7 @@ func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[strin
 
 	if v.Class.Sink {
 		v.addErrors(sinkProblems(cfg, r.cfg.Group))
+		v.warnOfAnonymousDeadLetters(cfg)
 	}
 	for _, key := range ownTopicKeys {
 		if err := r.checkOwnTopic(key, cfg[key]); err != nil {
@@ -202,6 +203,16 @@ func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[strin
 		}
 	}
 	return nil
+}
+
+// warnOfAnonymousDeadLetters warns if nobody could tell which topic a dead letter of a sink is from.
+func (v *Validation) warnOfAnonymousDeadLetters(cfg map[string]string) {
+	hasQueue := strings.TrimSpace(cfg[policy.DeadLetterTopicKey]) != ""
+	if hasQueue && !policy.Is(cfg[policy.ContextHeadersKey], "true") && mayReadSeveralTopics(cfg) {
+		item := v.item(policy.ContextHeadersKey)
+		item.Value.Warnings = append(item.Value.Warnings, "without "+policy.ContextHeadersKey+"=true, a dead letter "+
+			"names neither its error nor its topic, and can only be replayed to a topic that you name for it")
+	}
 }
 
 // addOverrides adds the settings of Kafka clients that the configuration has, and what is wrong with them.

@@ -86,6 +86,8 @@ type checker struct {
 	columns  map[cdc.TableID][]string // of the tables that were checked
 	types    []string                 // of those columns, as database.table.type
 	findings []error
+
+	hasDecimals bool // checkDecimals has warned
 }
 
 func (c *checker) refuse(key, format string, args ...any) {
@@ -369,6 +371,20 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 	}
 }
 
+// checkDecimals warns, for the first column of decimals, if no reader of the topic could tell them from text.
+func (c *checker) checkDecimals(id schema.TableID, column string) {
+	has := func(key, value string) bool { return strings.EqualFold(strings.TrimSpace(c.Raw[key]), value) }
+	isPrecise := has("decimal.handling.mode", "") || has("decimal.handling.mode", "precise")
+	isBase64 := has("value.converter.schemas.enable", "false") && !has("value.converter.decimal.format", "numeric")
+	if c.hasDecimals || !isPrecise || !isBase64 || !strings.HasSuffix(c.Raw["value.converter"], "JsonConverter") {
+		return
+	}
+
+	c.hasDecimals = true
+	c.warn("decimal.handling.mode", "in JSON without schemas, decimals such as column %s of table %s become base64, "+
+		"and sinks store that as text. Set decimal.handling.mode=string, or value.converter.schemas.enable=true", column, id)
+}
+
 // checkTable checks a captured table, and returns its CREATE TABLE.
 func (c *checker) checkTable(id schema.TableID) (sql string) {
 	const key = "table.include.list"
@@ -397,6 +413,9 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	for _, column := range definition.Table.Columns {
 		c.columns[toCDC(id)] = append(c.columns[toCDC(id)], column.Name)
 		c.types = append(c.types, toCDC(id).String()+"."+column.TypeName())
+		if strings.HasPrefix(column.TypeName(), "DECIMAL") {
+			c.checkDecimals(id, column.Name)
+		}
 	}
 	for _, text := range table.events.Warnings {
 		c.warn("column.exclude.list", "%s", text)

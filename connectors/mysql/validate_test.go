@@ -38,6 +38,15 @@ var findingCases = map[string]findingCase{
 		settings: "converters=b b.type=io.debezium.connector.mysql.converters.TinyIntOneToBooleanConverter b.selector=shop.t.x",
 		want:     "warning b.selector.*matches no captured column",
 	},
+	"base64": {
+		sql:      "ALTER TABLE shop.t ADD price DECIMAL(5,2), ADD tax DECIMAL(5,2)",
+		settings: "value.converter=JsonConverter value.converter.schemas.enable=false",
+		want:     "warning decimal.handling.mode.*price.*base64",
+	},
+	"decimals as strings": {
+		sql:      "ALTER TABLE shop.t ADD price DECIMAL(5,2)",
+		settings: "value.converter=JsonConverter value.converter.schemas.enable=false decimal.handling.mode=string",
+	},
 	"truncated number": {settings: "column.truncate.to.1.chars=shop.t.id", want: "warning .*NOT truncated"},
 	"unused CA":        {settings: "database.ssl.ca=ca.pem", want: "warning database.ssl.mode"},
 	"driver key":       {settings: "driver.useSSL=true database.ssl.mode=disabled", want: "error .*contradicts"},

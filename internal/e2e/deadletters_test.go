@@ -139,6 +139,21 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 	dlq(t, s, "replay --dry-run headers-true 0:0", "not in its topic any more")
 }
 
+func TestDeadLettersOfSeveralTopicsAreNotReplayedToOne(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	produce(t, s, &kgo.Record{Topic: "t", Value: []byte("bad")}, &kgo.Record{Topic: "u", Value: []byte("bad")})
+	cfg := fileSink(filepath.Join(s.Dir, "out"), "t,u")
+	cfg["value.converter"], cfg["errors.tolerance"] = jsonConverter, "all"
+	cfg["errors.deadletterqueue.topic.name"], cfg["errors.deadletterqueue.context.headers.enable"] = "failed", "false"
+	s.Create(t, "out", cfg)
+	awaitAnswer(t, s, "/connectors/out/status", "skipped 2 record(s)")
+
+	dlq(t, s, "replay --all --dry-run --topic t out", "Replay one at a time")
+	dlq(t, s, "replay --dry-run --topic t out 0:0", "0:0 would be replayed")
+	dlq(t, s, "replay --all --dry-run --force --topic t out", "0:1 would be replayed")
+}
+
 func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
 	t.Parallel()
 	s, now := server(t, "file"), time.Now()

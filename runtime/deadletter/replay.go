@@ -49,6 +49,9 @@ type Target struct {
 	// and values it has, and whoever can write to the queue can make up dead letters.
 	CheckCompare func(ctx context.Context, topic string) error
 
+	// HasSeveralTopics is set if dead letters that do not name their topic may be from different ones.
+	HasSeveralTopics bool
+
 	Cluster *kafka.Clients // that has the original topics
 	Produce func(ctx context.Context, record *kgo.Record) error
 }
@@ -136,6 +139,9 @@ func (o Outcome) shortened() Outcome {
 var errUnknownTopic = errors.New("the dead letter does not say from which of the connector's topics it came " +
 	"(errors.deadletterqueue.context.headers.enable=true would): name the topic")
 
+var errMixedTopics = errors.New("the dead letter does not name its topic, and the connector reads several. In the wrong " +
+	"topic it would reach all sinks of that one. Replay one at a time, or use the option force if all are of this topic")
+
 func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request ReplayRequest, target Target, found verdicts) Outcome {
 	record, err := target.Restore(ctx, letter)
 	if err != nil {
@@ -145,6 +151,10 @@ func (q *Queue) replayOne(ctx context.Context, letter *kgo.Record, request Repla
 		return Outcome{Result: Dropped}
 	}
 
+	isGuessed := record.Topic == "" && request.Topic != "" && target.HasSeveralTopics
+	if isGuessed && len(request.IDs) > 1 && !request.Force {
+		return Outcome{Result: Failed, Err: errMixedTopics}
+	}
 	if request.topicOf(record) != record.Topic {
 		record.Topic, record.Partition = request.Topic, kafka.ByKey
 	}
