@@ -233,6 +233,21 @@ test('a change keeps the password, and the record that then fails can be seen an
   await eventually(() => database('target', 'SELECT name FROM shop_shop_products WHERE id > 4'), 'Leek');
 });
 
+test('unsaved changes outlast a look at another tab, and a mistyped topic is named', async () => {
+  await visit('new/blackhole');
+  await keyboard.button('JSON');
+  await keyboard.type('JSON', '{"name": "x", "connector.class": "blackhole", "topics": "shop.shop.customers,typo"}');
+
+  await visit('topics');
+  await visit('new/blackhole');
+  await see('did not save');
+  await keyboard.button('Test connection');
+
+  await see(/^These topics do not exist yet: typo$/);
+  await keyboard.button('Discard them');
+  await page.getByText('do not exist yet').waitFor({ state: 'detached' });
+});
+
 test('a table is loaded again', async () => {
   await database('target', 'DELETE FROM shop_shop_customers');
 
@@ -241,7 +256,9 @@ test('a table is loaded again', async () => {
   await keyboard.type('Tables', 'nothing');
   await keyboard.button('Load');
   await page.getByRole('dialog').getByText('matches no captured table').waitFor();
-  await keyboard.type('Tables', 'shop.customers');
+  await keyboard.keys('Escape');
+  await keyboard.button('Load a table again');
+  await keyboard.button('shop.customers');
   await keyboard.button('Load');
 
   await see('The source was asked.');

@@ -65,6 +65,7 @@ export const chinese = {
   'Deny it, whatever other rules allow': '拒绝，无论其他规则是否允许',
   Description: '说明',
   Disabled: '已停用',
+  'Discard them': '放弃这些更改',
   'Do not start it yet': '暂不启动',
   'Done.': '已完成。',
   Download: '下载',
@@ -107,6 +108,7 @@ export const chinese = {
   'It goes on by itself when the cause is gone.': '原因消除后会自动继续。',
   'It has no tasks.': '没有任务。',
   'It has stored no offsets yet.': '还没有保存偏移量。',
+  'It is not known, since the dead letter has no context headers.': '未知，因为该死信没有上下文头。',
   'It is started again at {time}.': '将于 {time} 自动重启。',
   'It may then use all topics and secrets that no rule denies. Look at its configuration first. Only a super user can do this.':
     '之后它可以使用所有未被规则拒绝的主题和密钥。请先检查其配置。只有超级用户可以这样做。',
@@ -114,6 +116,7 @@ export const chinese = {
     '该用户拥有以下连接器，它们将失去其角色的权限：{names}',
   'It runs with the rights of its owner {owner}, who has changed it last without being a super user.':
     '它以所有者 {owner} 的权限运行，所有者是最后修改它的非超级用户。',
+  'It waits until the source has read its tables again.': '正在等待源端重新读取它的表。',
   'It works. Warnings: {count}.': '可以使用，有 {count} 个警告。',
   'Its connections end at once. The rules that name it stay.': '该用户的连接会立即断开，涉及它的规则会保留。',
   'Its connectors': '使用它的连接器',
@@ -295,6 +298,8 @@ export const chinese = {
     '表单中没有这个配置项。可以在 JSON 视图中设置任意配置项。',
   'The group must have no members.': '该组必须没有成员。',
   'The key connector.class is missing.': '缺少配置项 connector.class。',
+  'The last reload is done.': '上一次重新加载已完成。',
+  'The last reload was cancelled.': '上一次重新加载已取消。',
   'The newest, backwards': '从最新往前',
   'The old target may then be deleted. Messages call this a reload.': '之后旧目标可能被删除。消息中将此称为 reload。',
   'The origin is not known. A record in the wrong topic reaches all sinks of that topic.':
@@ -314,13 +319,16 @@ export const chinese = {
   'The warnings are removed, and tasks that show one are restarted. That mends no data.':
     '警告将被清除，带有警告的任务会重启。这不会修复任何数据。',
   'The whole message': '完整信息',
+  'There are no connectors that you may see.': '没有你有权查看的连接器。',
   'There are no connectors yet.': '还没有连接器。',
   'There are no consumer groups that you may see. Each sink has one.': '没有你可见的消费者组。每个目标端都有一个。',
   'There are no rules, so only super users may do something.': '没有规则，因此只有超级用户可以操作。',
   'There are no topics that you may see.': '没有你可见的主题。',
   'There is no such page.': '页面不存在。',
   'These connectors use it: {names}': '以下连接器在使用它：{names}',
+  'These topics do not exist yet: {topics}': '这些主题尚不存在：{topics}',
   'This connector keeps no dead letters.': '此连接器不保存死信。',
+  'This has the changes that you made before and did not save.': '这里保留了你之前未保存的更改。',
   'This is neither JSON nor key=value: {line}': '这既不是 JSON，也不是 key=value：{line}',
   'This server accepts only client certificates. Install yours in the browser.':
     '此服务器只接受客户端证书，请在浏览器中安装您的证书。',

@@ -59,6 +59,11 @@ export function changesOf(stored: Config, draft: Config) {
   return Object.fromEntries(keys.map((key) => [key, draft[key] ?? null]));
 }
 
+/** withChanges is the reverse of changesOf. */
+export function withChanges(stored: Config, changes: Record<string, string | null>) {
+  return Object.fromEntries(Object.entries({ ...stored, ...changes }).filter(([, value]) => value !== null)) as Config;
+}
+
 /** withValue returns a draft in which a key has a value, or its default if that is "". */
 export function withValue(draft: Config, key: string, value: string): Config {
   const changed = { ...draft, [key]: value };
@@ -67,6 +72,16 @@ export function withValue(draft: Config, key: string, value: string): Config {
 }
 
 export const splitList = (list = '') => list.split(',').flatMap((item) => item.trim() || []);
+
+/** copyOf returns the first draft of a copy of a connector. It shares neither its secrets nor its dead letters. */
+export function copyOf(config: Config): Config {
+  const isKept = ([key, value]: [string, string]) => !value.includes(hidden) && key !== 'errors.skip.records';
+  const copy = Object.fromEntries(Object.entries(config).filter(isKept));
+  for (const key of ['name', 'errors.deadletterqueue.topic.name']) {
+    if (copy[key]) copy[key] += '-copy';
+  }
+  return copy;
+}
 
 /** copyOfChanges has the settings with which a sink keeps a copy of the tables whose changes it reads. */
 const copyOfChanges: Record<string, Config> = {

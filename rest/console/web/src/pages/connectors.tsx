@@ -22,6 +22,9 @@ export const actions = {
 
 export const reasonOf = (c: Summary) => c.reason ?? c.warning ?? '';
 
+const noConnectors = () =>
+  session.value!.may_create ? t('There are no connectors yet.') : t('There are no connectors that you may see.');
+
 export const NewConnectorLink = () =>
   session.value!.may_create ? (
     <a class="button primary" href={link('new')}>
@@ -92,9 +95,7 @@ export function ConnectorsPage() {
               rows={items}
               keyOf={(c) => c.name}
               columns={[selection, ...columns()]}
-              empty={
-                q || health || plugin || worker || offset ? t('Nothing matches.') : t('There are no connectors yet.')
-              }
+              empty={q || health || plugin || worker || offset ? t('Nothing matches.') : noConnectors()}
             />
             <Pager total={total} />
           </Card>

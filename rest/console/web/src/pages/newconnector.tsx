@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, path, query, session } from '../lib/api';
-import { hidden, parseDraft, sinkFor } from '../lib/draft';
+import { copyOf, parseDraft, sinkFor } from '../lib/draft';
 import { t } from '../lib/language';
 import { type Polled, usePoll } from '../lib/poll';
 import { go, link, parameter, route } from '../lib/route';
@@ -102,8 +102,7 @@ async function firstDraft(plugin: string): Promise<Config> {
     return sinkFor({ ...details, config: await configOf(source) }, plugin);
   }
   if (copy) {
-    const isKept = ([key, value]: [string, string]) => !value.includes(hidden) && key !== 'errors.skip.records';
-    return { ...Object.fromEntries(Object.entries(await configOf(copy)).filter(isKept)), name: `${copy}-copy` };
+    return copyOf(await configOf(copy));
   }
 
   const draft = pasted?.['connector.class'] === plugin ? pasted : { 'connector.class': plugin };

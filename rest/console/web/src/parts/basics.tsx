@@ -195,7 +195,7 @@ export function Pager({ total }: { total: number }) {
   );
 }
 
-/** toast says for a moment that something was done. One about an error stays until it is closed. */
+/** toast says for a moment that something was done. One about an error stays until it is closed, or the page is left. */
 export const toast = signal<{ tone: Tone; text: string }>();
 
 export function tell(text: string) {
@@ -246,7 +246,10 @@ export const open = (content: ComponentChildren) => void (dialog.value = content
 
 export const OpenDialog = () => <>{dialog.value}</>;
 
-addEventListener('hashchange', () => open(undefined));
+addEventListener('hashchange', () => {
+  open(undefined);
+  if (toast.value?.tone === 'bad') toast.value = undefined;
+});
 
 /**
  * Dialog asks before a change. It closes when onSubmit has succeeded, unless that returns false, and shows its error

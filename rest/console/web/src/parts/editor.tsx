@@ -1,10 +1,10 @@
 // The editor for the configuration of a connector. The form and the JSON are two views of one draft.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call, CallError, messageOf, path } from '../lib/api';
-import { draftAsJSON, parseDraft, withValue } from '../lib/draft';
+import { call, CallError, messageOf, path, query, session } from '../lib/api';
+import { changesOf, draftAsJSON, parseDraft, splitList, withChanges, withValue } from '../lib/draft';
 import { t } from '../lib/language';
-import type { Config, Validation } from '../lib/types';
+import type { Config, Page, Validation } from '../lib/types';
 import { Action, Choice, Notice } from './basics';
 import { type Findings, Form } from './form';
 
@@ -16,6 +16,21 @@ function findingsOf(validation?: Validation): Findings {
   return Object.fromEntries(validation?.configs.flatMap(({ value }) => (value ? [[value.name, value]] : [])) ?? []);
 }
 
+/** unsaved has the changes in editors that were left, by user and address. They may have secrets, so only memory holds them. */
+const unsaved = new Map<string, ReturnType<typeof changesOf>>();
+
+/** missingTopics returns those topics of a sink's draft that do not exist. */
+async function missingTopics(draft: Config) {
+  const isMissing = (topic: string) =>
+    call<Page<{ name: string }>>('GET', '/api/v1/topics' + query({ q: topic })).then(
+      ({ items, total }) => items.length === total && !items.some(({ name }) => name === topic),
+      () => false, // it is only advice
+    );
+  const topics = splitList(draft.topics).slice(0, 20);
+  const answers = await Promise.all(topics.map(isMissing));
+  return topics.filter((_, i) => answers[i]);
+}
+
 export function Editor(props: {
   first: Config;
   isNew: boolean;
@@ -24,12 +39,26 @@ export function Editor(props: {
   save(draft: Config): Promise<void>;
   footer?(draft: Config): ComponentChildren;
 }) {
-  const [draft, setDraft] = useState(props.first);
+  const [id] = useState(JSON.stringify([session.value!.user, location.hash, props.isNew && props.first]));
+  const [draft, setDraft] = useState(() => withChanges(props.first, unsaved.get(id) ?? {}));
+  const [isRestored, setRestored] = useState(unsaved.has(id));
   const [json, setJSON] = useState<{ text: string; error?: string }>(); // while it is shown instead of the form
   const [checked, setChecked] = useState<{ draft: Config; findings: Findings; errors: number }>();
   const [problem, setProblem] = useState('');
   const [work, setWork] = useState('');
   const element = useRef<HTMLDivElement>(null);
+
+  useEffect(() => {
+    const changes = changesOf(props.first, draft);
+    if (Object.keys(changes).length) unsaved.set(id, changes);
+    else unsaved.delete(id);
+  }, [draft]);
+
+  function discard() {
+    setDraft(props.first);
+    setJSON(undefined);
+    setRestored(false);
+  }
 
   // Without a name, a validation ends before the plugin connects. It tells the values that keys can have.
   const [suggestions, setSuggestions] = useState<Findings>({});
@@ -56,6 +85,11 @@ export function Editor(props: {
   async function check() {
     const validation = await validate(draft);
     const findings = findingsOf(validation);
+    const missing = findings.topics && !validation.error_count ? await missingTopics(draft) : [];
+    if (missing.length) {
+      const warning = t('These topics do not exist yet: {topics}', { topics: missing.join(', ') });
+      findings.topics!.warnings = [...(findings.topics!.warnings ?? []), warning];
+    }
     setChecked({ draft, findings, errors: validation.error_count });
     const hasFindings = Object.values(findings).some((finding) => finding?.errors.length || finding?.warnings);
     if (hasFindings) setJSON(undefined);
@@ -74,6 +108,7 @@ export function Editor(props: {
 
     try {
       await props.save(draft);
+      unsaved.delete(id);
     } catch (error) {
       const isInvalid = error instanceof CallError && error.status === 400;
       if (!isInvalid || !(await check()).errors) throw error;
@@ -97,6 +132,14 @@ export function Editor(props: {
 
   return (
     <div class="editor" ref={element}>
+      {isRestored && (
+        <Notice tone="quiet">
+          <p>{t('This has the changes that you made before and did not save.')}</p>
+          <div class="buttons">
+            <button onClick={discard}>{t('Discard them')}</button>
+          </div>
+        </Notice>
+      )}
       <div class="toolbar">
         <Choice
           label={t('View')}

@@ -50,6 +50,11 @@ function onlyTopicOf(config: Config) {
   return topics.length === 1 ? topics[0] : undefined;
 }
 
+function errorOf({ error }: Letter) {
+  if (!error) return t('It is not known, since the dead letter has no context headers.');
+  return error.length > 300 ? error.slice(0, 300) + '…' : error;
+}
+
 export function DeadLettersTab({ connector }: { connector: Details }) {
   const config = usePoll<Config>(path`/connectors/${connector.name}/config`);
   return (
@@ -121,7 +126,7 @@ function Queue({ connector, onlyTopic }: { connector: Details; onlyTopic?: strin
             columns={[
               { title: t('Time'), width: '12rem', cell: (letter) => <Time at={letter.timestamp} /> },
               { title: t('Origin'), width: '20%', cell: origin },
-              { title: t('Error'), cell: (letter) => letter.error },
+              { title: t('Error'), kind: 'wrap', cell: errorOf },
               { title: t('Action'), width: '16.5rem', kind: 'number', cell: buttons },
             ]}
           />

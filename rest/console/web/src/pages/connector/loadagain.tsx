@@ -37,6 +37,10 @@ async function awaitSignal(connector: string, id: string) {
   }
 }
 
+/** tablesOf returns the first tables of a source, as far as the names of its topics tell them. */
+const tablesOf = ({ topics }: Details) =>
+  topics.flatMap((topic) => topic.match(/^(?!__).+\.([^.]+\.[^.]+)$/)?.[1] ?? []).slice(0, 20);
+
 function SnapshotDialog({ connector }: { connector: Details }) {
   const [tables, setTables] = useState('');
 
@@ -57,6 +61,13 @@ function SnapshotDialog({ connector }: { connector: Details }) {
         value={tables}
         onChange={setTables}
       />
+      <div class="buttons">
+        {tablesOf(connector).map((table) => (
+          <button type="button" onClick={() => setTables([...new Set([...splitList(tables), table])].join(', '))}>
+            {table}
+          </button>
+        ))}
+      </div>
     </Dialog>
   );
 }
@@ -66,6 +77,14 @@ interface Reload {
   backlog: number;
   problem?: string;
   warnings?: string[];
+}
+
+function progressOf({ state, problem, backlog }: Reload) {
+  if (problem) return `${state}. ${problem}`;
+  if (state === 'SNAPSHOTTING') return t('It waits until the source has read its tables again.');
+  if (state === 'DONE') return t('The last reload is done.');
+  if (state === 'CANCELLED') return t('The last reload was cancelled.');
+  return t('Records left: {count}.', { count: count(backlog) });
 }
 
 function ReloadDialog({ name }: { name: string }) {
@@ -123,11 +142,7 @@ function ReloadDialog({ name }: { name: string }) {
           />
         </>
       )}
-      {reload && (
-        <Notice tone={reload.problem ? 'bad' : 'quiet'}>
-          {reload.state}. {reload.problem ?? t('Records left: {count}.', { count: count(reload.backlog) })}
-        </Notice>
-      )}
+      {reload && <Notice tone={reload.problem ? 'bad' : 'quiet'}>{progressOf(reload)}</Notice>}
       <Warnings of={reload?.warnings} />
     </Dialog>
   );

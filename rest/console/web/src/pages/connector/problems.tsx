@@ -8,6 +8,7 @@ import type { Config, Details } from '../../lib/types';
 import { Action, Code, Dialog, Notice, open, tell, Warnings } from '../../parts/basics';
 import { toneOf } from '../../parts/health';
 import { actions } from '../connectors';
+import { LoadAgainButton } from './loadagain';
 
 export function Problems({ connector, showsWarnings }: { connector: Details; showsWarnings: boolean }) {
   return (
@@ -93,6 +94,7 @@ function DataWarnings({ connector }: { connector: Details }) {
   const { name, status } = connector;
   const current = status.tasks.flatMap((task) => task.warning?.split('\n') ?? []);
   const warnings = [...new Set([...current, ...(status.earlier_warnings ?? [])])];
+  const advisesLoading = warnings.some((text) => /reload|snapshot/.test(text));
   if (!warnings.length) return null;
 
   const askToAcknowledge = () =>
@@ -117,6 +119,7 @@ function DataWarnings({ connector }: { connector: Details }) {
             {t('Show dead letters')}
           </a>
         )}
+        {advisesLoading && <LoadAgainButton connector={connector} />}
         <Action allowed={connector.rights.includes('alter')} onClick={askToAcknowledge}>
           {t('Acknowledge')}
         </Action>
