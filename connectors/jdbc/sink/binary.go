@@ -127,7 +127,8 @@ func (t *task) encodeBinary(c *change, l *layout) bool {
 			continue
 		}
 
-		from, fits := len(data), false
+		from := len(data)
+		var fits bool
 		if data, fits = l.binaryEncoders[i](data, v); !fits || isLeftOut(t.settings.placeholders, v) {
 			return false
 		}

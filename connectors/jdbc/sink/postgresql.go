@@ -16,11 +16,13 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// shortcutsQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows. And it
-// asks whether MERGE can be used, which would also change the rows of tables that inherit from this one.
+// shortcutsQuery asks whether COPY does what INSERT would. It does not for views, rules and the security of rows, and it
+// reads "1" as a day where the column is an INTERVAL DAY. The query also asks whether MERGE INTO ONLY can be used.
 const shortcutsQuery = `
-SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity), false),
-	COALESCE(bool_and(NOT relhassubclass), false) AND current_setting('server_version_num')::int >= 150000
+SELECT COALESCE(bool_and(relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity AND NOT EXISTS (
+		SELECT FROM pg_attribute WHERE attrelid = pg_class.oid AND format_type(atttypid, atttypmod) LIKE 'interval %')),
+		false),
+	COALESCE(bool_and(relkind = 'r'), false) AND current_setting('server_version_num')::int >= 150000
 FROM pg_class WHERE oid = to_regclass($1)`
 
 // minCopiedUpserts is the number of rows from which it pays to ask whether their keys are new.
@@ -45,10 +47,19 @@ func (t *task) upsertMany(ctx context.Context, tx *transaction, s statement, row
 	}
 
 	s.table.unaskedUpserts--
-	if s.table.allowsMerge {
+	if s.table.allowsMerge && s.hasRequiredColumns() {
 		return t.runWithArrays(ctx, tx, s.mergeSQL(), s.columns, rows)
 	}
 	return t.runWithArrays(ctx, tx, s.sql(sqldb.PostgreSQL, len(rows)), s.columns, rows)
+}
+
+// hasRequiredColumns reports whether a row of the shape can be inserted. An upsert refuses any other, but MERGE would
+// take it if its key exists.
+func (s *shape) hasRequiredColumns() bool {
+	return !slices.ContainsFunc(s.table.description.Columns, func(c sqldb.Column) bool {
+		isRequired := !c.IsNullable && !c.HasDefault && !c.IsAutoIncrement && !c.IsGenerated
+		return isRequired && !slices.Contains(s.columns, s.table.columns[c.Name])
+	})
 }
 
 // mayCopyUpserts reports whether COPY does what an upsert would, provided that all keys are new.

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -82,10 +83,58 @@ func TestMergedUpsertsReplaceARowThatIsChangedMeanwhile(t *testing.T) {
 
 func TestManyUpsertsLeaveATableThatInheritsAlone(t *testing.T) {
 	db := newDatabase(t, sqldb.PostgreSQL)
-	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT)", "CREATE TABLE child () INHERITS (t)",
-		"INSERT INTO child VALUES (1, 'child')")
+	r := db.start(replica)
+	r.write(manyRows(0, "a")...)
+	db.exec("CREATE TABLE child () INHERITS (t)", "INSERT INTO child VALUES (150, 'child')")
 
-	db.start(replica).write(manyRows(0, "ours")...)
+	r.write(manyRows(99, "b")...)
 
 	db.expect("SELECT v FROM child", "child")
+	db.expect("SELECT v FROM ONLY t WHERE id = 150", "b")
+}
+
+func TestManyUpsertsAreRefusedLikeFewIfTheyLackARequiredColumn(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT, w TEXT NOT NULL)",
+		"INSERT INTO t SELECT id, 'old', 'w' FROM generate_series(0, 200) AS id")
+
+	must(t, db.start(replica).try(manyRows(0, "new")...))
+
+	db.expect("SELECT count(*) FROM t WHERE v = 'new'", "0")
+}
+
+func TestManyUpsertsReadAnIntervalLikeFew(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v INTERVAL DAY)")
+	r := db.start(replica)
+
+	r.write(row(-1, "1"))
+	r.write(manyRows(0, "1")...)
+
+	db.expect("SELECT count(DISTINCT v) FROM t", "1")
+}
+
+func TestAlteredColumnIsNoticedWhateverTheDefaultIsolation(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, amount BIGINT)", "CREATE USER strict_user SUPERUSER PASSWORD 'secret'",
+		"ALTER USER strict_user SET default_transaction_isolation = 'repeatable read'")
+	t.Cleanup(func() { _, _ = db.ExecContext(context.Background(), "DROP USER strict_user") })
+	amounts := structOf("id", integer, "amount", integer)
+	r := db.start(replica + "insert.mode=insert connection.user=strict_user")
+	r.write(rowOf(amounts, 0, int64(1000)))
+	other, err := db.BeginTx(t.Context(), nil)
+	must(t, err)
+	_, err = other.ExecContext(t.Context(), "ALTER TABLE t ALTER amount TYPE double precision")
+	must(t, err)
+
+	written := make(chan error, 1)
+	go func() { written <- r.try(rowOf(amounts, 1, int64(1000))) }()
+	testenv.Eventually(t, 20*time.Second, "the sink waits for the other transaction", func() bool {
+		return db.text("SELECT count(*) FROM pg_stat_activity "+
+			"WHERE usename = 'strict_user' AND wait_event_type = 'Lock'") == "1"
+	})
+	must(t, other.Commit())
+	must(t, <-written)
+
+	db.expect("SELECT count(*) FROM t WHERE amount = 1000", "2")
 }

@@ -170,7 +170,7 @@ func (s statement) mergeSQL() string {
 	rows := rowsOfArrays("(SELECT $%d)", len(s.columns))
 
 	w := sqlWriter{statement: s, dialect: sqldb.PostgreSQL}
-	text := fmt.Sprintf("MERGE INTO %s AS t USING %s ON %s",
+	text := fmt.Sprintf("MERGE INTO ONLY %s AS t USING %s ON %s",
 		w.dialect.QuoteTable(s.table.name), rows, w.list(w.keyColumns(), "t.# = ?", " AND "))
 	if len(w.otherColumns()) > 0 {
 		text += " WHEN MATCHED THEN UPDATE SET " + w.assignments("")

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"time"
@@ -205,7 +206,7 @@ func (t *task) transact(ctx context.Context, work func(*transaction) error) erro
 	}
 	defer func() { _ = conn.Close() }()
 
-	tx, err := conn.BeginTx(ctx, nil)
+	tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: isolationOf(t.db.Dialect)})
 	if err != nil {
 		return err
 	}
@@ -224,6 +225,15 @@ func (t *task) transact(ctx context.Context, work func(*transaction) error) erro
 		return fmt.Errorf("committing: %w", t.blameRows(err))
 	}
 	return nil
+}
+
+// isolationOf returns the isolation of the task's transactions. At a stricter level, PostgreSQL would show checkUnchanged
+// a table as it was when the transaction began.
+func isolationOf(d sqldb.Dialect) sql.IsolationLevel {
+	if d == sqldb.PostgreSQL {
+		return sql.LevelReadCommitted
+	}
+	return sql.LevelDefault
 }
 
 // limitIdleTime returns the statement that sets maxIdleInTransaction, or "".
