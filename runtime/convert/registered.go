@@ -219,8 +219,8 @@ func (c *registeredConverter) register(ctx context.Context, key encoderKey) (*re
 		err = errDomainRules
 	}
 	if schemas.CodeOf(err) == schemas.Incompatible {
-		err = fmt.Errorf("%w (to accept it, set %s.converter.auto.register.incompatible.schemas=true, or change the "+
-			"compatibility level of the subject with PUT /config/%s)", err, c.kind, subject)
+		err = fmt.Errorf("it is not compatible. To accept it, set %s.converter.auto.register.incompatible.schemas=true, "+
+			"or change the compatibility level of the subject (PUT /config/%s). The registry says: %w", c.kind, subject, err)
 	}
 	if err != nil {
 		return nil, registryError(fmt.Errorf("finding the id of a schema of subject %s for topic %s: %w", subject, key.topic, err))

@@ -71,3 +71,13 @@ func TestArrayWithoutASchemaMayBeLeftOut(t *testing.T) {
 
 	db.expect("SELECT v FROM t", "[1]")
 }
+
+func TestNullReplacesAValueWhoseColumnWasAddedAfterTheFirstNull(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		withNull, withValue := jsonRecord(`{"id":1}`, `{"n":1,"a":null}`), jsonRecord(`{"id":1}`, `{"n":1,"a":"x"}`)
+
+		db.start(replica).write(withNull, withValue, withNull)
+
+		db.expect("SELECT count(*) FROM t WHERE a IS NULL", "1")
+	})
+}

@@ -48,6 +48,30 @@ SELECT EXISTS (SELECT 1 FROM information_schema.triggers
 	WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND event_object_table = ?
 		AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' AND LOCATE(?, action_statement) > 0)`
 
+// silentLossesInPostgreSQL asks whether a table is unlogged, and whether it hides rows from the user.
+const silentLossesInPostgreSQL = `
+SELECT COALESCE(bool_or(relpersistence = 'u'), false), COALESCE(bool_or(row_security_active(oid)), false)
+FROM pg_class WHERE oid = to_regclass($1)`
+
+// warnOfSilentLosses warns if a table of PostgreSQL can lose changes without an error.
+func (t *task) warnOfSilentLosses(ctx context.Context, target *table) error {
+	var isUnlogged, hidesRows bool
+	row := t.db.QueryRowContext(ctx, silentLossesInPostgreSQL, t.db.Dialect.QuoteTable(target.name))
+	if err := row.Scan(&isUnlogged, &hidesRows); err != nil {
+		return fmt.Errorf("finding out how table %s is stored: %w", target.name, err)
+	}
+
+	if isUnlogged {
+		t.status.warn("table %s is UNLOGGED. A crash of the database empties it, and the connector does not fill it again",
+			target.name)
+	}
+	if hidesRows {
+		t.status.warn("table %s has row-level security. Deletes and updates of rows that its policies hide do nothing, "+
+			"without an error. Give the user BYPASSRLS, or policies for all rows", target.name)
+	}
+	return nil
+}
+
 // describeLosses finds out how the columns of a table change values, where their types alone don't tell.
 func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
 	for _, c := range target.columns {

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,4 +138,32 @@ func TestAlteredColumnIsNoticedWhateverTheDefaultIsolation(t *testing.T) {
 	must(t, <-written)
 
 	db.expect("SELECT count(*) FROM t WHERE amount = 1000", "2")
+}
+
+func TestCommitsWaitForTheDiskAlsoIfTheDatabaseWouldNot(t *testing.T) {
+	for given, want := range map[string]string{"off": "local", "remote_write": "remote_write"} {
+		db := newDatabase(t, sqldb.PostgreSQL)
+		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v TEXT, mode TEXT DEFAULT current_setting('synchronous_commit'))")
+		db.keys["connection.url"] += "&options=-c%20synchronous_commit%3D" + given
+
+		db.start(replica).write(row(1, "a"))
+
+		db.expect("SELECT mode FROM t", want)
+	}
+}
+
+func TestTableThatLosesChangesInSilenceGetsAWarning(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("CREATE UNLOGGED TABLE t (id BIGINT PRIMARY KEY, v TEXT)", "ALTER TABLE t ENABLE ROW LEVEL SECURITY",
+		"CREATE POLICY everything ON t USING (true)")
+	db.keys["connection.url"] += "&options=-c%20role%3Dpg_write_all_data"
+	r := db.start("insert.mode=insert")
+
+	r.write(row(1, "a"))
+
+	for _, want := range []string{"is UNLOGGED", "has row-level security"} {
+		if !strings.Contains(r.activity, want) {
+			t.Errorf("the activity %q lacks %q", r.activity, want)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -121,6 +122,8 @@ func (t *task) describe(ctx context.Context, target *table) error {
 		return err
 	}
 
+	// A layout leaves out a null that has no column, and there may be one now.
+	maps.DeleteFunc(t.layouts, func(key layoutKey, _ *layout) bool { return key.table == target })
 	target.description = description
 	for _, c := range description.Columns {
 		if target.columns[c.Name] == nil {
@@ -136,6 +139,9 @@ func (t *task) describe(ctx context.Context, target *table) error {
 
 	switch d := t.db.Dialect; {
 	case d == sqldb.PostgreSQL:
+		if err := t.warnOfSilentLosses(ctx, target); err != nil {
+			return err
+		}
 		row := t.db.QueryRowContext(ctx, shortcutsQuery, d.QuoteTable(target.name))
 		return row.Scan(&target.allowsCopy, &target.allowsMerge)
 	case d.IsMySQL(): // it closes the connection after a larger row, which would look like an outage

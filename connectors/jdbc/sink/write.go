@@ -212,8 +212,8 @@ func (t *task) transact(ctx context.Context, work func(*transaction) error) erro
 	}
 	defer func() { _ = tx.Rollback() }()
 
-	if limit := limitIdleTime(t.db.Dialect); limit != "" {
-		if _, err := tx.ExecContext(ctx, limit); err != nil {
+	if setup := setupOf(t.db.Dialect); setup != "" {
+		if _, err := tx.ExecContext(ctx, setup); err != nil {
 			return err
 		}
 	}
@@ -236,11 +236,17 @@ func isolationOf(d sqldb.Dialect) sql.IsolationLevel {
 	return sql.LevelDefault
 }
 
-// limitIdleTime returns the statement that sets maxIdleInTransaction, or "".
-func limitIdleTime(d sqldb.Dialect) string {
+// setupInPostgreSQL also makes a commit wait for the disk, if the database does not. Otherwise its crash would lose records
+// that count as written.
+const setupInPostgreSQL = `
+SELECT set_config('idle_in_transaction_session_timeout', '%d', true),
+	CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END`
+
+// setupOf returns the statement with which a transaction begins, or "". It sets maxIdleInTransaction.
+func setupOf(d sqldb.Dialect) string {
 	switch {
 	case d == sqldb.PostgreSQL:
-		return fmt.Sprintf("SET LOCAL idle_in_transaction_session_timeout = %d", maxIdleInTransaction.Milliseconds())
+		return fmt.Sprintf(setupInPostgreSQL, maxIdleInTransaction.Milliseconds())
 	case d.IsMySQL():
 		return fmt.Sprintf("SET SESSION wait_timeout = %.0f", maxIdleInTransaction.Seconds())
 	}
