@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/store/datadir"
 	"github.com/penstockio/penstock/broker/store/maintenance"
@@ -61,13 +62,14 @@ type Security struct {
 
 // Broker is a broker. It is safe for concurrent use.
 type Broker struct {
-	log       *slog.Logger
-	clusterID string
-	store     *store.Store
-	topics    *topic.Registry
-	groups    *group.Coordinator
-	txns      *txn.Coordinator
-	server    *kafka.Server
+	log         *slog.Logger
+	clusterID   string
+	store       *store.Store
+	topics      *topic.Registry
+	groups      *group.Coordinator
+	txns        *txn.Coordinator
+	shareGroups *sharegroup.Coordinator
+	server      *kafka.Server
 
 	backups backups
 
@@ -218,6 +220,14 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 	}, log, registerer)
 	b.topics.OnDelete(func(t *topic.Topic) { b.groups.DeleteTopicOffsets(t.ID) })
 
+	b.shareGroups = sharegroup.New(b.store, b.topics, sharegroup.Config{
+		MaxSize:        int(values.number(groupMaxSize)),
+		MaxMemory:      values.number(shareMaxMemory),
+		MaxDelayed:     values.number(shareMaxDelayed),
+		MaxDeadLetters: values.number(shareMaxDeadLetters),
+		BrokerSettings: values.given,
+	}, log, registerer)
+
 	b.txns = txn.New(b.store, b.groups, txn.Config{
 		MaxTimeoutMs:              int32(values.number(txnMaxTimeoutMs)),
 		CheckInterval:             values.duration(txnCheckMs),
@@ -246,6 +256,7 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 		Topics:       b.topics,
 		Groups:       b.groups,
 		Transactions: b.txns,
+		ShareGroups:  b.shareGroups,
 		Access:       b.access,
 	}
 	b.server = kafka.New(config, backend, log, registerer)
@@ -282,6 +293,9 @@ func (b *Broker) Start(ctx context.Context) error {
 		}
 		return "", false
 	})
+	if err := b.shareGroups.Start(); err != nil {
+		return fmt.Errorf("starting the broker: %w", err)
+	}
 	b.txns.SetLeaderEpoch(b.store.Meta().LeaderEpoch)
 	b.txns.Start() // after the groups, because it completes transactions that commit their offsets
 	if !b.isRebuilding {
@@ -316,6 +330,9 @@ func (b *Broker) accept(l boundListener) {
 
 // ClusterID returns the id of the cluster. It was chosen at random when the data directory was made.
 func (b *Broker) ClusterID() string { return b.clusterID }
+
+// ShareGroups returns the coordinator of share groups, for the work with dead letters. It needs a started broker.
+func (b *Broker) ShareGroups() *sharegroup.Coordinator { return b.shareGroups }
 
 // inProcessListener is the name that connections of Dial have in place of a listener's.
 const inProcessListener = "memory"
@@ -378,6 +395,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.backups.close()
 	b.txns.Close()
 	b.groups.Close()
+	b.shareGroups.Close()
 	storeError := b.store.Close(context.WithoutCancel(ctx))
 	if err := errors.Join(drainError, storeError); err != nil {
 		return fmt.Errorf("closing the broker: %w", err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/kafka"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
@@ -61,6 +62,9 @@ const (
 	maxSessionTimeoutMs         = "group.max.session.timeout.ms"
 	groupMaxSize                = "group.max.size"
 	groupMaxMemory              = "group.memory.max.bytes"
+	shareMaxMemory              = "group.share.memory.max.bytes"
+	shareMaxDelayed             = "group.share.max.delayed.records"
+	shareMaxDeadLetters         = "group.share.max.dead.letters"
 	offsetMetadataMaxBytes      = "offset.metadata.max.bytes"
 	offsetsRetentionMinutes     = "offsets.retention.minutes"
 	producerIDExpirationMs      = "producer.id.expiration.ms"
@@ -127,6 +131,30 @@ var brokerKeys = []Key{
 		max:     1 << 40,
 		Doc: "Memory for all consumer groups together: members, their assignments, committed offsets. " +
 			"Not a Kafka setting.",
+	},
+	{
+		Name:    shareMaxMemory,
+		Type:    topic.Long,
+		Default: "268435456",
+		min:     mib,
+		max:     1 << 40,
+		Doc:     "Memory for all share groups together: members, sessions, positions and locks. Not a Kafka setting.",
+	},
+	{
+		Name:    shareMaxDelayed,
+		Type:    topic.Long,
+		Default: "10000000",
+		min:     1,
+		max:     1 << 40,
+		Doc:     "Most delayed messages of one share group. They take no memory. Not a Kafka setting.",
+	},
+	{
+		Name:    shareMaxDeadLetters,
+		Type:    topic.Long,
+		Default: "1000000",
+		min:     1,
+		max:     1 << 40,
+		Doc:     "Most dead letters of one share group. It keeps none of further messages that it gives up. Not a Kafka setting.",
 	},
 	{
 		Name:    maxSessionTimeoutMs,
@@ -387,7 +415,7 @@ var brokerKeys = []Key{
 	},
 }
 
-// Keys lists all settings, sorted by name: those of the broker itself, and the defaults for topics.
+// Keys lists all settings, sorted by name: those of the broker itself, and the defaults for topics and share groups.
 var Keys = func() []Key {
 	keys := slices.Clone(brokerKeys)
 	for i := range topic.Keys {
@@ -400,6 +428,11 @@ var Keys = func() []Key {
 				Doc:      k.Doc,
 				topicKey: k,
 			})
+		}
+	}
+	for _, k := range sharegroup.Keys {
+		if k.BrokerKey != "" {
+			keys = append(keys, Key{Name: k.BrokerKey, Type: k.Type, Default: k.Default, Doc: k.Doc, min: k.Min, max: k.Max})
 		}
 	}
 	slices.SortFunc(keys, func(a, b Key) int { return strings.Compare(a.Name, b.Name) })

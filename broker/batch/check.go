@@ -178,6 +178,9 @@ func checkRecords(b Batch, r Rules) (latest int64, err error) {
 		if err := r.checkTime(rec.Time); err != nil {
 			return &Error{CodeInvalidTimestamp, int(n), err.Error()}
 		}
+		if err := checkDeliverAt(rec.DeliverAt); err != nil {
+			return &Error{CodeInvalidRecord, int(n), err.Error()}
+		}
 		latest = max(latest, rec.Time)
 		n++
 		return nil

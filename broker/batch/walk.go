@@ -15,6 +15,7 @@ type Meta struct {
 	headers     int32
 	Time        int64 // Unix ms
 	HasKey      bool
+	DeliverAt   int64 // the value of DeliverAtHeader; 0 without one, negative if it is no time
 }
 
 // ErrStop can be returned by the function given to Walk. It ends the walk without an error.
@@ -160,7 +161,7 @@ func (r *recordReader) next() (m Meta, err error) {
 	if _, err := r.skipBytes(end); err != nil {
 		return m, err
 	}
-	if m.headers, err = r.skipHeaders(end); err != nil {
+	if err := r.readHeaders(&m, end); err != nil {
 		return m, err
 	}
 	if r.position != end {
@@ -170,8 +171,8 @@ func (r *recordReader) next() (m Meta, err error) {
 }
 
 // plainRecord reads the record at the beginning of p and returns its size, with the length field. It is fast, but it can
-// only read records that are valid, completely in p, and have small numbers. These are most. For all others it returns
-// the size 0, and next reads them step by step.
+// only read records that are valid, completely in p, have small numbers and no DeliverAtHeader. These are most. For all
+// others it returns the size 0, and next reads them step by step.
 func plainRecord(p []byte) (m Meta, size int) {
 	length, at := shortVarint(p, 0)
 	if length < minRecordSize || length > len(p)-at {
@@ -197,7 +198,7 @@ func plainRecord(p []byte) (m Meta, size int) {
 	headers, at := shortVarint(p, at)
 	for range headers {
 		keyLength, next := shortVarint(p, at)
-		if keyLength < 0 || keyLength > len(p)-next {
+		if keyLength < 0 || keyLength > len(p)-next || string(p[next:next+keyLength]) == DeliverAtHeader {
 			return m, 0
 		}
 		valueLength, next := shortVarint(p, next+keyLength)
@@ -228,33 +229,52 @@ func shortVarint(p []byte, at int) (v, next int) {
 	return 0, math.MaxInt / 2
 }
 
-// skipHeaders skips the headers of a record and returns their number. If a consumer would need too much memory for
-// them, it returns an error without reading them.
-func (r *recordReader) skipHeaders(end int64) (int32, error) {
+// readHeaders fills in what m says about the headers of a record. If a consumer would need too much memory for them, it
+// returns an error without reading them.
+func (r *recordReader) readHeaders(m *Meta, end int64) error {
 	count, err := r.varint()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if count < 0 || count > end-r.position {
-		return 0, fmt.Errorf("it can't have %d headers", count)
+		return fmt.Errorf("it can't have %d headers", count)
 	}
 	if count > r.memory/headerMemory {
-		return 0, errTooMany
+		return errTooMany
 	}
 
+	m.headers = int32(count)
 	for range count {
+		isDeliverAt := string(r.peekShortField()) == DeliverAtHeader
 		hasKey, err := r.skipBytes(end)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if !hasKey {
-			return 0, errors.New("a header has no key")
+			return errors.New("a header has no key")
+		}
+
+		if isDeliverAt {
+			m.DeliverAt = parseDeliverAt(r.peekShortField())
 		}
 		if _, err := r.skipBytes(end); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return int32(count), nil
+	return nil
+}
+
+// peekShortField returns the content of the next field, which has its length before it, and leaves it unread. It
+// returns nil for a field that is null, long or invalid.
+func (r *recordReader) peekShortField() []byte {
+	const maxLength = 32
+
+	r.fill(binary.MaxVarintLen64 + maxLength)
+	length, at := binary.Varint(r.window)
+	if at <= 0 || length < 0 || length > maxLength || int(length) > len(r.window)-at {
+		return nil
+	}
+	return r.window[at : at+int(length)]
 }
 
 // skipBytes skips a field that has its length before it. It returns false if the field is null, which has the length -1.

@@ -17,4 +17,5 @@ const (
 	PrefixGroup      Prefix = 'g' // of broker/group
 	PrefixOffset     Prefix = 'o' // of broker/group
 	PrefixTxn        Prefix = 't' // of broker/txn
+	PrefixShare      Prefix = 'd' // of broker/sharegroup
 )

@@ -85,6 +85,13 @@ func init() {
 		{kmsg.ListTransactions, 0, 2, immediately((*Server).listTransactions)},
 		{kmsg.ListConfigResources, 0, 1, immediately((*Server).listConfigResources)},
 		{kmsg.DescribeTopicPartitions, 0, 0, immediately((*Server).describeTopicPartitions)},
+		{kmsg.ShareGroupHeartbeat, 1, 1, immediately((*Server).shareGroupHeartbeat)},
+		{kmsg.ShareGroupDescribe, 1, 1, immediately((*Server).shareGroupDescribe)},
+		{kmsg.ShareFetch, 1, 2, (*Server).shareFetch},
+		{kmsg.ShareAcknowledge, 1, 2, immediately((*Server).shareAcknowledge)},
+		{kmsg.DescribeShareGroupOffsets, 0, 1, immediately((*Server).describeShareGroupOffsets)},
+		{kmsg.AlterShareGroupOffsets, 0, 0, immediately((*Server).alterShareGroupOffsets)},
+		{kmsg.DeleteShareGroupOffsets, 0, 0, immediately((*Server).deleteShareGroupOffsets)},
 	}
 
 	for _, api := range apis {

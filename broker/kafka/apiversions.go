@@ -45,6 +45,15 @@ func newApiVersionsResponse(version, errorCode int16) kmsg.Response {
 		versions.MinVersion, versions.MaxVersion = api.minVersion, api.maxVersion
 		resp.ApiKeys = append(resp.ApiKeys, versions)
 	}
+
+	if version >= 4 { // older clients fail on a feature whose lowest version is 0
+		const name, level = "share.version", 1
+		resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: name, MaxVersion: level}}
+		resp.FinalizedFeaturesEpoch = 0
+		resp.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{
+			{Name: name, MinVersionLevel: level, MaxVersionLevel: level},
+		}
+	}
 	return resp
 }
 

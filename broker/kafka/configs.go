@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )
 
-// Two kinds of resources have settings: topics and this broker. Only the settings of topics can be changed.
+// Three kinds of resources have settings: topics, share groups and this broker. Those of the broker can't be changed.
 
 // configResource identifies something that has settings.
 type configResource struct {
@@ -83,6 +84,8 @@ func (s *Server) estimateConfigs(req *kmsg.DescribeConfigsRequest) int64 {
 			for _, value := range t.Settings {
 				total += 3 * int64(len(value)) // in the response, among the synonyms, and encoded
 			}
+		case kmsg.ConfigResourceTypeGroupConfig:
+			total += perConfig * int64(len(sharegroup.Keys))
 		case kmsg.ConfigResourceTypeBroker:
 			if s.isThisBroker(resource.ResourceName) {
 				total += perConfig * int64(len(s.config.BrokerSettings))
@@ -92,7 +95,7 @@ func (s *Server) estimateConfigs(req *kmsg.DescribeConfigsRequest) int64 {
 	return total
 }
 
-// describeResource returns the settings of a topic or of this broker.
+// describeResource returns the settings of a resource.
 func (s *Server) describeResource(
 	r *request, resource *kmsg.DescribeConfigsRequestResource,
 ) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
@@ -119,7 +122,13 @@ func (s *Server) describeResource(
 		}
 		return s.describeBrokerSettings(req), nil
 
-	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
+	case kmsg.ConfigResourceTypeGroupConfig:
+		if err := s.checkGroup(r, access.DescribeConfigs, name); err != nil {
+			return nil, err
+		}
+		return s.describeGroupSettings(req, name), nil
+
+	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
 		return nil, nil // they exist in Kafka, and have no settings here
 	}
 	return nil, fmt.Errorf("resources of type %d have no settings: %w", resource.ResourceType, kerr.InvalidRequest)
@@ -187,6 +196,30 @@ func (s *Server) synonyms(setting topic.Setting) []kmsg.DescribeConfigsResponseR
 	return synonyms
 }
 
+func (s *Server) describeGroupSettings(
+	req *kmsg.DescribeConfigsRequest, groupID string,
+) []kmsg.DescribeConfigsResponseResourceConfig {
+	var configs []kmsg.DescribeConfigsResponseResourceConfig
+	for _, setting := range s.shareGroups.Settings(groupID) {
+		config := kmsg.NewDescribeConfigsResponseResourceConfig()
+		config.Name, config.Value = setting.Name, &setting.Value
+		config.Source = sourceOf(topic.Setting{Source: setting.Source})
+		if setting.Source == topic.SetOnTopic {
+			config.Source = kmsg.ConfigSourceGroupConfig
+		}
+
+		config.ConfigType = kmsg.ConfigType(setting.Type)
+		config.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
+		if req.IncludeDocumentation {
+			config.Documentation = &setting.Doc
+		}
+
+		configs = append(configs, config)
+	}
+
+	return configs
+}
+
 func (s *Server) describeBrokerSettings(
 	req *kmsg.DescribeConfigsRequest,
 ) []kmsg.DescribeConfigsResponseResourceConfig {
@@ -213,7 +246,7 @@ func (s *Server) describeBrokerSettings(
 	return configs
 }
 
-// alterConfigs replaces the settings of topics: those that are not in the request get their defaults again.
+// alterConfigs replaces the settings of topics and groups: those that are not in the request get their defaults again.
 func (s *Server) alterConfigs(r *request) kmsg.Response {
 	req := r.body.(*kmsg.AlterConfigsRequest)
 	resp := kmsg.NewPtrAlterConfigsResponse()
@@ -243,7 +276,7 @@ func (s *Server) alterConfigs(r *request) kmsg.Response {
 	return resp
 }
 
-// incrementalAlterConfigs changes single settings of topics (KIP-339).
+// incrementalAlterConfigs changes single settings of topics and groups (KIP-339).
 func (s *Server) incrementalAlterConfigs(r *request) kmsg.Response {
 	req := r.body.(*kmsg.IncrementalAlterConfigsRequest)
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
@@ -347,7 +380,7 @@ func (s *Server) newAlteration(r *request, validateOnly bool) *alteration {
 	return &alteration{server: s, request: r, validateOnly: validateOnly, altered: map[configResource]bool{}}
 }
 
-// alter changes the settings of a resource. For a topic it calls change with the settings that the topic has itself,
+// alter changes the settings of a resource. It calls change with the settings that a topic or a group has itself,
 // without defaults, and stores the result. The settings of the broker can't be changed.
 func (a *alteration) alter(
 	resourceType kmsg.ConfigResourceType, name string, change func(settings map[string]string) error,
@@ -366,6 +399,12 @@ func (a *alteration) alter(
 		}
 		return a.alterTopic(name, change)
 
+	case kmsg.ConfigResourceTypeGroupConfig:
+		if err := a.server.checkGroup(r, access.AlterConfigs, name); err != nil {
+			return err
+		}
+		return a.alterGroup(name, change)
+
 	case kmsg.ConfigResourceTypeBroker:
 		if !r.isAllowedOnCluster(access.AlterConfigs) {
 			return fmt.Errorf("changing settings of the broker: %w", kerr.ClusterAuthorizationFailed)
@@ -376,7 +415,6 @@ func (a *alteration) alter(
 	return fmt.Errorf("resources of type %d have no settings: %w", resourceType, kerr.InvalidRequest)
 }
 
-// alterTopic changes the settings of a topic, after it has written that into the audit log.
 func (a *alteration) alterTopic(name string, change func(map[string]string) error) error {
 	s, r := a.server, a.request
 	r.turn.end()
@@ -386,27 +424,43 @@ func (a *alteration) alterTopic(name string, change func(map[string]string) erro
 	}
 	defer end()
 
-	isAudited := false
-	err = s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), func(settings map[string]string) error {
+	return a.audit("topic", name, change, func(audited func(map[string]string) error) error {
+		return s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), audited)
+	})
+}
+
+func (a *alteration) alterGroup(id string, change func(map[string]string) error) error {
+	a.request.turn.end()
+	return a.audit("group", id, change, func(audited func(map[string]string) error) error {
+		return a.server.shareGroups.AlterSettings(id, a.request.session.limitedUser(), topic.Mode(a.validateOnly), audited)
+	})
+}
+
+// audit calls alter with a function that does what change does, and then writes that into the audit log.
+func (a *alteration) audit(
+	kind, name string, change func(map[string]string) error, alter func(func(map[string]string) error) error,
+) error {
+	session, isAudited := a.request.session, false
+	err := alter(func(settings map[string]string) error {
 		before := maps.Clone(settings)
 		if err := change(settings); err != nil || a.validateOnly || maps.Equal(before, settings) {
 			return err
 		}
-		err := r.session.RecordChange("alter-configs", "topic:"+name, before, settings)
+		err := session.RecordChange("alter-configs", kind+":"+name, before, settings)
 		isAudited = err == nil
 		return err
 	})
 
 	switch {
 	case isAudited && err != nil:
-		r.session.RecordFailure("alter-configs", "topic:"+name, err.Error())
+		session.RecordFailure("alter-configs", kind+":"+name, err.Error())
 	case isAudited:
-		s.log.Info("topic settings changed", "topic", name, "client", r.session.clientID)
+		a.server.log.Info(kind+" settings changed", kind, name, "client", session.clientID)
 	}
 	return err
 }
 
-// listConfigResources returns the names of the resources that have settings (KIP-1142): topics and this broker.
+// listConfigResources returns the names of the resources that have settings (KIP-1142).
 func (s *Server) listConfigResources(r *request) kmsg.Response {
 	req := r.body.(*kmsg.ListConfigResourcesRequest)
 	resp := kmsg.NewPtrListConfigResourcesResponse()
@@ -421,7 +475,9 @@ func (s *Server) listConfigResources(r *request) kmsg.Response {
 	if req.Version == 0 { // this version lists only client metrics
 		types = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
 	} else if len(types) == 0 {
-		types = []int8{int8(kmsg.ConfigResourceTypeTopic), int8(kmsg.ConfigResourceTypeBroker)}
+		types = []int8{
+			int8(kmsg.ConfigResourceTypeTopic), int8(kmsg.ConfigResourceTypeBroker), int8(kmsg.ConfigResourceTypeGroupConfig),
+		}
 	}
 	for _, resourceType := range types {
 		names, err := s.configResourceNames(r, kmsg.ConfigResourceType(resourceType))
@@ -439,8 +495,8 @@ func (s *Server) listConfigResources(r *request) kmsg.Response {
 	return resp
 }
 
-// configResourceNames returns the names of all resources of a type. In Kafka, groups and client metrics have settings,
-// too. Here they have none, so it returns no names for them.
+// configResourceNames returns the names of all resources of a type. In Kafka, classic groups and client metrics have
+// settings, too. Here they have none, so it returns no names for them.
 func (s *Server) configResourceNames(r *request, resourceType kmsg.ConfigResourceType) ([]string, error) {
 	switch resourceType {
 	case kmsg.ConfigResourceTypeTopic:
@@ -456,7 +512,9 @@ func (s *Server) configResourceNames(r *request, resourceType kmsg.ConfigResourc
 
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger:
 		return []string{strconv.Itoa(int(s.config.NodeID))}, nil
-	case kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return s.shareGroups.ListWithSettings(), nil
+	case kmsg.ConfigResourceTypeClientMetrics:
 		return nil, nil
 	}
 	return nil, kerr.UnsupportedVersion

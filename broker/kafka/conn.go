@@ -35,11 +35,12 @@ type conn struct {
 	log      *slog.Logger
 
 	// These belong to the login, and then to the handler.
-	session     *session // replaced when the client changes its id or logs in again
-	sasl        saslState
-	quotas      *clientQuotas // nil: not looked up yet
-	countedUser string        // in Server.connsByUser
-	stopExpiry  func() bool
+	session       *session // replaced when the client changes its id or logs in again
+	sasl          saslState
+	quotas        *clientQuotas // nil: not looked up yet
+	countedUser   string        // in Server.connsByUser
+	stopExpiry    func() bool
+	shareSessions shareSessions
 
 	// These are for the goroutines that end sessions.
 	identity     atomic.Pointer[access.Session]
@@ -133,6 +134,9 @@ func (c *conn) run(ctx context.Context) {
 		}
 	}
 	close(c.responses)
+	if c.server.draining.Err() == nil { // the end of the broker should not count as a delivery
+		c.shareSessions.close()
+	}
 
 	for data := range c.requests { // a request that was read ahead is dropped
 		c.inFlightBytes.Release(c.inFlightWeight(len(data)))
@@ -234,7 +238,7 @@ func (c *conn) respond(ctx context.Context, startedAt time.Time, memory *reserva
 	if len(limits) > 0 {
 		startedAt = time.Now()
 	}
-	if header.key == kmsg.Fetch {
+	if isFetch(header.key) {
 		select {
 		case c.fetches <- struct{}{}:
 		case <-ctx.Done():
@@ -336,7 +340,7 @@ func (c *conn) writeResponses(onBroken func()) {
 		if r.release != nil {
 			r.release()
 		}
-		if r.key == kmsg.Fetch {
+		if isFetch(r.key) {
 			<-c.fetches
 		}
 		c.server.metrics.observeRequest(r.key, time.Since(r.startedAt))

@@ -57,7 +57,8 @@ func maxRequestBytes(key kmsg.Key) int {
 	case kmsg.Produce:
 		return math.MaxInt32
 	case kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata, kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.JoinGroup, kmsg.SyncGroup,
-		kmsg.DeleteRecords, kmsg.OffsetForLeaderEpoch, kmsg.AddPartitionsToTxn, kmsg.TxnOffsetCommit:
+		kmsg.DeleteRecords, kmsg.OffsetForLeaderEpoch, kmsg.AddPartitionsToTxn, kmsg.TxnOffsetCommit,
+		kmsg.ShareFetch, kmsg.ShareAcknowledge:
 		return maxPartitionListBytes
 	}
 	return maxOtherRequestBytes

@@ -29,7 +29,7 @@ type fetchRequest struct {
 	release       func() // frees the memory of the record batches
 	hasError      bool   // some partition has an error, so the request is answered without waiting
 
-	endTurn func() // not nil while the response may hold a large batch; see largebatches.go
+	turn largeBatchTurn
 
 	// The partitions to read. Each of these lists has one element for each partition.
 	cursors    []store.Cursor
@@ -261,11 +261,11 @@ func (f *fetchRequest) read() {
 		result, ok := f.readOnce()
 		if ok && result.isHeldBack {
 			result.release()
-			f.waitForTurn(waiting)
+			f.turn.await(waiting, f.request)
 			result, ok = f.readOnce()
 		}
 		if !ok {
-			f.releaseTurn()
+			f.turn.release()
 			return
 		}
 
@@ -277,13 +277,13 @@ func (f *fetchRequest) read() {
 			f.fill(result.Result)
 			f.release = func() {
 				result.release()
-				f.releaseTurn()
+				f.turn.release()
 			}
 			return
 		}
 
 		result.release()
-		f.releaseTurn()
+		f.turn.release()
 		// Wait returns an error if waiting has to end or the store was closed. In both cases, read once more and
 		// answer.
 		isTimeUp = f.server.store.Wait(waiting, max(minBytes, 1), f.cursors...) != nil
@@ -315,7 +315,10 @@ func (f *fetchRequest) readOnce() (fetchResult, bool) {
 	}
 	budget := &f.server.fetchBudget
 	reserved := budget.reserve(maxBytes)
-	f.limitFirstBatch(reserved)
+	maxFirstBatch := f.turn.maxFirstBatch(budget, reserved)
+	for i := range f.cursors {
+		f.cursors[i].MaxFirstBatch = maxFirstBatch
+	}
 
 	// The request's context ends when the server stops taking requests. Those that were begun still get a response.
 	ctx := context.WithoutCancel(f.request.ctx)

@@ -51,7 +51,7 @@ func (s *Server) offsetCommit(r *request) response {
 		MemberID:   req.MemberID,
 		InstanceID: stringOrEmpty(req.InstanceID),
 	}
-	refusal := s.checkGroup(r, access.Read, req.Group)
+	refusal := s.checkClassicGroup(r, access.Read, req.Group)
 	var committed []*kmsg.OffsetCommitResponseTopicPartition // one for each of commit.Offsets
 	for i := range req.Topics {
 		reqTopic, respTopic := &req.Topics[i], &resp.Topics[i]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/sharegroup"
 )
 
 // stringOrEmpty returns a string of a request, and "" for null.
@@ -30,6 +31,15 @@ func (s *Server) checkGroup(r *request, op access.Operation, groupID string) err
 	return nil
 }
 
+// checkClassicGroup is like checkGroup, and also refuses a share group. Groups of both types share their names.
+func (s *Server) checkClassicGroup(r *request, op access.Operation, groupID string) error {
+	err := s.checkGroup(r, op, groupID)
+	if err == nil && s.shareGroups.Exists(groupID) {
+		return fmt.Errorf("group %q is a share group: %w", groupID, kerr.GroupIDNotFound)
+	}
+	return err
+}
+
 // joinGroup adds the client to a group. It waits until the group's next generation begins, if one is needed: that is
 // when all members have joined, or the time for that is over.
 func (s *Server) joinGroup(r *request) kmsg.Response {
@@ -40,6 +50,12 @@ func (s *Server) joinGroup(r *request) kmsg.Response {
 	resp.Protocol = new(string)
 	resp.Members = []kmsg.JoinGroupResponseMember{}
 	if err := s.checkGroup(r, access.Read, req.Group); err != nil {
+		resp.ErrorCode = errorCode(err)
+		return resp
+	}
+	if s.shareGroups.Exists(req.Group) {
+		err := fmt.Errorf("group %q is a share group: %w", req.Group, kerr.InconsistentGroupProtocol)
+		s.logIncompatibleMember(r, err)
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -266,8 +282,11 @@ func (s *Server) describeGroup(
 	return true
 }
 
-// classicGroup is the only type of groups that the broker has.
-const classicGroup = "classic"
+// The types of groups. The second one is also the protocol type of its groups.
+const (
+	classicGroup = "classic"
+	shareGroup   = "share"
+)
 
 func (s *Server) listGroups(r *request) kmsg.Response {
 	req := r.body.(*kmsg.ListGroupsRequest)
@@ -275,33 +294,40 @@ func (s *Server) listGroups(r *request) kmsg.Response {
 	resp.Version = req.Version
 	resp.Groups = []kmsg.ListGroupsResponseGroup{}
 
-	wantsClassic := len(req.TypesFilter) == 0
-	for _, groupType := range req.TypesFilter {
-		wantsClassic = wantsClassic || strings.EqualFold(groupType, classicGroup)
-	}
-	if !wantsClassic {
-		return resp
-	}
-
-	groups := s.groups.List(distinct(req.StatesFilter))
-	if !r.isVisible(access.Cluster, access.ClusterName) {
-		groups = slices.DeleteFunc(groups, func(g group.Listing) bool { return !r.isVisible(access.Group, g.ID) })
-	}
-	var size int64
-	for _, g := range groups {
-		size += listedNameBytes + int64(len(g.ID)+len(g.ProtocolType))
-	}
-	if !r.reserveResponse(size) {
-		return resp // it is not sent
+	seesAll := r.isVisible(access.Cluster, access.ClusterName)
+	add := func(id, protocolType, state, groupType string) {
+		if (seesAll || r.isVisible(access.Group, id)) && r.reserveResponse(listedNameBytes+int64(len(id)+len(protocolType))) {
+			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{
+				Group:        id,
+				ProtocolType: protocolType,
+				GroupState:   state,
+				GroupType:    groupType,
+			})
+		}
 	}
 
-	for _, g := range groups {
-		respGroup := kmsg.NewListGroupsResponseGroup()
-		respGroup.Group, respGroup.ProtocolType = g.ID, g.ProtocolType
-		respGroup.GroupState, respGroup.GroupType = string(g.State), classicGroup
-		resp.Groups = append(resp.Groups, respGroup)
+	if passesFilter(req.TypesFilter, classicGroup) {
+		for _, g := range s.groups.List(req.StatesFilter) {
+			add(g.ID, g.ProtocolType, string(g.State), classicGroup)
+		}
+	}
+	if passesFilter(req.TypesFilter, shareGroup) {
+		isWanted := map[string]bool{
+			sharegroup.Empty:  passesFilter(req.StatesFilter, sharegroup.Empty),
+			sharegroup.Stable: passesFilter(req.StatesFilter, sharegroup.Stable),
+		}
+		for _, g := range s.shareGroups.List() {
+			if isWanted[g.State] {
+				add(g.ID, shareGroup, g.State, shareGroup)
+			}
+		}
 	}
 	return resp
+}
+
+// passesFilter reports whether a filter is empty or has a name, in whatever case.
+func passesFilter(filter []string, name string) bool {
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(item string) bool { return strings.EqualFold(item, name) })
 }
 
 func (s *Server) deleteGroups(r *request) kmsg.Response {
@@ -314,10 +340,13 @@ func (s *Server) deleteGroups(r *request) kmsg.Response {
 	r.turn.end()
 	for _, id := range groupIDs {
 		err := s.checkGroup(r, access.Delete, id)
-		if err == nil && s.groups.Exists(id) {
+		isShareGroup := s.shareGroups.Exists(id)
+		if err == nil && (isShareGroup || s.groups.Exists(id)) {
 			err = r.session.RecordChange("delete", "group:"+id, nil, nil)
 		}
-		if err == nil {
+		if err == nil && isShareGroup {
+			err = s.shareGroups.Delete(id)
+		} else if err == nil {
 			err = s.groups.Delete(id)
 		}
 		respGroup := kmsg.NewDeleteGroupsResponseGroup()

@@ -9,23 +9,23 @@ import "context"
 // used up, that size is the minimum of a response.
 const largeBatch = 2 << 20
 
-// limitFirstBatch keeps the next read from copying a large batch, unless the request has a turn.
-func (f *fetchRequest) limitFirstBatch(reserved int) {
-	limit := max(reserved, largeBatch)
-	if budget := &f.server.fetchBudget; budget.inUse() > budget.size {
-		limit = max(reserved, budget.minimum)
+// largeBatchTurn is the right of a response to hold a large batch. The zero value is none.
+type largeBatchTurn struct{ turns chan struct{} }
+
+// maxFirstBatch returns the size of the largest first batch that a read may copy, or 0 if there is no limit.
+func (t *largeBatchTurn) maxFirstBatch(budget *fetchBudget, reserved int) int {
+	switch {
+	case t.turns != nil:
+		return 0
+	case budget.inUse() > budget.size:
+		return max(reserved, budget.minimum)
 	}
-	if f.endTurn != nil {
-		limit = 0
-	}
-	for i := range f.cursors {
-		f.cursors[i].MaxFirstBatch = limit
-	}
+	return max(reserved, largeBatch)
 }
 
-// waitForTurn waits until one of the user's turns is free, and takes it. It returns without one if ctx ends first.
-func (f *fetchRequest) waitForTurn(ctx context.Context) {
-	turns := f.server.largeBatchTurns.of(f.request.session.User)
+// await waits until one of the user's turns is free, and takes it. It returns without one if ctx ends first.
+func (t *largeBatchTurn) await(ctx context.Context, r *request) {
+	turns := r.conn.server.largeBatchTurns.of(r.session.User)
 	select {
 	case turns <- struct{}{}: // also for a client that does not want to wait
 	default:
@@ -35,12 +35,12 @@ func (f *fetchRequest) waitForTurn(ctx context.Context) {
 			return
 		}
 	}
-	f.endTurn = func() { <-turns }
+	t.turns = turns
 }
 
-func (f *fetchRequest) releaseTurn() {
-	if f.endTurn != nil {
-		f.endTurn()
-		f.endTurn = nil
+func (t *largeBatchTurn) release() {
+	if t.turns != nil {
+		<-t.turns
+		t.turns = nil
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/lograte"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/txn"
 )
 
@@ -36,7 +37,7 @@ func (s *Server) logFurtherTopics(message string, topics int) {
 // logReachedLimit logs an error if it is about a limit of groups or transactions. The client only gets a
 // code, which does not name the limit.
 func (s *Server) logReachedLimit(r *request, err error) {
-	if errors.Is(err, group.ErrLimit) || errors.Is(err, txn.ErrLimit) {
+	if errors.Is(err, group.ErrLimit) || errors.Is(err, txn.ErrLimit) || errors.Is(err, sharegroup.ErrLimit) {
 		s.limiters.reachedLimits.Log(s.log, slog.LevelWarn, "refusing a request",
 			"client", r.session.clientID, "peer", r.session.peer, "error", err)
 	}

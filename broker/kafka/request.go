@@ -25,6 +25,7 @@ type request struct {
 	failure       error // set if there can be no response: the connection ends
 
 	changedPartitions int // how many the handler has created or deleted, for the quota
+	explainedErrors   int // see explain
 }
 
 // graceTime is how long a handler goes on although its client is gone. A producer with acks=0 may leave as soon as it has

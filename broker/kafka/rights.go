@@ -22,9 +22,11 @@ var (
 	describeTopicConfigs = right{access.DescribeConfigs, access.Topic}
 	alterTopicConfigs    = right{access.AlterConfigs, access.Topic}
 
-	readGroup     = right{access.Read, access.Group}
-	deleteGroup   = right{access.Delete, access.Group}
-	describeGroup = right{access.Describe, access.Group}
+	readGroup            = right{access.Read, access.Group}
+	deleteGroup          = right{access.Delete, access.Group}
+	describeGroup        = right{access.Describe, access.Group}
+	describeGroupConfigs = right{access.DescribeConfigs, access.Group}
+	alterGroupConfigs    = right{access.AlterConfigs, access.Group}
 
 	writeTransactionalID    = right{access.Write, access.TransactionalID}
 	describeTransactionalID = right{access.Describe, access.TransactionalID}
@@ -71,6 +73,14 @@ var rightsOfRequests = map[kmsg.Key][]right{
 	kmsg.OffsetFetch:     {describeGroup, describeTopic},
 	kmsg.OffsetDelete:    {deleteGroup, readTopic},
 
+	kmsg.ShareGroupHeartbeat:       {readGroup, describeTopic},
+	kmsg.ShareGroupDescribe:        {describeGroup},
+	kmsg.ShareFetch:                {readGroup, readTopic},
+	kmsg.ShareAcknowledge:          {readGroup, readTopic},
+	kmsg.DescribeShareGroupOffsets: {describeGroup, describeTopic},
+	kmsg.AlterShareGroupOffsets:    {readGroup, readTopic},
+	kmsg.DeleteShareGroupOffsets:   {deleteGroup, readTopic},
+
 	kmsg.InitProducerID:       {writeTransactionalID, writeIdempotently}, // or, without the former, writing to any topic
 	kmsg.AddPartitionsToTxn:   {writeTransactionalID, writeTopic},
 	kmsg.AddOffsetsToTxn:      {writeTransactionalID, readGroup},
@@ -80,9 +90,9 @@ var rightsOfRequests = map[kmsg.Key][]right{
 	kmsg.DescribeTransactions: {describeTransactionalID},
 	kmsg.ListTransactions:     {describeTransactionalID},
 
-	kmsg.DescribeConfigs:            {describeTopicConfigs, describeClusterConfigs},
-	kmsg.AlterConfigs:               {alterTopicConfigs, alterClusterConfigs},
-	kmsg.IncrementalAlterConfigs:    {alterTopicConfigs, alterClusterConfigs},
+	kmsg.DescribeConfigs:            {describeTopicConfigs, describeGroupConfigs, describeClusterConfigs},
+	kmsg.AlterConfigs:               {alterTopicConfigs, alterGroupConfigs, alterClusterConfigs},
+	kmsg.IncrementalAlterConfigs:    {alterTopicConfigs, alterGroupConfigs, alterClusterConfigs},
 	kmsg.ListConfigResources:        {describeClusterConfigs},
 	kmsg.DescribeLogDirs:            {describeCluster},
 	kmsg.ListPartitionReassignments: {describeCluster},

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/broker/group"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/broker/txn"
@@ -28,20 +29,22 @@ type Backend struct {
 	Topics       *topic.Registry
 	Groups       *group.Coordinator
 	Transactions *txn.Coordinator
+	ShareGroups  *sharegroup.Coordinator
 	Access       *access.Store
 }
 
 // Server serves the Kafka protocol on any number of listeners and single connections.
 type Server struct {
-	config   Config
-	store    store.API
-	topics   *topic.Registry
-	groups   *group.Coordinator
-	txns     *txn.Coordinator
-	access   *access.Store
-	log      *slog.Logger
-	limiters logLimiters
-	metrics  *metrics
+	config      Config
+	store       store.API
+	topics      *topic.Registry
+	groups      *group.Coordinator
+	txns        *txn.Coordinator
+	shareGroups *sharegroup.Coordinator
+	access      *access.Store
+	log         *slog.Logger
+	limiters    logLimiters
+	metrics     *metrics
 
 	// The memory that all connections share: see doc.go.
 	requestBudget  *budget
@@ -85,6 +88,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		topics:         backend.Topics,
 		groups:         backend.Groups,
 		txns:           backend.Transactions,
+		shareGroups:    backend.ShareGroups,
 		access:         backend.Access,
 		log:            log.With("component", "kafka"),
 		requestBudget:  newBudget(cmp.Or(config.RequestMemory, defaultRequestMemory), connAllowance),

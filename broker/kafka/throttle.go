@@ -80,7 +80,7 @@ func (c *conn) limitsFor(key kmsg.Key) map[string]access.ClientLimit {
 		return nil
 	case kmsg.Produce:
 		own = access.ProducerByteRate
-	case kmsg.Fetch:
+	case kmsg.Fetch, kmsg.ShareFetch:
 		own = access.ConsumerByteRate
 	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics:
 		own = access.ControllerMutationRate
@@ -143,13 +143,22 @@ func workTime(r *request, now time.Time) time.Duration {
 	const flatRate = 50 * time.Microsecond
 
 	switch r.api.key {
-	case kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup:
+	case kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.JoinGroup, kmsg.SyncGroup:
 		return 2 * flatRate
 	}
 	return flatRate + now.Sub(r.startedAt)
 }
 
 func fetchedBytes(resp *response) (size int) {
+	if body, ok := resp.body.(*kmsg.ShareFetchResponse); ok {
+		for _, t := range body.Topics {
+			for i := range t.Partitions {
+				size += len(t.Partitions[i].Records)
+			}
+		}
+		return size
+	}
+
 	for _, batches := range resp.recordBatches {
 		size += batches.size
 	}

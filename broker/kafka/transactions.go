@@ -199,7 +199,7 @@ func (s *Server) txnOffsetCommit(r *request) response {
 	}
 	refusal := s.authorizeTransactionalID(r, access.Write, req.TransactionalID)
 	if refusal == nil {
-		refusal = s.checkGroup(r, access.Read, req.Group)
+		refusal = s.checkClassicGroup(r, access.Read, req.Group)
 	}
 
 	var committed []*kmsg.TxnOffsetCommitResponseTopicPartition // one for each of commit.Offsets

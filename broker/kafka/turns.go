@@ -22,17 +22,21 @@ const (
 // errNoRoomYet ends an attempt to answer a request that only reads. The request is handled again when there is memory.
 var errNoRoomYet = errors.New("there is no memory for the response yet")
 
-// needsTurn reports whether a kind of request is handled in a turn. Produce and Fetch have limits of their own, and a
-// heartbeat must never wait.
+// needsTurn reports whether a kind of request is handled in a turn. Produce and the fetches have limits of their own,
+// and a heartbeat or an acknowledgement must never wait.
 func needsTurn(key kmsg.Key) bool {
-	return key != kmsg.Produce && key != kmsg.Fetch && key != kmsg.Heartbeat
+	return key != kmsg.Produce && !isFetch(key) && key != kmsg.Heartbeat && key != kmsg.ShareAcknowledge
 }
+
+// isFetch reports whether the response to a kind of request has record batches.
+func isFetch(key kmsg.Key) bool { return key == kmsg.Fetch || key == kmsg.ShareFetch }
 
 // isRepeatable reports whether a handler's response can be dropped and made again. Metadata may create topics, but
 // finds them the next time.
 func (a *servedAPI) isRepeatable() bool {
 	switch a.key {
-	case kmsg.Metadata, kmsg.OffsetFetch, kmsg.OffsetForLeaderEpoch, kmsg.FindCoordinator, kmsg.ApiVersions:
+	case kmsg.Metadata, kmsg.OffsetFetch, kmsg.OffsetForLeaderEpoch, kmsg.FindCoordinator, kmsg.ApiVersions,
+		kmsg.ShareGroupDescribe:
 		return true
 	}
 	return strings.HasPrefix(a.name, "Describe") || strings.HasPrefix(a.name, "List")

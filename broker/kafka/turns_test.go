@@ -61,7 +61,8 @@ func TestEveryKindOfRequestIsHandledInATurnAndCharged(t *testing.T) {
 	s := newTurnServer(t)
 
 	for _, api := range apis {
-		if api.key == kmsg.Produce || api.key == kmsg.Fetch || api.key == kmsg.Heartbeat {
+		switch api.key {
+		case kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.Heartbeat:
 			continue
 		}
 		var turns int

@@ -32,7 +32,6 @@ type API interface {
 	// closed.
 	Wait(ctx context.Context, minBytes int, at ...Cursor) error
 	// Watch calls f each time that queues got new records which can be read. f must neither block nor keep the slice.
-	// Only tests call it.
 	Watch(f func([]Advance))
 
 	// Bounds returns the offsets at which a queue begins and ends.
@@ -52,6 +51,9 @@ type API interface {
 	// DeleteRecords deletes the records of a queue below an offset, -1 for all that are durable. It returns
 	// the new log start.
 	DeleteRecords(q queue.ID, before int64) (logStart int64, err error)
+	// SetRetentionHold sets a function that returns the offset from which a queue's records must not be deleted because
+	// of their age. It is called in the background. Call SetRetentionHold before Start.
+	SetRetentionHold(heldFrom func(q queue.ID) (offset int64, err error))
 
 	// Producers returns the idempotent producers that a queue knows, in the order of their ids. Clients can
 	// invent any number of them, so it asks hasRoom, unless that is nil, before it reads each one.
@@ -109,8 +111,9 @@ type Cursor struct {
 	Queue         queue.ID
 	Offset        int64
 	MaxBytes      int
-	ReadCommitted bool // only what is below the last stable offset
-	AllowFiles    bool // batches may be returned as places in their files; see Part.Pieces
+	Before        int64 // no batch but the first may begin at or after this offset; 0: no limit
+	ReadCommitted bool  // only what is below the last stable offset
+	AllowFiles    bool  // batches may be returned as places in their files; see Part.Pieces
 
 	// MaxFirstBatch is the size up to which the first batch of a result may be copied into memory; 0: any. See Part.IsHeldBack.
 	MaxFirstBatch int

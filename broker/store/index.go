@@ -69,7 +69,9 @@ func (s *Store) readCheckpoint() (c index.Checkpoint, problem string) {
 		return c, "it belongs to another history of this log"
 	}
 	for _, o := range s.machines.owners {
-		if version, ok := c.Machines[o.prefix]; !ok || version != o.machine.Version() {
+		// A machine that the checkpoint does not name is new. The index is complete without it, since a program refuses
+		// a log with records for which it has no machine.
+		if version, ok := c.Machines[o.prefix]; ok && version != o.machine.Version() {
 			return c, fmt.Sprintf("keys %q were written by version %d, now it is %d",
 				byte(o.prefix), version, o.machine.Version())
 		}

@@ -2,9 +2,11 @@ package store
 
 import (
 	"context"
+	"math"
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
+	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store/batches"
 	"github.com/penstockio/penstock/broker/store/maintenance"
 	"github.com/penstockio/penstock/broker/store/relocation"
@@ -46,6 +48,17 @@ func (m maintainedStore) MoveLogStarts(moves []maintenance.LogStartMove) error {
 		m.store.dir.Log.Put(commitlog.KindLogStart, uint32(move.Queue), records[i], false)
 	}
 	return m.store.endAppend().Wait()
+}
+
+// SetRetentionHold sets a function that keeps old records, see [API].
+func (s *Store) SetRetentionHold(heldFrom func(queue.ID) (int64, error)) { s.heldFrom = heldFrom }
+
+// HeldFrom implements maintenance.LiveStore.
+func (m maintainedStore) HeldFrom(q queue.ID) (int64, error) {
+	if m.store.heldFrom == nil {
+		return math.MaxInt64, nil
+	}
+	return m.store.heldFrom(q)
 }
 
 // RetryFailedDrops implements maintenance.LiveStore.

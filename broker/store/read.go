@@ -186,7 +186,8 @@ func (r *reading) addBatches(c Cursor, end int64) (readTo int64, err error) {
 	for ok && err == nil {
 		e := &r.it.Entry
 		isTooMuch := r.size()+e.Size > r.budget || r.size()-start+e.Size > c.MaxBytes
-		if e.Last >= end || r.size() > 0 && isTooMuch {
+		isTooFar := c.Before > 0 && e.Base >= c.Before && r.size() > start
+		if e.Last >= end || isTooFar || r.size() > 0 && isTooMuch {
 			break
 		}
 

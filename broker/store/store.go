@@ -35,6 +35,7 @@ type Store struct {
 	watchers    watchers
 	maintenance *maintenance.Maintainer
 	failedDrops failedDrops
+	heldFrom    func(queue.ID) (int64, error) // set by SetRetentionHold
 
 	health    health
 	lifecycle struct {

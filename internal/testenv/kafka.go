@@ -71,14 +71,24 @@ func runWith(cmd *exec.Cmd, in []byte) ([]byte, error) {
 // configuration. It is stopped when the test ends.
 func StartKafka(t testing.TB, settings ...string) string {
 	t.Helper()
+	return startKafka(t, "KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava)
+}
+
+// StartKafkaForBenchmarks is like StartKafka, with Java's optimizing compiler and the heap of Kafka's own script.
+func StartKafkaForBenchmarks(t testing.TB) string {
+	t.Helper()
+	return startKafka(t, "KAFKA_HEAP=-Xms1g -Xmx1g")
+}
+
+func startKafka(t testing.TB, environment ...string) string {
+	t.Helper()
 	NeedServers(t)
 
 	lib, dir := kafkaLib(t), t.TempDir()
 	port := freePorts(2) // Kafka's controller listens on the second one
 	script := filepath.Join(Root(), "internal/testenv/parts/kafka/start-broker.sh")
 	cmd := exec.Command("bash", script, lib, dir, strconv.Itoa(port))
-	cmd.Env = append(os.Environ(),
-		"KAFKA_EXTRA="+strings.Join(settings, "\n"), "KAFKA_HEAP=-Xms128m -Xmx512m", shortLivedJava)
+	cmd.Env = append(os.Environ(), environment...)
 	p, err := start(filepath.Join(dir, "log"), cmd)
 	if err != nil {
 		t.Fatal(err)

@@ -83,6 +83,8 @@ type LiveStore interface {
 	// LastSnapshot returns where the newest whole snapshot is in the log, nil without one.
 	LastSnapshot() *SnapshotLocation
 
+	// HeldFrom returns the offset from which the records of a queue must not be deleted because of their age.
+	HeldFrom(queue.ID) (int64, error)
 	// MoveLogStarts deletes the first records of queues. It returns when that is durable and applied.
 	MoveLogStarts([]LogStartMove) error
 	// RetryFailedDrops drops queues that were to be dropped while the store refused writes.

@@ -95,6 +95,11 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 		return move, false, nil // dropped meanwhile
 	}
 
+	heldFrom, err := r.Live.HeldFrom(q)
+	if err != nil {
+		return move, false, err
+	}
+
 	it := r.Batches.Iterator()
 	defer it.CloseQuietly()
 	bytesLeft := state.Bytes
@@ -105,7 +110,7 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 		if err != nil {
 			return move, false, err
 		}
-		if limit == 0 {
+		if isHeld := limit == RetentionTime && it.Entry.Last >= heldFrom; limit == 0 || isHeld {
 			break
 		}
 		if count == MaxBatchesAtOnce {

@@ -1,0 +1,362 @@
+package sharegroup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/store"
+)
+
+// Range is a range of offsets that a member has acquired.
+type Range struct {
+	First, Last int64
+	Deliveries  int16 // including this one
+}
+
+// Limits say how much a fetch may acquire.
+type Limits struct {
+	Messages int64
+	IsStrict bool // false: it may go beyond Messages, to the end of a batch
+
+	Bytes         int
+	MaxFirstBatch int // see store.Cursor
+}
+
+// allowance is what is left of the limits of a fetch, which goes through several partitions.
+type allowance struct {
+	Limits
+	hasRead     bool
+	hasAcquired bool
+	isHeldBack  bool // the first batch is larger than MaxFirstBatch
+}
+
+func (a *allowance) isSpent() bool { return a.Messages <= 0 || a.hasRead && a.Bytes <= 0 }
+
+// acquisition acquires messages of one partition for a member.
+type acquisition struct {
+	*change
+	allowance *allowance
+	member    string
+	deadline  time.Duration
+	freeLocks int64
+	isBlocked bool // the group can't read on until something else changes
+
+	batches  []byte
+	acquired []Range
+}
+
+// acquire returns the messages that a member gets from the partition, with their batches. If there may be more to
+// deliver, the partition is ready afterwards.
+func (p *partition) acquire(member string, allowed *allowance) (batches []byte, acquired []Range, err error) {
+	g := p.group
+	bounds, err := g.coordinator.store.Bounds(p.queue)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	locks, available := p.runs.count()
+	a := acquisition{
+		change:    p.beginChange(),
+		allowance: allowed,
+		member:    member,
+		deadline:  g.coordinator.uptime() + g.settings.lockDuration,
+		freeLocks: g.settings.maxLocks - locks,
+	}
+	if err := a.takeDue(a.freeLocks - available); err != nil {
+		return nil, nil, err
+	}
+	a.dropDeleted(bounds.LogStart)
+
+	readErr := a.readAll(g.readableEnd(bounds))
+	if err := a.commit(); err != nil {
+		return nil, nil, err
+	}
+	if allowed.isSpent() && !a.isBlocked || readErr != nil {
+		g.ready.putBack(p)
+	}
+	if len(a.acquired) > 0 {
+		readErr = nil // the next fetch meets it again
+	}
+	return a.batches, a.acquired, readErr
+}
+
+// takeDue makes up to so many delayed messages available whose time has come.
+func (c *change) takeDue(most int64) error {
+	p, g := c.partition, c.partition.group
+	now := g.coordinator.now()
+	if c.delayed == 0 || c.firstDue.time > now || most <= 0 {
+		return nil
+	}
+
+	due := &c.record.removedDelays
+	err := p.scanReferences(keyKindDue, func(m reference) bool {
+		c.firstDue = m
+		if m.time > now || int64(len(*due)) == most {
+			return false
+		}
+		*due = append(*due, m)
+		c.rest = append(c.rest, run{first: m.offset, last: m.offset, deliveries: m.deliveries})
+		return true
+	}, c.firstDue.time, c.firstDue.offset)
+
+	slices.SortFunc(c.rest, func(a, b run) int { return cmp.Compare(a.first, b.first) })
+	for _, r := range c.takeRest() {
+		c.rest.add(r)
+	}
+	c.delayed -= int64(len(*due))
+	c.mustBeWritten = len(*due) > 0
+	return err
+}
+
+// dropDeleted forgets the available and the unread messages below the log start.
+func (c *change) dropDeleted(logStart int64) {
+	deleted := c.dropAvailableBelow(logStart)
+	if c.next < logStart {
+		deleted += logStart - c.next
+		c.next = logStart
+	}
+	if deleted > 0 {
+		c.outcomes[outcomeDeleted] = deleted
+		c.mustBeWritten = true
+	}
+}
+
+// dropAvailableBelow passes over the messages below an offset, and returns how many available ones it has dropped.
+func (c *change) dropAvailableBelow(offset int64) (dropped int64) {
+	for c.rest.beginsBelow(offset) {
+		if r := c.rest.takeFirst(offset - 1); r.isAcquired() {
+			c.runs.add(r)
+		} else {
+			dropped += r.count()
+		}
+	}
+	return dropped
+}
+
+// wanted returns how many more messages may be acquired.
+func (a *acquisition) wanted() int64 {
+	if a.isBlocked {
+		return 0
+	}
+	return min(a.allowance.Messages, a.freeLocks)
+}
+
+// keepAcquired passes over the messages that somebody holds, up to the next available one.
+func (a *acquisition) keepAcquired() {
+	for len(a.rest) > 0 && a.rest[0].isAcquired() {
+		a.runs.add(a.rest.takeFirst(a.rest[0].last))
+	}
+}
+
+// readAll acquires messages below an offset, the lowest first, until there are enough.
+func (a *acquisition) readAll(end int64) error {
+	for a.wanted() > 0 && !a.allowance.isSpent() {
+		a.keepAcquired()
+		from, count := a.next, a.wanted()
+		if len(a.rest) > 0 {
+			from, count = a.rest[0].first, min(count, a.rest[0].count())
+		}
+		if from >= end {
+			return nil
+		}
+		if err := a.read(from, from+count); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read acquires messages from the batches that hold a range of offsets.
+func (a *acquisition) read(from, before int64) error {
+	g, allowed := a.partition.group, a.allowance
+	cursor := store.Cursor{
+		Queue:         a.partition.queue,
+		Offset:        from,
+		Before:        before,
+		MaxBytes:      allowed.Bytes,
+		MaxFirstBatch: allowed.MaxFirstBatch,
+		ReadCommitted: g.settings.readsCommitted,
+	}
+	if allowed.hasRead {
+		cursor.MaxFirstBatch = allowed.Bytes
+	}
+	result, err := g.coordinator.store.Read(context.Background(), allowed.Bytes, cursor)
+	if err != nil {
+		return err
+	}
+	defer result.Release()
+
+	part := &result.Parts[0]
+	switch {
+	case from < part.LogStart: // deleted just now
+		a.dropDeleted(part.LogStart)
+		return nil
+	case part.IsHeldBack:
+		allowed.isHeldBack, allowed.Messages = !allowed.hasRead, 0
+		return nil
+	case len(part.Batches) == 0:
+		a.isBlocked = true
+		return part.Err
+	}
+
+	allowed.hasRead = true
+	allowed.Bytes -= len(part.Batches)
+	aborted := newAbortFilter(part.Aborted)
+	for rest := part.Batches; len(rest) > 0 && a.wanted() > 0; {
+		b := batch.Batch(rest[:batch.Batch(rest).Size()])
+		rest = rest[len(b):]
+		if err := a.takeBatch(b, aborted.hides(b)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeBatch acquires the available messages of a batch, and then those that the group has not read.
+func (a *acquisition) takeBatch(b batch.Batch, isHidden bool) (err error) {
+	a.dropAvailableBelow(b.BaseOffset()) // they were compacted away
+	if isHidden {
+		a.dropAvailableBelow(b.LastOffset() + 1)
+		a.next = max(a.next, b.LastOffset()+1)
+		return nil
+	}
+
+	before := a.outcomes[outcomeDelivered]
+	a.takeAvailable(b.LastOffset())
+	for err == nil && a.wanted() > 0 && a.next <= b.LastOffset() {
+		err = a.admit(b)
+		a.takeAvailable(b.LastOffset())
+		if len(a.record.addedDelays) >= maxAtOnce {
+			a.allowance.Messages = 0 // the record is large enough
+		}
+	}
+
+	if a.outcomes[outcomeDelivered] > before {
+		a.batches = append(a.batches, b...)
+	}
+	return err
+}
+
+// admit reads on in a batch. Its messages become available, or delayed if they ask for it.
+func (a *acquisition) admit(b batch.Batch) error {
+	g := a.partition.group
+	a.next = max(a.next, b.BaseOffset())
+	last := min(b.LastOffset(), a.next+maxAtOnce-1)
+	makeAvailable := func(end int64) {
+		if a.next < end {
+			a.rest.add(run{first: a.next, last: end - 1})
+			a.next = end
+		}
+	}
+	if err := g.checkMemory(int64(len(a.runs)+len(a.rest)-len(a.partition.runs)+1) * runCost); err != nil {
+		return err
+	}
+
+	if b.MayHaveDeliverAt() {
+		now := g.coordinator.now()
+		err := b.Walk(func(m batch.Meta) error {
+			offset := b.BaseOffset() + int64(m.OffsetDelta)
+			switch {
+			case offset > last:
+				return batch.ErrStop
+			case offset < a.next || m.DeliverAt <= now:
+				return nil
+			case !a.hasRoomForDelays(1):
+				last = offset - 1
+				a.blockAt(offset)
+				return batch.ErrStop
+			}
+
+			makeAvailable(offset)
+			a.delay(reference{offset: offset, time: m.DeliverAt})
+			a.next = offset + 1
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("reading the batch at offset %d: %w", b.BaseOffset(), err)
+		}
+	}
+	makeAvailable(last + 1)
+	return nil
+}
+
+// blockAt stops before a message for whose delay there is no room. Nothing tells when another partition makes room, so
+// this one tries again after a while.
+func (a *acquisition) blockAt(offset int64) {
+	if offset == a.next {
+		a.isBlocked = true
+		a.partition.setTimerAt(a.partition.group.coordinator.uptime() + time.Second)
+	}
+}
+
+// takeAvailable acquires the available messages up to the end of a batch, as far as the limits allow.
+func (a *acquisition) takeAvailable(batchEnd int64) {
+	limit, allowed := a.partition.group.settings.deliveryLimit, a.allowance
+	for a.keepAcquired(); a.rest.beginsBelow(batchEnd + 1); a.keepAcquired() {
+		r, last := a.rest[0], batchEnd
+
+		// Messages that were abandoned together get their last try alone, since one of them may crash its consumer.
+		if r.wasAbandoned && r.deliveries >= limit-1 {
+			if !allowed.hasAcquired {
+				a.take(r.first)
+			}
+			allowed.Messages = 0
+			return
+		}
+
+		if allowed.IsStrict {
+			if a.wanted() <= 0 {
+				return
+			}
+			last = min(last, r.first+a.wanted()-1)
+		}
+		a.take(last)
+	}
+}
+
+// take acquires the next run, up to an offset.
+func (a *acquisition) take(last int64) {
+	r := a.rest.takeFirst(last)
+	r.holder, r.deadline, r.wasAbandoned = a.member, a.deadline, false
+	r.deliveries++
+	a.runs.add(r)
+
+	a.allowance.hasAcquired = true
+	a.allowance.Messages -= r.count()
+	a.freeLocks -= r.count()
+	a.outcomes[outcomeDelivered] += r.count()
+
+	if n := len(a.acquired) - 1; n >= 0 && a.acquired[n].Last+1 == r.first && a.acquired[n].Deliveries == r.deliveries {
+		a.acquired[n].Last = r.last
+	} else {
+		a.acquired = append(a.acquired, Range{r.first, r.last, r.deliveries})
+	}
+}
+
+// abortFilter finds the batches of aborted transactions, as a consumer does.
+type abortFilter struct {
+	ahead []store.AbortedTransaction // that have not begun yet, in order
+	open  map[int64]bool             // by producer id
+}
+
+func newAbortFilter(aborted []store.AbortedTransaction) abortFilter {
+	slices.SortFunc(aborted, func(a, b store.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	return abortFilter{ahead: aborted}
+}
+
+// hides reports whether the next batch is a transaction marker, or belongs to an aborted transaction.
+func (f *abortFilter) hides(b batch.Batch) bool {
+	for len(f.ahead) > 0 && f.ahead[0].FirstOffset <= b.LastOffset() {
+		put(&f.open, f.ahead[0].ProducerID, true)
+		f.ahead = f.ahead[1:]
+	}
+	if b.Control() {
+		delete(f.open, b.ProducerID())
+		return true
+	}
+	return b.Transactional() && f.open[b.ProducerID()]
+}

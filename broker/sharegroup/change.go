@@ -1,0 +1,167 @@
+package sharegroup
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/penstockio/penstock/broker/lograte"
+)
+
+// maxAtOnce limits how many messages one step reads from a batch or from the index, and so the size of its record.
+const maxAtOnce = 10_000
+
+// change is what is about to happen to a partition. It goes through the partition's runs once, in order: it takes them
+// from rest, and adds those that stay to the runs of its progress.
+type change struct {
+	partition *partition
+	progress
+	rest     runs
+	firstDue reference
+
+	record        record
+	mustBeWritten bool // false: a restart may undo the change
+	outcomes      [outcomeCount]int64
+}
+
+func (p *partition) beginChange() *change {
+	c := &change{partition: p, progress: p.progress, rest: slices.Clone(p.runs), firstDue: p.firstDue}
+	c.runs = nil
+	return c
+}
+
+// takeRest returns the runs that the change has not passed yet. The caller adds those that stay.
+func (c *change) takeRest() runs {
+	rest := c.rest
+	c.rest = nil
+	return rest
+}
+
+// keepBelow passes over the messages below an offset, and leaves them as they are.
+func (c *change) keepBelow(offset int64) {
+	for c.rest.beginsBelow(offset) {
+		c.runs.add(c.rest.takeFirst(offset - 1))
+	}
+}
+
+// release makes acquired messages available again, or delays them, or gives them up.
+func (c *change) release(r run, reason Reason) {
+	g := c.partition.group
+	c.mustBeWritten = true
+	if r.deliveries >= g.settings.deliveryLimit {
+		c.giveUp(r, reason)
+		return
+	}
+
+	delay := g.settings.retryDelay(r.deliveries)
+	if reason != Released || delay == 0 || !c.hasRoomForDelays(r.count()) {
+		c.runs.add(run{first: r.first, last: r.last, deliveries: r.deliveries, wasAbandoned: reason != Released})
+		return
+	}
+	due := g.coordinator.now() + delay.Milliseconds()
+	for offset := r.first; offset <= r.last; offset++ {
+		c.delay(reference{offset: offset, time: due, deliveries: r.deliveries})
+	}
+}
+
+// hasRoomForDelays reports whether the group may have so many more delayed messages. If not, it logs that.
+func (c *change) hasRoomForDelays(count int64) bool {
+	p := c.partition
+	g, coordinator := p.group, p.group.coordinator
+	if g.delayed-p.delayed+c.delayed+count <= coordinator.cfg.MaxDelayed {
+		return true
+	}
+
+	coordinator.limitsLog.Log(coordinator.log, slog.LevelWarn,
+		"a share group has group.share.max.delayed.records delayed messages. Until some are due, it retries without "+
+			"a delay, and reads no partition beyond the next message that has one", "group", g.id)
+	return false
+}
+
+func (c *change) delay(m reference) {
+	if c.delayed == 0 || m.time < c.firstDue.time || m.time == c.firstDue.time && m.offset < c.firstDue.offset {
+		c.firstDue = m
+	}
+	c.record.addedDelays = append(c.record.addedDelays, m)
+	c.delayed++
+	c.latestTime = max(c.latestTime, m.time)
+	c.outcomes[outcomeDelayed]++
+	c.mustBeWritten = true
+}
+
+// giveUp makes dead letters of messages, as far as the group keeps any.
+func (c *change) giveUp(r run, reason Reason) {
+	p := c.partition
+	g, now := p.group, p.group.coordinator.now()
+	c.mustBeWritten = true
+
+	var room int64
+	if g.settings.deadLetterAge > 0 {
+		room = g.coordinator.cfg.MaxDeadLetters - (g.deadLetters - p.deadLetters + c.deadLetters)
+	}
+	kept := max(min(r.count(), room), 0)
+	for offset := r.first; offset < r.first+kept; offset++ {
+		c.record.addedLetters = append(c.record.addedLetters, reference{offset, now, r.deliveries, reason})
+		c.latestTime = max(c.latestTime, now)
+	}
+	c.deadLetters += kept
+	c.outcomes[outcomeDeadLetter] += kept
+	c.outcomes[outcomeDropped] += r.count() - kept
+}
+
+// commit makes the change take effect. After an error, nothing has changed.
+func (c *change) commit() error {
+	p, g := c.partition, c.partition.group
+	for _, r := range c.takeRest() {
+		c.runs.add(r)
+	}
+
+	if c.mustBeWritten {
+		c.record.queue, c.record.progress = p.queue, &c.progress
+		pending, err := g.append(&c.record)
+		if err != nil {
+			return err
+		}
+		p.lastWrite = pending
+		if c.record.changesReferences() {
+			p.referenceWrite = pending
+		}
+		g.ready.add(p)
+	}
+
+	g.count(&p.progress, -1)
+	p.progress, p.firstDue = c.progress, c.firstDue
+	g.count(&p.progress, 1)
+	if slices.ContainsFunc(p.runs, run.isAcquired) {
+		put(&g.locked, p, struct{}{})
+	} else {
+		remove(&g.locked, p)
+	}
+	p.setTimer()
+	c.report()
+	return nil
+}
+
+// report counts what has happened to messages, and logs what somebody should look at.
+func (c *change) report() {
+	g, coordinator := c.partition.group, c.partition.group.coordinator
+	coordinator.metrics.count(&c.outcomes)
+
+	warn := func(limiter *lograte.Limiter, count int64, message string) {
+		if count == 0 {
+			return
+		}
+		var name string
+		if t := coordinator.topics.GetByID(c.id.Topic); t != nil {
+			name = t.Name
+		}
+		limiter.Log(coordinator.log, slog.LevelWarn, message,
+			"group", g.id, "topic", name, "partition", c.id.Partition, "messages", count)
+	}
+	warn(&coordinator.deadLetterLog, c.outcomes[outcomeDeadLetter],
+		"a share group gave up messages: see penstock dlq list --group")
+	warn(&coordinator.lossLog, c.outcomes[outcomeDeleted], "messages were deleted before a share group was done with them")
+	if g.settings.deadLetterAge > 0 {
+		warn(&coordinator.lossLog, c.outcomes[outcomeDropped],
+			"a share group gave up messages and keeps no dead letters of them, since it has group.share.max.dead.letters")
+	}
+}

@@ -1,0 +1,264 @@
+package sharegroup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+// group is a share group. Its maps are nil while they are empty, since most groups may be idle.
+type group struct {
+	coordinator *Coordinator
+	number      uint64 // stands for the group in the index
+	ready       readyList
+
+	mu sync.Mutex
+	storedGroup
+	settings *settings
+	isGone   bool // the coordinator no longer has it
+
+	owner  string // see memory.go
+	memory int64
+
+	epoch    int32
+	members  map[string]*member
+	sessions map[string]*Session // by the id of the member
+
+	topics      []knownTopic
+	partitions  map[PartitionID]*partition
+	locked      map[*partition]struct{} // those with acquired messages
+	delayed     int64                   // in all partitions
+	deadLetters int64
+}
+
+// knownTopic is a topic that a group has begun to read.
+type knownTopic struct {
+	id         topic.ID
+	partitions int32 // how many it had then
+}
+
+// put sets a key in a map that may be nil.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}
+
+// remove deletes a key, and makes the map nil if it was the last one.
+func remove[K comparable, V any](m *map[K]V, key K) {
+	if delete(*m, key); len(*m) == 0 {
+		*m = nil
+	}
+}
+
+func (g *group) lockUnlessGone() bool {
+	g.mu.Lock()
+	if g.isGone {
+		g.mu.Unlock()
+		return false
+	}
+	return true
+}
+
+// unlock unlocks the group. If it does not exist and has no settings, the coordinator forgets it.
+func (g *group) unlock() {
+	defer g.mu.Unlock()
+	if g.exists || len(g.ownSettings) > 0 {
+		return
+	}
+
+	g.isGone = true
+	g.countMemory(-g.memory)
+	g.coordinator.mu.Lock()
+	defer g.coordinator.mu.Unlock()
+	delete(g.coordinator.groups, g.id)
+}
+
+// append appends a record of the group. It returns an error if the log has refused it. If the append fails later, the
+// store refuses all further ones until a restart.
+func (g *group) append(r *record) (*store.PendingAppend, error) {
+	r.number = g.number
+	if r.group != nil && !r.group.exists && len(r.group.ownSettings) == 0 {
+		r.group, r.isCleared = nil, true
+	}
+
+	pending := g.coordinator.store.Append(store.Durable, store.Entry{Kind: commitlog.KindShare, Payload: r.encode()})
+	return pending, pending.Err()
+}
+
+func (g *group) appendAndWait(r *record) error {
+	pending, _ := g.append(r)
+	return pending.Wait()
+}
+
+// create makes the group exist. It does not wait for the log: whatever needs the group is appended later.
+func (g *group) create() error {
+	if g.exists {
+		return nil
+	}
+
+	stored := g.storedGroup
+	stored.exists = true
+	if _, err := g.append(&record{group: &stored}); err != nil {
+		return fmt.Errorf("creating share group %q: %w", g.id, err)
+	}
+	g.exists = true
+	return nil
+}
+
+// openPartition returns a partition of the group. If the group has not read it yet, it decides where the group begins.
+func (g *group) openPartition(t *topic.Topic, number int32) (*partition, error) {
+	id := PartitionID{t.ID, number}
+	if p := g.partitions[id]; p != nil {
+		return p, nil
+	}
+
+	p, err := g.newPartition(t, number)
+	if err != nil {
+		return nil, err
+	}
+	if p.next, err = g.firstOffset(p); err != nil {
+		return nil, err
+	}
+	return p, g.beginPartition(p)
+}
+
+// beginPartition stores a new partition, and adds it to the group.
+func (g *group) beginPartition(p *partition) (err error) {
+	if p.lastWrite, err = g.append(&record{queue: p.queue, progress: &p.progress}); err == nil {
+		g.addPartition(p)
+	}
+	return err
+}
+
+// newPartition returns a partition that is not yet part of the group.
+func (g *group) newPartition(t *topic.Topic, number int32) (*partition, error) {
+	q, exists := t.Queue(number)
+	if !exists {
+		return nil, fmt.Errorf("topic %q has no partition %d: %w", t.Name, number, kerr.UnknownTopicOrPartition)
+	}
+
+	p := &partition{group: g, queue: q}
+	p.id, p.knownPartitions = PartitionID{t.ID, number}, t.Partitions()
+	if i := g.indexOfTopic(t.ID); i >= 0 {
+		p.knownPartitions = g.topics[i].partitions
+	}
+	return p, g.checkMemory(partitionCost)
+}
+
+func (g *group) indexOfTopic(id topic.ID) int {
+	return slices.IndexFunc(g.topics, func(t knownTopic) bool { return t.id == id })
+}
+
+// firstOffset returns where the group begins to read a partition. In one that was added to a topic which the group
+// reads, all records are new, whatever the settings say.
+func (g *group) firstOffset(p *partition) (int64, error) {
+	c := g.coordinator
+	bounds, err := c.store.Bounds(p.queue)
+	if err != nil || g.settings.startsAtEarliest || p.id.Partition >= p.knownPartitions {
+		return bounds.LogStart, err
+	}
+
+	if ago := g.settings.startsAgo; ago > 0 {
+		offset, _, err := c.store.OffsetForTime(context.Background(), p.queue, max(c.now()-ago.Milliseconds(), 0))
+		if err != nil || offset >= 0 {
+			return offset, err
+		}
+	}
+	return g.readableEnd(bounds), nil
+}
+
+// readableEnd returns the offset below which the group may read.
+func (g *group) readableEnd(bounds store.Bounds) int64 {
+	if g.settings.readsCommitted {
+		return bounds.LastStable
+	}
+	return bounds.HighWatermark
+}
+
+func (g *group) addPartition(p *partition) {
+	p.group = g
+	put(&g.partitions, p.id, p)
+	if g.indexOfTopic(p.id.Topic) < 0 {
+		g.topics = append(g.topics, knownTopic{p.id.Topic, p.knownPartitions})
+	}
+	g.count(&p.progress, 1)
+
+	c := g.coordinator
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byQueue[p.queue] = append(c.byQueue[p.queue], p)
+}
+
+// count adds a progress to the sums of the group, or takes it away if sign is -1.
+func (g *group) count(p *progress, sign int64) {
+	g.countMemory(sign * (partitionCost + int64(len(p.runs))*runCost))
+	g.delayed += sign * p.delayed
+	g.deadLetters += sign * p.deadLetters
+}
+
+// removePartition removes a partition from memory. The caller then calls ready.removeGone.
+func (g *group) removePartition(p *partition) {
+	p.isGone = true
+	p.stopTimer()
+	remove(&g.partitions, p.id)
+	remove(&g.locked, p)
+	g.count(&p.progress, -1)
+	for _, s := range g.sessions {
+		if s.has(p.id) {
+			put(&s.unopened, p.id, struct{}{})
+		}
+	}
+
+	c := g.coordinator
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byQueue[p.queue] = slices.DeleteFunc(c.byQueue[p.queue], func(other *partition) bool { return other == p })
+	if len(c.byQueue[p.queue]) == 0 {
+		delete(c.byQueue, p.queue)
+	}
+}
+
+// forgetTopic removes all that the group has of a topic. It returns the last append, nil if there was nothing.
+func (g *group) forgetTopic(id topic.ID) (last *store.PendingAppend, err error) {
+	if g.indexOfTopic(id) < 0 {
+		return nil, nil
+	}
+	defer g.ready.removeGone()
+
+	for _, p := range g.partitions {
+		if p.id.Topic != id {
+			continue
+		}
+		if last, err = g.append(&record{queue: p.queue, isCleared: p.delayed+p.deadLetters > 0}); err != nil {
+			return nil, err
+		}
+		g.removePartition(p)
+	}
+	g.topics = slices.DeleteFunc(g.topics, func(t knownTopic) bool { return t.id == id })
+	return last, nil
+}
+
+// sortedPartitions returns the partitions in the order of their queues.
+func (g *group) sortedPartitions() []*partition {
+	return slices.SortedFunc(maps.Values(g.partitions), func(a, b *partition) int { return cmp.Compare(a.queue, b.queue) })
+}
+
+// logFailure logs the error of work that no client has asked for, unless it is nil.
+func (g *group) logFailure(work string, err error) {
+	if c := g.coordinator; err != nil {
+		c.failureLog.Log(c.log, slog.LevelError, "background work of a share group failed",
+			"work", work, "group", g.id, "error", err)
+	}
+}

@@ -1,0 +1,79 @@
+package sharegroup
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+// minHold is for how long a message is at least kept after it was due.
+const minHold = 24 * time.Hour
+
+// heldFrom returns the offset from which retention by time must leave a queue alone, because a group has delayed
+// messages or dead letters there. The hold ends some time after the last of them was due or was given up, so that a
+// group which nobody uses keeps nothing for ever.
+func (c *Coordinator) heldFrom(q queue.ID) (int64, error) {
+	if !c.isRunning.Load() {
+		return 0, nil
+	}
+	c.mu.RLock()
+	partitions := slices.Clone(c.byQueue[q])
+	c.mu.RUnlock()
+
+	from := int64(math.MaxInt64)
+	for _, p := range partitions {
+		offset, err := p.heldFrom()
+		if err != nil {
+			return 0, err
+		}
+		from = min(from, offset)
+	}
+	return from, nil
+}
+
+func (p *partition) heldFrom() (int64, error) {
+	g := p.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	if p.isGone || g.coordinator.cautiousNow() > p.latestTime+max(g.settings.deadLetterAge, minHold).Milliseconds() {
+		return math.MaxInt64, nil
+	}
+	if len(p.runs) == 0 && p.delayed+p.deadLetters == 0 {
+		return math.MaxInt64, nil
+	}
+	return p.firstNeeded()
+}
+
+// firstNeeded returns the first offset that the group still has to deliver, or of which it has a dead letter.
+func (p *partition) firstNeeded() (int64, error) {
+	start, err := p.startOffset()
+	if err != nil {
+		return 0, err
+	}
+	deadLetter, err := p.firstOffsetOf(keyKindDeadLetter, p.deadLetters)
+	return min(start, deadLetter), err
+}
+
+// FirstNeeded returns the first offset that a group still needs in each partition of a topic that it has read. What is
+// below can be deleted.
+func (c *Coordinator) FirstNeeded(id string, t topic.ID) (offsets map[int32]int64, err error) {
+	g := c.lockGroup(id)
+	if g == nil {
+		return nil, nil
+	}
+	defer g.unlock()
+
+	offsets = map[int32]int64{}
+	for _, p := range g.partitions {
+		if p.id.Topic == t {
+			if offsets[p.id.Partition], err = p.firstNeeded(); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return offsets, nil
+}

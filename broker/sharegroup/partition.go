@@ -1,0 +1,165 @@
+package sharegroup
+
+import (
+	"math"
+	"time"
+
+	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/topic"
+)
+
+// PartitionID identifies a partition of a topic.
+type PartitionID struct {
+	Topic     topic.ID
+	Partition int32
+}
+
+// partition is a partition as one group sees it. The group's lock guards it.
+type partition struct {
+	group *group
+	queue queue.ID
+	progress
+
+	// No delayed message comes before this one in the order of time and offset. A search begins here, and so need not
+	// pass the keys that were deleted.
+	firstDue reference
+
+	lastWrite      *store.PendingAppend // nil: all is durable
+	referenceWrite *store.PendingAppend // the last one that changed references; nil: the index has them all
+
+	timer   *time.Timer   // nil: none is running
+	timerAt time.Duration // when it fires; see Coordinator.uptime
+
+	isGone  bool // the group no longer has it
+	isReady bool // guarded by the lock of the ready list
+}
+
+// unfinished returns an append if it is not durable yet. Otherwise it forgets it, and returns nil.
+func unfinished(pending **store.PendingAppend) *store.PendingAppend {
+	if *pending == nil {
+		return nil
+	}
+	select {
+	case <-(*pending).Done():
+		if (*pending).Err() == nil {
+			*pending = nil
+		}
+	default:
+	}
+	return *pending
+}
+
+// scanReferences calls f for the references of a kind, from a key on, until it returns false. It first waits until the
+// index has all of them.
+func (p *partition) scanReferences(kind byte, f func(reference) bool, from ...int64) error {
+	if pending := unfinished(&p.referenceWrite); pending != nil {
+		if err := pending.Wait(); err != nil {
+			return err
+		}
+	}
+
+	g := p.group
+	first, end := queueKey(kind, g.number, p.queue, from...), endOf(queueKey(kind, g.number, p.queue))
+	return scan(g.coordinator.index, first, end, func(value []byte) (bool, error) {
+		r, _, err := readReference(value)
+		return err == nil && f(r), err
+	})
+}
+
+// firstOffsetOf returns the lowest offset of the references of a kind, or math.MaxInt64 if there are none.
+func (p *partition) firstOffsetOf(kind byte, count int64) (offset int64, err error) {
+	offset = math.MaxInt64
+	if count > 0 {
+		err = p.scanReferences(kind, func(r reference) bool {
+			offset = r.offset
+			return false
+		})
+	}
+	return offset, err
+}
+
+// startOffset returns the offset of the first message that is still to be delivered or acknowledged.
+func (p *partition) startOffset() (int64, error) {
+	start, err := p.firstOffsetOf(keyKindDelayed, p.delayed)
+	if len(p.runs) > 0 {
+		start = min(start, p.runs[0].first)
+	}
+	return min(start, p.next), err
+}
+
+// maxTimerWait is after how long a partition with delayed messages looks at the wall clock again, which may have been set.
+const maxTimerWait = 10 * time.Second
+
+// setTimer makes sure that onTimer is called when the first lock expires, and when the first delayed message is due.
+func (p *partition) setTimer() {
+	c := p.group.coordinator
+	at := time.Duration(math.MaxInt64)
+	for _, r := range p.runs {
+		if r.isAcquired() {
+			at = min(at, r.deadline)
+		}
+	}
+	if left := p.firstDue.time - c.now(); p.delayed > 0 && left > 0 {
+		at = min(at, c.uptime()+time.Duration(min(left, maxTimerWait.Milliseconds()))*time.Millisecond)
+	}
+
+	if at != math.MaxInt64 {
+		p.setTimerAt(at)
+	}
+}
+
+// setTimerAt makes sure that onTimer is called at a time or before it.
+func (p *partition) setTimerAt(at time.Duration) {
+	if p.timer == nil || at < p.timerAt {
+		p.stopTimer()
+		p.timer, p.timerAt = time.AfterFunc(at-p.group.coordinator.uptime(), p.onTimer), at
+	}
+}
+
+func (p *partition) stopTimer() {
+	if p.timer != nil {
+		p.timer.Stop()
+		p.timer = nil
+	}
+}
+
+func (p *partition) onTimer() {
+	g, c := p.group, p.group.coordinator
+	if !g.lockUnlessGone() {
+		return
+	}
+	defer g.unlock()
+	if p.isGone || !c.isRunning.Load() {
+		return
+	}
+
+	p.stopTimer()
+	now := c.uptime()
+	if err := p.takeBack(LockExpired, func(r run) bool { return r.deadline <= now }); err != nil {
+		g.logFailure("releasing expired locks", err)
+		p.setTimerAt(now + time.Second)
+		return
+	}
+	p.setTimer()
+	g.ready.add(p)
+}
+
+// takeBack releases the acquired messages that their holders have abandoned.
+func (p *partition) takeBack(reason Reason, isAbandoned func(run) bool) error {
+	c, count := p.beginChange(), int64(0)
+	for _, r := range c.takeRest() {
+		if r.isAcquired() && isAbandoned(r) {
+			count += r.count()
+			c.release(r, reason)
+		} else {
+			c.runs.add(r)
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+
+	c.outcomes[outcomeAbandoned] = count
+	return c.commit()
+}

@@ -1,0 +1,54 @@
+package sharegroup
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/penstockio/penstock/broker/topic"
+	"github.com/penstockio/penstock/internal/golden"
+)
+
+var sampleRecords = map[string]*record{
+	"group.bin": {
+		number: 1 << 60,
+		group:  &storedGroup{id: "g", exists: true, ownSettings: map[string]string{"a": "1", "b": ""}},
+	},
+	"partition.bin": {
+		number:    1 << 60,
+		queue:     7,
+		isCleared: true,
+		keptBelow: 3,
+		progress: &progress{
+			id:              PartitionID{topic.ID{1}, 2},
+			knownPartitions: 4,
+			next:            1 << 40,
+			runs:            runs{{first: 5, last: 9, deliveries: 1}, {first: 20, last: 20, holder: "m", deliveries: 3}},
+			delayed:         1,
+			deadLetters:     2,
+			latestTime:      1_800_000_000_000,
+		},
+		removedDelays:  []reference{{offset: 5, time: 1000, deliveries: 1}},
+		removedLetters: []reference{{offset: 1, time: 900, deliveries: 5, reason: LockExpired}},
+		addedDelays:    []reference{{offset: 10, time: 1_800_000_000_000}},
+		addedLetters:   []reference{{11, 2000, 1, Rejected}, {12, 2000, 5, Released}},
+	},
+}
+
+func TestRecordBytes(t *testing.T) {
+	for name, r := range sampleRecords {
+		golden.Compare(t, name, r.encode())
+
+		decoded, err := decodeRecord(r.encode())
+
+		if err != nil || !bytes.Equal(decoded.encode(), r.encode()) {
+			t.Errorf("%s was decoded as %+v, %v", name, decoded, err)
+		}
+	}
+}
+
+func FuzzDecodeRecord(f *testing.F) {
+	for _, r := range sampleRecords {
+		f.Add(r.encode())
+	}
+	f.Fuzz(func(_ *testing.T, payload []byte) { _, _ = decodeRecord(payload) })
+}
