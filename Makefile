@@ -111,8 +111,8 @@ iceberg: tools/bin/gotestsum ## tests of the Iceberg plugin; make chaos runs the
 chaos clients: export PENSTOCK_TEST_SEED = $(shell date +%s%N)
 
 chaos: ## the suites that kill, at full length: the broker 200 times, and its power, under all kinds of clients, the server under 100,000 rows and their changes, three workers for 10 minutes, then exactly once
-	for i in $$(seq 20); do PENSTOCK_TEST_SEED=$$(date +%s%N) $(GO) test -timeout 15m -count 1 -run 'TestRebuil|TestPowerCuts|TestCrashAtEveryStep|AgainstModel' ./broker/store ./broker/txn ./broker/compact || exit 1; done
-	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut|WaitingFetches' ./broker
+	for i in $$(seq 20); do PENSTOCK_TEST_SEED=$$(date +%s%N) $(GO) test -timeout 15m -count 1 -run 'TestRebuil|TestPowerCuts|TestCrashAtEveryStep|AgainstModel' ./broker/store ./broker/txn ./broker/compact ./broker/sharegroup || exit 1; done
+	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut|WaitingFetches|TestShareGroupSurvivesKills' ./broker
 	$(GO) test -timeout 15m -count 1 -v -run 'TestChangesKilled|TestBursts|TestManySchemas|TestMetricsAreDocumented' ./internal/e2e
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
@@ -128,9 +128,9 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
 
 clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestAgainstK' ./broker
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'AgainstK' ./broker
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestOtherClientsLogIn|TestJavaToolsManage' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused' ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused|TestJavaShareConsumer' ./internal/e2e
 	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
 
 oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Kafka Connect and Debezium, which are downloaded at first

@@ -16,6 +16,8 @@ echo; echo "== the JDBC sink, beside Debezium's (x-debezium: ours divided by its
 CGO_ENABLED=0 go test -trimpath -run '^$' -bench AgainstDebezium -benchtime 1x ./connectors/jdbc/sink | grep '^Benchmark'
 echo; echo "== the JDBC source in bulk mode, beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)"
 CGO_ENABLED=0 go test -trimpath -run '^$' -bench BulkBesideCopy -benchtime 3x ./connectors/jdbc/source | grep '^Benchmark'
+echo; echo "== share groups, beside Kafka's"
+CGO_ENABLED=0 go test -trimpath -run '^$' -bench ShareGroupAgainstKafka -benchtime 1x ./broker | grep '^Benchmark'
 echo; echo "== start of the schema registry"
 CGO_ENABLED=0 go run -trimpath ./bench/registry
 echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"

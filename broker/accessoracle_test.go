@@ -201,7 +201,8 @@ func (s *accessScript) next() (user string, req kmsg.Request) {
 	case 4, 5:
 		return "admin", &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{s.filter()}}
 	}
-	return choose(s, "ann", "ann", "bob", "bob", "admin"), choose(s, slices.Concat(s.aboutAccess(), s.aboutTopics(), s.aboutGroups(), s.aboutTransactions())...)
+	requests := slices.Concat(s.aboutAccess(), s.aboutTopics(), s.aboutGroups(), s.aboutShareGroups(), s.aboutTransactions())
+	return choose(s, "ann", "ann", "bob", "bob", "admin"), choose(s, requests...)
 }
 
 func (s *accessScript) acl() kmsg.CreateACLsRequestCreation {
@@ -357,6 +358,22 @@ func (s *accessScript) aboutGroups() []kmsg.Request {
 		&kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{0}}}},
 		&kmsg.OffsetDeleteRequest{Group: choose(s, "a", "b"), Topics: []kmsg.OffsetDeleteRequestTopic{
 			{Topic: choose(s, "ab", "ac"), Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)},
+		}},
+	}
+}
+
+func (s *accessScript) aboutShareGroups() []kmsg.Request {
+	group, topic, member := s.name(), s.name(), "AAAAAAAAAAAAAAAAAAAAAg"
+	return []kmsg.Request{
+		&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: member, MemberEpoch: 5, SubscribedTopicNames: []string{topic}},
+		&kmsg.ShareFetchRequest{Version: 2, GroupID: &group, MemberID: &member, ShareSessionEpoch: 5},
+		&kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &group, MemberID: &member, ShareSessionEpoch: 5},
+		&kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{group}},
+		&kmsg.DescribeShareGroupOffsetsRequest{Version: 1, Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}},
+		&kmsg.AlterShareGroupOffsetsRequest{GroupID: choose(s, "a", "b")}, // no share groups, so nothing changes
+		&kmsg.DeleteShareGroupOffsetsRequest{GroupID: group},
+		&kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group},
 		}},
 	}
 }

@@ -8,10 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/sharegroup"
 )
@@ -230,7 +233,8 @@ func TestDeadLetterIsReplayedToItsGroupAlone(t *testing.T) {
 	expectDeadLetters(t, b, "jobs:0:0 #1 rejected", "jobs:0:2 #1 released")
 
 	last, accepted := sharegroup.MessageID{Topic: "jobs", Offset: 2}, sharegroup.MessageID{Topic: "jobs", Offset: 1}
-	errs, err := b.shareGroups.Replay("workers", []sharegroup.MessageID{last, last, accepted})
+	errs, err := b.shareGroups.RemoveDeadLetters("workers",
+		sharegroup.Removal{Messages: []sharegroup.MessageID{last, last, accepted}, Action: sharegroup.Replay})
 
 	if err != nil || errs[0] != nil || errs[2] == nil {
 		t.Fatal(errs, err)
@@ -281,7 +285,8 @@ func TestRetentionLeavesDeadLettersUntilTheyAreDiscarded(t *testing.T) {
 
 	waitFor(t, "retention has run", func() bool { return logStart() > 0 })
 	expectDeadLetters(t, b, "jobs:0:1 #1 rejected")
-	_, err = b.shareGroups.Discard("workers", []sharegroup.MessageID{{Topic: "jobs", Offset: 1}})
+	_, err = b.shareGroups.RemoveDeadLetters("workers",
+		sharegroup.Removal{Messages: []sharegroup.MessageID{{Topic: "jobs", Offset: 1}}, Action: sharegroup.Discard})
 	expectError(t, "discarding", err, nil)
 	waitFor(t, "retention has deleted the rest", func() bool { return logStart() == 3 })
 }
@@ -409,4 +414,28 @@ func TestGroupCanBeginADurationAgo(t *testing.T) {
 	expectError(t, "altering", c.alterGroup("workers", "share.auto.offset.reset=by_duration:P1DT30M"), nil)
 
 	joinWorkers(t, b, "a").expect("1#1 2#1")
+}
+
+func TestMemberWithoutTheRightToReadATopicGetsNoMessages(t *testing.T) {
+	b := startSecuredBroker(t, nil)
+	admin := b.dialAs(t, "admin")
+	if _, err := kadm.NewClient(b.client(t, "SASL_PLAINTEXT", as("admin"))).CreateTopic(t.Context(), 1, 1, nil, "jobs"); err != nil {
+		t.Fatal(err)
+	}
+	accesstest.Allow(t, b.access, "User:shop", access.Group, "workers", access.Read)
+	accesstest.Allow(t, b.access, "User:shop", access.Topic, "jobs", access.Describe)
+	if err := admin.alterGroup("workers", "share.auto.offset.reset=earliest"); err != nil {
+		t.Fatal(err)
+	}
+	admin.produceMessages("jobs", 1)
+	m := newShareMember(t, b.Addr(), "workers", "a", "jobs")
+	m.wireClient = b.dialAs(t, "shop")
+	m.join()
+
+	_, err := m.tryFetch(m.newFetch(1))
+	expectError(t, "a fetch", err, kerr.TopicAuthorizationFailed)
+	expectError(t, "a change of settings", m.alterGroup("workers", "share.delivery.count.limit=1"), kerr.GroupAuthorizationFailed)
+
+	accesstest.Allow(t, b.access, "User:shop", access.Topic, "jobs", access.Read)
+	m.expect("0#1")
 }

@@ -16,12 +16,9 @@ import (
 const replayTimeout = forwardTimeout - 20*time.Second
 
 func (s *Server) listDeadLetters(c *gin.Context) (response, error) {
-	if err := checkQuery(c, "cursor", "limit"); err != nil {
+	limit, err := parseLetterLimit(c)
+	if err != nil {
 		return response{}, err
-	}
-	limit, err := strconv.Atoi(c.DefaultQuery("limit", "50"))
-	if err != nil || limit < 1 || limit > api.MaxDeadLetters {
-		return response{}, api.Errorf(http.StatusBadRequest, "query parameter limit must be from 1 to %d", api.MaxDeadLetters)
 	}
 	from, err := parseLetterID(c.DefaultQuery("cursor", "0:0"))
 	if err != nil {
@@ -71,8 +68,8 @@ func parseReplayRequest(c *gin.Context) (request deadletter.ReplayRequest, err e
 	if err := decodeBody(c, &body); err != nil {
 		return request, err
 	}
-	if len(body.IDs) == 0 || len(body.IDs) > api.MaxDeadLetters {
-		return request, api.Errorf(http.StatusBadRequest, `"ids" must name from 1 to %d dead letters`, api.MaxDeadLetters)
+	if err := checkLetterCount(body.IDs); err != nil {
+		return request, err
 	}
 
 	request.Topic, request.Again, request.Force = body.Topic, body.Again, body.Force
@@ -84,6 +81,25 @@ func parseReplayRequest(c *gin.Context) (request deadletter.ReplayRequest, err e
 		request.IDs = append(request.IDs, id)
 	}
 	return request, nil
+}
+
+// parseLetterLimit checks the query of a list of dead letters, and returns its limit.
+func parseLetterLimit(c *gin.Context) (int, error) {
+	if err := checkQuery(c, "cursor", "limit"); err != nil {
+		return 0, err
+	}
+	limit, err := strconv.Atoi(c.DefaultQuery("limit", "50"))
+	if err != nil || limit < 1 || limit > api.MaxDeadLetters {
+		return 0, api.Errorf(http.StatusBadRequest, "query parameter limit must be from 1 to %d", api.MaxDeadLetters)
+	}
+	return limit, nil
+}
+
+func checkLetterCount(ids []string) error {
+	if len(ids) == 0 || len(ids) > api.MaxDeadLetters {
+		return api.Errorf(http.StatusBadRequest, `"ids" must name from 1 to %d dead letters`, api.MaxDeadLetters)
+	}
+	return nil
 }
 
 func parseLetterID(text string) (deadletter.ID, error) {

@@ -1038,6 +1038,52 @@ paths:
           description: OK
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/OffsetMove"}}}}
 
+  /api/v1/groups/{group}/dlq:
+    get:
+      operationId: listGroupLetters
+      summary: A page of the dead letters of a share group on the broker of this node
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - {name: cursor, in: query, description: The first dead letter of the page, schema: {$ref: "#/components/schemas/MessageID"}}
+        - $ref: "#/components/parameters/letterLimit"
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/GroupLetters"}}}
+
+  /api/v1/groups/{group}/dlq/replay:
+    post:
+      operationId: replayGroupLetters
+      summary: Make a share group deliver dead letters again
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/dry_run"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupLetterIDs"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
+
+  /api/v1/groups/{group}/dlq/discard:
+    post:
+      operationId: discardGroupLetters
+      summary: Remove dead letters of a share group
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/dry_run"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupLetterIDs"}}}
+      responses:
+        <<: *errors
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: "#/components/schemas/ReplayResult"}}}
+
   /api/v1/access/audit/events:
     get:
       operationId: searchAudit
@@ -1410,8 +1456,9 @@ components:
       type: object
       required: [id, result]
       properties:
-        id: {$ref: "#/components/schemas/LetterID"}
-        result: {enum: [replayed, would be replayed, replayed before, superseded, dropped by a transform, failed]}
+        id: {anyOf: [{$ref: "#/components/schemas/LetterID"}, {$ref: "#/components/schemas/MessageID"}]}
+        result:
+          enum: [replayed, would be replayed, replayed before, superseded, dropped by a transform, discarded, would be discarded, failed]
         topic: {type: string}
         error: {type: string}
 
@@ -1855,11 +1902,42 @@ components:
         left: {type: integer}
         cursor: {type: string}
 
+    MessageID:
+      type: string
+      description: topic:partition:offset
+      pattern: "^[^:]*:[0-9]+:[0-9]+$"
+
+    GroupLetters:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/GroupLetter"}}
+        next: {$ref: "#/components/schemas/MessageID"}
+
+    GroupLetter:
+      type: object
+      required: [id, topic, partition, offset, time, deliveries, reason]
+      properties:
+        id: {$ref: "#/components/schemas/MessageID"}
+        topic: {type: string}
+        partition: {type: integer}
+        offset: {type: integer}
+        time: {type: string, format: date-time}
+        deliveries: {type: integer}
+        reason: {enum: [rejected, released, lock expired, member left]}
+
+    GroupLetterIDs:
+      type: object
+      required: [ids]
+      properties:
+        ids: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/MessageID"}}
+
     GroupSummary:
       type: object
       required: [name, state, members, lag]
       properties:
         name: {type: string}
+        share: {type: boolean}
         state: {type: string}
         members: {type: integer}
         lag: {type: integer}

@@ -66,6 +66,10 @@ var rights = map[string]right{
 	"PATCH /api/v1/groups/:group/offsets": {check: onNamed(access.Read, access.Group), change: "reset-group"},
 	"DELETE /api/v1/groups/:group":        {check: onNamed(access.Delete, access.Group), change: "delete-group"},
 
+	"GET /api/v1/groups/:group/dlq":          {check: onNamed(access.Describe, access.Group)},
+	"POST /api/v1/groups/:group/dlq/replay":  {check: mayChangeGroupLetters, change: "replay"},
+	"POST /api/v1/groups/:group/dlq/discard": {check: mayChangeGroupLetters, change: "discard"},
+
 	"GET /metrics/kafka-connect":        {check: onCluster(access.Describe)},
 	"GET /api/v1/alerts":                {check: filtered},
 	"PUT /api/v1/alerts/:id/silence":    {check: maySilence, change: "silence-alert"},

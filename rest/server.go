@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/access/admission"
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
+	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/rest/logging"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
 	"github.com/penstockio/penstock/worker/peer"
@@ -46,7 +47,10 @@ type Config struct {
 	AdminListeners []net.Listener
 
 	Schemas *registry.Registry // nil: the calls of the schema registry are not served
-	Backups Backups            // nil: the node has no broker
+
+	// These are nil if the node has no broker.
+	Backups     Backups
+	ShareGroups *sharegroup.Coordinator
 
 	HidesConsole bool // its files are not served, but the calls that it makes are
 
@@ -126,7 +130,7 @@ func New(cfg Config, worker Worker) *Server {
 // workerRoutes returns the groups of calls that each listener of a worker has.
 func (s *Server) workerRoutes() []func(*gin.Engine) {
 	return []func(*gin.Engine){
-		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeAlerts,
+		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeGroupLetters, s.routeAlerts,
 		s.routeSession, s.routeOverview, s.routeTopics,
 	}
 }
@@ -139,7 +143,7 @@ func NewMonitor(cfg Config, health func() error) *Server {
 		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.routeMonitoring)
 	}
 	if cfg.Socket != nil {
-		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup)
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup, s.routeGroupLetters)
 	}
 	return s
 }

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/broker/store"
+	"github.com/penstockio/penstock/broker/topic"
 )
 
 // Reason says how the last delivery of a message ended. The numbers are stored.
@@ -46,6 +49,18 @@ type MessageID struct {
 }
 
 func (m MessageID) String() string { return fmt.Sprintf("%s:%d:%d", m.Topic, m.Partition, m.Offset) }
+
+// ParseMessageID parses what String returns.
+func ParseMessageID(text string) (MessageID, error) {
+	if parts := strings.SplitN(text, ":", 3); len(parts) == 3 && len(parts[0]) <= topic.MaxNameLength {
+		partition, partitionErr := strconv.ParseUint(parts[1], 10, 31)
+		offset, offsetErr := strconv.ParseUint(parts[2], 10, 63)
+		if partitionErr == nil && offsetErr == nil {
+			return MessageID{parts[0], int32(partition), int64(offset)}, nil
+		}
+	}
+	return MessageID{}, fmt.Errorf("%.300q is not the id of a message: want topic:partition:offset, such as orders:0:17", text)
+}
 
 func (m MessageID) compare(other MessageID) int {
 	return cmp.Or(m.comparePartition(other), cmp.Compare(m.Offset, other.Offset))
@@ -106,27 +121,25 @@ func (c *Coordinator) DeadLetters(
 	return letters, nil
 }
 
-// Replay makes a group deliver dead letters again, with all their tries. No other group gets them. The errors are in
-// the order of messages.
-func (c *Coordinator) Replay(id string, messages []MessageID) (errs []error, err error) {
-	return c.removeDeadLetters(id, messages, func(change *change, letter reference) error {
-		if !change.hasRoomForDelays(1) {
-			return fmt.Errorf("%w: the group has group.share.max.delayed.records messages waiting", ErrLimit)
-		}
-		change.delay(reference{offset: letter.offset, time: c.now()})
-		return nil
-	})
+// LetterAction says what becomes of a dead letter that is removed.
+type LetterAction int
+
+// The actions.
+const (
+	Discard LetterAction = iota
+	Replay               // its group delivers it again, with all its tries; no other group gets it
+)
+
+// Removal names dead letters that are to be removed.
+type Removal struct {
+	Messages []MessageID
+	Action   LetterAction
+	IsDryRun bool
 }
 
-// Discard removes dead letters of a group. The errors are in the order of messages.
-func (c *Coordinator) Discard(id string, messages []MessageID) (errs []error, err error) {
-	return c.removeDeadLetters(id, messages, func(*change, reference) error { return nil })
-}
-
-// removeDeadLetters removes the dead letters for which use returns no error.
-func (c *Coordinator) removeDeadLetters(
-	id string, messages []MessageID, use func(*change, reference) error,
-) (errs []error, err error) {
+// RemoveDeadLetters replays or discards dead letters of a group. The errors are in the order of the messages.
+func (c *Coordinator) RemoveDeadLetters(id string, removal Removal) (errs []error, err error) {
+	messages := removal.Messages
 	if len(messages) > maxAtOnce {
 		return nil, fmt.Errorf("%w: a request may name %d dead letters: %w", ErrLimit, maxAtOnce, kerr.InvalidRequest)
 	}
@@ -147,10 +160,18 @@ func (c *Coordinator) removeDeadLetters(
 		if changes[p] == nil {
 			changes[p] = p.beginChange()
 		}
-		if errs[i] = use(changes[p], letter); errs[i] == nil {
-			changes[p].removeDeadLetter(letter)
-			removed[m] = true
+		if removal.Action == Replay {
+			if !changes[p].hasRoomForDelays(1) {
+				errs[i] = fmt.Errorf("%w: the group has group.share.max.delayed.records messages waiting", ErrLimit)
+				continue
+			}
+			changes[p].delay(reference{offset: letter.offset, time: c.now()})
 		}
+		changes[p].removeDeadLetter(letter)
+		removed[m] = true
+	}
+	if removal.IsDryRun {
+		return errs, nil
 	}
 
 	var last *store.PendingAppend

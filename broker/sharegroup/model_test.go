@@ -140,7 +140,7 @@ func (m *model) replayOne() {
 	}
 
 	offset := want[m.random.IntN(len(want))]
-	errs, err := m.Replay("g", []MessageID{{Topic: "jobs", Offset: offset}})
+	errs, err := m.RemoveDeadLetters("g", Removal{Messages: []MessageID{{Topic: "jobs", Offset: offset}}, Action: Replay})
 	must(m.t, err)
 	must(m.t, errs[0])
 	m.messages[offset] = modelMessage{}

@@ -116,7 +116,7 @@ func runNode(ctx context.Context, s *settings, p parts) (err error) {
 			return err
 		}
 		n.restConfig.Warnings = n.broker.Warnings
-		n.restConfig.Backups = n.broker
+		n.restConfig.Backups, n.restConfig.ShareGroups = n.broker, n.broker.ShareGroups()
 		n.openSocket()
 	}
 	if p.worker {

@@ -37,6 +37,9 @@ var toolClass = map[string]string{
 	"producer-perf": "org.apache.kafka.tools.ProducerPerformance", "consumer-perf": "org.apache.kafka.tools.ConsumerPerformance",
 	"end-to-end": "org.apache.kafka.tools.EndToEndLatency", "verifiable-producer": "org.apache.kafka.tools.VerifiableProducer",
 	"verifiable-consumer": "org.apache.kafka.tools.VerifiableConsumer",
+	"share-groups":        "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+	"share-consumer":      "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+	"share-perf":          "org.apache.kafka.tools.ShareConsumerPerformance",
 }
 
 var topicTools = []toolRun{
@@ -75,6 +78,26 @@ var topicTools = []toolRun{
 	{line: "configs B --describe --group g1", want: `doesn't exist`},
 	{line: "configs B --describe --client-metrics m", want: `doesn't exist`},
 	{line: "client-metrics B --list", want: `^\s*$`},
+}
+
+var shareTools = []toolRun{
+	{line: "topics B --create --topic jobs --partitions 1"},
+	{line: "<a\\nb\\nc\\n"},
+	{line: "producer B --topic jobs"},
+	{line: "configs B --alter --group s1 --add-config share.auto.offset.reset=earliest", want: `Completed updating config for group s1`},
+	{line: "configs B --describe --group s1", want: `share.auto.offset.reset=earliest`},
+	{line: "share-consumer B --topic jobs --group s1 --max-messages 3 --timeout-ms 20000", want: `(?s)a\nb\nc\n.*Processed a total of 3`},
+	{line: "share-groups B --list", want: `^s1\n$`},
+	{line: "share-groups B --list --state", want: `s1\s+Empty`},
+	{line: "allgroups B --list --share", want: `s1\s+Share\s+share`},
+	{line: "share-groups B --describe --group s1", want: `s1\s+jobs\s+0\s+3\s+0`},
+	{line: "share-groups B --describe --group s1 --state", want: `s1\s.*Empty\s+0`},
+	{line: "share-groups B --describe --group s1 --members", want: `has no active members`},
+	{line: "share-groups B --reset-offsets --group s1 --topic jobs --to-datetime 2020-01-01T00:00:00.000 --execute", want: `s1\s+jobs\s+0\s+0`},
+	{line: "share-groups B --describe --group s1", want: `s1\s+jobs\s+0\s+0\s+3`},
+	{line: "share-perf B --topic jobs --group s1 --num-records 3", want: `, 3, \d+\n`},
+	{line: "share-groups B --delete-offsets --group s1 --topic jobs", want: `jobs\s+Successful`},
+	{line: "share-groups B --delete --group s1", want: `was successful`},
 }
 
 var groupTools = []toolRun{
@@ -169,7 +192,7 @@ func TestJavaTools(t *testing.T) {
 	}
 	words := strings.NewReplacer("DELETE-TOO-FAR", deleteTo("far", 1000), "DELETE", deleteTo("all", -1), "SERVER", s.Broker)
 	var all, runs []toolRun
-	for _, part := range [][]toolRun{topicTools, groupTools, clusterTools} {
+	for _, part := range [][]toolRun{topicTools, groupTools, clusterTools, shareTools} {
 		all = append(all, part...)
 	}
 	var script strings.Builder

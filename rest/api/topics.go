@@ -1,6 +1,11 @@
 package api
 
-import "time"
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
 
 // TopicSummary is an item in the answer to GET /api/v1/topics.
 type TopicSummary struct {
@@ -69,10 +74,11 @@ type Record struct {
 
 // GroupSummary is an item in the answer to GET /api/v1/groups.
 type GroupSummary struct {
-	Name    string `json:"name"`
-	State   string `json:"state"`
-	Members int    `json:"members"`
-	Lag     int64  `json:"lag"`
+	Name     string `json:"name"`
+	IsShared bool   `json:"share,omitempty"` // it is a share group
+	State    string `json:"state"`
+	Members  int    `json:"members"`
+	Lag      int64  `json:"lag"`
 }
 
 // GroupDetails is the answer to GET /api/v1/groups/{group}. It has only the topics that the caller may see.
@@ -103,4 +109,10 @@ type OffsetMove struct {
 	Partition int32  `json:"partition"`
 	Old       int64  `json:"old"`
 	New       int64  `json:"new"`
+}
+
+// Search does one step of a search in the records of a topic.
+func (c *Client) Search(ctx context.Context, topic string, search Search) (result SearchResult, err error) {
+	err = c.do(ctx, http.MethodPost, "/api/v1/topics/"+url.PathEscape(topic)+"/search", search, &result)
+	return result, err
 }

@@ -15,10 +15,11 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/errs"
 )
 
-// Groups returns the consumer groups that the caller may see.
+// Groups returns the consumer groups and share groups that the caller may see.
 func (b *Browser) Groups(ctx context.Context, s Selection) (api.Page[api.GroupSummary], error) {
 	return withClient(ctx, b, func(client *kgo.Client) (page api.Page[api.GroupSummary], err error) {
 		listed, err := kadm.NewClient(client).ListGroups(ctx)
@@ -103,6 +104,9 @@ func (b *Browser) ResetGroup(ctx context.Context, name string, reset api.GroupRe
 		}
 		if reset.IsDryRun {
 			return moves, nil
+		}
+		if group.IsShared {
+			return moves, explain(kafka.ResetShareGroup(ctx, admin, name, offsets), "group "+name, "")
 		}
 		return moves, explain(admin.CommitAllOffsets(ctx, name, offsets), "group "+name, "")
 	})

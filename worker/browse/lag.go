@@ -27,12 +27,13 @@ type group struct {
 	api.GroupSummary
 	committed kadm.OffsetResponses
 	clients   map[string]map[int32]string // by topic and partition
+	shared    kadm.ShareOffsets           // of a share group; committed has its start offsets
 }
 
 func findGroup(ctx context.Context, client *kgo.Client, name string) (g group, err error) {
 	answer, err := (&kmsg.DescribeGroupsRequest{Groups: []string{name}}).RequestWith(ctx, client)
 	if err == nil && (len(answer.Groups) == 0 || answer.Groups[0].State == "Dead") {
-		err = kerr.GroupIDNotFound
+		return findShareGroup(ctx, kadm.NewClient(client), name)
 	}
 	if err != nil {
 		return g, explain(err, "group "+name, "")
@@ -43,6 +44,16 @@ func findGroup(ctx context.Context, client *kgo.Client, name string) (g group, e
 	g.clients = clientsOf(described)
 	g.committed, err = kadm.NewClient(client).FetchOffsets(ctx, name)
 	return g, explain(cmp.Or(kerr.ErrorForCode(described.ErrorCode), err), "group "+name, "")
+}
+
+func findShareGroup(ctx context.Context, admin *kadm.Client, name string) (g group, err error) {
+	found, err := kafka.FindShareGroup(ctx, admin, name)
+	g.GroupSummary = api.GroupSummary{Name: name, IsShared: true, State: found.State, Members: found.Members}
+	g.shared = found.Offsets
+	found.Offsets.Each(func(o kadm.ShareOffset) {
+		g.committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.StartOffset}})
+	})
+	return g, explain(err, "group "+name, "")
 }
 
 func clientsOf(described kmsg.DescribeGroupsResponseGroup) map[string]map[int32]string {
@@ -110,6 +121,9 @@ func (known *knownRanges) describe(ctx context.Context, admin *kadm.Client, g gr
 			}
 
 			p.Client, p.Lag = client, max(r.End-max(p.Committed, r.Start), 0)
+			if o, exists := g.shared.Lookup(topic, r.Partition); exists && o.Lag >= 0 {
+				p.Lag = o.Lag // some messages after the start offset are done
+			}
 			if details.Lag += p.Lag; len(details.Partitions) < maxPartitions {
 				details.Partitions = append(details.Partitions, p)
 			}

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,40 +13,74 @@ import (
 )
 
 func (s *session) dlqCommand() *cobra.Command {
-	return parentCommand("dlq", "Show and replay the records in a connector's dead letter queue",
+	return parentCommand("dlq", "Show and replay the dead letters of a connector or a share group",
 		s.listDeadLettersCommand(),
 		s.showDeadLetterCommand(),
 		s.replayCommand(),
+		s.discardCommand(),
 	)
 }
 
-// onQueue makes run the action of a command whose first argument is a connector with a dead letter queue.
-func (s *session) onQueue(command *cobra.Command, run action) *cobra.Command {
+// queueAction is the action of a command for the dead letters of a connector or a group. ids are its other arguments.
+type queueAction func(ctx context.Context, owner string, ids []string) error
+
+// onQueue gives a command its actions. It is for the share group in --group, or else for the connector that is its
+// first argument. checkIDs checks the other arguments.
+func (s *session) onQueue(command *cobra.Command, checkIDs cobra.PositionalArgs, ofConnector, ofGroup queueAction) *cobra.Command {
+	group := command.Flags().String("group", "", "a share group, in place of a connector")
+	dataDir := addDataDirFlag(command)
 	command.ValidArgsFunction = s.completeConnectors()
-	return s.remote(command, func(ctx context.Context, args []string) error {
-		if err := s.requirePenstock(ctx, "dlq"); err != nil {
-			return fmt.Errorf("%w; penstock topic consume can show the queue", err)
+	command.Args = func(command *cobra.Command, args []string) error {
+		switch {
+		case *group != "":
+			return checkIDs(command, args)
+		case ofConnector == nil || *dataDir != "":
+			return errors.New("name a share group with --group")
+		case len(args) == 0:
+			return errors.New("name a connector, or a share group with --group")
 		}
-		return run(ctx, args)
+		return checkIDs(command, args[1:])
+	}
+
+	s.addServerFlags(command)
+	return s.local(command, func(ctx context.Context, args []string) error {
+		if *group != "" {
+			return s.runAdministrative(command, *dataDir, func() error { return ofGroup(ctx, *group, args) })
+		}
+		return s.runRemote(command, func() error {
+			if err := s.requirePenstock(ctx, "dlq"); err != nil {
+				return fmt.Errorf("%w; penstock topic consume can show the queue", err)
+			}
+			return ofConnector(ctx, args[0], args[1:])
+		})
 	})
 }
 
 func (s *session) listDeadLettersCommand() *cobra.Command {
-	command := &cobra.Command{Use: "list CONNECTOR", Short: "List the records that failed, and why", Args: cobra.ExactArgs(1)}
+	command := &cobra.Command{Use: "list {CONNECTOR | --group GROUP}", Short: "List the records that failed, and why"}
 	from := command.Flags().String("from", "", "id of the first dead letter (default: the oldest)")
 	limit := command.Flags().Int("limit", 50, "how many to list")
 
-	return s.onQueue(command, func(ctx context.Context, args []string) error {
-		page, err := s.worker.DeadLetters(ctx, args[0], *from, *limit)
-		if err != nil {
-			return err
-		}
+	return s.onQueue(command, cobra.ExactArgs(0),
+		func(ctx context.Context, connector string, _ []string) error {
+			return s.listDeadLetters(ctx, connector, *from, *limit)
+		},
+		func(ctx context.Context, group string, _ []string) error {
+			return s.listGroupLetters(ctx, group, *from, *limit)
+		},
+	)
+}
 
-		if page.Next != "" {
-			defer s.notef("There are more: go on with --from %s.", page.Next)
-		}
-		return s.print(page, lettersTable(page.Items...))
-	})
+func (s *session) listDeadLetters(ctx context.Context, connector, from string, limit int) error {
+	page, err := s.worker.DeadLetters(ctx, connector, from, limit)
+	if err != nil {
+		return err
+	}
+
+	if page.Next != "" {
+		defer s.notef("There are more: go on with --from %s.", page.Next)
+	}
+	return s.print(page, lettersTable(page.Items...))
 }
 
 func lettersTable(letters ...api.DeadLetter) *table {
@@ -65,63 +100,99 @@ func lettersTable(letters ...api.DeadLetter) *table {
 }
 
 func (s *session) showDeadLetterCommand() *cobra.Command {
-	command := &cobra.Command{Use: "show CONNECTOR ID", Short: "Show a dead letter with its content", Args: cobra.ExactArgs(2)}
+	command := &cobra.Command{Use: "show {CONNECTOR | --group GROUP} ID", Short: "Show a dead letter with its content"}
+	return s.onQueue(command, cobra.ExactArgs(1), s.showDeadLetter, s.showGroupLetter)
+}
 
-	return s.onQueue(command, func(ctx context.Context, args []string) error {
-		record, err := s.worker.DeadLetter(ctx, args[0], args[1])
-		if err != nil {
-			return err
-		}
+func (s *session) showDeadLetter(ctx context.Context, connector string, ids []string) error {
+	record, err := s.worker.DeadLetter(ctx, connector, ids[0])
+	if err != nil {
+		return err
+	}
 
-		t := lettersTable(record.DeadLetter)
-		t.footer += fmt.Sprintf("\nerror:  %s\nkey:    %s\nvalue:  %s\n", record.Error, record.Key, record.Value)
-		for _, header := range record.Headers {
-			t.footer += fmt.Sprintf("header: %s = %s\n", header.Name, header.Value)
+	t := lettersTable(record.DeadLetter)
+	t.footer += "\nerror:  " + record.Error + "\n" + describeContent(string(record.Key), string(record.Value), record.Headers)
+	return s.print(record, t)
+}
+
+func describeContent(key, value string, headers []api.RecordHeader) string {
+	text := fmt.Sprintf("key:    %s\nvalue:  %s\n", key, value)
+	for _, header := range headers {
+		text += fmt.Sprintf("header: %s = %s\n", header.Name, header.Value)
+	}
+	return text
+}
+
+// addSelectionFlags adds --all and --dry-run. checkIDs wants either ids or --all.
+func (s *session) addSelectionFlags(command *cobra.Command) (isDryRun *bool, checkIDs cobra.PositionalArgs) {
+	isAll := command.Flags().Bool("all", false, "all dead letters that were not replayed yet")
+	isDryRun = command.Flags().Bool("dry-run", false, "only show what would happen")
+	s.addYesFlag(command)
+
+	return isDryRun, func(_ *cobra.Command, ids []string) error {
+		if hasIDs := len(ids) > 0; hasIDs == *isAll {
+			return errors.New("give either the ids of dead letters or --all")
 		}
-		return s.print(record, t)
+		return nil
+	}
+}
+
+func (s *session) discardCommand() *cobra.Command {
+	command := &cobra.Command{Use: "discard --group GROUP [ID...]", Short: "Remove dead letters of a share group for good"}
+	isDryRun, checkIDs := s.addSelectionFlags(command)
+
+	return s.onQueue(command, checkIDs, nil, func(ctx context.Context, group string, ids []string) error {
+		return s.changeGroupLetters(ctx, group, letterChange{api.Discard, ids, *isDryRun})
 	})
 }
 
 func (s *session) replayCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use:   "replay CONNECTOR [ID...]",
-		Short: "Produce dead letters to their topics again",
-		Long: "Produce dead letters to their topics again, after the cause of their failure was mended.\n\n" +
-			"All consumers of a topic get them. So a dead letter is left out if its topic has a later record with the same key.",
-		Example: "  penstock dlq replay search 0:17 0:18\n  penstock dlq replay search --all --dry-run",
-		Args:    cobra.MinimumNArgs(1),
+		Use:   "replay {CONNECTOR | --group GROUP} [ID...]",
+		Short: "Deliver dead letters again",
+		Long: "Deliver dead letters again, after the cause of their failure was mended.\n\n" +
+			"Those of a connector are produced to their topics, and all consumers get them. So one is left out if its topic " +
+			"has a later record with the same key. Those of a share group go to that group alone.",
+		Example: "  penstock dlq replay search 0:17 0:18\n  penstock dlq replay search --all --dry-run\n" +
+			"  penstock dlq replay --group mailers mails:0:17",
 	}
+	isDryRun, checkIDs := s.addSelectionFlags(command)
 	var request api.ReplayRequest
 	flags := command.Flags()
-	isAll := flags.Bool("all", false, "all dead letters that were not replayed yet")
-	isDryRun := flags.Bool("dry-run", false, "only show what would happen")
 	flags.StringVar(&request.Topic, "topic", "", "topic to produce to (default: the original one)")
 	flags.BoolVar(&request.Force, "force", false, "also superseded dead letters; they replace the later records with their keys")
 	flags.BoolVar(&request.Again, "again", false, "also dead letters that were replayed before")
-	s.addYesFlag(command)
 
-	return s.onQueue(command, func(ctx context.Context, args []string) (err error) {
-		connector := args[0]
-		request.IDs = args[1:]
-		if hasIDs := len(request.IDs) > 0; hasIDs == *isAll {
-			return usageErrorf("give either the ids of dead letters or --all")
+	ofConnector := func(ctx context.Context, connector string, ids []string) error {
+		request.IDs = ids
+		return s.replay(ctx, connector, request, *isDryRun)
+	}
+	ofGroup := func(ctx context.Context, group string, ids []string) error {
+		if request.Topic != "" || request.Force || request.Again {
+			return usageErrorf("--topic, --force and --again are only for the dead letters of a connector")
 		}
-		if *isAll {
-			if request.IDs, err = s.listReplayable(ctx, connector, request); err != nil {
-				return err
-			}
-		}
+		return s.changeGroupLetters(ctx, group, letterChange{api.Replay, ids, *isDryRun})
+	}
+	return s.onQueue(command, checkIDs, ofConnector, ofGroup)
+}
 
-		if !*isDryRun && len(request.IDs) > 0 {
-			deed := fmt.Sprintf("replay %d dead letter(s) of %s at %s", len(request.IDs), connector, s.worker.Base)
-			if err := s.confirm(ctx, deed); err != nil {
-				return err
-			}
+// replay replays the dead letters of a request, or all if it names none.
+func (s *session) replay(ctx context.Context, connector string, request api.ReplayRequest, isDryRun bool) (err error) {
+	if len(request.IDs) == 0 {
+		if request.IDs, err = s.listReplayable(ctx, connector, request); err != nil {
+			return err
 		}
+	}
 
-		result, err := s.replayInParts(ctx, connector, request, *isDryRun)
-		return cmp.Or(err, s.printReplay(result))
-	})
+	if !isDryRun && len(request.IDs) > 0 {
+		deed := fmt.Sprintf("replay %d dead letter(s) of %s at %s", len(request.IDs), connector, s.worker.Base)
+		if err := s.confirm(ctx, deed); err != nil {
+			return err
+		}
+	}
+
+	result, err := s.replayInParts(ctx, connector, request, isDryRun)
+	return cmp.Or(err, s.printReplay(result))
 }
 
 // listReplayable returns the ids for --all. They are listed before any is replayed, since one may fail again and come back.

@@ -131,14 +131,14 @@ func (d *doctor) checkSinkOffsets(ctx context.Context, sink *api.ConnectorInfo) 
 		return
 	}
 
-	for _, lag := range group.Lag.Sorted() {
-		if missed := lag.Start.Offset - lag.Commit.At; lag.Commit.At >= 0 && missed > 0 {
+	for _, p := range group.Partitions {
+		if missed := p.logStart - int64(p.Committed); p.Committed >= 0 && missed > 0 {
 			d.report(subject, severityFail, "%d records of %s, partition %d, were removed before %s stored them: "+
-				"raise the topic's retention, and load the data again", missed, lag.Topic, lag.Partition, sink.Name)
+				"raise the topic's retention, and load the data again", missed, p.Topic, p.Partition, sink.Name)
 			return
 		}
 	}
-	if len(group.Lag) > 0 {
-		d.report(subject, severityOK, "has a lag of %d", group.Lag.Total())
+	if len(group.Partitions) > 0 {
+		d.report(subject, severityOK, "has a lag of %d", group.Lag)
 	}
 }

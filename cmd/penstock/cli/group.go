@@ -15,13 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 func (s *session) groupCommand() *cobra.Command {
 	describe := s.commandForGroups("describe GROUP", "Show the offsets and the lag of a group", cobra.ExactArgs(1))
-	return parentCommand("group", "Show and change consumer groups",
+	return parentCommand("group", "Show and change consumer groups and share groups",
 		s.withBrokers(&cobra.Command{Use: "list", Short: "List the groups", Args: cobra.NoArgs}, s.listGroups),
 		s.withBrokers(describe, s.describeGroup),
+		s.alterGroupCommand(),
 		s.resetGroupCommand(),
 		s.deleteGroupCommand(),
 	)
@@ -58,11 +60,13 @@ func (s *session) listGroups(ctx context.Context, _ []string) error {
 	return s.print(groups, t)
 }
 
-// group returns the members and the offsets of a group, or an error if it does not exist.
-func (b brokers) group(ctx context.Context, name string) (kadm.DescribedGroupLag, error) {
-	groups, err := b.Lag(ctx, name)
-	group := groups[name]
-	if err = cmp.Or(err, group.Error()); errors.Is(err, kerr.GroupIDNotFound) || group.State == "Dead" {
+// group returns the members and the offsets of a group of either type, or an error if it does not exist.
+func (b brokers) group(ctx context.Context, name string) (describedGroup, error) {
+	group, err := b.consumerGroup(ctx, name)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		group, err = b.shareGroup(ctx, name)
+	}
+	if errors.Is(err, kerr.GroupIDNotFound) {
 		return group, exitErrorf(exitNotFound, "there is no group %s: see penstock group list", name)
 	}
 	if err != nil {
@@ -71,20 +75,64 @@ func (b brokers) group(ctx context.Context, name string) (kadm.DescribedGroupLag
 	return group, nil
 }
 
+func (b brokers) consumerGroup(ctx context.Context, name string) (describedGroup, error) {
+	groups, err := b.Lag(ctx, name)
+	g := groups[name]
+	if g.State == "Dead" {
+		return describedGroup{}, kerr.GroupIDNotFound
+	}
+
+	group := describedGroup{
+		listedGroup: listedGroup{name, g.ProtocolType, g.State},
+		Members:     len(g.Members),
+		Lag:         g.Lag.Total(),
+		Partitions:  []partitionLag{},
+	}
+	for _, lag := range g.Lag.Sorted() {
+		p := partitionLag{
+			Topic:     lag.Topic,
+			Partition: lag.Partition,
+			Committed: optionalNumber(lag.Commit.At),
+			End:       optionalNumber(lag.End.Offset),
+			Lag:       optionalNumber(lag.Lag),
+			logStart:  lag.Start.Offset,
+			err:       lag.Err,
+		}
+		if lag.Member != nil {
+			p.Client = lag.Member.ClientID
+		}
+		group.Partitions = append(group.Partitions, p)
+	}
+	return group, cmp.Or(err, g.Error())
+}
+
 type describedGroup struct {
 	listedGroup
-	Members    int            `json:"members"`
-	Lag        int64          `json:"lag"`
-	Partitions []partitionLag `json:"partitions"`
+	Members    int               `json:"members"`
+	Lag        int64             `json:"lag"`
+	Partitions []partitionLag    `json:"partitions"`
+	Config     map[string]string `json:"config,omitempty"` // of a share group
+}
+
+func (g describedGroup) isShared() bool { return g.Type == kafka.ShareGroupType }
+
+func (g describedGroup) topics() (topics []string) {
+	for _, p := range g.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	return slices.Compact(topics)
 }
 
 type partitionLag struct {
 	Topic     string         `json:"topic"`
 	Partition int32          `json:"partition"`
-	Committed optionalNumber `json:"committed_offset"`
+	Committed optionalNumber `json:"committed_offset"` // of a share group: the first one that is not done
 	End       optionalNumber `json:"end_offset"`
 	Lag       optionalNumber `json:"lag"`
 	Client    string         `json:"client,omitempty"`
+
+	logStart int64
+	err      error // why the lag is not known
 }
 
 // optionalNumber is -1 if there is none. Then a table leaves its cell empty.
@@ -98,37 +146,34 @@ func (n optionalNumber) String() string {
 }
 
 func (s *session) describeGroup(ctx context.Context, args []string) error {
-	g, err := s.brokers.group(ctx, args[0])
+	group, err := s.brokers.group(ctx, args[0])
 	if err != nil {
 		return err
 	}
 
-	group := describedGroup{
-		listedGroup: listedGroup{g.Group, g.ProtocolType, g.State},
-		Members:     len(g.Members),
-		Lag:         g.Lag.Total(),
-		Partitions:  []partitionLag{},
-	}
 	t := newTable("TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT")
-	for _, lag := range g.Lag.Sorted() {
-		p := partitionLag{
-			Topic:     lag.Topic,
-			Partition: lag.Partition,
-			Committed: optionalNumber(lag.Commit.At),
-			End:       optionalNumber(lag.End.Offset),
-			Lag:       optionalNumber(lag.Lag),
-		}
-		if lag.Member != nil {
-			p.Client = lag.Member.ClientID
-		}
-		if lag.Err != nil {
-			s.notef("warning: the lag of %s, partition %d, is not known: %v", p.Topic, p.Partition, lag.Err)
-		}
-		group.Partitions = append(group.Partitions, p)
-		t.add(p.Topic, p.Partition, p.Committed, p.End, p.Lag, p.Client)
+	if group.isShared() {
+		t = newTable("TOPIC", "PARTITION", "START", "END", "LAG")
 	}
-
+	for _, p := range group.Partitions {
+		if p.err != nil {
+			s.notef("warning: the lag of %s, partition %d, is not known: %v", p.Topic, p.Partition, p.err)
+		}
+		t.add([]any{p.Topic, p.Partition, p.Committed, p.End, p.Lag, p.Client}[:len(t.header)]...)
+	}
 	t.footer = fmt.Sprintf("\nState: %s, members: %d, lag: %d\n", group.State, group.Members, group.Lag)
+
+	if group.isShared() {
+		if group.Config, err = s.brokers.groupConfig(ctx, group.Name); err != nil {
+			s.notef("warning: the settings of the group are not known: %v", err)
+			return s.print(group, t)
+		}
+		settings := newTable("SETTING", "VALUE")
+		for _, key := range slices.Sorted(maps.Keys(group.Config)) {
+			settings.add(key, group.Config[key])
+		}
+		t.footer += "\n" + settings.String()
+	}
 	return s.print(group, t)
 }
 
@@ -147,10 +192,10 @@ func (s *session) resetGroupCommand() *cobra.Command {
 			return err
 		}
 		if len(*topics) == 0 {
-			*topics = slices.Sorted(maps.Keys(group.Lag))
+			*topics = group.topics()
 		}
 		if len(*topics) == 0 {
-			return usageErrorf("group %s has no offsets: name its topics with --topic", group.Group)
+			return usageErrorf("group %s has no offsets: name its topics with --topic", group.Name)
 		}
 		offsets, err := s.brokers.offsetsAt(ctx, *to, *topics)
 		if err != nil {
@@ -158,6 +203,9 @@ func (s *session) resetGroupCommand() *cobra.Command {
 		}
 
 		moves, t := describeMoves(group, offsets)
+		if group.isShared() {
+			t.footer = "\nThe group will get every message from NEW on, done or not, and no message below it that it still waits for.\n"
+		}
 		if !*isDryRun {
 			if !s.isConfirmed {
 				s.notef("%s", t)
@@ -210,12 +258,17 @@ type offsetMove struct {
 	New       int64          `json:"new"`
 }
 
-func describeMoves(group kadm.DescribedGroupLag, offsets kadm.Offsets) (moves []offsetMove, t *table) {
+func describeMoves(group describedGroup, offsets kadm.Offsets) (moves []offsetMove, t *table) {
+	var committed kadm.Offsets
+	for _, p := range group.Partitions {
+		committed.AddOffset(p.Topic, p.Partition, int64(p.Committed), -1)
+	}
+
 	t = newTable("TOPIC", "PARTITION", "OLD", "NEW")
 	for _, o := range offsets.Sorted() {
 		old := optionalNumber(-1)
-		if lag, exists := group.Lag.Lookup(o.Topic, o.Partition); exists {
-			old = optionalNumber(lag.Commit.At)
+		if offset, exists := committed.Lookup(o.Topic, o.Partition); exists {
+			old = optionalNumber(offset.At)
 		}
 		moves = append(moves, offsetMove{o.Topic, o.Partition, old, o.At})
 		t.add(o.Topic, o.Partition, old, o.At)
@@ -223,34 +276,68 @@ func describeMoves(group kadm.DescribedGroupLag, offsets kadm.Offsets) (moves []
 	return moves, t
 }
 
-func (s *session) commitGroupOffsets(ctx context.Context, group kadm.DescribedGroupLag, offsets kadm.Offsets) error {
-	if len(group.Members) > 0 {
+func (s *session) commitGroupOffsets(ctx context.Context, group describedGroup, offsets kadm.Offsets) error {
+	if group.Members > 0 {
 		return exitErrorf(exitRefused, "nothing was changed: group %s has members. Stop them first; "+
-			"for a sink, use penstock connector offsets set", group.Group)
+			"for a sink, use penstock connector offsets set", group.Name)
 	}
-	if err := s.confirm(ctx, "change the offsets of "+group.Group+" at "+s.target.Brokers); err != nil {
+	err := s.confirm(ctx, "change the offsets of "+group.Name+" at "+s.target.Brokers)
+	if err != nil {
 		return err
 	}
-	if err := s.brokers.CommitAllOffsets(ctx, group.Group, offsets); err != nil {
-		return fmt.Errorf("committing the offsets of group %s: %w", group.Group, err)
+
+	if group.isShared() {
+		err = kafka.ResetShareGroup(ctx, s.brokers.Client, group.Name, offsets)
+	} else {
+		err = s.brokers.CommitAllOffsets(ctx, group.Name, offsets)
+	}
+	if err != nil {
+		return fmt.Errorf("changing the offsets of group %s: %w", group.Name, err)
 	}
 	return nil
 }
 
+var errGroupHasMembers = explained(kerr.NonEmptyGroup, "the group has members: stop them first")
+
 func (s *session) deleteGroupCommand() *cobra.Command {
 	command := s.commandForGroups("delete GROUP...", "Delete groups that have no members", cobra.MinimumNArgs(1))
+	isDryRun := command.Flags().Bool("dry-run", false, "only say what would be lost")
 	s.addYesFlag(command)
 
 	return s.withBrokers(command, func(ctx context.Context, names []string) error {
-		if err := s.confirm(ctx, "delete "+strings.Join(names, ", ")+" with all offsets at "+s.target.Brokers); err != nil {
+		if *isDryRun {
+			return s.changeEach(names, "would be deleted", func(name string) error { return s.checkGroupDeletion(ctx, name) })
+		}
+
+		deed := "delete " + strings.Join(names, ", ") + " with all offsets and dead letters at " + s.target.Brokers
+		if err := s.confirm(ctx, deed); err != nil {
 			return err
 		}
 		return s.changeEach(names, "deleted", func(name string) error {
 			_, err := s.brokers.DeleteGroup(ctx, name)
 			if errors.Is(err, kerr.NonEmptyGroup) {
-				return explained(err, "the group has members: stop them first")
+				return errGroupHasMembers
 			}
 			return err
 		})
 	})
+}
+
+// checkGroupDeletion says what is lost with a group. It returns an error if the group can't be deleted.
+func (s *session) checkGroupDeletion(ctx context.Context, name string) error {
+	group, err := s.brokers.group(ctx, name)
+	if err != nil {
+		return err
+	}
+	if group.Members > 0 {
+		return errGroupHasMembers
+	}
+
+	if group.Lag > 0 {
+		s.notef("warning: %s has not finished %d records", name, group.Lag)
+	}
+	if group.isShared() {
+		s.notef("note: the dead letters of %s go with it: see penstock dlq list --group", name)
+	}
+	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -41,9 +42,21 @@ func (s *session) produceCommand() *cobra.Command {
 	flags.StringVar(&p.keySeparator, "key-separator", "", "what ends the key in each line (default: records have no key)")
 	flags.BoolVar(&p.emptyIsNull, "tombstones", false, "write an empty value as null")
 	headers := flags.StringArray("header", nil, "a header of every record as `key=value`; may be repeated")
+	deliverAt := flags.String("deliver-at", "",
+		"when share groups of the bundled broker get the records: a `time` such as 2026-11-29T10:00, or +90m")
 
 	return s.withBrokers(command, func(ctx context.Context, args []string) error {
 		p.topic = args[0]
+		if *deliverAt != "" {
+			at, ok := parseLaterTime(*deliverAt)
+			if !ok {
+				return usageErrorf("--deliver-at must be a time such as 2026-11-29T10:00, or a delay such as +90m, not %q", *deliverAt)
+			}
+			if time.Until(at) > batch.MaxDelay {
+				return usageErrorf("--deliver-at %s is more than %d days ahead", *deliverAt, batch.MaxDelay/(24*time.Hour))
+			}
+			*headers = append(*headers, fmt.Sprint(batch.DeliverAtHeader, "=", at.UnixMilli()))
+		}
 		for _, header := range *headers {
 			key, value, ok := strings.Cut(header, "=")
 			if !ok {

@@ -22,25 +22,32 @@ const (
 // administrative makes run the action of a command for users, rules or backups. It goes through the local
 // socket of a server, where it needs no login, if there is one and the user names no other server.
 func (s *session) administrative(command *cobra.Command, run action) *cobra.Command {
-	var dataDir string
-	command.Flags().StringVar(&dataDir, "data-dir", "",
-		"data `folder` of a server on this machine, whose socket needs no login (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
-
+	dataDir := addDataDirFlag(command)
 	s.addServerFlags(command)
 	return s.local(command, func(ctx context.Context, args []string) error {
-		dir, err := s.chooseSocket(dataDir)
-		if err != nil {
-			return err
-		}
-		if dir == "" {
-			return s.runRemote(command, func() error { return run(ctx, args) })
-		}
-
-		s.worker = newSocketClient(dir)
-		s.worker.HTTP.Timeout = s.timeout
-		defer s.worker.HTTP.CloseIdleConnections()
-		return run(ctx, args)
+		return s.runAdministrative(command, *dataDir, func() error { return run(ctx, args) })
 	})
+}
+
+func addDataDirFlag(command *cobra.Command) *string {
+	return command.Flags().String("data-dir", "",
+		"data `folder` of a server on this machine, whose socket needs no login (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+}
+
+// runAdministrative chooses a socket or a server, and calls run. dataDir is the value of the flag.
+func (s *session) runAdministrative(command *cobra.Command, dataDir string, run func() error) error {
+	dir, err := s.chooseSocket(dataDir)
+	if err != nil {
+		return err
+	}
+	if dir == "" {
+		return s.runRemote(command, run)
+	}
+
+	s.worker = newSocketClient(dir)
+	s.worker.HTTP.Timeout = s.timeout
+	defer s.worker.HTTP.CloseIdleConnections()
+	return run()
 }
 
 // chooseSocket returns the data directory whose socket is to be used, or "". given is the value of the flag.

@@ -13,7 +13,18 @@ func parseTime(text string) (t time.Time, ok bool) {
 	if age, err := time.ParseDuration(text); err == nil && age > 0 {
 		return time.Now().Add(-age), true
 	}
+	return parseDate(text)
+}
 
+// parseLaterTime parses a time, or a delay from now on.
+func parseLaterTime(text string) (t time.Time, ok bool) {
+	if delay, err := time.ParseDuration(text); err == nil {
+		return time.Now().Add(delay), true
+	}
+	return parseDate(text)
+}
+
+func parseDate(text string) (t time.Time, ok bool) {
 	layouts := []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly}
 	for _, layout := range layouts {
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {

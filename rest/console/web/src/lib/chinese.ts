@@ -121,6 +121,8 @@ export const chinese = {
   'Its connections end at once. The rules that name it stay.': '该用户的连接会立即断开，涉及它的规则会保留。',
   'Its connectors': '使用它的连接器',
   'Its offsets are deleted. Its consumers will begin anew.': '它的偏移量将被删除，消费者会重新开始。',
+  Type: '类型',
+  'Its dead letters are deleted, too.': '它的死信也将被删除。',
   'JSON or properties of Kafka Connect or Debezium': 'Kafka Connect 或 Debezium 的 JSON 或 properties',
   'Keep only the last record of each key': '每个键只保留最后一条记录',
   Key: '键',

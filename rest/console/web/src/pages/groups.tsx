@@ -23,6 +23,7 @@ import { Name, Table } from '../parts/table';
 
 interface Group {
   name: string;
+  share?: boolean;
   state: string;
   members: number;
   lag: number;
@@ -53,6 +54,7 @@ export function GroupsPage() {
               empty={q ? t('Nothing matches.') : t('There are no consumer groups that you may see. Each sink has one.')}
               columns={[
                 { title: t('Name'), cell: ({ name }) => <Name text={name} href={link('groups', name)} /> },
+                { title: t('Type'), width: '8rem', cell: (group) => (group.share ? 'share' : 'consumer') },
                 { title: t('State'), width: '13rem', cell: (group) => <GroupState state={group.state} /> },
                 { title: t('Members'), width: '8rem', kind: 'number', cell: (group) => count(group.members) },
                 { title: t('Lag'), width: '10rem', kind: 'number', cell: (group) => count(group.lag) },
@@ -97,6 +99,7 @@ export function GroupPage({ name }: { name: string }) {
     open(
       <Dialog title={t('Delete {name}', { name })} action={t('Delete')} danger mustType={name} onSubmit={remove}>
         <p>{t('Its offsets are deleted. Its consumers will begin anew.')}</p>
+        {details.data?.share && <p>{t('Its dead letters are deleted, too.')}</p>}
       </Dialog>,
     );
 
