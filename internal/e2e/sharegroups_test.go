@@ -60,7 +60,7 @@ func TestShareGroupOnTheCommandLine(t *testing.T) {
 			`penstock_broker_group_delayed_messages{group="mailers"} 1` + "\n" +
 			`penstock_broker_group_lag_records{group="mailers",topic="mails"} 1`,
 	} {
-		body := string(want(t, s, 200, "GET", path, "").body)
+		body := want(t, s, 200, "GET", path, "").body
 		for line := range strings.Lines(text) {
 			if !strings.Contains(body, line) {
 				t.Errorf("GET %s lacks %s: %.2000s", path, line, body)
