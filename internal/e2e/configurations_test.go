@@ -294,7 +294,7 @@ func (c *configurationCase) prepareSQLiteTable(t *testing.T, path string) {
 	}
 	defer db.Close()
 
-	_, err = db.Exec("CREATE TABLE orders (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO orders VALUES (7, ?)", sampleName)
+	_, err = db.Exec("CREATE TABLE orders (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT); INSERT INTO orders VALUES (7, ?)", sampleName)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -166,13 +166,26 @@ func TestDeferredConstraintFailsItsRecord(t *testing.T) {
 
 func TestEngineWithoutTransactionsGetsNoRowTwice(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		db.exec("CREATE TABLE t (id BIGINT, v VARCHAR(1)) ENGINE=MyISAM")
+		db.exec("CREATE TABLE t (id BIGINT, v VARCHAR(1)) ENGINE=MyISAM", "CREATE VIEW seen AS SELECT * FROM t")
 
-		db.start("").writeWithFailures([]int{2}, row(1, "a"), row(2, "b"), row(3, "cc"), row(4, "d"))
+		for _, target := range []string{"table.name.format=t", "table.name.format=seen"} {
+			db.exec("DELETE FROM t")
+			db.start(target).writeWithFailures([]int{2}, row(1, "a"), row(2, "b"), row(3, "cc"), row(4, "d"))
 
-		db.expect(allRows, "1,a 2,b 4,d")
-		expectText(t, db.findings("topics=t delivery.guarantee=exactly_once"), "error at delivery.guarantee")
+			db.expect(allRows, "1,a 2,b 4,d")
+			expectText(t, db.findings(target+" topics=t delivery.guarantee=exactly_once"), "error at delivery.guarantee")
+		}
 	}, sqldb.MySQL, sqldb.MariaDB)
+}
+
+func TestConstraintThatEndsTheTransactionIsNamed(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+	db.exec("CREATE TABLE t (id BIGINT, v TEXT UNIQUE ON CONFLICT ROLLBACK)")
+
+	err := db.start("").try(row(1, "a"), row(2, "a"))
+
+	expectKind(t, err, connectapi.Data, "UNIQUE constraint failed: t.v", "ABORT")
+	db.expect(allRows, "")
 }
 
 func TestBadInput(t *testing.T) {

@@ -157,6 +157,10 @@ func (s *settings) checkTable(name sqldb.TableName, description *sqldb.Table) er
 		return connectapi.ConfigErrorf("auto.create",
 			"table %s does not exist, or the user may not see it. Create it, or set auto.create=true", name)
 	case description != nil && s.isExactlyOnce && !description.HasTransactions:
+		if description.IsView {
+			return connectapi.ConfigErrorf("delivery.guarantee",
+				"exactly_once needs transactions, and nothing tells whether the table behind view %s has them. Write to that table", name)
+		}
 		return withoutTransactionsError(name)
 	}
 	return nil

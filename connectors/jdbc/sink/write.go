@@ -160,7 +160,12 @@ func (t *task) applyOrUndo(ctx context.Context, tx *transaction, changes []*chan
 		return refusal
 	}
 	if refusal != nil {
-		if _, err := tx.ExecContext(ctx, undo); err != nil {
+		_, err := tx.ExecContext(ctx, undo)
+		if err != nil && t.db.Dialect == sqldb.SQLite && ctx.Err() == nil {
+			return connectapi.DataError(fmt.Errorf("%s. That has ended the transaction (%w), so the record can't be skipped: "+
+				"let the table's constraints and triggers say ABORT, not ROLLBACK", refusal.Error(), err))
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -106,6 +106,17 @@ func TestValidateNamesLateCommitsOnlyIfTheyLoseRows(t *testing.T) {
 	})
 }
 
+func TestValidateWarnsOfIDsThatSQLiteUsesAgain(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+	db.exec("CREATE TABLE a (id integer PRIMARY KEY)", "CREATE TABLE b (id integer PRIMARY KEY autoincrement)")
+	db.settings = db.values("mode=incrementing", "incrementing.column.name=id")
+
+	checkContains(t, db.findings("table.whitelist=a"), "mode: warning", "AUTOINCREMENT")
+	if got := db.findings("table.whitelist=b"); got != "" {
+		t.Errorf("false alarm: %s", got)
+	}
+}
+
 func TestValidateWarnsOfASequenceWithACache(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.exec(`CREATE TABLE "A" ("Id" int GENERATED ALWAYS AS IDENTITY (CACHE 20), changed timestamp NOT NULL)`,

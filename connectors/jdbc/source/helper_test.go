@@ -142,7 +142,7 @@ func (db *database) createEvents() {
 	case sqldb.PostgreSQL:
 		columns = "id serial PRIMARY KEY, changed timestamp NOT NULL DEFAULT now()"
 	case sqldb.SQLite:
-		columns = "id integer PRIMARY KEY, changed timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP"
+		columns = "id integer PRIMARY KEY AUTOINCREMENT, changed timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP"
 	}
 	db.exec("CREATE TABLE events (" + columns + ", note text)")
 	db.settings["timestamp.column.name"] = "changed"

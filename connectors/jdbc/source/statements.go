@@ -15,7 +15,7 @@ func setupStatements(d sqldb.Dialect, isolation string) (statements []string) {
 	var setIsolation string
 	switch d {
 	case sqldb.PostgreSQL:
-		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3"}
+		statements = []string{"SET bytea_output = hex; SET extra_float_digits = 3; SET intervalstyle = postgres"}
 		setIsolation = "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL "
 	case sqldb.MySQL, sqldb.MariaDB:
 		// The server must wait for a slow reader. It must not use an old snapshot or an old AUTO_INCREMENT.
@@ -124,6 +124,11 @@ WHERE table_schema = ? AND table_name = ?`, []any{column, table.Catalog, table.T
 	}
 	return "", nil
 }
+
+// reusesIDsQuery asks SQLite whether it chooses the values of a table's column, and does so without AUTOINCREMENT.
+const reusesIDsQuery = `SELECT EXISTS (SELECT 1 FROM sqlite_schema s, pragma_table_info(s.name) c
+WHERE s.type = 'table' AND s.name = ? AND c.name = ? AND c.pk = 1 AND upper(c.type) = 'INTEGER'
+	AND s.sql NOT LIKE '%AUTOINCREMENT%')`
 
 // cachedSequenceQuery asks PostgreSQL for the name and the cache of the sequence of a table's column, if each session
 // takes several numbers from it at once. The column may own the sequence, or only name it in its default.

@@ -222,3 +222,14 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestIntervalMeansTheSameInEveryDatabase(t *testing.T) {
+	db := newDatabase(t, sqldb.PostgreSQL)
+	db.exec("ALTER DATABASE "+db.name+" SET intervalstyle = sql_standard",
+		"CREATE TABLE t AS SELECT make_interval(days => -1, hours => -2) AS v")
+
+	r := db.start(nil)
+	r.await(1)
+
+	checkContains(t, describeField(r.records, r.records[0].Value.Schema().Fields()[0]), "-1 days -02:00:00")
+}

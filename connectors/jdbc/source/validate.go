@@ -102,7 +102,7 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		p, err := makePlan(ctx, s, cfg, table)
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
 		if err == nil && len(warnings) < maxProblems {
-			if warning := warnOfCachedIDs(ctx, s, cfg, table, p); warning != nil {
+			if warning := warnOfUnorderedIDs(ctx, s, cfg, table, p); warning != nil {
 				warnings = append(warnings, warning)
 			}
 		}
@@ -111,16 +111,36 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 	return errors.Join(append(problems, warnings...)...)
 }
 
-// warnOfCachedIDs warns if the ids of a table are not given out in their order.
-func warnOfCachedIDs(ctx context.Context, s *session, cfg Config, table sqldb.TableName, p *plan) error {
-	d := s.db.Dialect
-	if d != sqldb.PostgreSQL || cfg.Mode != "incrementing" {
+// warnOfUnorderedIDs warns if a new row of a table can get an id that is not above all earlier ones.
+func warnOfUnorderedIDs(ctx context.Context, s *session, cfg Config, table sqldb.TableName, p *plan) error {
+	switch {
+	case cfg.Mode == "incrementing" && s.db.Dialect == sqldb.PostgreSQL:
+		return warnOfCachedIDs(ctx, s, table, p)
+	case cfg.Mode == "incrementing" && s.db.Dialect == sqldb.SQLite:
+		return warnOfReusedIDs(ctx, s, table, p)
+	}
+	return nil
+}
+
+func warnOfReusedIDs(ctx context.Context, s *session, table sqldb.TableName, p *plan) error {
+	var reusesIDs bool
+	err := s.conn.QueryRowContext(ctx, reusesIDsQuery, table.Table, p.idColumn.Name).Scan(&reusesIDs)
+	if err == nil && !reusesIDs {
 		return nil
 	}
 
+	text := fmt.Sprintf("if the newest row of table %s is deleted, SQLite gives its id to the next one, which is then lost. "+
+		"Declare the column INTEGER PRIMARY KEY AUTOINCREMENT, or use mode=timestamp+incrementing", table)
+	if err != nil {
+		text = fmt.Sprintf("looking at the key of table %s: %v; make sure that it has AUTOINCREMENT", table, err)
+	}
+	return &connectapi.ConfigWarning{Key: "mode", Text: text}
+}
+
+func warnOfCachedIDs(ctx context.Context, s *session, table sqldb.TableName, p *plan) error {
 	var sequence string
 	var cache int64
-	row := s.conn.QueryRowContext(ctx, cachedSequenceQuery, d.QuoteTable(table), p.idColumn.Name)
+	row := s.conn.QueryRowContext(ctx, cachedSequenceQuery, s.db.Dialect.QuoteTable(table), p.idColumn.Name)
 	err := row.Scan(&sequence, &cache)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil

@@ -18,7 +18,7 @@ type Table struct {
 	Key     []string // the columns of the primary key, in its order
 
 	IsView          bool
-	HasTransactions bool // false for MyISAM and the like
+	HasTransactions bool // false for MyISAM and the like, and for MySQL's views, which may stand for such a table
 }
 
 // Column is a column of a table.
@@ -174,7 +174,7 @@ ORDER BY a.attnum`
 const describeMySQL = `
 SELECT c.column_name, c.column_type, c.is_nullable = 'YES', COALESCE(c.column_default, 'NULL') <> 'NULL',
 	c.extra LIKE '%auto_increment%', COALESCE(c.generation_expression, '') <> '',
-	COALESCE(k.seq_in_index, 0), t.table_type = 'VIEW', COALESCE(e.transactions, 'YES') = 'YES'
+	COALESCE(k.seq_in_index, 0), t.table_type = 'VIEW', COALESCE(e.transactions, 'NO') = 'YES'
 FROM information_schema.columns c
 JOIN information_schema.tables t ON t.table_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND t.table_name = ?
 LEFT JOIN information_schema.engines e ON e.engine = t.engine
