@@ -130,6 +130,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'AgainstK' ./broker
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestOtherClientsLogIn|TestJavaToolsManage' ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestGrowthSkips|TestSinkTaskStartsAfterPartitions' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused|TestJavaShareConsumer' ./internal/e2e
 	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
 

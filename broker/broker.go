@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/kafka"
 	"github.com/penstockio/penstock/broker/sharegroup"
@@ -43,6 +44,7 @@ type Config struct {
 	BackupDirs []string // the folders in which backups may be made
 
 	rebuildIndex bool    // throw the index away and build it again
+	isInspected  bool    // a tool only looks at the broker's state
 	disk         disk.FS // for tests; nil: the operating system's file system
 	indexFS      vfs.FS  // for tests; nil: the operating system's file system
 }
@@ -69,11 +71,14 @@ type Broker struct {
 	groups      *group.Coordinator
 	txns        *txn.Coordinator
 	shareGroups *sharegroup.Coordinator
+	transit     *drain.Transit
 	server      *kafka.Server
 
-	backups backups
+	backups         backups
+	transitInterval time.Duration
+	seedsOffsets    bool
 
-	isRebuilding bool // it runs for Reindex, Repair or Restore, which don't know the user's settings
+	isForTool bool // it runs for Reindex, Repair, Restore or Topics, which don't know the user's settings
 
 	security        Security
 	access          *access.Store
@@ -133,7 +138,9 @@ func Open(cfg Config, log *slog.Logger, registerer prometheus.Registerer) (_ *Br
 	b := &Broker{
 		log:             log.With("component", "broker"),
 		backups:         backups{folders: cfg.BackupDirs, dataDir: cfg.DataDir},
-		isRebuilding:    cfg.rebuildIndex,
+		isForTool:       cfg.rebuildIndex || cfg.isInspected,
+		transitInterval: values.duration(transitCheckMs),
+		seedsOffsets:    values.isTrue(seedOffsets),
 		security:        cfg.Security,
 		access:          cfg.Security.Access,
 		wantsAuthorizer: cfg.Settings[authorizerName] != "",
@@ -219,6 +226,8 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		OffsetsRetention:      values.minutes(offsetsRetentionMinutes),
 	}, log, registerer)
 	b.topics.OnDelete(func(t *topic.Topic) { b.groups.DeleteTopicOffsets(t.ID) })
+	b.topics.SetReaders(topicReaders{b})
+	b.transit = drain.NewTransit(b.store, b.topics, topicReaders{b}, log, registerer)
 
 	b.shareGroups = sharegroup.New(b.store, b.topics, sharegroup.Config{
 		MaxSize:        int(values.number(groupMaxSize)),
@@ -257,6 +266,7 @@ func (b *Broker) addServer(cfg Config, values settings, log *slog.Logger, regist
 		Groups:       b.groups,
 		Transactions: b.txns,
 		ShareGroups:  b.shareGroups,
+		Transit:      b.transit,
 		Access:       b.access,
 	}
 	b.server = kafka.New(config, backend, log, registerer)
@@ -282,7 +292,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		return fmt.Errorf("starting the broker: %w", err)
 	}
 	b.topics.Start()
-	if !b.isRebuilding {
+	if !b.isForTool {
 		if err := b.topics.UpdatePolicies(); err != nil { // the broker must also start on a full disk
 			b.log.Error("topics keep their earlier retention and compaction until the next start", "error", err)
 		}
@@ -298,10 +308,11 @@ func (b *Broker) Start(ctx context.Context) error {
 	}
 	b.txns.SetLeaderEpoch(b.store.Meta().LeaderEpoch)
 	b.txns.Start() // after the groups, because it completes transactions that commit their offsets
-	if !b.isRebuilding {
+	if !b.isForTool {
 		if err := b.startAccess(ctx); err != nil {
 			return fmt.Errorf("starting the broker: %w", err)
 		}
+		b.transit.Start(b.transitInterval)
 	}
 	b.phase = running
 
@@ -393,6 +404,7 @@ func (b *Broker) Close(ctx context.Context) error {
 		b.following.Wait()
 	}
 	b.backups.close()
+	b.transit.Close()
 	b.txns.Close()
 	b.groups.Close()
 	b.shareGroups.Close()

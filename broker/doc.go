@@ -8,6 +8,7 @@
 //   - broker/store keeps all records and metadata in one commit log, with an index.
 //   - broker/topic, broker/group, broker/sharegroup and broker/txn keep topics, consumer groups, share groups, and transactions
 //     with their producers. Their state is in the store.
+//   - broker/drain deletes the records of transit topics, and says whether groups have drained partitions.
 //   - broker/kafka serves Kafka's protocol to clients.
 //   - access says who may do what. Its users and rules are in a topic (accesstopic.go), and security.go reads how the
 //     clients of each listener log in.

@@ -69,6 +69,7 @@ func awaitGroupCoordinator(t *testing.T, addr string) {
 func compareWithOracle(t *testing.T, addr string, generator *requestGenerator, requests int) {
 	t.Helper()
 	b := startBroker(t, t.TempDir(), map[string]string{
+		seedOffsets:                    "false", // Kafka has no such thing
 		"auto.create.topics.enable":    "false",
 		"group.min.session.timeout.ms": "6000",
 	})

@@ -41,8 +41,8 @@ func Repair(
 	partitions = map[queue.ID]string{}
 	err = rebuildIndex(ctx, dataDir, log, func(b *Broker) {
 		for _, t := range b.topics.All() {
-			for partition := range t.Partitions() {
-				if q, ok := t.Queue(partition); ok {
+			for partition := range t.AllPartitions() {
+				if q, ok := t.QueueEvenIfClosed(partition); ok {
 					partitions[q] = fmt.Sprintf("%s-%d", t.Name, partition)
 				}
 			}
@@ -56,7 +56,12 @@ func Repair(
 
 // rebuildIndex starts a broker without listeners, which rebuilds its index, calls inspect with it, and closes it.
 func rebuildIndex(ctx context.Context, dataDir string, log *slog.Logger, inspect func(*Broker)) error {
-	b, err := Open(Config{DataDir: dataDir, rebuildIndex: true}, log, nil)
+	return runStopped(ctx, Config{DataDir: dataDir, rebuildIndex: true}, log, inspect)
+}
+
+// runStopped starts a broker without listeners, calls inspect with it, and closes it.
+func runStopped(ctx context.Context, cfg Config, log *slog.Logger, inspect func(*Broker)) error {
+	b, err := Open(cfg, log, nil)
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,8 @@ const (
 	segmentBytes                = "log.segment.bytes"
 	tailBytes                   = "log.tail.bytes"
 	retentionCheckMs            = "log.retention.check.interval.ms"
+	transitCheckMs              = "log.transit.check.interval.ms"
+	seedOffsets                 = "partition.growth.seed.offsets"
 	cleanerBackoffMs            = "log.cleaner.backoff.ms"
 	cleanerMemory               = "log.cleaner.dedupe.buffer.size"
 	cleanerMinDirtyBytes        = "log.cleaner.min.dirty.bytes"
@@ -404,6 +406,20 @@ var brokerKeys = []Key{
 		min:     1,
 		max:     math.MaxInt32,
 		Doc:     "How long a transactional id that nobody uses is kept.",
+	},
+	{
+		Name:    transitCheckMs,
+		Type:    topic.Long,
+		Default: "10000",
+		min:     10,
+		max:     math.MaxInt32,
+		Doc:     "How often transit topics lose the records that their groups have passed; also after each 64 MiB. Not in Kafka.",
+	},
+	{
+		Name:    seedOffsets,
+		Type:    topic.Boolean,
+		Default: "true",
+		Doc:     "Groups that read a topic get offset 0 in its new partitions, so that they skip no record. Not in Kafka.",
 	},
 	{
 		Name:    txnMaxTimeoutMs,

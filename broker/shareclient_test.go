@@ -15,12 +15,13 @@ import (
 	"github.com/penstockio/penstock/broker/sharegroup"
 )
 
-// shareMember is a member of a share group that sends single requests. It reads partition 0 of one topic.
+// shareMember is a member of a share group that sends single requests. It reads one partition of one topic.
 type shareMember struct {
 	*wireClient
 	group, id    string
 	topic        string
 	topicID      [16]byte
+	partition    int32
 	memberEpoch  int32
 	sessionEpoch int32
 }
@@ -72,7 +73,10 @@ func (m *shareMember) newFetch(messages int32) *kmsg.ShareFetchRequest {
 	req := kmsg.NewPtrShareFetchRequest()
 	req.Version, req.GroupID, req.MemberID, req.ShareSessionEpoch = 2, &m.group, &m.id, m.sessionEpoch
 	req.MaxBytes, req.MaxRecords, req.BatchSize, req.ShareAcquireMode = math.MaxInt32, messages, messages, 1
-	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: m.topicID, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}}
+	req.Topics = []kmsg.ShareFetchRequestTopic{{
+		TopicID:    m.topicID,
+		Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: m.partition}},
+	}}
 	return req
 }
 
@@ -175,7 +179,7 @@ func (m *shareMember) newAcknowledge(ranges ...ackRange) *kmsg.ShareAcknowledgeR
 	req.Version, req.GroupID, req.MemberID, req.ShareSessionEpoch = 2, &m.group, &m.id, m.sessionEpoch
 	req.Topics = []kmsg.ShareAcknowledgeRequestTopic{{
 		TopicID:    m.topicID,
-		Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{AcknowledgementBatches: ranges}},
+		Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{Partition: m.partition, AcknowledgementBatches: ranges}},
 	}}
 	return req
 }

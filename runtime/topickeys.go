@@ -12,14 +12,16 @@ import (
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
-// topicSettings are the settings of Kafka's topics. Other brokers have more, so an unknown one is only a warning.
+// topicSettings are the settings of Kafka's topics and the bundled broker's. Other brokers have more, so an unknown one
+// is only a warning.
 var topicSettings = []string{
 	"cleanup.policy", "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level",
 	"delete.retention.ms", "file.delete.delay.ms", "flush.messages", "flush.ms", "follower.replication.throttled.replicas",
 	"index.interval.bytes", "leader.replication.throttled.replicas", "local.retention.bytes", "local.retention.ms",
 	"max.compaction.lag.ms", "max.message.bytes", "message.downconversion.enable", "message.timestamp.after.max.ms",
 	"message.timestamp.before.max.ms", "message.timestamp.type", "min.cleanable.dirty.ratio", "min.compaction.lag.ms",
-	"min.insync.replicas", "preallocate", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
+	"min.insync.replicas", "penstock.read.partitions", "penstock.transit.groups", "penstock.write.partitions",
+	"preallocate", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
 	"retention.bytes", "retention.ms", "segment.bytes", "segment.index.bytes", "segment.jitter.ms", "segment.ms",
 	"unclean.leader.election.enable",
 }

@@ -32,7 +32,7 @@
 //
 // CommitOffsets appends the offsets of one request as one metadata record. When it is durable, they become
 // visible. Offsets of a transaction are appended, too, but stay pending until the transaction ends
-// (transactions.go).
+// (transactions.go). The broker itself commits offsets for partitions that are added to a topic (seed.go).
 //
 // # Invariants
 //

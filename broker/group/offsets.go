@@ -330,17 +330,27 @@ const consumerProtocolType = "consumer"
 func (g *group) subscriptions() (topics map[string]bool, isKnown bool) {
 	topics = map[string]bool{}
 	for _, m := range g.members {
-		if len(m.protocols) == 0 {
+		names, isKnown := m.subscription()
+		if !isKnown {
 			return nil, false
 		}
-		// All protocols of a member name the same topics.
-		var metadata kmsg.ConsumerMemberMetadata
-		if err := metadata.ReadFrom(m.protocols[0].Metadata); err != nil {
-			return nil, false
-		}
-		for _, t := range metadata.Topics {
-			topics[t] = true
+		for _, name := range names {
+			topics[name] = true
 		}
 	}
 	return topics, true
+}
+
+// subscription returns the names of the topics that a consumer reads. isKnown is false if its metadata can't be read.
+func (m *member) subscription() (topics []string, isKnown bool) {
+	if len(m.protocols) == 0 {
+		return nil, false
+	}
+
+	// All protocols of a member name the same topics.
+	var metadata kmsg.ConsumerMemberMetadata
+	if err := metadata.ReadFrom(m.protocols[0].Metadata); err != nil {
+		return nil, false
+	}
+	return metadata.Topics, true
 }

@@ -143,7 +143,7 @@ func (s *Server) describeTopicSize(t *topic.Topic, partitions []int32) kmsg.Desc
 	respTopic.Topic = t.Name
 	respTopic.Partitions = []kmsg.DescribeLogDirsResponseDirTopicPartition{}
 	for _, partition := range partitions {
-		q, ok := t.Queue(partition)
+		q, ok := t.QueueEvenIfClosed(partition)
 		if !ok {
 			continue
 		}
@@ -159,7 +159,7 @@ func (s *Server) describeTopicSize(t *topic.Topic, partitions []int32) kmsg.Desc
 }
 
 func allPartitions(t *topic.Topic) []int32 {
-	partitions := make([]int32, t.Partitions())
+	partitions := make([]int32, t.AllPartitions())
 	for i := range partitions {
 		partitions[i] = int32(i)
 	}

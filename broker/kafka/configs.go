@@ -80,7 +80,8 @@ func (s *Server) estimateConfigs(req *kmsg.DescribeConfigsRequest) int64 {
 			if t == nil {
 				continue
 			}
-			total += perConfig * int64(len(topic.Keys))
+			const generationBytes = 200 // of topic.Queues: formatted, joined and encoded
+			total += perConfig*int64(len(topic.Keys)) + generationBytes*int64(len(t.PartitionRanges))
 			for _, value := range t.Settings {
 				total += 3 * int64(len(value)) // in the response, among the synonyms, and encoded
 			}
@@ -110,7 +111,11 @@ func (s *Server) describeResource(
 		if t == nil {
 			return nil, fmt.Errorf("describing topic %.250q: %w", name, kerr.UnknownTopicOrPartition)
 		}
-		return s.describeTopicSettings(req, t), nil
+		configs := s.describeTopicSettings(req, t)
+		if slices.Contains(resource.ConfigNames, topic.Queues) { // only then, since tools copy and compare settings
+			configs = append(configs, describeQueues(t))
+		}
+		return configs, nil
 
 	case kmsg.ConfigResourceTypeBroker:
 		if !r.isAllowedOnCluster(access.DescribeConfigs) {
@@ -159,6 +164,17 @@ func (s *Server) describeTopicSettings(
 	}
 
 	return configs
+}
+
+// describeQueues returns which queues hold the partitions of a topic, as a setting that can't be changed.
+func describeQueues(t *topic.Topic) kmsg.DescribeConfigsResponseResourceConfig {
+	config := kmsg.NewDescribeConfigsResponseResourceConfig()
+	config.Name, config.Value = topic.Queues, new(t.FormatQueues())
+	config.ReadOnly = true
+	config.Source = kmsg.ConfigSourceDefaultConfig
+	config.ConfigType = kmsg.ConfigTypeList
+	config.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
+	return config
 }
 
 // sourceOf returns where the value of a topic's setting comes from. It must be one of Kafka's sources, because Java
@@ -424,8 +440,9 @@ func (a *alteration) alterTopic(name string, change func(map[string]string) erro
 	}
 	defer end()
 
+	ctx := s.limitPartitions(r.ctx, r)
 	return a.audit("topic", name, change, func(audited func(map[string]string) error) error {
-		return s.topics.AlterSettings(r.ctx, name, topic.Mode(a.validateOnly), audited)
+		return s.topics.AlterSettings(ctx, name, topic.Mode(a.validateOnly), audited)
 	})
 }
 

@@ -176,6 +176,9 @@ func (f *fetchRequest) addPartition(
 ) {
 	q, ok := t.Queue(reqPartition.Partition)
 	if !ok {
+		q, ok = f.drainedQueue(t, reqPartition)
+	}
+	if !ok {
 		f.refuse(respPartition, kerr.UnknownTopicOrPartition.Code)
 		return
 	}
@@ -197,6 +200,17 @@ func (f *fetchRequest) addPartition(
 	f.partitions = append(f.partitions, respPartition)
 	f.topics = append(f.topics, t)
 	f.epochs = append(f.epochs, reqPartition.CurrentLeaderEpoch)
+}
+
+// drainedQueue returns the queue of a partition that is closed for reading, if the client has read all of it. Such a
+// client needs no error: it drops the partition when it next loads the topic's metadata, or goes on fetching nothing.
+func (f *fetchRequest) drainedQueue(t *topic.Topic, reqPartition *kmsg.FetchRequestTopicPartition) (queue.ID, bool) {
+	q, ok := t.QueueEvenIfClosed(reqPartition.Partition)
+	if !ok {
+		return 0, false
+	}
+	bounds, err := f.server.store.Bounds(q)
+	return q, err == nil && reqPartition.FetchOffset == bounds.HighWatermark
 }
 
 // refuse fills in an error for one partition.

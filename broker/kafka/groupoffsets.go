@@ -71,7 +71,7 @@ func (s *Server) offsetCommit(r *request) response {
 			case err != nil:
 				respPartition.ErrorCode = errorCode(err)
 				continue
-			case reqPartition.Partition < 0 || reqPartition.Partition >= t.Partitions():
+			case reqPartition.Partition < 0 || reqPartition.Partition >= t.AllPartitions():
 				respPartition.ErrorCode = kerr.UnknownTopicOrPartition.Code
 				continue
 			case s.isMetadataTooLarge(metadata):
@@ -192,7 +192,7 @@ func mergeRepeatedTopics(topics []kmsg.OffsetFetchRequestGroupTopic) (merged []k
 }
 
 // topicsWithOffsets returns the partitions for which a group has committed offsets, as if they had been
-// requested. It leaves out topics that don't exist any more or that the client can't see.
+// requested. It leaves out topics and partitions that don't exist or that the client can't see.
 func (s *Server) topicsWithOffsets(r *request, groupID string) []kmsg.OffsetFetchRequestGroupTopic {
 	var reqTopics []kmsg.OffsetFetchRequestGroupTopic
 	for id, offsets := range s.groups.FetchAllOffsets(groupID) {
@@ -207,7 +207,10 @@ func (s *Server) topicsWithOffsets(r *request, groupID string) []kmsg.OffsetFetc
 		reqTopic := kmsg.NewOffsetFetchRequestGroupTopic()
 		reqTopic.Topic, reqTopic.TopicID = t.Name, t.ID
 		reqTopic.Partitions = slices.Sorted(maps.Keys(offsets))
-		reqTopics = append(reqTopics, reqTopic)
+		visible, _ := slices.BinarySearch(reqTopic.Partitions, t.Partitions())
+		if reqTopic.Partitions = reqTopic.Partitions[:visible]; visible > 0 {
+			reqTopics = append(reqTopics, reqTopic)
+		}
 	}
 	return reqTopics
 }
@@ -319,7 +322,7 @@ func (s *Server) offsetDelete(r *request) kmsg.Response {
 			switch {
 			case !isAllowed:
 				respPartition.ErrorCode = kerr.TopicAuthorizationFailed.Code
-			case t == nil || partition < 0 || partition >= t.ReadablePartitions:
+			case t == nil || partition < 0 || partition >= t.AllPartitions():
 				respPartition.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			default:
 				offsets = append(offsets, group.PartitionOffset{Topic: t.ID, Partition: partition})

@@ -101,7 +101,7 @@ func (s *Server) requestedTopic(reqTopic *kmsg.MetadataRequestTopic) *topic.Topi
 func countPartitions(topics []*topic.Topic) int64 {
 	var n int64
 	for _, t := range topics {
-		n += int64(t.Partitions())
+		n += int64(t.AllPartitions())
 	}
 	return n
 }

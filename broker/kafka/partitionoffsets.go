@@ -13,7 +13,8 @@ import (
 )
 
 // findPartition returns a partition's topic and queue. It returns an error if there is no such partition, or if the
-// client may not do the operation on the topic.
+// client may not do the operation on the topic. It also finds partitions that are closed for reading, since clients use
+// them until they load the topic's metadata again.
 func (s *Server) findPartition(
 	r *request, op access.Operation, topicName string, partition int32,
 ) (*topic.Topic, queue.ID, error) {
@@ -36,7 +37,7 @@ func (s *Server) lookUpPartition(topicName string, partition int32) (*topic.Topi
 	if t == nil {
 		return nil, 0, fmt.Errorf("topic %.250q: %w", topicName, kerr.UnknownTopicOrPartition)
 	}
-	q, ok := t.Queue(partition)
+	q, ok := t.QueueEvenIfClosed(partition)
 	if !ok {
 		return nil, 0, fmt.Errorf("topic %.250q, partition %d: %w", topicName, partition, kerr.UnknownTopicOrPartition)
 	}

@@ -58,6 +58,7 @@ type produceAppend struct {
 	bytes      int
 	partitions []*kmsg.ProduceResponseTopicPartition // where the result of each entry goes
 	sizes      []batchSize                           // of each entry
+	topics     []*topic.Topic                        // of each entry
 	pending    *store.PendingAppend
 }
 
@@ -153,7 +154,7 @@ func (s *Server) topicToProduce(
 // add checks the record batch of one partition and adds it to the next append.
 func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg.ProduceResponseTopicPartition) {
 	partition := respPartition.Partition
-	q, ok := t.Queue(partition)
+	q, ok := t.QueueEvenIfClosed(partition) // the store decides, because only it recognizes duplicates
 	if !ok {
 		p.refuse(respPartition, fmt.Errorf("topic %.250q has %d partitions, no partition %d: %w",
 			t.Name, t.Partitions(), partition, kerr.UnknownTopicOrPartition))
@@ -176,6 +177,7 @@ func (p *produceRequest) add(t *topic.Topic, records []byte, respPartition *kmsg
 	p.next.entries = append(p.next.entries, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b})
 	p.next.partitions = append(p.next.partitions, respPartition)
 	p.next.sizes = append(p.next.sizes, batchSize{p.server.metrics.traffic.of(t.Name), b.Count(), int32(len(b))})
+	p.next.topics = append(p.next.topics, t)
 	p.next.bytes += len(b)
 }
 
@@ -239,6 +241,7 @@ func (p *produceRequest) append() {
 	p.pending = append(p.pending, produceAppend{
 		partitions: p.next.partitions,
 		sizes:      p.next.sizes,
+		topics:     p.next.topics,
 		pending:    p.server.store.Append(durability, p.next.entries...),
 	})
 	p.next = produceAppend{}
@@ -279,6 +282,10 @@ func (p *produceRequest) setResults(a produceAppend) {
 
 	for i, result := range a.pending.Results() {
 		respPartition := a.partitions[i]
+		if errors.Is(result.Err, store.ErrQueueClosed) {
+			p.refuseClosed(a.topics[i], respPartition)
+			continue
+		}
 		if result.Err != nil {
 			p.refuse(respPartition, result.Err)
 			continue
@@ -290,7 +297,20 @@ func (p *produceRequest) setResults(a produceAppend) {
 		size := a.sizes[i]
 		size.traffic.producedRecords.Add(int64(size.records))
 		size.traffic.producedBytes.Add(int64(size.bytes))
+		if a.topics[i].Config.IsTransit() {
+			p.server.transit.NoteAppended(int(size.bytes))
+		}
 	}
+}
+
+// refuseClosed fills in the error for a partition that is closed for writing. Clients do not retry after its code.
+func (p *produceRequest) refuseClosed(t *topic.Topic, respPartition *kmsg.ProduceResponseTopicPartition) {
+	partition := respPartition.Partition
+	err := fmt.Errorf("partition %d of topic %.100q is closed for writing: write to one below the topic's %s, "+
+		"or open it with penstock topic alter: %w", partition, t.Name, topic.WritePartitions, kerr.PolicyViolation)
+	p.refuse(respPartition, err)
+	p.server.limiters.refusedBatches.Log(p.server.log, slog.LevelWarn, "a record batch for a closed partition was refused",
+		"topic", t.Name, "partition", partition, "client", p.session.clientID, "peer", p.session.peer)
 }
 
 func (p *produceRequest) refuseAll(a produceAppend, err error) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/admission"
+	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/group"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/store"
@@ -30,6 +31,7 @@ type Backend struct {
 	Groups       *group.Coordinator
 	Transactions *txn.Coordinator
 	ShareGroups  *sharegroup.Coordinator
+	Transit      *drain.Transit
 	Access       *access.Store
 }
 
@@ -41,6 +43,7 @@ type Server struct {
 	groups      *group.Coordinator
 	txns        *txn.Coordinator
 	shareGroups *sharegroup.Coordinator
+	transit     *drain.Transit
 	access      *access.Store
 	log         *slog.Logger
 	limiters    logLimiters
@@ -86,6 +89,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		config:         config,
 		store:          backend.Store,
 		topics:         backend.Topics,
+		transit:        backend.Transit,
 		groups:         backend.Groups,
 		txns:           backend.Transactions,
 		shareGroups:    backend.ShareGroups,

@@ -125,7 +125,7 @@ func (s *Server) createAudited(ctx context.Context, r *request, specs []topic.Sp
 	return results
 }
 
-// limitPartitions returns the context for a change that adds partitions.
+// limitPartitions returns the context for a change that adds, opens or closes partitions.
 func (s *Server) limitPartitions(ctx context.Context, r *request) context.Context {
 	if s.access.IsOpen() || r.session.limitedUser() == "" {
 		return ctx
@@ -144,8 +144,8 @@ func (s *Server) deleteAudited(ctx context.Context, r *request, ids []topic.ID) 
 	states := map[string]topicState{}
 	for _, id := range ids {
 		if t := s.topics.GetByID(id); t != nil {
-			states[t.Name] = topicState{t.Partitions(), t.Settings}
-			r.changedPartitions += int(t.Partitions())
+			states[t.Name] = topicState{t.AllPartitions(), t.Settings}
+			r.changedPartitions += int(t.AllPartitions())
 		}
 	}
 

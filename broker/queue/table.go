@@ -28,10 +28,14 @@ type State struct {
 
 	policy   uint32 // index in Table.policies
 	dropping bool
+	closed   bool
 }
 
 // IsDropping reports whether the queue's drop was appended to the log. Nothing more may be appended to the queue.
 func (s *State) IsDropping() bool { return s.dropping }
+
+// IsClosed reports whether the queue is closed for writing.
+func (s *State) IsClosed() bool { return s.closed }
 
 const slabSize = 1024
 
@@ -164,6 +168,16 @@ func (t *Table) MarkDropping(q ID) bool {
 	}
 	t.at(slot).dropping = true
 	return true
+}
+
+// SetClosed closes a queue for writing, or opens it. It does nothing if there is no such queue.
+func (t *Table) SetClosed(q ID, isClosed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if slot, ok := t.slots[q]; ok {
+		t.at(slot).closed = isClosed
+	}
 }
 
 // Remove forgets a queue.

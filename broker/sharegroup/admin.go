@@ -96,6 +96,7 @@ type Position struct {
 }
 
 // Positions returns how far a group is in each partition that it has read, in the order in which these were created.
+// It leaves out those that are closed for reading.
 func (c *Coordinator) Positions(id string) (positions []Position) {
 	g := c.lockGroup(id)
 	if g == nil {
@@ -105,8 +106,8 @@ func (c *Coordinator) Positions(id string) (positions []Position) {
 
 	for _, p := range g.sortedPartitions() {
 		bounds, err := c.store.Bounds(p.queue)
-		if err != nil {
-			continue // its topic is being deleted
+		if err != nil || p.isHidden() { // an error means that its topic is being deleted
+			continue
 		}
 		position := Position{ID: p.id, Lag: p.lag(bounds), LeaderEpoch: bounds.LeaderEpoch}
 		position.StartOffset, position.Err = p.startOffset()
@@ -130,7 +131,7 @@ func (c *Coordinator) Lags(id string) (lags map[topic.ID]int64, partitions int) 
 
 	lags = map[topic.ID]int64{}
 	for _, p := range g.partitions {
-		if bounds, err := c.store.Bounds(p.queue); err == nil {
+		if bounds, err := c.store.Bounds(p.queue); err == nil && !p.isHidden() {
 			lags[p.id.Topic] += p.lag(bounds)
 		}
 	}

@@ -121,7 +121,7 @@ func (c *change) commit() error {
 		if err != nil {
 			return err
 		}
-		p.lastWrite = pending
+		p.lastWrite, p.storedNext = pending, c.next
 		if c.record.changesReferences() {
 			p.referenceWrite = pending
 		}

@@ -161,6 +161,10 @@ func (c *Coordinator) RemoveDeadLetters(id string, removal Removal) (errs []erro
 			changes[p] = p.beginChange()
 		}
 		if removal.Action == Replay {
+			if p.isHidden() {
+				errs[i] = errors.New("its partition is closed for reading: open it with penstock topic alter --read-partitions")
+				continue
+			}
 			if !changes[p].hasRoomForDelays(1) {
 				errs[i] = fmt.Errorf("%w: the group has group.share.max.delayed.records messages waiting", ErrLimit)
 				continue

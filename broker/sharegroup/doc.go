@@ -26,6 +26,9 @@
 // Whatever happens to a partition is first collected in a change (change.go). The change appends one metadata record
 // (record.go), and takes effect only if the log has accepted that.
 //
+// A group reads partitions that are added to its topics from their beginning, and gets nothing from those that are closed
+// for reading. It tells transit topics, and whoever closes partitions, which records it still needs (readers.go).
+//
 // # Invariants
 //
 //  1. A message has one holder at most, and only that one can acknowledge it.

@@ -188,7 +188,7 @@ func (g *group) readableEnd(bounds store.Bounds) int64 {
 }
 
 func (g *group) addPartition(p *partition) {
-	p.group = g
+	p.group, p.storedNext = g, p.next
 	put(&g.partitions, p.id, p)
 	if g.indexOfTopic(p.id.Topic) < 0 {
 		g.topics = append(g.topics, knownTopic{p.id.Topic, p.knownPartitions})

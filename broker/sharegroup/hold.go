@@ -6,15 +6,14 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/queue"
-	"github.com/penstockio/penstock/broker/topic"
 )
 
 // minHold is for how long a message is at least kept after it was due.
 const minHold = 24 * time.Hour
 
-// heldFrom returns the offset from which retention by time must leave a queue alone, because a group has delayed
-// messages or dead letters there. The hold ends some time after the last of them was due or was given up, so that a
-// group which nobody uses keeps nothing for ever.
+// heldFrom returns the offset from which retention by time and transit topics must leave a queue alone, because a group
+// has delayed messages or dead letters there. The hold ends some time after the last of them was due or was given up, so
+// that a group which nobody uses keeps nothing for ever.
 func (c *Coordinator) heldFrom(q queue.ID) (int64, error) {
 	if !c.isRunning.Load() {
 		return 0, nil
@@ -56,24 +55,4 @@ func (p *partition) firstNeeded() (int64, error) {
 	}
 	deadLetter, err := p.firstOffsetOf(keyKindDeadLetter, p.deadLetters)
 	return min(start, deadLetter), err
-}
-
-// FirstNeeded returns the first offset that a group still needs in each partition of a topic that it has read. What is
-// below can be deleted.
-func (c *Coordinator) FirstNeeded(id string, t topic.ID) (offsets map[int32]int64, err error) {
-	g := c.lockGroup(id)
-	if g == nil {
-		return nil, nil
-	}
-	defer g.unlock()
-
-	offsets = map[int32]int64{}
-	for _, p := range g.partitions {
-		if p.id.Topic == t {
-			if offsets[p.id.Partition], err = p.firstNeeded(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return offsets, nil
 }

@@ -20,6 +20,7 @@ type partition struct {
 	group *group
 	queue queue.ID
 	progress
+	storedNext int64 // what next is after a restart
 
 	// No delayed message comes before this one in the order of time and offset. A search begins here, and so need not
 	// pass the keys that were deleted.

@@ -222,6 +222,7 @@ func (c *Call) result(id PartitionID) *PartitionResult {
 }
 
 // findTopic returns the topic of a partition, or an error if there is no such partition or the client may not read it.
+// It also finds partitions that are closed for reading, since members may still hold messages of them.
 func (c *Call) findTopic(id PartitionID) (*topic.Topic, error) {
 	t := c.Session.group.coordinator.topics.GetByID(id.Topic)
 	if t == nil {
@@ -230,7 +231,7 @@ func (c *Call) findTopic(id PartitionID) (*topic.Topic, error) {
 	if err := c.request.CheckTopic(t); err != nil {
 		return nil, err
 	}
-	if _, exists := t.Queue(id.Partition); !exists {
+	if _, exists := t.QueueEvenIfClosed(id.Partition); !exists {
 		return nil, fmt.Errorf("topic %q has no partition %d: %w", t.Name, id.Partition, kerr.UnknownTopicOrPartition)
 	}
 	return t, nil
@@ -337,7 +338,7 @@ func (c *Call) Acquire(limits Limits) Progress {
 	allowed := &allowance{Limits: limits}
 	count, changed := g.ready.watch()
 	for ; count > 0 && !allowed.isSpent(); count-- {
-		if p := g.ready.take(); s.has(p.id) {
+		if p := g.ready.take(); s.has(p.id) && !p.isHidden() {
 			progress.Bytes += c.acquireFrom(p, allowed)
 		} else {
 			g.ready.putBack(p)

@@ -52,7 +52,7 @@ type API interface {
 	// the new log start.
 	DeleteRecords(q queue.ID, before int64) (logStart int64, err error)
 	// SetRetentionHold sets a function that returns the offset from which a queue's records must not be deleted because
-	// of their age. It is called in the background. Call SetRetentionHold before Start.
+	// of their age, or because they are in transit. It is called in the background. Call SetRetentionHold before Start.
 	SetRetentionHold(heldFrom func(q queue.ID) (offset int64, err error))
 
 	// Producers returns the idempotent producers that a queue knows, in the order of their ids. Clients can

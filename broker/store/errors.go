@@ -12,6 +12,9 @@ import (
 // ErrNoQueue means that there is no such queue, or that it is being dropped.
 var ErrNoQueue = errors.New("there is no such queue")
 
+// ErrQueueClosed refuses new records for a queue that is closed for writing.
+var ErrQueueClosed = errors.New("the queue is closed for writing")
+
 // ErrStorage matches every *StorageError with errors.Is.
 var ErrStorage = errors.New("the broker's storage has a problem")
 

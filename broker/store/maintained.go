@@ -28,26 +28,16 @@ func (m maintainedStore) LastSnapshot() *maintenance.SnapshotLocation {
 	return m.store.applier.lastSnapshot.Load()
 }
 
-// MoveLogStarts implements maintenance.LiveStore. Each log start is an append group of its own.
-func (m maintainedStore) MoveLogStarts(moves []maintenance.LogStartMove) error {
-	records := make([][]byte, len(moves))
-	size := int64(0)
-	for i, move := range moves {
-		cause := causeRetentionBytes
+// MoveLogStarts implements maintenance.LiveStore.
+func (m maintainedStore) MoveLogStarts(expired []maintenance.LogStartMove) error {
+	moves := make([]logStartMove, len(expired))
+	for i, move := range expired {
+		moves[i] = logStartMove{move.Queue, move.LogStart, causeRetentionBytes}
 		if move.Limit == maintenance.RetentionTime {
-			cause = causeRetentionTime
+			moves[i].cause = causeRetentionTime
 		}
-		records[i] = encodeLogStart(move.LogStart, cause)
-		size += commitlog.FrameSize(len(records[i]))
 	}
-
-	if err := m.store.beginAppend(commitlog.ForFreeing, size, waitForMemory); err != nil {
-		return err
-	}
-	for i, move := range moves {
-		m.store.dir.Log.Put(commitlog.KindLogStart, uint32(move.Queue), records[i], false)
-	}
-	return m.store.endAppend().Wait()
+	return m.store.moveLogStarts(moves)
 }
 
 // SetRetentionHold sets a function that keeps old records, see [API].

@@ -99,6 +99,7 @@ const (
 	causeDeleteRecords  logStartCause = 1
 	causeRetentionTime  logStartCause = 2
 	causeRetentionBytes logStartCause = 3
+	causeTransit        logStartCause = 4
 )
 
 const (

@@ -1,8 +1,11 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/penstockio/penstock/broker/commitlog"
@@ -29,6 +32,23 @@ func (s *Store) OpenQueues(p Policy, queues ...queue.ID) error {
 func (s *Store) Policy(q queue.ID) (Policy, bool) {
 	_, p, ok := s.queues.Get(q)
 	return p, ok
+}
+
+// CloseForWriting makes queues refuse new records with ErrQueueClosed. They still take transaction markers, and answer
+// duplicates. An append that is under way may get through, but is in the log before any that begins afterwards.
+//
+// That queues are closed is not stored: whoever closes them does so again after each start.
+func (s *Store) CloseForWriting(queues ...queue.ID) {
+	for _, q := range queues {
+		s.queues.SetClosed(q, true)
+	}
+}
+
+// OpenForWriting undoes CloseForWriting.
+func (s *Store) OpenForWriting(queues ...queue.ID) {
+	for _, q := range queues {
+		s.queues.SetClosed(q, false)
+	}
 }
 
 // AppendOpenEntries adds entries that make queues, or give them another policy. With them, queues can be made in the
@@ -148,6 +168,84 @@ func (s *Store) DeleteRecords(q queue.ID, before int64) (logStart int64, err err
 		}
 	}
 	return state.LogStart, nil
+}
+
+// maxLogStartsAtOnce bounds how many log starts DeletePassedRecords moves with one append.
+const maxLogStartsAtOnce = 256
+
+// DeletePassedRecords deletes the records of transit topics: for each queue, those below an offset, which must not be
+// above its high watermark. It leaves the records that the retention hold keeps. Queues that are gone are ignored, and one
+// that fails does not hold up the others. It returns by how many offsets the log starts have moved.
+func (s *Store) DeletePassedRecords(ctx context.Context, before map[queue.ID]int64) (deleted int64, err error) {
+	var queueErr error
+	for waiting := slices.Collect(maps.Keys(before)); len(waiting) > 0 && ctx.Err() == nil; {
+		part := waiting[:min(len(waiting), maxLogStartsAtOnce)]
+		waiting = waiting[len(part):]
+
+		var moves []logStartMove
+		var offsets int64
+		for _, q := range part {
+			state, _, ok := s.queues.Get(q)
+			if !ok || state.IsDropping() {
+				continue
+			}
+			heldFrom, err := maintainedStore{s}.HeldFrom(q)
+			if err != nil {
+				queueErr = fmt.Errorf("looking for held records in queue %d: %w", q, err)
+				continue
+			}
+			end := min(before[q], heldFrom)
+			if state.LogStart >= end {
+				continue
+			}
+			step, err := s.nextLogStart(q, state.LogStart, end)
+			if err != nil {
+				queueErr = fmt.Errorf("trimming queue %d: %w", q, err)
+				continue
+			}
+
+			moves = append(moves, logStartMove{q, step, causeTransit})
+			offsets += step - state.LogStart
+			if step < end {
+				waiting = append(waiting, q)
+			}
+		}
+
+		if err := s.moveLogStarts(moves); err != nil {
+			return deleted, err
+		}
+		deleted += offsets
+	}
+	return deleted, errors.Join(queueErr, ctx.Err())
+}
+
+// logStartMove deletes the records of a queue below an offset.
+type logStartMove struct {
+	queue    queue.ID
+	logStart int64
+	cause    logStartCause
+}
+
+// moveLogStarts returns when the moves are durable and applied. Each one is an append group of its own.
+func (s *Store) moveLogStarts(moves []logStartMove) error {
+	if len(moves) == 0 {
+		return nil
+	}
+
+	records := make([][]byte, len(moves))
+	size := int64(0)
+	for i, move := range moves {
+		records[i] = encodeLogStart(move.logStart, move.cause)
+		size += commitlog.FrameSize(len(records[i]))
+	}
+
+	if err := s.beginAppend(commitlog.ForFreeing, size, waitForMemory); err != nil {
+		return err
+	}
+	for i, move := range moves {
+		s.dir.Log.Put(commitlog.KindLogStart, uint32(move.queue), records[i], false)
+	}
+	return s.endAppend().Wait()
 }
 
 // nextLogStart returns how far a log start moves with one record: not over too many batches, since everything else

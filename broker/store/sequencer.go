@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -140,6 +141,11 @@ func (s *sequencer) decide(e *Entry, r *AppendResult) placement {
 	}
 	r.LogStart = state.LogStart
 
+	if state.IsClosed() && !e.Batch.Control() {
+		s.refuseUnlessDuplicate(e, r)
+		return placement{}
+	}
+
 	p := placement{isAccepted: true, isBatch: true}
 	if e.Batch.ProducerID() >= 0 {
 		p.key = producerKey{e.Queue, e.Batch.ProducerID()}
@@ -160,6 +166,17 @@ func (s *sequencer) decide(e *Entry, r *AppendResult) placement {
 		r.AppendTime = s.log.Now()
 	}
 	return p
+}
+
+// refuseUnlessDuplicate decides on a batch for a closed queue. A producer that repeats a batch must learn that it was
+// stored. Batches that follow a refused one are out of sequence, but their producer should learn the real reason.
+func (s *sequencer) refuseUnlessDuplicate(e *Entry, r *AppendResult) {
+	if id := e.Batch.ProducerID(); id >= 0 {
+		s.checkProducer(producerKey{e.Queue, id}, e.Batch, r)
+	}
+	if !r.Duplicate && !errors.Is(r.Err, ErrStorage) {
+		r.Err = ErrQueueClosed
+	}
 }
 
 // checkProducer returns the state of a batch's idempotent producer if the batch may be appended. Otherwise it returns

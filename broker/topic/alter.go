@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,7 +14,7 @@ import (
 )
 
 // CreatePartitions adds partitions to a topic until it has count of them. Partitions can't be removed, because their
-// records would be lost.
+// records would be lost, but they can be closed (closing.go).
 func (r *Registry) CreatePartitions(ctx context.Context, name string, count int32, mode Mode) error {
 	if err := r.lockChanges(ctx); err != nil {
 		return err
@@ -23,6 +24,10 @@ func (r *Registry) CreatePartitions(ctx context.Context, name string, count int3
 	t := r.Get(name)
 	if t == nil {
 		return fmt.Errorf("growing topic %q: %w", name, kerr.UnknownTopicOrPartition)
+	}
+	if t.WritablePartitions < t.AllPartitions() {
+		return fmt.Errorf("growing topic %q: only %d of its %d partitions are open: first delete its settings %s and %s: %w",
+			name, t.WritablePartitions, t.AllPartitions(), ReadPartitions, WritePartitions, kerr.InvalidPartitions)
 	}
 	if count <= t.Partitions() {
 		return fmt.Errorf("growing topic %q: it has %d partitions and can't have %d: %w",
@@ -39,24 +44,62 @@ func (r *Registry) CreatePartitions(ctx context.Context, name string, count int3
 	if err := checkQueueIDs(firstQueue, count-t.Partitions()); err != nil {
 		return fmt.Errorf("growing topic %q: %w", name, err)
 	}
-	if mode == ValidateOnly {
-		return nil
-	}
 
 	added := PartitionRange{
 		FirstPartition: t.Partitions(),
 		Count:          count - t.Partitions(),
 		FirstQueue:     queue.ID(firstQueue),
 	}
-	grown := &Topic{Record: t.Record, Config: t.Config}
+	grown := r.withSettings(t, withoutCounts(t.Settings))
 	grown.PartitionRanges = append(slices.Clone(t.PartitionRanges), added)
 	grown.ReadablePartitions, grown.WritablePartitions = count, count
 
 	entries := store.AppendOpenEntries(nil, grown.Config.policy(), added.queues()...)
-	if err := r.appendAndWait(append(entries, recordEntry(&grown.Record))); err != nil {
+	if err := r.replace(ctx, t, grown, entries, mode); err != nil {
 		return fmt.Errorf("growing topic %q: %w", name, err)
 	}
-	r.publish(grown)
+	return nil
+}
+
+// withSettings returns a copy of a topic with other settings.
+func (r *Registry) withSettings(t *Topic, settings map[string]string) *Topic {
+	changed := &Topic{Record: t.Record, Config: r.defaults.resolve(settings)}
+	changed.Settings = settings
+	return changed
+}
+
+// replace appends the record of a changed topic together with some entries, and publishes the topic. Around that, it seeds
+// the groups in the partitions that appear, and closes or opens queues (invariants 6 and 7).
+func (r *Registry) replace(ctx context.Context, old, changed *Topic, entries []store.Entry, mode Mode) error {
+	var starts []int64 // of the partitions that appear
+	for _, q := range changed.queuesOf(old.Partitions(), changed.Partitions()) {
+		bounds, _ := r.store.Bounds(q) // all 0 for a queue that is yet to be made
+		starts = append(starts, bounds.LogStart)
+	}
+	seed := func() error {
+		if len(starts) == 0 {
+			return nil
+		}
+		return r.readers.Seed(ctx, changed, old.Partitions(), starts, mode)
+	}
+	if err := seed(); err != nil || mode == ValidateOnly {
+		return err
+	}
+
+	closing := old.queuesOf(changed.WritablePartitions, old.WritablePartitions)
+	r.store.CloseForWriting(closing...)
+	if err := r.appendAndWait(append(entries, recordEntry(&changed.Record))); err != nil {
+		r.store.OpenForWriting(closing...)
+		return err
+	}
+	r.store.OpenForWriting(changed.queuesOf(old.WritablePartitions, changed.WritablePartitions)...)
+	r.publish(changed)
+
+	// A group may have subscribed while the record was written.
+	if err := seed(); err != nil {
+		r.log.Error("groups that have just subscribed may skip the first records of new partitions",
+			"topic", changed.Name, "error", err)
+	}
 	return nil
 }
 
@@ -79,29 +122,42 @@ func (r *Registry) AlterSettings(
 	if err := change(settings); err != nil {
 		return fmt.Errorf("changing settings of topic %q: %w", name, err)
 	}
+	if err := r.applySettings(ctx, t, settings, mode); err != nil {
+		return fmt.Errorf("changing settings of topic %q: %w", name, err)
+	}
+	return nil
+}
+
+// applySettings checks the new settings of a topic, and stores them.
+func (r *Registry) applySettings(ctx context.Context, t *Topic, settings map[string]string, mode Mode) error {
+	isForced, err := takeForce(settings)
+	if err != nil || maps.Equal(settings, t.Settings) {
+		return err
+	}
 	for key, value := range settings {
 		if old, wasSet := t.Settings[key]; wasSet && old == value {
 			continue
 		}
 		if err := CheckSetting(key, value); err != nil {
-			return fmt.Errorf("changing settings of topic %q: %w", name, err)
+			return err
 		}
 	}
-	if mode == ValidateOnly || maps.Equal(settings, t.Settings) {
-		return nil
+
+	altered := r.withSettings(t, settings)
+	if err := cmp.Or(altered.setOpenPartitions(), altered.Config.checkTransit()); err != nil {
+		return err
+	}
+	if !isForced {
+		if err := r.checkClosingForReading(ctx, t, altered.ReadablePartitions); err != nil {
+			return err
+		}
 	}
 
-	altered := &Topic{Record: t.Record, Config: r.defaults.resolve(settings)}
-	altered.Settings = settings
 	var entries []store.Entry
 	if altered.Config.policy() != t.Config.policy() {
 		entries = store.AppendOpenEntries(nil, altered.Config.policy(), t.queues()...)
 	}
-	if err := r.appendAndWait(append(entries, recordEntry(&altered.Record))); err != nil {
-		return fmt.Errorf("changing settings of topic %q: %w", name, err)
-	}
-	r.publish(altered)
-	return nil
+	return r.replace(ctx, t, altered, entries, mode)
 }
 
 // UpdatePolicies gives all queues the policy that follows from their topic's configuration. The store keeps policies

@@ -1,8 +1,12 @@
 package topic
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/broker/store"
 )
@@ -24,6 +28,10 @@ type Config struct {
 	MaxCompactionLagMs int64
 	DeleteRetentionMs  int64
 	MinDirtyRatio      float64
+
+	ReadPartitions  int32 // as it is set; the topic's record has the numbers that are in effect
+	WritePartitions int32
+	TransitGroups   []string // sorted; none: it is no transit topic
 }
 
 // Defaults gives settings to topics that don't set them.
@@ -80,7 +88,40 @@ func (d Defaults) resolve(own map[string]string) Config {
 		MaxCompactionLagMs:   number(MaxCompactionLagMs),
 		DeleteRetentionMs:    number(DeleteRetentionMs),
 		MinDirtyRatio:        dirtyRatio,
+		ReadPartitions:       int32(number(ReadPartitions)),
+		WritePartitions:      int32(number(WritePartitions)),
+		TransitGroups:        parseGroups(value(TransitGroups)),
 	}
+}
+
+// parseGroups returns the names in a list, sorted and each of them once.
+func parseGroups(list string) []string {
+	var groups []string
+	for group := range strings.SplitSeq(list, ",") {
+		if group = strings.TrimSpace(group); group != "" {
+			groups = append(groups, group)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+// maxTransitGroups bounds the work for each partition of a transit topic.
+const maxTransitGroups = 100
+
+// IsTransit reports whether records are deleted when all TransitGroups have passed them.
+func (c Config) IsTransit() bool { return len(c.TransitGroups) > 0 && c.Delete }
+
+// checkTransit returns an error if the topic names transit groups, but can't be a transit topic.
+func (c Config) checkTransit() error {
+	if len(c.TransitGroups) > maxTransitGroups {
+		return fmt.Errorf("%s names %d groups, the limit is %d: %w",
+			TransitGroups, len(c.TransitGroups), maxTransitGroups, kerr.InvalidConfig)
+	}
+	if len(c.TransitGroups) > 0 && !c.Delete {
+		return fmt.Errorf("%s deletes records, so %s must include delete: %w", TransitGroups, CleanupPolicy, kerr.InvalidConfig)
+	}
+	return nil
 }
 
 // policy returns the part of the configuration that the store acts on.

@@ -125,6 +125,18 @@ func (r *Registry) checkSpec(s Spec, requested map[string]string) error {
 			return fmt.Errorf("topic %q: %w", s.Name, err)
 		}
 	}
+	if len(s.Settings) == 0 {
+		return nil
+	}
+
+	config := r.defaults.resolve(s.Settings)
+	if config.ReadPartitions != allOpen || config.WritePartitions != allOpen {
+		return fmt.Errorf("topic %q: all partitions of a new topic are open: set %s and %s afterwards: %w",
+			s.Name, WritePartitions, ReadPartitions, kerr.InvalidConfig)
+	}
+	if err := config.checkTransit(); err != nil {
+		return fmt.Errorf("topic %q: %w", s.Name, err)
+	}
 	return nil
 }
 

@@ -74,4 +74,4 @@ func (t *Topic) deletion() []store.Entry {
 }
 
 // isDeletedInOneAppend reports whether the append that deletes the topic also drops all its queues.
-func (r *Record) isDeletedInOneAppend() bool { return r.ReadablePartitions < maxEntriesPerAppend }
+func (r *Record) isDeletedInOneAppend() bool { return r.AllPartitions() < maxEntriesPerAppend }

@@ -16,6 +16,9 @@
 //     sees a change that is only half made. Methods that only read never wait for that.
 //  5. A change keeps fields that a later version has added to the topic's record. It also keeps settings that this
 //     version does not know, unless a client replaces or deletes them.
+//  6. Before a partition appears, because the topic grows or because it is opened for reading again, the groups that read
+//     the topic have a durable position in it. A crash in between leaves positions in partitions that nobody sees.
+//  7. When a change that closes partitions for writing has returned, all their records are durable, and no more follow.
 //
 // # Locks
 //

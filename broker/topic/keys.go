@@ -17,6 +17,21 @@ const (
 	MinCleanableDirtyRatio = "min.cleanable.dirty.ratio"
 )
 
+// The settings that Kafka does not have.
+const (
+	ReadPartitions  = "penstock.read.partitions"
+	WritePartitions = "penstock.write.partitions"
+	TransitGroups   = "penstock.transit.groups"
+
+	// Force is given beside ReadPartitions to close partitions that are not drained. It is not stored, and not in Keys.
+	Force = "penstock.force"
+	// Queues can only be read, and is not in Keys. Its value is that of [Record.FormatQueues].
+	Queues = "penstock.queues"
+)
+
+// allOpen is the value of ReadPartitions and WritePartitions that closes no partition.
+const allOpen = -1
+
 // Keys are all settings that a topic can have, sorted by name. Some have no effect on this broker. They are checked and
 // stored all the same, so that tools which set them work, and a topic can move to another broker with all its settings.
 var Keys = []Key{
@@ -205,6 +220,27 @@ var Keys = []Key{
 		min:       1,
 		max:       math.MaxInt32,
 		Doc:       "Kept for other brokers: there is one replica here.",
+	},
+	{
+		Name:    ReadPartitions,
+		Type:    Int,
+		Default: "-1",
+		min:     allOpen,
+		max:     MaxPartitions,
+		Doc:     "How many partitions clients see; -1: all. The others must be closed for writing and drained before. Not in Kafka.",
+	},
+	{
+		Name: TransitGroups,
+		Type: List,
+		Doc:  "Records are deleted as soon as all these groups are done with them. Not in Kafka.",
+	},
+	{
+		Name:    WritePartitions,
+		Type:    Int,
+		Default: "-1",
+		min:     allOpen,
+		max:     MaxPartitions,
+		Doc:     "How many partitions take records; -1: all that clients see. Not in Kafka.",
 	},
 	{
 		Name:      "preallocate",

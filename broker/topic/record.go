@@ -25,8 +25,8 @@ type Record struct {
 	Namespace          string // always empty so far
 	Name               string
 	PartitionRanges    []PartitionRange
-	ReadablePartitions int32 // how many partitions consumers see
-	WritablePartitions int32 // how many partitions producers see; always as many as consumers so far
+	ReadablePartitions int32 // how many partitions clients see; the others are closed for reading
+	WritablePartitions int32 // how many of those take records
 	Settings           map[string]string
 	CreateTimeMs       int64
 	IsDeleted          bool
@@ -34,7 +34,8 @@ type Record struct {
 	unknownFields []byte // fields that a later version has written, kept as they are
 }
 
-// PartitionRange is a range of partitions that were created together. Their queues have consecutive ids.
+// PartitionRange is a generation of a topic's partitions: those that were created together. Their queues have consecutive
+// ids.
 type PartitionRange struct {
 	FirstPartition int32
 	Count          int32

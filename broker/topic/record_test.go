@@ -31,7 +31,11 @@ func TestRecordBytes(t *testing.T) {
 	deleted := sampleRecord()
 	deleted.IsDeleted = true
 
-	for file, r := range map[string]*Record{"topic.bin": sampleRecord(), "deleted.bin": deleted} {
+	closed := sampleRecord()
+	closed.ReadablePartitions, closed.WritablePartitions = 5, 0
+	closed.Settings = map[string]string{ReadPartitions: "5", WritePartitions: "0"}
+
+	for file, r := range map[string]*Record{"topic.bin": sampleRecord(), "deleted.bin": deleted, "closed.bin": closed} {
 		payload := r.encode()
 		golden.Compare(t, file, payload)
 

@@ -34,6 +34,9 @@ type Store interface {
 	DropQueues(queues ...queue.ID) error
 	RetryFailedDrops() error
 	Policy(q queue.ID) (store.Policy, bool)
+	Bounds(q queue.ID) (store.Bounds, error)
+	CloseForWriting(queues ...queue.ID)
+	OpenForWriting(queues ...queue.ID)
 	Register(m store.StateMachine, p index.Prefix, kinds ...commitlog.Kind)
 }
 
@@ -44,12 +47,14 @@ type Registry struct {
 	log        *slog.Logger
 	defaults   Defaults
 	onDelete   func(*Topic)
+	readers    Readers
 	changeLock wait.Mutex // held while topics are changed, until the change is durable
 
 	mu                 sync.RWMutex
 	byName             map[string]*Topic
 	byID               map[ID]*Topic
 	nameByCollisionKey map[string]string
+	transitByID        map[ID]*Topic
 	partitions         int64 // of all topics
 	maxPartitions      int64
 	maxForUsers        int64
@@ -70,6 +75,8 @@ func New(s Store, defaults Defaults, log *slog.Logger, reg prometheus.Registerer
 		store:              s,
 		log:                log.With("component", "topic"),
 		defaults:           defaults,
+		readers:            noReaders{},
+		transitByID:        map[ID]*Topic{},
 		changeLock:         wait.NewMutex(),
 		byName:             map[string]*Topic{},
 		byID:               map[ID]*Topic{},
@@ -99,12 +106,19 @@ type forUserKey struct{}
 // ForUser returns the context for a change by somebody who is no super user.
 func ForUser(ctx context.Context) context.Context { return context.WithValue(ctx, forUserKey{}, true) }
 
-// Start must be called when the store has replayed the log. It finishes deletions that a crash interrupted.
+// IsForUser reports whether a context is from [ForUser].
+func IsForUser(ctx context.Context) bool { return ctx.Value(forUserKey{}) != nil }
+
+// Start must be called when the store has replayed the log, and before producers append. It closes queues for writing,
+// and finishes deletions that a crash interrupted.
 func (r *Registry) Start() {
 	r.mu.Lock()
 	r.started = true
 	queues := r.deletedQueues
 	r.deletedQueues = nil
+	for _, t := range r.byID {
+		r.store.CloseForWriting(t.closedQueues()...)
+	}
 	r.mu.Unlock()
 
 	r.dropQueues(queues)
@@ -132,6 +146,13 @@ func (r *Registry) All() []*Topic {
 
 	slices.SortFunc(topics, func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
 	return topics
+}
+
+// TransitTopics returns the transit topics, in any order.
+func (r *Registry) TransitTopics() []*Topic {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return slices.Collect(maps.Values(r.transitByID))
 }
 
 // Mode says whether a change is made or only checked.
@@ -165,7 +186,7 @@ func (r *Registry) checkPartitionLimits(ctx context.Context, added int64) error 
 		return fmt.Errorf("there are %d partitions and %d more would be above max.partitions=%d: %w",
 			r.partitions, added, r.maxPartitions, kerr.PolicyViolation)
 	}
-	if r.partitions+added > r.maxForUsers && ctx.Value(forUserKey{}) != nil {
+	if r.partitions+added > r.maxForUsers && IsForUser(ctx) {
 		return fmt.Errorf("with %d more partitions there would be more than max.partitions.for.users=%d, "+
 			"and only super users can add those: %w", added, r.maxForUsers, kerr.PolicyViolation)
 	}
@@ -216,7 +237,10 @@ func (r *Registry) insertLocked(t *Topic) {
 	r.removeLocked(t.ID)
 	r.byName[t.Name], r.byID[t.ID] = t, t
 	r.nameByCollisionKey[collisionKey(t.Name)] = t.Name
-	r.partitions += int64(t.Partitions())
+	r.partitions += int64(t.AllPartitions())
+	if t.Config.IsTransit() {
+		r.transitByID[t.ID] = t
+	}
 }
 
 // removeLocked removes a topic if it is there. The caller holds mu.
@@ -228,7 +252,8 @@ func (r *Registry) removeLocked(id ID) {
 	delete(r.byID, id)
 	delete(r.byName, t.Name)
 	delete(r.nameByCollisionKey, collisionKey(t.Name))
-	r.partitions -= int64(t.Partitions())
+	delete(r.transitByID, id)
+	r.partitions -= int64(t.AllPartitions())
 }
 
 // raiseNextQueueIDLocked makes sure that the next queue id is above all queue ids of a topic. The caller holds mu.

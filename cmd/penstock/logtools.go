@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,9 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -26,6 +29,7 @@ func logCommand() *cobra.Command {
 		Long: `Tools for the broker's data directory. The broker must be stopped: they refuse a directory that is in use.
 
   penstock log verify    reads everything and names what is damaged; changes nothing
+  penstock log topics    shows which queues hold each topic, what is closed, and what is in transit
   penstock log repair    takes damaged places out of the log, so that the broker starts again
   penstock log reindex   rebuilds the index from the log
   penstock log restored  has to be called after going back to a snapshot of the whole disk`,
@@ -45,6 +49,7 @@ func logCommand() *cobra.Command {
 
 	command.AddCommand(
 		verifyCommand(dataDir),
+		topicsCommand(dataDir),
 		repairCommand(dataDir),
 		reindexCommand(dataDir),
 		restoredCommand(dataDir),
@@ -75,6 +80,41 @@ something is damaged or missing.`,
 		Args: cobra.NoArgs,
 		RunE: tool.run,
 	}
+}
+
+func topicsCommand(dataDir *string) *cobra.Command {
+	tool := toolFunc(func(ctx context.Context, out io.Writer, log *slog.Logger) error {
+		topics, err := broker.Topics(ctx, *dataDir, log)
+		if err != nil {
+			return fmt.Errorf("reading the topics in %s: %w", *dataDir, err)
+		}
+		return printTopics(out, topics)
+	})
+	return &cobra.Command{
+		Use:   "topics",
+		Short: "Show which queues hold the partitions of each topic",
+		Long: `Prints a line for each generation of each topic: the partitions that were created together, their queues and their size.
+READ and WRITE say how many partitions of the topic are open. Like a start of the broker, it first recovers from a crash.`,
+		Args: cobra.NoArgs,
+		RunE: tool.run,
+	}
+}
+
+func printTopics(out io.Writer, topics []broker.StoredTopic) error {
+	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(table, "TOPIC\tGENERATION\tPARTITIONS\tQUEUES\tBYTES\tREAD\tWRITE\tTRANSIT GROUPS")
+	for _, t := range topics {
+		var groups []string
+		for _, group := range t.Config.TransitGroups {
+			groups = append(groups, fmt.Sprintf("%q", group)) // clients choose the names
+		}
+		for i, g := range t.PartitionRanges {
+			fmt.Fprintf(table, "%s\t%d\t%d-%d\t%d-%d\t%d\t%d\t%d\t%s\n", t.Name, i,
+				g.FirstPartition, g.FirstPartition+g.Count-1, g.FirstQueue, int64(g.FirstQueue)+int64(g.Count)-1, t.Bytes[i],
+				t.ReadablePartitions, t.WritablePartitions, cmp.Or(strings.Join(groups, ","), "-"))
+		}
+	}
+	return table.Flush()
 }
 
 func repairCommand(dataDir *string) *cobra.Command {

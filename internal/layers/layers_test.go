@@ -39,7 +39,7 @@ var within = map[string][]string{
 		"broker/compact",
 		"broker/store/datadir", "broker/store/relocation", "broker/store/snapshot", "broker/store/batches", "broker/store/repair",
 		"broker/store/backup", "broker/store/maintenance", "broker/store",
-		"broker/topic", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka", "broker",
+		"broker/topic", "broker/drain", "broker/group", "broker/txn", "broker/sharegroup", "broker/kafka", "broker",
 	},
 }
 

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"math/rand/v2"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -51,4 +52,28 @@ func (p *topicPartitioner) Partition(r *kgo.Record, partitions int) int {
 	const recordOverhead = 10
 	p.usedBytes += len(r.Value) + recordOverhead
 	return p.sticky % partitions
+}
+
+// OpenPartitions keeps records out of the partitions that the bundled broker has closed for writing. The metadata of a topic
+// does not tell them from the others. A nil pointer stands for a topic without any. It is used by one goroutine.
+type OpenPartitions struct {
+	count       int
+	partitioner kgo.TopicPartitioner
+}
+
+// NewOpenPartitions returns the open partitions of a topic with these settings.
+func NewOpenPartitions(settings map[string]string) *OpenPartitions {
+	count, err := strconv.Atoi(settings[WritePartitionsSetting])
+	if err != nil || count < 1 { // if all are closed, the broker refuses whichever is chosen
+		return nil
+	}
+	return &OpenPartitions{count, newPartitioner().ForTopic("")}
+}
+
+// Place gives a record an open partition, unless it has a partition already. Keys go where every client will put them once
+// the other partitions are closed for reading.
+func (o *OpenPartitions) Place(r *kgo.Record) {
+	if o != nil {
+		r.Partition = int32(o.partitioner.Partition(r, o.count))
+	}
 }

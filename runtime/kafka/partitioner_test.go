@@ -21,3 +21,22 @@ func TestRecordsWithoutAKeyGoToAllPartitionsInLongRuns(t *testing.T) {
 		t.Errorf("the records went to the partitions %v", runs)
 	}
 }
+
+func TestOpenPartitionsPlaceKeysAsASmallerTopicWould(t *testing.T) {
+	open := NewOpenPartitions(map[string]string{WritePartitionsSetting: "3"})
+	smaller := kgo.StickyKeyPartitioner(nil).ForTopic("t")
+
+	for key := range byte(100) {
+		record := &kgo.Record{Key: []byte{key}, Partition: ByKey}
+		open.Place(record)
+
+		if want := smaller.Partition(record, 3); int(record.Partition) != want {
+			t.Errorf("key %d is in partition %d, want %d", key, record.Partition, want)
+		}
+	}
+
+	named := &kgo.Record{Partition: 7}
+	if open.Place(named); named.Partition != 7 {
+		t.Errorf("a record for partition 7 went to %d", named.Partition)
+	}
+}

@@ -17,6 +17,12 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
+// Settings that only topics of the bundled broker have.
+const (
+	WritePartitionsSetting = "penstock.write.partitions"
+	TransitGroupsSetting   = "penstock.transit.groups"
+)
+
 // TopicRules are the settings of a topic by which its broker refuses records.
 //
 // A broker refuses a whole batch because of one record in it, and its answer does not say which one. So records are
@@ -26,6 +32,8 @@ type TopicRules struct {
 	NeedsKey      bool          // the topic is compacted
 	MaxAge        time.Duration // how far a timestamp may lie in the past; 0: any time
 	MaxAhead      time.Duration // how far a timestamp may lie in the future; 0: any time
+
+	Open *OpenPartitions
 }
 
 // Check returns an error if the broker would refuse the record now, or if the record needs a larger batch than
@@ -173,6 +181,7 @@ func newTopicRules(settings []kadm.Config) (*TopicRules, error) {
 	rules := &TopicRules{
 		MaxBatchBytes: int(numbers["max.message.bytes"]),
 		NeedsKey:      slices.Contains(SplitList(values["cleanup.policy"]), "compact"),
+		Open:          NewOpenPartitions(values),
 	}
 	if values["message.timestamp.type"] != "LogAppendTime" { // otherwise the broker replaces the timestamps
 		rules.MaxAge = timestampLimit(numbers["message.timestamp.before.max.ms"])

@@ -252,12 +252,8 @@ func (t *Task) readClusterOffsets(
 	ctx context.Context, positions map[connectapi.TopicPartition]groupPosition,
 ) (c clusterOffsets, err error) {
 	topics := map[string]bool{}
-	var epochs kadm.OffsetForLeaderEpochRequest
-	for tp, p := range positions {
+	for tp := range positions {
 		topics[tp.Topic] = true
-		if p.committedEpoch >= 0 {
-			epochs.Add(tp.Topic, tp.Partition, p.committedEpoch)
-		}
 	}
 	names := slices.Collect(maps.Keys(topics))
 
@@ -274,16 +270,35 @@ func (t *Task) readClusterOffsets(
 	if c.ends, err = admin.ListEndOffsets(ctx, names...); err != nil {
 		return c, err
 	}
+
+	var epochs kadm.OffsetForLeaderEpochRequest
+	for tp, p := range positions {
+		if p.committedEpoch >= 0 && !c.isHidden(tp) {
+			epochs.Add(tp.Topic, tp.Partition, p.committedEpoch)
+		}
+	}
 	if len(epochs) > 0 {
 		c.epochEnds, err = admin.OffsetForLeaderEpoch(ctx, epochs)
 	}
 	return c, err
 }
 
+// isHidden reports whether a topic exists without a partition. The bundled broker hides partitions that are closed for
+// reading, but a group's leader that has known them goes on assigning them.
+func (c *clusterOffsets) isHidden(tp connectapi.TopicPartition) bool {
+	topic := c.topics[tp.Topic]
+	return topic.Err == nil && len(topic.Partitions) > 0 && int(tp.Partition) >= len(topic.Partitions)
+}
+
 var errUnknownOffsets = errors.New("the cluster does not say where its log begins and ends")
 
 // complete adds what the cluster knows about a partition to its position.
 func (c *clusterOffsets) complete(tp connectapi.TopicPartition, p *groupPosition) error {
+	if c.isHidden(tp) { // it is read from the committed offset if it comes back
+		p.logStart, p.logEnd, p.epochEnd = p.committed, p.committed, -1
+		return nil
+	}
+
 	start, hasStart := c.starts.Lookup(tp.Topic, tp.Partition)
 	end, hasEnd := c.ends.Lookup(tp.Topic, tp.Partition)
 	if err := errors.Join(start.Err, end.Err); err != nil || !hasStart || !hasEnd {

@@ -170,6 +170,7 @@ func (t *Task) ensureTopicAndCheck(work context.Context, record *kgo.Record, now
 		t.lastTopic = usedTopic{record.Topic, rules, t.cfg.BatchLimits.Of(record.Topic)}
 	}
 
+	t.lastTopic.rules.Open.Place(record)
 	if err := t.lastTopic.rules.Check(record, t.lastTopic.maxBatchBytes, now); err != nil {
 		err = fmt.Errorf("producing the record with key %s: %w", shortened(record.Key), err)
 		return &rowError{policy.KafkaProduce, err}
@@ -291,6 +292,11 @@ func produceError(record *kgo.Record, err error) error {
 	case kafka.IsTopicRecreated(err):
 		return fmt.Errorf("topic %s was deleted, and perhaps created again, while the task wrote to it; "+
 			"the task has to start again, from its last committed position: %w", record.Topic, err)
+
+	case errors.Is(err, kerr.PolicyViolation):
+		return fmt.Errorf("producing to partition %d of topic %s, which may be closed for writing (%s). When the task has "+
+			"started again, it uses the open partitions for records that name none: %w",
+			record.Partition, record.Topic, kafka.WritePartitionsSetting, err)
 
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("producing a batch to topic %s: %w: its max.message.bytes was lowered meanwhile, "+

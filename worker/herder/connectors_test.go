@@ -66,7 +66,7 @@ func TestAnUpdateDoesNotBringBackADeletedConnector(t *testing.T) {
 
 	err := h.updateConfig(t.Context(), "c", func(config map[string]string) error {
 		config["a"] = "new"
-		return h.Delete(t.Context(), "c")
+		return h.deleteConnector(t.Context(), "c")
 	})
 
 	if _, exists := h.cfg.Configs.Get("c"); exists || errs.KindOf(err) != errs.NotFound {

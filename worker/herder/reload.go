@@ -101,7 +101,7 @@ func (h *Herder) StartReload(ctx context.Context, name string, request api.Reloa
 	}
 
 	if err := h.startLoader(ctx, r, signal); err != nil {
-		return api.ReloadInfo{}, errors.Join(blameRequest(err), h.Delete(context.WithoutCancel(ctx), r.loader()))
+		return api.ReloadInfo{}, errors.Join(blameRequest(err), h.deleteConnector(context.WithoutCancel(ctx), r.loader()))
 	}
 	h.log.Info("reload started", "connector", name, "id", r.id(), "topics", r.config["topics"], "source", r.source())
 

@@ -473,7 +473,7 @@ func (h *Herder) endReload(ctx context.Context, r reload, outcome api.ReloadStat
 	if _, err := h.awaitTasksEnded(ctx, r.loader()); err != nil {
 		return err
 	}
-	if err := h.Delete(ctx, r.loader()); err != nil {
+	if err := h.deleteConnector(ctx, r.loader()); err != nil {
 		return err
 	}
 	h.reloads.setInfo(r.sink, r.info(outcome))

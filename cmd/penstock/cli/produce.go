@@ -85,7 +85,9 @@ func (s *session) produceCommand() *cobra.Command {
 
 // produce writes the lines of stdin up to the first failure, and returns how many the broker has acknowledged.
 func (s *session) produce(ctx context.Context, p production) (int64, error) {
-	maxSize := s.maxRecordSize(ctx, p.topic)
+	config, _ := s.brokers.topicConfig(ctx, p.topic) // the user may lack the right to describe it
+	maxSize := maxRecordSize(config)
+	open := kafka.NewOpenPartitions(config)
 	producer, err := s.brokers.clients.Producer("produce", nil, append(s.brokers.login.options(),
 		kgo.ProducerBatchMaxBytes(int32(maxSize)), kgo.RecordDeliveryTimeout(max(s.timeout, time.Second)))...)
 	if err != nil {
@@ -106,12 +108,15 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 			fail(usageErrorf("line %d does not contain the --key-separator %q", number, p.keySeparator))
 			break
 		}
+		open.Place(record)
 		producer.Produce(ctx, record, func(_ *kgo.Record, err error) {
 			switch {
 			case err == nil:
 				written.Add(1)
 			case errors.Is(err, kerr.InvalidRecord) && p.keySeparator == "":
 				fail(fmt.Errorf("writing line %d: %w A compacted topic needs keys: see --key-separator", number, err))
+			case errors.Is(err, kerr.PolicyViolation):
+				fail(fmt.Errorf("writing line %d: %w The partition may be closed: see penstock topic describe", number, err))
 			default:
 				fail(fmt.Errorf("writing line %d: %w", number, err))
 			}
@@ -128,8 +133,7 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 }
 
 // maxRecordSize returns the max.message.bytes of a topic, within the limits of the producer.
-func (s *session) maxRecordSize(ctx context.Context, topic string) int {
-	config, _ := s.brokers.topicConfig(ctx, topic)
+func maxRecordSize(config map[string]string) int {
 	size, err := strconv.Atoi(config["max.message.bytes"])
 	if err != nil {
 		return defaultMaxRecordSize

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,12 +8,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (s *session) topicCommand() *cobra.Command {
-	describe := s.commandForTopics("describe TOPIC", "Show the partitions and settings of a topic", cobra.ExactArgs(1))
+	describe := s.commandForTopics("describe TOPIC", "Show the partitions, queues and settings of a topic", cobra.ExactArgs(1))
 	return parentCommand("topic", "Create, read and write topics",
 		s.withBrokers(&cobra.Command{Use: "list", Short: "List the topics", Args: cobra.NoArgs}, s.listTopics),
 		s.withBrokers(describe, s.describeTopic),
@@ -62,6 +60,7 @@ type describedTopic struct {
 	Name       string               `json:"name"`
 	Partitions []describedPartition `json:"partitions"`
 	Config     map[string]string    `json:"config"`
+	Queues     *describedQueues     `json:"queues,omitempty"`
 }
 
 type describedPartition struct {
@@ -101,11 +100,18 @@ func (s *session) describeTopic(ctx context.Context, args []string) error {
 		t.add(p.Partition, p.Start, p.End, p.Leader, p.Replicas, p.InSync)
 	}
 
+	if topic.Queues, err = s.describeQueues(ctx, topic); err != nil {
+		return err
+	}
+	if topic.Queues != nil {
+		t.footer = "\n" + topic.Queues.String()
+	}
+
 	settings := newTable("SETTING", "VALUE")
 	for _, key := range slices.Sorted(maps.Keys(topic.Config)) {
 		settings.add(key, topic.Config[key])
 	}
-	t.footer = "\n" + settings.String()
+	t.footer += "\n" + settings.String()
 	return s.print(topic, t)
 }
 
@@ -169,76 +175,6 @@ func parseTopicSettings(settings []string) (map[string]*string, error) {
 		config[key] = &value
 	}
 	return config, nil
-}
-
-func (s *session) alterTopicCommand() *cobra.Command {
-	command := s.commandForTopics("alter TOPIC...", "Change the settings of topics, or add partitions", cobra.MinimumNArgs(1))
-	command.Example = "  penstock topic alter orders --config retention.ms=86400000 --delete-config max.message.bytes"
-	partitions := command.Flags().Int32("partitions", 0, "new number of partitions; it can only grow")
-	settings := command.Flags().StringArray("config", nil, "a setting of the topic as `key=value`; may be repeated")
-	deleted := command.Flags().StringArray("delete-config", nil, "a `key` that gets its default back; may be repeated")
-	command.MarkFlagsOneRequired("partitions", "config", "delete-config")
-	s.addYesFlag(command)
-
-	return s.withBrokers(command, func(ctx context.Context, names []string) error {
-		if command.Flags().Changed("partitions") && *partitions < 1 {
-			return usageErrorf("--partitions must be at least 1, not %d", *partitions)
-		}
-		config, err := parseTopicSettings(*settings)
-		if err != nil {
-			return err
-		}
-		var changes []kadm.AlterConfig
-		for key, value := range config {
-			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value})
-		}
-		for _, key := range *deleted {
-			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
-		}
-
-		s.warnOfStoredSettings(ctx, names[0], config)
-		deed := "alter " + strings.Join(names, ", ") + " at " + s.target.Brokers
-		if *partitions > 0 {
-			s.notef("warning: more partitions move keys. A new record can overtake an old one with the same key, and an " +
-				"Elasticsearch sink then needs penstock connector reload --from-snapshot. Restart the topic's source before " +
-				"that, since it notices new partitions only after minutes")
-		}
-		if err := s.confirm(ctx, deed); err != nil {
-			return err
-		}
-		return s.changeEach(names, "altered", func(name string) error {
-			return s.alterTopic(ctx, name, changes, int(*partitions))
-		})
-	})
-}
-
-// alterTopic changes the settings of a topic, and then the number of its partitions unless that is 0.
-func (s *session) alterTopic(ctx context.Context, name string, changes []kadm.AlterConfig, partitions int) error {
-	detail, err := s.brokers.topic(ctx, name)
-	if err != nil {
-		return err
-	}
-	if partitions > 0 && partitions < len(detail.Partitions) {
-		return exitErrorf(exitRefused, "it has %d partitions, and none can be removed", len(detail.Partitions))
-	}
-
-	if len(changes) > 0 {
-		answers, err := s.brokers.AlterTopicConfigs(ctx, changes, name)
-		for _, answer := range answers {
-			err = cmp.Or(err, explained(answer.Err, answer.ErrMessage))
-		}
-		if err != nil {
-			return fmt.Errorf("changing its settings: %w", err)
-		}
-	}
-
-	if partitions > len(detail.Partitions) {
-		answers, err := s.brokers.UpdatePartitions(ctx, partitions, name)
-		if err = cmp.Or(err, explained(answers[name].Err, answers[name].ErrMessage)); err != nil {
-			return fmt.Errorf("adding partitions: %w", err)
-		}
-	}
-	return nil
 }
 
 func (s *session) deleteTopicCommand() *cobra.Command {

@@ -207,6 +207,10 @@ func main() {
 		return
 	}
 
+	if os.Args[1] == "follow" {
+		log.Fatal(follow(os.Args[2], os.Args[3], os.Args[4], os.Args[5]))
+	}
+
 	servers := strings.Split(os.Args[1], ",")
 	n, err := strconv.Atoi(os.Args[2])
 	if err != nil {

@@ -1,0 +1,14 @@
+// Package drain acts on how far groups have read topics. It keeps nothing on disk, and knows groups only through the
+// interface Groups.
+//
+// Check says whether partitions are drained, so that they can be closed for reading (check.go). Transit deletes the
+// records of transit topics that all their groups have passed (transit.go).
+//
+// # Invariants
+//
+//  1. A group without a position in a partition has read nothing of it. The same holds for a position beyond the
+//     partition's end, which can't come from reading.
+//  2. Transit deletes nothing at or above the last stable offset, so no record of an open transaction.
+//  3. Transit never keeps retention from deleting records. It reports those that a group has missed.
+//  4. The store's retention hold also stops Transit, whether or not the topic names the group that has it.
+package drain
