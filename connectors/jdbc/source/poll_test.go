@@ -335,7 +335,7 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 			}
 		}
 		restart := map[sqldb.Dialect]string{
-			sqldb.PostgreSQL: "TRUNCATE events RESTART IDENTITY", sqldb.SQLite: "DELETE FROM events",
+			sqldb.PostgreSQL: "TRUNCATE events RESTART IDENTITY", sqldb.SQLite: "DELETE FROM events; DELETE FROM sqlite_sequence",
 			sqldb.MySQL: "TRUNCATE events", sqldb.MariaDB: "TRUNCATE events",
 		}
 		db.exec(restart[db.Dialect], insert)
