@@ -50,6 +50,12 @@ func (s *server) stop() {
 	}
 }
 
+// kill ends the process at once and waits for it.
+func (s *server) kill() {
+	_ = s.cmd.Process.Kill()
+	_ = s.cmd.Wait()
+}
+
 // armSet holds the arms in the order in which they run.
 type armSet struct{ list []*arm }
 
@@ -189,22 +195,29 @@ func sharedKafka() func() (*server, error) {
 		if s != nil {
 			return s, nil
 		}
-		lib := filepath.Join(testenv.Cache(), "kafka", "lib")
-		if _, err := os.Stat(lib); err != nil {
-			//nolint:staticcheck // Apache is a proper noun.
-			return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib)
-		}
 
-		dir, port := testenv.TempDir("pskafka"), freePortPair()
-		started, err := spawn(dir, "127.0.0.1:"+strconv.Itoa(port),
-			[]string{"KAFKA_EXTRA=log.segment.delete.delay.ms=100\nlog.cleaner.enable=false"},
-			"bash", filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-broker.sh"), lib, dir, strconv.Itoa(port))
-		if err == nil {
-			started, err = started.waitReady(120 * time.Second)
-		}
-		s = started
+		var err error
+		s, err = startKafkaIn(testenv.TempDir("pskafka"))
 		return s, err
 	}
+}
+
+// startKafkaIn starts Kafka with its data in dir, and with further environment variables.
+func startKafkaIn(dir string, env ...string) (*server, error) {
+	lib := filepath.Join(testenv.Cache(), "kafka", "lib")
+	if _, err := os.Stat(lib); err != nil {
+		//nolint:staticcheck // Apache is a proper noun.
+		return nil, fmt.Errorf("Apache Kafka is not in %s: run make deps", lib)
+	}
+
+	port := strconv.Itoa(freePortPair())
+	env = append(env, "KAFKA_EXTRA=log.segment.delete.delay.ms=100\nlog.cleaner.enable=false")
+	script := filepath.Join(testenv.Root(), "internal/testenv/parts/kafka/start-broker.sh")
+	s, err := spawn(dir, "127.0.0.1:"+port, env, "bash", script, lib, dir, port)
+	if err != nil {
+		return nil, err
+	}
+	return s.waitReady(120 * time.Second)
 }
 
 // freePortPair returns the first of two consecutive free ports. Kafka's controller uses the second.

@@ -1,5 +1,6 @@
 // Command broker compares the bundled broker with Apache Kafka on the same machine and with the same clients. It
-// measures throughput, broker CPU time per record, latency from produce to consume, memory and startup time.
+// measures throughput, broker CPU time per record, latency from produce to consume, memory and startup time, and how
+// these change with the number of queues.
 //
 // Each system under test is called an arm. The arms take turns in every round, and the medians over the rounds are
 // printed. Penstock runs twice per round; the difference between the two runs (the A/A control) shows the noise.
@@ -24,6 +25,8 @@ type options struct {
 	window        time.Duration // how long a run is measured after its warm-up
 	sectionFilter string
 	titleFilter   string
+	queueCounts   string // separated by commas
+	plotFile      string
 }
 
 // includesSection reports whether the -only flag selects the named section.
@@ -36,7 +39,9 @@ func main() {
 	flag.IntVar(&opts.rounds, "rounds", 3, "rounds a line; medians are printed")
 	flag.DurationVar(&opts.window, "window", 2500*time.Millisecond, "how long each run is measured")
 	flag.StringVar(&opts.sectionFilter, "only", "",
-		"only sections whose name contains this: produce, client, consume, latency, start")
+		"only sections whose name contains this: produce, client, consume, latency, start, queues")
+	flag.StringVar(&opts.queueCounts, "queues", "10,1000,10000,100000,1000000", "the numbers of queues in section queues")
+	flag.StringVar(&opts.plotFile, "plot", "", "write the plot of section queues into this SVG file")
 	flag.StringVar(&opts.titleFilter, "lines", "", "only lines of throughput whose title contains this")
 	floor := flag.String("floor", "", "internal: be the floor, listening at this address")
 	armFilter := flag.String("arms", "", "only arms whose name contains this, to profile one")
@@ -73,6 +78,7 @@ func run(opts options, armFilter string) error {
 		{"consume", benchConsume},
 		{"latency", benchLatency},
 		{"start", benchStart},
+		{"queues", benchQueues},
 	} {
 		if !opts.includesSection(section.name) {
 			continue

@@ -37,6 +37,9 @@ const (
 	batchCRCPos             = 17
 	batchCRCEnd             = 21 // The checksum covers the bytes from here on.
 	batchLastOffsetDeltaPos = 23
+	batchProducerIDPos      = 43
+	batchProducerEpochPos   = 51
+	batchSequencePos        = 53
 	batchHeaderSize         = 61
 )
 
@@ -100,12 +103,17 @@ func nextTopicName() string { return fmt.Sprintf("bench-%d", topicCount.Add(1)) 
 // encodeBatch returns a record batch of about batchBytes, and the number of its records.
 func encodeBatch(size int) ([]byte, int) {
 	const headroom = 200 // bytes left for the batch and request headers
+	const recordOverhead = 9
 
-	value := randomBytes(size)
+	n := (batchBytes - headroom) / (size + recordOverhead)
+	return batchOf(randomBytes(size), n), n
+}
+
+// batchOf returns a record batch of n records with the same value.
+func batchOf(value []byte, n int) []byte {
 	var records []byte
-	n := 0
-	for ; len(records) < batchBytes-size-headroom; n++ {
-		r := kmsg.Record{OffsetDelta: int32(n), Value: value}
+	for i := range n {
+		r := kmsg.Record{OffsetDelta: int32(i), Value: value}
 
 		// The length excludes the length field, which takes one byte here because it is still 0.
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
@@ -128,8 +136,14 @@ func encodeBatch(size int) ([]byte, int) {
 
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[batchLengthPos:], uint32(len(raw)-batchLengthEnd))
-	binary.BigEndian.PutUint32(raw[batchCRCPos:], crc32.Checksum(raw[batchCRCEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	return raw, n
+	setChecksum(raw)
+	return raw
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func setChecksum(batch []byte) {
+	binary.BigEndian.PutUint32(batch[batchCRCPos:], crc32.Checksum(batch[batchCRCEnd:], castagnoli))
 }
 
 // randomBytes returns incompressible bytes from a fixed seed.
@@ -171,9 +185,8 @@ func rawProduce(a *arm, size int, partitions int32, producers int, window time.D
 	batch, n := encodeBatch(size)
 	reqs := produceRequests(name, partitions, batch)
 
-	return runLoad(a, producers, window, n, func(i int) []byte { return reqs[i%len(reqs)] }, func(r *bufio.Reader) error {
-		return readProduceResponse(r)
-	})
+	request := func(conn, i int) []byte { return reqs[(conn+i)%len(reqs)] }
+	return runLoad(a, producers, window, n, request, readProduceResponse)
 }
 
 // readProduceResponse reads one produce response and returns the first error in it.
@@ -215,7 +228,7 @@ func readFrame(r *bufio.Reader) ([]byte, error) {
 // warm-up.
 func runLoad(
 	a *arm, conns int, window time.Duration, recordsPerResponse int,
-	request func(i int) []byte, readResponse func(*bufio.Reader) error,
+	request func(conn, i int) []byte, readResponse func(*bufio.Reader) error,
 ) (sample, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -237,13 +250,13 @@ func runLoad(
 		}
 
 		wg.Go(func() {
-			for j := i; ; j++ {
+			for j := 0; ; j++ {
 				select {
 				case <-tokens:
 				case <-ctx.Done():
 					return
 				}
-				if _, err := conn.Write(request(j)); err != nil {
+				if _, err := conn.Write(request(i, j)); err != nil {
 					errs <- err
 					return
 				}
@@ -312,7 +325,7 @@ func floorLoad(a *arm, conns, size int, window time.Duration) (sample, error) {
 
 	_, n := encodeBatch(size)
 
-	return runLoad(a, conns, window, n, func(int) []byte { return block }, func(r *bufio.Reader) error {
+	return runLoad(a, conns, window, n, func(_, _ int) []byte { return block }, func(r *bufio.Reader) error {
 		b, err := r.ReadByte()
 		if err == nil && b != floorAck {
 			err = errors.New("the floor answered something else")

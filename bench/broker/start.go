@@ -66,8 +66,7 @@ func benchStart(_ options, _ *armSet) error {
 			if _, err := fillTopic(a, topic, 3, 1000); err != nil {
 				return err
 			}
-			_ = s.cmd.Process.Kill()
-			_ = s.cmd.Wait()
+			s.kill()
 
 		case "deleted index":
 			fmt.Printf("  ready with the index deleted and a cold disk: %.1f s, %.1f s of CPU, resident %.0f MB\n",

@@ -25,17 +25,22 @@ func CPU(pid int) time.Duration {
 }
 
 // ResidentMB returns the resident memory of a process, including the pages that it shares with others.
-func ResidentMB(pid int) (float64, error) {
+func ResidentMB(pid int) (float64, error) { return statusMB(pid, "VmRSS") }
+
+// PeakResidentMB returns the most resident memory that a process has had.
+func PeakResidentMB(pid int) (float64, error) { return statusMB(pid, "VmHWM") }
+
+func statusMB(pid int, field string) (float64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
 
 	for l := range strings.SplitSeq(string(b), "\n") {
-		if rest, ok := strings.CutPrefix(l, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(l, field+":"); ok {
 			kb, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 64)
 			return kb / 1024, err
 		}
 	}
-	return 0, fmt.Errorf("no VmRSS of process %d", pid)
+	return 0, fmt.Errorf("no %s of process %d", field, pid)
 }
