@@ -71,7 +71,8 @@ func (r *requestReader) next() ([]byte, error) {
 	key := kmsg.Key(binary.BigEndian.Uint16(keyBytes))
 	if limit := maxRequestBytes(key); size > limit {
 		r.conn.server.metrics.refuse(refusedSize)
-		return nil, fmt.Errorf("reading a request: a %s of %d bytes, the limit is %d", describeKey(key), size, limit)
+		return nil, fmt.Errorf("reading a request: a %s of %d bytes, the limit is %d: ask for less at once",
+			describeKey(key), size, limit)
 	}
 
 	err = r.whilePaused(func() error {

@@ -176,7 +176,7 @@ func (r *Registry) lockChanges(ctx context.Context) error {
 // checkPartitionLimits returns an error if a request can't create that many partitions.
 func (r *Registry) checkPartitionLimits(ctx context.Context, added int64) error {
 	if added > MaxNewPartitions {
-		return fmt.Errorf("the request asks for %d new partitions, the limit is %d at once: %w",
+		return fmt.Errorf("the request asks for %d new partitions, the limit is %d at once; ask in steps: %w",
 			added, MaxNewPartitions, kerr.PolicyViolation)
 	}
 
