@@ -25,6 +25,9 @@ type Checkpoint struct {
 	SnapshotEnd   int64
 	SnapshotBytes int64
 
+	// UsagePosition is the position up to which the usage of segments counts the batches of the main log.
+	UsagePosition int64
+
 	Format   uint64
 	Machines map[Prefix]uint8 // version of the keys and values of each state machine
 }
@@ -48,7 +51,7 @@ func AppendCheckpoint(b []byte, c *Checkpoint) []byte {
 	for _, prefix := range slices.Sorted(maps.Keys(c.Machines)) {
 		b = append(b, byte(prefix), c.Machines[prefix])
 	}
-	return b
+	return binary.AppendUvarint(b, uint64(c.UsagePosition))
 }
 
 // DecodeCheckpoint decodes a checkpoint.
@@ -69,6 +72,11 @@ func DecodeCheckpoint(value []byte) (Checkpoint, error) {
 	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
 		prefix := Prefix(d.byte())
 		c.Machines[prefix] = d.byte()
+	}
+
+	c.UsagePosition = c.Position // earlier versions deferred nothing, and their checkpoints end here
+	if len(d.b) > 0 {
+		c.UsagePosition = int64(d.uvarint())
 	}
 	return c, d.finish("the checkpoint")
 }

@@ -73,6 +73,10 @@ func Open(o Options) (*DB, error) {
 	return db, nil
 }
 
+// flushesPerCompaction is after how many overlapping flushes Pebble merges their files into the older ones. With many
+// queues each flush overlaps nearly all older files, so that each merge writes them anew.
+const flushesPerCompaction = 8
+
 func pebbleOptions(o *Options, logger *pebbleLogger, disk *diskState) *pebble.Options {
 	options := &pebble.Options{
 		FS:                          vfs.OnDiskFull(slowFS{o.FS, disk}, disk.outOfSpace),
@@ -80,8 +84,8 @@ func pebbleOptions(o *Options, logger *pebbleLogger, disk *diskState) *pebble.Op
 		DisableWAL:                  true, // the commit log is the log
 		MemTableSize:                uint64(o.MemTableBytes),
 		MemTableStopWritesThreshold: 3,
-		CacheSize:                   o.CacheBytes,
-		L0CompactionThreshold:       2,
+		CacheSize:                   o.CacheBytes + 2*int64(o.MemTableBytes), // Pebble takes memtables out of it
+		L0CompactionThreshold:       flushesPerCompaction,
 		L0StopWritesThreshold:       1000,
 		MaxOpenFiles:                512,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },

@@ -46,7 +46,7 @@ func TestGolden(t *testing.T) {
 	}
 	cp := Checkpoint{
 		LogUUID: [16]byte{1, 2, 3}, History: 1, Position: 1 << 28, Epoch: 7, Time: 1_700_000_000_000, Closed: true, Format: Format, Cold: 1 << 20,
-		Snapshot: 1 << 27, SnapshotEnd: 1<<27 + 4096, SnapshotBytes: 2000,
+		Snapshot: 1 << 27, SnapshotEnd: 1<<27 + 4096, SnapshotBytes: 2000, UsagePosition: 1<<28 - 100,
 		Machines: map[Prefix]uint8{PrefixTopic: 1, PrefixGroup: 3},
 	}
 	e := Entry{Last: 1000, Base: 990, Position: 1 << 28, Size: 4321, MaxTime: 1_700_000_000_000, Count: 11}
@@ -102,6 +102,17 @@ func TestGolden(t *testing.T) {
 	}
 	if got, err := DecodeEpochStart(AppendEpochStart(nil, 300)); err != nil || got != 300 {
 		t.Error(got, err)
+	}
+}
+
+func TestCheckpointOfAnEarlierVersionHasDeferredNothing(t *testing.T) {
+	earlier, _ := hex.DecodeString(
+		"0103010203000000000000000000000000000180808080010780a0abfef962018080408080804080a08040d00f0267036d01")
+
+	c, err := DecodeCheckpoint(earlier)
+
+	if err != nil || c.Position != 1<<28 || c.UsagePosition != c.Position {
+		t.Errorf("got %+v, %v", c, err)
 	}
 }
 
@@ -263,7 +274,7 @@ func TestCompactionWithoutSpaceIsNotReported(t *testing.T) {
 	}
 	defer db.Close()
 
-	for i := range 2 { // two files with the same key are compacted
+	for i := range flushesPerCompaction { // so many files with the same key are compacted
 		b := db.NewBatch()
 		if err := errors.Join(b.Set([]byte("key"), []byte{byte(i)}), db.Commit(b), db.Flush(t.Context())); err != nil {
 			t.Fatal(err)

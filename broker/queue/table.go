@@ -1,6 +1,9 @@
 package queue
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // Policy holds the settings of a topic that the store needs for its queues.
 type Policy struct {
@@ -25,6 +28,11 @@ type State struct {
 	CompactedTo   int64 // compaction has been through everything below this offset
 	Epoch         int32 // leader epoch
 	HasAborts     bool  // there were aborted transactions
+
+	IsHeadDeferred bool // the index has an older state, which does not count the newest batches
+
+	isInUse bool // false in a free slot of the table
+	id      ID
 
 	policy   uint32 // index in Table.policies
 	dropping bool
@@ -66,7 +74,7 @@ func (t *Table) Put(q ID, s State, p Policy) {
 	if !ok {
 		slot = t.newSlot()
 	}
-	s.policy = t.indexOfPolicy(p)
+	s.id, s.isInUse, s.policy = q, true, t.indexOfPolicy(p)
 	*t.at(slot) = s
 	t.slots[q] = slot
 }
@@ -195,16 +203,37 @@ func (t *Table) Remove(q ID) {
 	t.freeSlots = append(t.freeSlots, slot)
 }
 
-// IDs returns all queues in no particular order.
-func (t *Table) IDs() []ID {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
+// IDs returns all queues in ascending order.
+func (t *Table) IDs() []ID { return t.Select(func(ID, *State, *Policy) bool { return true }) }
 
-	ids := make([]ID, 0, len(t.slots))
-	for q := range t.slots {
-		ids = append(ids, q)
-	}
+// Select returns the queues for which isWanted is true, in ascending order. It takes some milliseconds for a million
+// queues. isWanted must be quick, and must neither change its arguments nor use the table.
+func (t *Table) Select(isWanted func(ID, *State, *Policy) bool) []ID {
+	var ids []ID
+	t.each(func(s *State) {
+		if isWanted(s.id, s, &t.policies[s.policy]) {
+			ids = append(ids, s.id)
+		}
+	})
+	slices.Sort(ids)
 	return ids
+}
+
+// each calls f for each queue. It holds the lock for one slab at a time, so that appends go on.
+func (t *Table) each(f func(*State)) {
+	t.mu.RLock()
+	slabs := t.slabs
+	t.mu.RUnlock()
+
+	for _, slab := range slabs {
+		t.mu.RLock()
+		for i := range slab {
+			if slab[i].isInUse {
+				f(&slab[i])
+			}
+		}
+		t.mu.RUnlock()
+	}
 }
 
 // Len returns the number of queues.
@@ -216,11 +245,7 @@ func (t *Table) Len() int {
 
 // Bytes returns the size of all batches in all queues.
 func (t *Table) Bytes() (n int64) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	for _, slot := range t.slots {
-		n += t.at(slot).Bytes
-	}
+	t.each(func(s *State) { n += s.Bytes })
 	return n
 }
 

@@ -37,10 +37,13 @@ type applier struct {
 	frames     int
 	checkpoint index.Checkpoint
 	queues     map[queue.ID]*queueChange
+	changes    []*queueChange // the values of queues, which are much faster to walk than a map that was large once
 	producers  map[producerKey]queue.Producer
+	dropped    droppedQueues
 
 	openTransactions map[queue.ID]queue.OpenSet // of queues that have one
 	snapshotBegin    snapshotBegin
+	deferred         deferredHeads
 	isRebuilding     bool // no checkpoint is written yet, since the index is not complete
 
 	// Memory that is used again.
@@ -54,10 +57,11 @@ type applier struct {
 // queueChange is the state of a queue as of the frames applied. The queue table gets it when the index has it
 // (invariant 2).
 type queueChange struct {
+	id         queue.ID
 	state      queue.State
 	policy     Policy
 	visibleEnd int64 // the high watermark that readers still see
-	addedBytes int64 // of record batches
+	addedBytes int64 // of record batches; they alone do not make the queue modified, see deferred.go
 
 	isModified bool // the state or the policy must be written
 	isTrimmed  bool // the log start has moved
@@ -121,15 +125,18 @@ func (a *applier) change(q queue.ID) *queueChange {
 }
 
 func (a *applier) beginChange(q queue.ID, state queue.State, p Policy) *queueChange {
-	var c *queueChange
-	if n := len(a.spareChanges); n > 0 {
-		c = a.spareChanges[n-1]
-		a.spareChanges = a.spareChanges[:n-1]
-	} else {
-		c = new(queueChange)
+	c := a.queues[q] // that of a dropped queue with the same id
+	if c == nil {
+		if n := len(a.spareChanges); n > 0 {
+			c = a.spareChanges[n-1]
+			a.spareChanges = a.spareChanges[:n-1]
+		} else {
+			c = new(queueChange)
+		}
+		a.queues[q] = c
+		a.changes = append(a.changes, c)
 	}
-	*c = queueChange{state: state, policy: p, visibleEnd: state.HighWatermark}
-	a.queues[q] = c
+	*c = queueChange{id: q, state: state, policy: p, visibleEnd: state.HighWatermark}
 	return c
 }
 
@@ -183,6 +190,7 @@ func (a *applier) applyRecordBatch(f commitlog.Frame) error {
 
 	if epoch := b.LeaderEpoch(); epoch > state.Epoch {
 		state.Epoch = epoch
+		c.isModified = true
 		a.value = index.AppendEpochStart(a.value[:0], base)
 		if err := a.indexBatch().Set(index.EpochKey(uint32(q), epoch), a.value); err != nil {
 			return err
@@ -193,11 +201,14 @@ func (a *applier) applyRecordBatch(f commitlog.Frame) error {
 	}
 	state.HighWatermark = last + 1
 	c.addedBytes += int64(len(b))
+	a.deferred.entries++
 
 	if b.Transactional() {
+		hadAborts := state.HasAborts
 		if err := a.applyTransactionalBatch(q, state, b); err != nil {
 			return err
 		}
+		c.isModified = c.isModified || state.HasAborts != hadAborts
 	}
 	return a.addEntry(q, c, &index.Entry{
 		Last:     last,
@@ -212,7 +223,6 @@ func (a *applier) applyRecordBatch(f commitlog.Frame) error {
 // addEntry makes the index name a batch.
 func (a *applier) addEntry(q queue.ID, c *queueChange, e *index.Entry) error {
 	c.state.Bytes += int64(e.Size)
-	c.isModified = true
 	if err := a.store.usage.Add(q, e); err != nil {
 		return err
 	}
@@ -220,6 +230,10 @@ func (a *applier) addEntry(q queue.ID, c *queueChange, e *index.Entry) error {
 	a.key = index.AppendBatchKey(a.key[:0], uint32(q), e.Last)
 	return a.indexBatch().Set(a.key, a.value)
 }
+
+// maxSingleDeletes is up to how many entries are deleted one by one. After each deletion of a range, Pebble sorts all
+// that are in its memtable for the next reader. So these must be rare, even if a million queues are trimmed.
+const maxSingleDeletes = 256
 
 // removeEntries makes the index forget the batches of a queue whose last offset is at least first and below end. It
 // does not see entries that were added since the last commit.
@@ -229,11 +243,15 @@ func (a *applier) removeEntries(q queue.ID, c *queueChange, first, end int64) er
 	if err != nil {
 		return err
 	}
+	removed := 0
 	for ok := it.First(); ok; ok = it.Next() {
 		_, last := index.BatchLast(it.Key())
 		e, err := index.DecodeEntry(last, it.Value())
 		if err == nil {
 			err = a.store.usage.Remove(q, &e)
+		}
+		if removed++; err == nil && removed <= maxSingleDeletes {
+			err = a.indexBatch().Delete(it.Key())
 		}
 		if err != nil {
 			return errors.Join(err, it.Close())
@@ -245,6 +263,9 @@ func (a *applier) removeEntries(q queue.ID, c *queueChange, first, end int64) er
 	}
 
 	c.isModified = true
+	if removed <= maxSingleDeletes {
+		return nil
+	}
 	return a.indexBatch().DeleteRange(from, to)
 }
 
@@ -256,15 +277,22 @@ func (a *applier) noteApplied(position int64) { a.checkpoint.Position = position
 // (invariant 2).
 func (a *applier) commit() error {
 	b := a.indexBatch()
+	if err := a.removeDroppedQueues(); err != nil {
+		return err
+	}
+	a.addDueHeads()
 	if err := a.writeQueues(b); err != nil {
 		return err
 	}
 	if err := a.writeProducers(b); err != nil {
 		return err
 	}
-	if err := a.store.usage.WriteTo(b); err != nil {
-		return err
+	if a.isUsageDue() {
+		if err := a.writeUsage(b); err != nil {
+			return err
+		}
 	}
+	a.store.usage.Publish()
 	if !a.isRebuilding {
 		a.value = index.AppendCheckpoint(a.value[:0], &a.checkpoint)
 		if err := b.Set(index.CheckpointKey(), a.value); err != nil {
@@ -282,13 +310,13 @@ func (a *applier) commit() error {
 }
 
 func (a *applier) writeQueues(b *index.Batch) error {
-	for q, c := range a.queues {
+	for _, c := range a.changes {
 		if c.isDropped || !c.isModified {
 			continue
 		}
 		head := encodeHead(&c.state, c.policy)
 		a.value = index.AppendHead(a.value[:0], &head)
-		if err := b.Set(index.HeadKey(uint32(q)), a.value); err != nil {
+		if err := b.Set(index.HeadKey(uint32(c.id)), a.value); err != nil {
 			return err
 		}
 	}
@@ -320,13 +348,14 @@ func (a *applier) publish() {
 
 	waiters := a.store.waiters
 	waiters.mu.Lock() // a reader that begins to wait sees each end either before or after, and counts no byte twice
-	for q, c := range a.queues {
+	for _, c := range a.changes {
+		q := c.id
 		delete(a.queues, q)
 		switch {
 		case c.isDropped:
 			a.store.queues.Remove(q)
 			waiters.wakeAll(q)
-		case c.isModified:
+		case c.isModified || c.addedBytes > 0:
 			a.publishQueue(q, c)
 			if c.isTrimmed {
 				waiters.wakeAll(q)
@@ -334,6 +363,7 @@ func (a *applier) publish() {
 		}
 		a.spareChanges = append(a.spareChanges, c)
 	}
+	a.changes = a.changes[:0]
 	waiters.countAdvances(a.advances, a.advancedBytes)
 	waiters.countStable(a.store.batches, a.stableMoves)
 	waiters.mu.Unlock()
@@ -350,6 +380,7 @@ func (a *applier) publishQueue(q queue.ID, c *queueChange) {
 		state.LogStart, state.HighWatermark, state.NextOffset = c.state.LogStart, c.state.HighWatermark, next
 		state.Bytes, state.MaxTime, state.MaxTimeOffset = c.state.Bytes, c.state.MaxTime, c.state.MaxTimeOffset
 		state.HasAborts, state.CompactedTo, state.Epoch = c.state.HasAborts, c.state.CompactedTo, c.state.Epoch
+		state.IsHeadDeferred = !c.isModified
 	})
 	if newStable > oldStable {
 		a.stableMoves = append(a.stableMoves, stableMove{q, oldStable, newStable})

@@ -39,11 +39,22 @@ func (a *applier) openQueue(q queue.ID, p Policy) error {
 		return nil
 	}
 
+	if err := a.removeDroppedQueues(); err != nil { // one of them may have the same id
+		return err
+	}
 	state := queue.State{MaxTime: -1, MaxTimeOffset: -1}
 	a.store.queues.Put(q, state, p) // before the commit, which only changes queues that are in the table
 	a.beginChange(q, state, p).isModified = true
 	a.value = index.AppendEpochStart(a.value[:0], 0)
 	return a.indexBatch().Set(index.EpochKey(uint32(q), 0), a.value)
+}
+
+// droppedQueues are queues with successive ids whose keys are still to be removed. The queues of a topic are dropped one
+// after the other, so a few ranges of keys cover them all.
+type droppedQueues struct {
+	first       queue.ID
+	count       uint32
+	withBatches []queue.ID
 }
 
 func (a *applier) dropQueue(q queue.ID) error {
@@ -53,21 +64,41 @@ func (a *applier) dropQueue(q queue.ID) error {
 	}
 	c.isDropped = true
 	delete(a.openTransactions, q)
-	if c.state.Bytes > 0 {
-		if err := a.store.usage.RemoveQueue(q); err != nil {
+
+	d := &a.dropped
+	if isNext := d.count > 0 && uint64(q) == uint64(d.first)+uint64(d.count); !isNext {
+		if err := a.removeDroppedQueues(); err != nil {
 			return err
 		}
+		d.first = q
 	}
+	d.count++
+	if c.state.Bytes > 0 {
+		d.withBatches = append(d.withBatches, q)
+	}
+	return nil
+}
 
+func (a *applier) removeDroppedQueues() error {
+	d := a.dropped
+	if d.count == 0 {
+		return nil
+	}
+	a.dropped = droppedQueues{}
+
+	if err := a.store.usage.RemoveQueues(d.withBatches); err != nil {
+		return err
+	}
 	for _, p := range []index.Prefix{
-		index.PrefixBatch, index.PrefixProducer, index.PrefixEpoch, index.PrefixAborted, index.PrefixOpen,
+		index.PrefixHead, index.PrefixBatch, index.PrefixProducer, index.PrefixEpoch, index.PrefixAborted, index.PrefixOpen,
 	} {
-		from, to := index.QueueRange(p, uint32(q))
+		from, _ := index.QueueRange(p, uint32(d.first))
+		_, to := index.QueueRange(p, uint32(d.first)+d.count-1)
 		if err := a.indexBatch().DeleteRange(from, to); err != nil {
 			return err
 		}
 	}
-	return a.indexBatch().Delete(index.HeadKey(uint32(q)))
+	return nil
 }
 
 // applyLogStart deletes the records of a queue below an offset.
@@ -82,16 +113,18 @@ func (a *applier) applyLogStart(f commitlog.Frame) error {
 		return nil
 	}
 
-	// Entries to remove may be in the batch not yet committed. A log start is an append group of its own, so
-	// what came before it can be committed first.
-	a.noteApplied(f.Position)
-	if err := a.commit(); err != nil {
-		return err
+	// removeEntries only sees what is committed. A log start is an append group of its own, so what came before it can
+	// be committed first.
+	if c.isModified || c.addedBytes > 0 {
+		a.noteApplied(f.Position)
+		if err := a.commit(); err != nil {
+			return err
+		}
+		a.frames++ // commit has begun a new count, and this frame belongs to it
+		c = a.change(q)
 	}
-	a.frames++ // commit has begun a new count, and this frame belongs to it
-	c = a.change(q)
 
-	if err := a.removeEntries(q, c, 0, logStart); err != nil {
+	if err := a.removeEntries(q, c, c.state.LogStart, logStart); err != nil {
 		return err
 	}
 	c.state.LogStart = logStart

@@ -27,6 +27,7 @@ func (a *applier) applyRelocation(r *relocation.Relocation) error {
 		if c == nil || b.Entry.Last < c.state.LogStart {
 			continue
 		}
+		c.isModified = true
 		if err := a.addEntry(b.Queue, c, &b.Entry); err != nil {
 			return err
 		}

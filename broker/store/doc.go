@@ -12,6 +12,8 @@
 // are, moves the ends of the queues, and wakes readers (applier.go). Meanwhile the caller holds a PendingAppend, which
 // tells when the append is as durable as asked.
 //
+// What follows from the places of the batches, such as the size of a queue, is written to the index later (deferred.go).
+//
 // # How a start goes
 //
 // The index is opened, or thrown away if it is damaged or belongs to other data (index.go). The ends of the
@@ -38,8 +40,9 @@
 //     record was lost: in a crash before it was durable, or because storage lost what it had synced.
 //  2. Nothing is acknowledged as durable, and no reader sees it, before it is synced and in the index.
 //  3. The index is written from synced bytes only, so it is never ahead of the log.
-//  4. A rebuilt index equals the old one key by key. Where segments were deleted, two hints may differ: the running
-//     highest timestamp of an entry, and the first and last offset of a segment's usage.
+//  4. A rebuilt index equals the old one key by key, once both have written what they had deferred. Where segments were
+//     deleted, two hints may differ: the running highest timestamp of an entry, and the first and last offset of a
+//     segment's usage.
 //  5. A duplicate is answered with what the original got, and only when the original is as durable as asked.
 //  6. An append that was refused has changed nothing: no offset, no sequence, no byte.
 //  7. Memory grows with the number of queues and of open or aborted transactions, but not with that of records or

@@ -27,23 +27,45 @@ func (s *Store) ExpireProducers(ctx context.Context, before int64) (expired int,
 			return expired, err
 		}
 
-		for len(idle) > 0 {
-			if err := ctx.Err(); err != nil {
-				return expired, err
-			}
-			q, n := idle[0].queue, 1
-			for n < len(idle) && n < maxExpiredAtOnce && idle[n].queue == q {
-				n++
-			}
-			forgotten, err := s.forgetProducers(q, idle[:n], before)
-			expired += forgotten
-			if err != nil {
-				return expired, fmt.Errorf("forgetting idle producers of queue %d: %w", q, err)
-			}
-			idle = idle[n:]
+		forgotten, err := s.forgetPage(ctx, idle, before)
+		expired += forgotten
+		if err != nil {
+			return expired, err
 		}
 	}
 	return expired, nil
+}
+
+// forgetPage forgets those of some producers that are still idle, and returns how many they are. It appends all records
+// before it waits for one, so that they share their fsyncs.
+func (s *Store) forgetPage(ctx context.Context, idle []producerKey, before int64) (forgotten int, err error) {
+	var appends []*PendingAppend
+	for len(idle) > 0 {
+		if err := ctx.Err(); err != nil {
+			return forgotten, err
+		}
+		q, n := idle[0].queue, 1
+		for n < len(idle) && n < maxExpiredAtOnce && idle[n].queue == q {
+			n++
+		}
+
+		count, pending, err := s.forgetProducers(q, idle[:n], before)
+		if err != nil {
+			return forgotten, fmt.Errorf("forgetting idle producers of queue %d: %w", q, err)
+		}
+		if count > 0 {
+			forgotten += count
+			appends = append(appends, pending)
+		}
+		idle = idle[n:]
+	}
+
+	for _, pending := range appends {
+		if err := pending.Wait(); err != nil {
+			return forgotten, fmt.Errorf("forgetting idle producers: %w", err)
+		}
+	}
+	return forgotten, nil
 }
 
 // idleProducers returns the idle ones of one page of producers, and the key at which the next page begins, nil after
@@ -76,11 +98,11 @@ func (s *Store) idleProducers(from, to []byte, before int64) (idle []producerKey
 }
 
 // forgetProducers appends a record that names those of a queue's producers that are still idle, and returns how many
-// they are.
-func (s *Store) forgetProducers(q queue.ID, idle []producerKey, before int64) (forgotten int, err error) {
+// they are. If none is, nothing is appended.
+func (s *Store) forgetProducers(q queue.ID, idle []producerKey, before int64) (int, *PendingAppend, error) {
 	size := commitlog.FrameSize(maxExpiredRecordSize(len(idle)))
 	if err := s.beginAppend(commitlog.ForData, size, appendAnyway); err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 
 	// The sequencer may know newer states than the index.
@@ -89,7 +111,7 @@ func (s *Store) forgetProducers(q queue.ID, idle []producerKey, before int64) (f
 		state, err := s.sequencer.producers.get(k)
 		if err != nil {
 			s.dir.Log.End()
-			return 0, err
+			return 0, nil, err
 		}
 		if state.IdleSince(before) {
 			ids = append(ids, k.id)
@@ -97,12 +119,12 @@ func (s *Store) forgetProducers(q queue.ID, idle []producerKey, before int64) (f
 	}
 	if len(ids) == 0 {
 		s.dir.Log.End()
-		return 0, nil
+		return 0, nil, nil
 	}
 
 	placed := s.dir.Log.Put(commitlog.KindExpired, uint32(q), encodeExpired(ids), false)
 	for _, id := range ids {
 		s.sequencer.producers.put(producerKey{q, id}, &cachedProducer{}, placed.Position, s.applier.position.Load())
 	}
-	return len(ids), s.endAppend().Wait()
+	return len(ids), s.endAppend(), nil
 }

@@ -50,7 +50,8 @@ func memOptions(d *disk.Mem, x vfs.FS) Options {
 			Disk:            d,
 			IndexFS:         x,
 		},
-		Maintenance: noMaintenance(),
+		Maintenance:        noMaintenance(),
+		MaxDeferredEntries: 40,
 	}
 }
 

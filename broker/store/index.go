@@ -157,22 +157,25 @@ func (s *Store) onIndexFailing(err error) {
 	s.logger.Warn("the index cannot be written; appends are refused until it can", "reason", e.Reason, "error", err)
 }
 
-// loadQueues fills the queue table from the index.
-func (s *Store) loadQueues() error {
-	it, err := s.batches.Index.Iter(index.PrefixRange(index.PrefixHead))
-	if err != nil {
-		return err
-	}
-	for ok := it.First(); ok; ok = it.Next() {
-		q := queue.ID(index.KeyQueue(it.Key()))
-		head, err := index.DecodeHead(it.Value())
-		if err != nil {
-			return errors.Join(fmt.Errorf("reading the head of queue %d: %w", q, err), it.Close())
-		}
-		state, policy := decodeHead(&head)
+// loadQueues fills the queue table from the index. It makes up for what was deferred: see deferred.go.
+func (s *Store) loadQueues(usagePosition int64) error {
+	defer s.usage.Publish()
+	return s.batches.EachHead(func(q queue.ID, head *index.Head, added []index.Entry) error {
+		state, policy := decodeHead(head)
+		state.IsHeadDeferred = len(added) > 0
 		s.queues.Put(q, state, policy)
-	}
-	return it.Close()
+		s.applier.deferred.entries += len(added)
+
+		for i := range added {
+			if added[i].Position < usagePosition {
+				continue
+			}
+			if err := s.usage.Add(q, &added[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // decodeHead returns the state and the policy of a queue as the index has them.

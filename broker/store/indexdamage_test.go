@@ -37,6 +37,7 @@ func indexedDirectory(t *testing.T) (dir, indexFile string) {
 	if err := last.Wait(); err != nil {
 		t.Fatal(err)
 	}
+	dumpIndex(t, s) // writes the deferred heads; otherwise a start would read the entries into the cache
 	stop(t, s)
 
 	files, err := filepath.Glob(filepath.Join(dir, "index", "*.sst"))

@@ -85,6 +85,17 @@ func (m maintainedStore) appendSnapshotFrame(kind commitlog.Kind, payload []byte
 	return m.store.endAppend(), nil
 }
 
+// CompleteIndex implements maintenance.LiveStore.
+func (m maintainedStore) CompleteIndex(ctx context.Context) (*index.Snapshot, error) {
+	return m.store.applier.completeIndex(ctx)
+}
+
+// WriteUsage implements maintenance.LiveStore.
+func (m maintainedStore) WriteUsage(ctx context.Context) error {
+	a := m.store.applier
+	return a.do(ctx, a.commitUsage)
+}
+
 // ApplyRelocation implements maintenance.LiveStore.
 func (m maintainedStore) ApplyRelocation(ctx context.Context, r *relocation.Relocation) error {
 	a := m.store.applier

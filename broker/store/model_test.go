@@ -362,6 +362,9 @@ func checkUsage(t testing.TB, s *Store) {
 		t.Fatal(err)
 	}
 
+	if err := (maintainedStore{s}).WriteUsage(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	counted, live := map[queueInSegment]sum{}, map[batches.Segment]int64{}
 	for segment := range s.usage.Live() {
 		err := s.usage.EachQueue(segment, func(q queue.ID, u index.SegmentUsage) bool {

@@ -17,6 +17,8 @@ type Options struct {
 	FlushLogBytes int64         // the index is flushed after so much log; default 512 MiB
 	FlushInterval time.Duration // or after so much time with changes; default 30 s
 	RebuildIndex  bool          // throw the index away and build it again from the log
+
+	MaxDeferredEntries int // batches after which the index gets the heads of their queues; default 1,048,576
 }
 
 // complete fills in the defaults and refuses what cannot work.
@@ -29,6 +31,9 @@ func (o *Options) complete() error {
 	}
 	if o.FlushInterval == 0 {
 		o.FlushInterval = 30 * time.Second
+	}
+	if o.MaxDeferredEntries == 0 {
+		o.MaxDeferredEntries = 1 << 20
 	}
 	if o.MaxProducers < 0 {
 		return errors.New("the store must keep the state of at least one idempotent producer in memory")

@@ -32,12 +32,13 @@ func (s *Store) restoreSnapshot(ctx context.Context, log commitlog.Recovery) (in
 	if err := newest.Restore(ctx, s.dir.Log, s.batches.Index, s.machines.snapshotOwners()); err != nil {
 		return index.Checkpoint{}, fmt.Errorf("restoring the snapshot at log position %d: %w", newest.Begin, err)
 	}
-	if err := s.loadQueues(); err != nil {
+	if err := s.loadQueues(newest.Position); err != nil {
 		return index.Checkpoint{}, err
 	}
 
 	s.applier.continueFrom(index.Checkpoint{
 		Position:      newest.Position,
+		UsagePosition: newest.Position,
 		Epoch:         newest.Epoch,
 		Time:          newest.Time,
 		Snapshot:      newest.Position,
@@ -103,6 +104,7 @@ func (a *applier) restoreBatch(f commitlog.Frame, maxTimes map[queue.ID]int64) e
 		return nil
 	}
 	a.frames++
+	c.isModified = true
 
 	maxTime, ok := maxTimes[q]
 	if !ok {

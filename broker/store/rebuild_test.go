@@ -80,7 +80,12 @@ func startWith(t testing.TB, o Options, m *names) *Store {
 // dumpIndex returns all keys and values in hexadecimal, without the checkpoint, which also changes with each start.
 func dumpIndex(t testing.TB, s *Store) map[string]string {
 	t.Helper()
-	it, err := s.batches.Index.Iter([]byte{0}, nil)
+	complete, err := s.applier.completeIndex(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer complete.Close()
+	it, err := complete.Iter([]byte{0}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

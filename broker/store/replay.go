@@ -48,10 +48,10 @@ func (s *Store) load(ctx context.Context, r *recovered) (err error) {
 
 // loadIndexed reads what the index holds as of a checkpoint.
 func (s *Store) loadIndexed(c index.Checkpoint) error {
-	if err := s.loadQueues(); err != nil {
+	if err := s.usage.Load(); err != nil {
 		return err
 	}
-	if err := s.usage.Load(); err != nil {
+	if err := s.loadQueues(c.UsagePosition); err != nil {
 		return err
 	}
 	for _, o := range s.machines.owners {

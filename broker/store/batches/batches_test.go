@@ -2,6 +2,7 @@ package batches
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"slices"
@@ -125,5 +126,33 @@ func TestDamageIsRememberedOnce(t *testing.T) {
 	d.Replace(nil, nil)
 	if err := d.Err(); err != nil {
 		t.Fatalf("after everything was found in order: %v", errors.Unwrap(err))
+	}
+}
+
+func TestHeadsGetTheEntriesOfTheMainLogAfterTheirEnds(t *testing.T) {
+	r := newReader(t)
+	addEntries(t, r, 1, 20)
+	addEntries(t, r, 3, 2)
+	b := r.Index.NewBatch()
+	copied := index.Entry{Last: 5, Base: 5, Store: index.StoreCold, Size: 50, Count: 1}
+	err := errors.Join(
+		b.Set(index.HeadKey(1), index.AppendHead(nil, &index.Head{Next: 17, Bytes: 850})),
+		b.Set(index.HeadKey(2), index.AppendHead(nil, &index.Head{})),
+		b.Set(index.HeadKey(3), index.AppendHead(nil, &index.Head{Bytes: 50})),
+		b.Set(index.BatchKey(3, copied.Last), index.AppendEntry(nil, &copied)),
+		r.Index.Commit(b))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	err = r.EachHead(func(q queue.ID, head *index.Head, added []index.Entry) error {
+		got = append(got, fmt.Sprintf("%d: next %d, %d bytes, %d added", q, head.Next, head.Bytes, len(added)))
+		return nil
+	})
+
+	want := []string{"1: next 20, 1000 bytes, 3 added", "2: next 0, 0 bytes, 0 added", "3: next 2, 150 bytes, 2 added"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

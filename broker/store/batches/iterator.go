@@ -13,10 +13,10 @@ import (
 type Iterator struct {
 	Entry index.Entry // where the iterator is, after Seek or Next returned true
 
-	db    *index.DB
-	it    *index.Iterator
-	queue queue.ID
-	key   []byte
+	db       *index.DB
+	it       *index.Iterator
+	key      []byte
+	from, to []byte // the bounds of the queue's keys
 }
 
 // Iterator returns an iterator that is not positioned. It costs nothing before its first Seek.
@@ -32,7 +32,11 @@ func (i *Iterator) Seek(q queue.ID, offset int64) (bool, error) {
 		i.it = it
 	}
 
-	i.queue = q
+	// Without bounds, Pebble would go on through the deleted entries of all following queues.
+	i.from = index.AppendBatchKey(i.from[:0], uint32(q), 0)
+	i.to = index.AppendBatchKey(i.to[:0], uint32(q), -1) // as a key, that is above all offsets
+	i.it.SetBounds(i.from, i.to)
+
 	i.key = index.AppendBatchKey(i.key[:0], uint32(q), offset)
 	return i.load(i.it.SeekGE(i.key))
 }
@@ -47,11 +51,8 @@ func (i *Iterator) load(found bool) (bool, error) {
 	if !found {
 		return false, i.it.Error()
 	}
-	id, last := index.BatchLast(i.it.Key())
-	if queue.ID(id) != i.queue {
-		return false, nil
-	}
 
+	_, last := index.BatchLast(i.it.Key())
 	value, err := i.it.ValueAndErr()
 	if err != nil {
 		return false, err

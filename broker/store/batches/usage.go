@@ -1,9 +1,11 @@
 package batches
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/penstockio/penstock/broker/commitlog"
@@ -19,15 +21,26 @@ type Segment struct {
 
 // Usage counts the live batches of each log segment: those that the index names. A segment without any can be deleted.
 //
-// What each queue has in a segment is a key of the index, so that counting goes on after a restart. Live and EachQueue
-// are safe for concurrent use. All other methods are for the one goroutine that writes the index.
+// What each queue has in a segment is a key of the index, so that counting goes on after a restart. Changes stay in
+// memory until WriteTo is called, and EachQueue does not see them before. Live and EachQueue are safe for concurrent
+// use. All other methods are for the one goroutine that writes the index.
 type Usage struct {
 	reader *Reader
 
 	mu   sync.Mutex
 	live map[Segment]int64 // bytes, as of what is committed to the index
 
-	queues map[queueInSegment]*queueUsage // a cache of keys, and what is not written yet
+	// Changes since the last Publish: by how many bytes, and in which segments batches were added.
+	growth map[Segment]int64
+	added  map[Segment]bool
+
+	queues  map[queueInSegment]*queueUsage // a cache of keys, and what is not written yet
+	changed []*queueUsage                  // those that are not written yet
+
+	// inNewest has all queues that can have a key for the newest segment of the main log, which saves looking for the
+	// keys of the others. It is nil if the segment had keys before Load.
+	newest   Segment
+	inNewest map[queue.ID]struct{}
 
 	lastSegment    Segment // the segment that was last looked up, and where it ends
 	lastSegmentEnd int64
@@ -43,24 +56,36 @@ type queueInSegment struct {
 // queueUsage counts the live batches of a queue in a segment.
 type queueUsage struct {
 	index.SegmentUsage
-	countedBytes int64 // how many of the bytes are in Usage.live
-	isChanged    bool  // since it was written to the index
+	key       queueInSegment
+	isChanged bool // since it was written to the index
 }
 
-// maxCachedUsages bounds how many keys are kept in memory between two commits.
-const maxCachedUsages = 1 << 15
+const (
+	// maxCachedUsages bounds how many keys are kept in memory after they are written.
+	maxCachedUsages = 1 << 12
+	// maxChangedUsages is how many keys should be written at once, at most: appends wait meanwhile.
+	maxChangedUsages = 1 << 13
+)
 
 // NewUsage returns the usage of an empty index. Call Load for another one.
 func NewUsage(r *Reader) *Usage {
-	return &Usage{reader: r, live: map[Segment]int64{}, queues: map[queueInSegment]*queueUsage{}}
+	return &Usage{
+		reader: r,
+		live:   map[Segment]int64{},
+		growth: map[Segment]int64{},
+		added:  map[Segment]bool{},
+		queues: map[queueInSegment]*queueUsage{},
+		newest: Segment{First: -1},
+	}
 }
 
-// Load counts what the index holds.
+// Load counts what the index holds. All changes must have been written.
 func (u *Usage) Load() error {
 	u.mu.Lock()
 	clear(u.live)
 	u.mu.Unlock()
 	clear(u.queues)
+	u.newest, u.inNewest = Segment{First: -1}, nil
 	u.lastSegment, u.lastSegmentEnd = Segment{}, 0
 
 	it, err := u.reader.Index.Iter(index.PrefixRange(index.PrefixSegment))
@@ -72,8 +97,9 @@ func (u *Usage) Load() error {
 		if err != nil {
 			return errors.Join(err, it.Close())
 		}
-		u.addLive(segment, usage.Bytes)
+		u.growth[segment] += usage.Bytes
 	}
+	u.Publish()
 	return errors.Join(it.Error(), it.Close())
 }
 
@@ -93,13 +119,17 @@ func (u *Usage) Live() map[Segment]int64 {
 	return maps.Clone(u.live)
 }
 
-func (u *Usage) addLive(s Segment, bytes int64) {
+// Publish makes Live count the changes so far.
+func (u *Usage) Publish() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.live[s] += bytes
-	if u.live[s] == 0 {
-		delete(u.live, s)
+	for s, bytes := range u.growth {
+		if u.live[s] += bytes; u.live[s] == 0 {
+			delete(u.live, s)
+		}
 	}
+	clear(u.growth)
+	clear(u.added)
 }
 
 // EachQueue calls f for each queue that has live batches in a segment, as long as f returns true.
@@ -136,10 +166,19 @@ func (u *Usage) Add(q queue.ID, e *index.Entry) error {
 	}
 	usage.First = min(usage.First, e.Base)
 	usage.Last = max(usage.Last, e.Last)
-	usage.Batches++
-	usage.Bytes += int64(e.Size)
-	usage.isChanged = true
+	u.count(usage, 1, int64(e.Size))
+	u.added[segment] = true
 	return nil
+}
+
+func (u *Usage) count(usage *queueUsage, batches, bytes int64) {
+	usage.Batches += batches
+	usage.Bytes += bytes
+	u.growth[usage.key.segment] += bytes
+	if !usage.isChanged {
+		usage.isChanged = true
+		u.changed = append(u.changed, usage)
+	}
 }
 
 // Remove stops counting a batch that the index no longer names.
@@ -156,32 +195,50 @@ func (u *Usage) Remove(q queue.ID, e *index.Entry) error {
 		return err
 	}
 
-	usage.Batches--
-	usage.Bytes -= int64(e.Size)
-	usage.isChanged = true
+	u.count(usage, -1, -int64(e.Size))
 	return nil
 }
 
-// RemoveQueue stops counting all batches of a queue.
-func (u *Usage) RemoveQueue(q queue.ID) error {
-	segments := u.Live()
-	for k := range u.queues { // it may have batches in segments that are not counted as live yet
-		if k.queue == q {
-			segments[k.segment] = 0
-		}
-	}
+// RemoveQueues stops counting all batches of some queues.
+func (u *Usage) RemoveQueues(queues []queue.ID) error {
+	live := slices.Collect(maps.Keys(u.Live()))
+	added := slices.Collect(maps.Keys(u.added)) // the index does not have their entries yet
+	it := u.reader.Iterator()
+	defer it.CloseQuietly()
 
-	for segment := range segments {
-		usage, err := u.get(queueInSegment{segment, q})
+	for _, q := range queues {
+		segments, err := u.segmentsOfQueue(&it, q, live)
 		if err != nil {
 			return err
 		}
-		if usage.Bytes > 0 {
-			usage.SegmentUsage = index.SegmentUsage{}
-			usage.isChanged = true
+		for _, segment := range slices.Concat(segments, added) {
+			usage, err := u.get(queueInSegment{segment, q})
+			if err != nil {
+				return err
+			}
+			if usage.Bytes > 0 {
+				u.count(usage, -usage.Batches, -usage.Bytes)
+			}
 		}
 	}
 	return nil
+}
+
+// segmentsOfQueue returns the segments that a queue's entries name. If the queue has many entries, it is cheaper to
+// try each live segment, and it returns those.
+func (u *Usage) segmentsOfQueue(it *Iterator, q queue.ID, live []Segment) (segments []Segment, err error) {
+	const entriesPerLookup = 8 // so many are read in the time of looking up one key
+
+	left := entriesPerLookup * len(live)
+	ok, err := it.Seek(q, 0)
+	for ; ok && err == nil; ok, err = it.Next() {
+		segment, err := u.segmentOf(&it.Entry)
+		if left--; left < 0 || errors.Is(err, commitlog.ErrGone) {
+			return live, nil
+		}
+		segments = append(segments, segment)
+	}
+	return slices.Compact(segments), err
 }
 
 // segmentOf returns the segment that holds a batch.
@@ -204,11 +261,15 @@ func (u *Usage) get(k queueInSegment) (*queueUsage, error) {
 		return usage, nil
 	}
 
-	usage := &queueUsage{}
+	usage := &queueUsage{key: k}
+	if u.isNew(k) {
+		u.queues[k] = usage
+		return usage, nil
+	}
+
 	value, err := u.reader.Index.Get(index.SegmentKey(k.segment.Store, k.segment.First, uint32(k.queue)))
 	if err == nil {
 		usage.SegmentUsage, err = index.DecodeSegmentUsage(value)
-		usage.countedBytes = usage.Bytes
 	}
 	if err != nil && !errors.Is(err, index.ErrNotFound) {
 		return nil, fmt.Errorf("reading what queue %d keeps in the segment at %d: %w", k.queue, k.segment.First, err)
@@ -217,15 +278,37 @@ func (u *Usage) get(k queueInSegment) (*queueUsage, error) {
 	return usage, nil
 }
 
+// isNew reports whether the index surely has no key for a queue in a segment. From now on it may have one.
+func (u *Usage) isNew(k queueInSegment) bool {
+	if k.segment.Store == index.StoreMain && k.segment.First > u.newest.First {
+		u.newest, u.inNewest = k.segment, nil
+		if u.Live()[k.segment] == 0 {
+			u.inNewest = map[queue.ID]struct{}{}
+		}
+	}
+	if k.segment != u.newest || u.inNewest == nil {
+		return false
+	}
+
+	known := len(u.inNewest)
+	u.inNewest[k.queue] = struct{}{}
+	return len(u.inNewest) > known
+}
+
+// HasChanges reports whether there is something for WriteTo.
+func (u *Usage) HasChanges() bool { return len(u.changed) > 0 }
+
+// HasManyChanges reports whether it is time to call WriteTo.
+func (u *Usage) HasManyChanges() bool { return len(u.changed) >= maxChangedUsages }
+
 // WriteTo puts what has changed into a batch that is about to be committed.
 func (u *Usage) WriteTo(b *index.Batch) error {
-	for k, usage := range u.queues {
-		if !usage.isChanged {
-			continue
-		}
+	slices.SortFunc(u.changed, func(a, b *queueUsage) int { // Pebble inserts keys faster in their order
+		return cmp.Or(cmp.Compare(a.key.segment.First, b.key.segment.First), cmp.Compare(a.key.queue, b.key.queue))
+	})
+	for _, usage := range u.changed {
 		usage.isChanged = false
-		u.addLive(k.segment, usage.Bytes-usage.countedBytes)
-		usage.countedBytes = usage.Bytes
+		k := usage.key
 
 		u.key = index.AppendSegmentKey(u.key[:0], k.segment.Store, k.segment.First, uint32(k.queue))
 		if usage.Bytes <= 0 {
@@ -241,6 +324,8 @@ func (u *Usage) WriteTo(b *index.Batch) error {
 		}
 	}
 
+	clear(u.changed)
+	u.changed = u.changed[:0]
 	if len(u.queues) > maxCachedUsages {
 		clear(u.queues)
 	}

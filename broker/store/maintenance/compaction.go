@@ -51,13 +51,21 @@ func (l *queueLook) hasExpiredTombstones(now int64) bool {
 // run compacts the queues whose policy asks for it and that have enough to gain.
 func (c *compactor) run(ctx context.Context) error {
 	maps.DeleteFunc(c.looks, func(q queue.ID, _ queueLook) bool {
-		_, _, exists := c.Queues.Get(q)
-		return !exists
+		_, p, exists := c.Queues.Get(q)
+		return !exists || !p.Compact
 	})
 
 	now := c.clock.now()
+	mayBeDue := func(q queue.ID, s *queue.State, p *queue.Policy) bool {
+		if !p.Compact || s.Bytes == 0 {
+			return false
+		}
+		_, isKnown := c.looks[q] // its tombstones may have expired
+		return isKnown || s.Bytes >= c.options.MinCompactionBytes || hasMaxLag(*p, now)
+	}
+
 	var errs []error
-	for _, q := range c.Queues.IDs() {
+	for _, q := range c.Queues.Select(mayBeDue) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -128,8 +136,12 @@ type backlog struct {
 
 // isOverdue reports whether a record has waited for max.compaction.lag.ms.
 func (b *backlog) isOverdue(p queue.Policy, now int64) bool {
-	hasLimit := p.MaxCompactionLagMs > 0 && now > p.MaxCompactionLagMs
-	return hasLimit && b.bytes > 0 && b.oldest < now-p.MaxCompactionLagMs
+	return hasMaxLag(p, now) && b.bytes > 0 && b.oldest < now-p.MaxCompactionLagMs
+}
+
+// hasMaxLag reports whether max.compaction.lag.ms is so low that a record can reach it.
+func hasMaxLag(p queue.Policy, now int64) bool {
+	return p.MaxCompactionLagMs > 0 && now > p.MaxCompactionLagMs
 }
 
 // isLarge reports whether so much of the queue waits as min.cleanable.dirty.ratio demands, and at least minBytes.

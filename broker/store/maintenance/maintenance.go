@@ -94,6 +94,11 @@ type LiveStore interface {
 	// FinishSnapshot appends the last frame of a snapshot and waits until it is durable.
 	FinishSnapshot(ctx context.Context, payload []byte) error
 
+	// CompleteIndex returns the index at a moment when the head of each queue counts all its batches. The caller closes it.
+	CompleteIndex(context.Context) (*index.Snapshot, error)
+	// WriteUsage makes Usage.EachQueue see everything that is applied.
+	WriteUsage(context.Context) error
+
 	// ApplyRelocation makes the index name the batches of a relocation instead of those that it replaces.
 	ApplyRelocation(context.Context, *relocation.Relocation) error
 	// ForgetSegment removes a segment without live batches from the index.

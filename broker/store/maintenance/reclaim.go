@@ -111,6 +111,9 @@ func fullSegments(log *commitlog.Log, position int64) []commitlog.Segment {
 func (r *reclaimer) emptyMain(ctx context.Context) error {
 	live := r.Usage.Live()
 	segments := fullSegments(r.Dir.Log, r.Live.AppliedPosition())
+	if err := r.Live.WriteUsage(ctx); err != nil {
+		return err
+	}
 	slices.SortStableFunc(segments, func(a, b commitlog.Segment) int {
 		return cmp.Compare(live[mainSegment(a)], live[mainSegment(b)])
 	})

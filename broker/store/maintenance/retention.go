@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/store/batches"
 )
 
 // LogStartMove deletes the records of a queue below an offset.
@@ -31,6 +32,8 @@ const (
 	// MaxBatchesAtOnce bounds how many batches of a queue are deleted with one record: everything else waits while it
 	// is applied.
 	MaxBatchesAtOnce = 4096
+	// queuesPerIterator is how many queues are looked at with one iterator of the index.
+	queuesPerIterator = 1024
 )
 
 // retention moves the log starts of queues past what their policies keep no longer: whole batches, oldest first. Each
@@ -41,14 +44,20 @@ func (r *retention) run(ctx context.Context) error {
 	now := r.clock.now()
 	var moves []LogStartMove
 	var errs []error // of single queues, which must not keep the others from giving space back
-	for _, q := range r.Queues.IDs() {
+	it := r.Batches.Iterator()
+	defer it.CloseQuietly()
+	for i, q := range r.Queues.Select(mayExpire) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if i%queuesPerIterator == 0 {
+			it.CloseQuietly()
+		}
 
 		for hasMore := true; hasMore; {
-			move, more, err := r.findExpired(q, now)
+			move, more, err := r.findExpired(&it, q, now)
 			if err != nil {
+				it.CloseQuietly()
 				errs = append(errs, fmt.Errorf("looking for what queue %d keeps no longer: %w", q, err))
 				break
 			}
@@ -57,6 +66,7 @@ func (r *retention) run(ctx context.Context) error {
 				moves = append(moves, move)
 			}
 			if len(moves) >= maxMovesAtOnce || hasMore {
+				it.CloseQuietly()
 				if err := r.apply(moves); err != nil {
 					return err
 				}
@@ -65,6 +75,12 @@ func (r *retention) run(ctx context.Context) error {
 		}
 	}
 	return errors.Join(append(errs, r.apply(moves))...)
+}
+
+// mayExpire reports whether a queue has records, and a limit that they can exceed.
+func mayExpire(_ queue.ID, s *queue.State, p *queue.Policy) bool {
+	exceedsSize := p.RetentionBytes >= 0 && s.Bytes > p.RetentionBytes
+	return p.Delete && s.LogStart < s.HighWatermark && (p.RetentionMs >= 0 || exceedsSize)
 }
 
 func (r *retention) apply(moves []LogStartMove) error {
@@ -80,7 +96,7 @@ func (r *retention) apply(moves []LogStartMove) error {
 
 // findExpired returns how far a queue's log start has to move, LogStart 0 for not at all. hasMore is true if it has to
 // move further after that.
-func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMore bool, err error) {
+func (r *retention) findExpired(it *batches.Iterator, q queue.ID, now int64) (move LogStartMove, hasMore bool, err error) {
 	state, policy, ok := r.Queues.Get(q)
 	if !ok || state.IsDropping() || !policy.Delete || state.LogStart >= state.HighWatermark {
 		return move, false, nil
@@ -100,8 +116,9 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 		return move, false, err
 	}
 
-	it := r.Batches.Iterator()
-	defer it.CloseQuietly()
+	if exceedsSize {
+		it.CloseQuietly() // an older view of the index may not fit the queue's size
+	}
 	bytesLeft := state.Bytes
 	count := 0
 	ok, err = it.Seek(q, state.LogStart)
@@ -122,7 +139,7 @@ func (r *retention) findExpired(q queue.ID, now int64) (move LogStartMove, hasMo
 		bytesLeft -= int64(it.Entry.Size)
 		move = LogStartMove{Queue: q, LogStart: it.Entry.Last + 1, Limit: limit}
 	}
-	return move, hasMore, errors.Join(err, it.Close())
+	return move, hasMore, err
 }
 
 // exceededLimit returns the limit because of which the first batch of a queue is to be deleted, 0 if it is to be kept.

@@ -38,7 +38,10 @@ func (w *snapshotWriter) write(ctx context.Context) error {
 	w.count++
 	id := uint64(w.Dir.Log.Durable())<<8 | w.count&0xff // differs from the id of an earlier, incomplete snapshot
 
-	at := w.Batches.Index.Snapshot()
+	at, err := w.Live.CompleteIndex(ctx)
+	if err != nil {
+		return fmt.Errorf("beginning a snapshot: %w", err)
+	}
 	end, err := snapshot.Write(at, id, w.SnapshotOwners(), func(kind commitlog.Kind, payload []byte) error {
 		if err := w.limiter.wait(ctx, len(payload)); err != nil {
 			return err

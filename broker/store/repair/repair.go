@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/store/batches"
 	"github.com/penstockio/penstock/broker/store/datadir"
 )
 
@@ -146,18 +147,12 @@ func indexedEnds(dir *datadir.Dir) (map[queue.ID]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	it, err := db.Iter(index.PrefixRange(index.PrefixHead))
-	if err != nil {
-		return nil, errors.Join(err, db.Abandon())
-	}
 
 	ends := map[queue.ID]int64{}
-	for ok := it.First(); ok; ok = it.Next() {
-		head, err := index.DecodeHead(it.Value())
-		if err != nil {
-			return ends, errors.Join(err, it.Close(), db.Abandon())
-		}
-		ends[queue.ID(index.KeyQueue(it.Key()))] = head.Next
-	}
-	return ends, errors.Join(it.Close(), db.Abandon())
+	reader := batches.Reader{Index: db}
+	err = reader.EachHead(func(q queue.ID, head *index.Head, _ []index.Entry) error {
+		ends[q] = head.Next
+		return nil
+	})
+	return ends, errors.Join(err, db.Abandon())
 }
