@@ -18,7 +18,7 @@ import (
 
 const (
 	partitionsPerTopic = 1000
-	topicsPerChange    = 10 // both brokers create at most 10,000 partitions with one request
+	topicsPerChange    = 9 // Kafka creates at most 10,000 topics and partitions together with one request
 	queueTopicPrefix   = "queues-"
 	queueGroup         = "queues"
 )
