@@ -235,6 +235,7 @@ func (b *Broker) addCoordinators(values settings, log *slog.Logger, registerer p
 		MaxDelayed:     values.number(shareMaxDelayed),
 		MaxDeadLetters: values.number(shareMaxDeadLetters),
 		BrokerSettings: values.given,
+		WasRepaired:    b.store.Meta().AcceptedLossEnd > 0,
 	}, log, registerer)
 
 	b.txns = txn.New(b.store, b.groups, txn.Config{

@@ -339,6 +339,22 @@ func TestTransitFollowsTheSlowestNamedGroup(t *testing.T) {
 	tt.expectCount("penstock_broker_transit_missed_records_total", 0)
 }
 
+func TestNamedGroupBeginsAtTheStartOfATransitTopic(t *testing.T) {
+	tt := startTransitTest(t, "first")
+	tt.commit("first", 4)
+	tt.expectStart("the first group has committed", 4)
+	mustAlterTopic(t, tt.broker, txnTestTopic, topic.TransitGroups, "first,second")
+
+	for group, want := range map[string]int64{"second": 4, "other": -1} {
+		req := kmsg.NewPtrOffsetFetchRequest()
+		req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: txnTestTopic, Partitions: []int32{0}}}
+		resp, err := req.RequestWith(t.Context(), newClient(t, tt.broker))
+		if err != nil || resp.Topics[0].Partitions[0].Offset != want {
+			t.Errorf("group %s gets %+v, %v; want offset %d", group, resp, err, want)
+		}
+	}
+}
+
 func TestTransitKeepsOpenTransactions(t *testing.T) {
 	tt := startTransitTest(t, "g")
 	c := &txnClient{wireClient: dial(t, tt.broker)}

@@ -155,7 +155,7 @@ const tenMessages = "0#1 1#1 2#1 3#1 4#1 5#1 6#1 7#1 8#1 9#1"
 func TestTransitKeepsWhatANamedShareGroupNeeds(t *testing.T) {
 	tt := startTransitTest(t, "workers")
 	tt.expectStart("the group does not exist", 0)
-	m := tt.joinAtStart()
+	m := joinShareGroup(t, tt.broker.Addr(), "workers", "a", txnTestTopic) // at "latest"
 	tt.expectStart("nothing is read", 0)
 
 	m.expect(tenMessages)

@@ -243,6 +243,8 @@ func (s *Server) committedTopicOffsets(
 			if committed, ok := s.groups.FetchOffset(groupID, t.ID, partition); ok {
 				p.Offset, p.LeaderEpoch, p.Metadata = committed.Offset, committed.LeaderEpoch, &committed.Metadata
 				metadataBytes += int64(len(committed.Metadata))
+			} else {
+				p.Offset = s.transitStart(groupID, t, partition)
 			}
 		}
 		respTopic.Partitions = append(respTopic.Partitions, p)
@@ -250,6 +252,20 @@ func (s *Server) committedTopicOffsets(
 
 	// Only the metadata needs memory here: it is copied when the response is encoded.
 	return respTopic, r.reserveResponse(metadataBytes)
+}
+
+// transitStart returns where a partition begins if it keeps its records for a group, and else -1. A group that began at
+// "latest" there would have them all deleted with its first commit.
+func (s *Server) transitStart(groupID string, t *topic.Topic, partition int32) int64 {
+	q, exists := t.Queue(partition)
+	if !exists || !slices.Contains(t.Config.TransitGroups, groupID) {
+		return -1
+	}
+	bounds, err := s.store.Bounds(q)
+	if err != nil { // the topic is being deleted
+		return -1
+	}
+	return bounds.LogStart
 }
 
 // offsetFetchOneGroup serves the versions before KIP-709, which ask for one group and name topics by their names.

@@ -52,6 +52,9 @@ type acquisition struct {
 // acquire returns the messages that a member gets from the partition, with their batches. If there may be more to
 // deliver, the partition is ready afterwards.
 func (p *partition) acquire(member string, allowed *allowance) (batches []byte, acquired []Range, err error) {
+	if p.isDamaged {
+		return nil, nil, errDamaged
+	}
 	g := p.group
 	bounds, err := g.coordinator.store.Bounds(p.queue)
 	if err != nil {

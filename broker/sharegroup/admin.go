@@ -236,17 +236,21 @@ func (g *group) reset(start Start) (*partition, error) {
 
 	c := p.beginChange()
 	c.next, c.rest, c.delayed, c.mustBeWritten = offset, nil, 0, true
-	c.record.isCleared, c.record.keptBelow = p.delayed+p.deadLetters > 0, offset
-	if p.deadLetters > 0 {
-		err := p.scanReferences(keyKindDeadLetter, func(reference) bool {
-			c.deadLetters--
-			return true
-		}, offset)
-		if err != nil {
-			return nil, err
-		}
+	c.record.isCleared, c.record.keptBelow = p.mayHaveReferences(), offset
+	if c.record.isCleared {
+		c.deadLetters = 0
+		err = p.scanReferences(keyKindDeadLetter, func(letter reference) bool {
+			if letter.offset < offset {
+				c.deadLetters++
+			}
+			return letter.offset < offset
+		})
 	}
-	return p, c.commit()
+	if err == nil {
+		err = c.commit()
+	}
+	p.isDamaged = p.isDamaged && err != nil
+	return p, err
 }
 
 // ForgetTopics removes all that a group without members has of some topics. The errors are in the order of

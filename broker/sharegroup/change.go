@@ -147,15 +147,10 @@ func (c *change) report() {
 	coordinator.metrics.count(&c.outcomes)
 
 	warn := func(limiter *lograte.Limiter, count int64, message string) {
-		if count == 0 {
-			return
+		if count > 0 {
+			limiter.Log(coordinator.log, slog.LevelWarn, message,
+				"group", g.id, "topic", coordinator.topicName(c.id.Topic), "partition", c.id.Partition, "messages", count)
 		}
-		var name string
-		if t := coordinator.topics.GetByID(c.id.Topic); t != nil {
-			name = t.Name
-		}
-		limiter.Log(coordinator.log, slog.LevelWarn, message,
-			"group", g.id, "topic", name, "partition", c.id.Partition, "messages", count)
 	}
 	warn(&coordinator.deadLetterLog, c.outcomes[outcomeDeadLetter],
 		"a share group gave up messages: see penstock dlq list --group")

@@ -32,6 +32,7 @@ type Config struct {
 	MaxDeadLetters int64 // group.share.max.dead.letters, of each group
 
 	BrokerSettings map[string]string // those that the user has set; see Key.BrokerKey
+	WasRepaired    bool              // records may have been taken out of the log
 
 	Now func() time.Time // for tests; nil: the wall clock
 }
@@ -132,6 +133,14 @@ func (c *Coordinator) cautiousNow() int64 {
 	return min(c.now(), c.createdAtWall.Add(c.uptime()).UnixMilli())
 }
 
+// topicName returns the name of a topic, or its id if it was deleted.
+func (c *Coordinator) topicName(id topic.ID) string {
+	if t := c.topics.GetByID(id); t != nil {
+		return t.Name
+	}
+	return id.String()
+}
+
 // noteAdvances makes the partitions ready whose queues have new records.
 func (c *Coordinator) noteAdvances(advances []store.Advance) {
 	c.mu.RLock()
@@ -227,6 +236,7 @@ func (c *Coordinator) Clean() {
 
 		for _, t := range slices.Clone(g.topics) {
 			if c.topics.GetByID(t.id) == nil {
+				g.reportDeleted(t.id)
 				_, err := g.forgetTopic(t.id)
 				g.logFailure("forgetting a deleted topic", err)
 			}

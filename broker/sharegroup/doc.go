@@ -28,6 +28,7 @@
 //
 // A group reads partitions that are added to its topics from their beginning, and gets nothing from those that are closed
 // for reading. It tells transit topics, and whoever closes partitions, which records it still needs (readers.go).
+// After a repair of the log, it stops in the partitions of which it has lost references (damage.go).
 //
 // # Invariants
 //

@@ -128,7 +128,7 @@ func (g *group) openPartition(t *topic.Topic, number int32) (*partition, error) 
 	if err != nil {
 		return nil, err
 	}
-	if p.next, err = g.firstOffset(p); err != nil {
+	if p.next, err = g.firstOffset(t, p); err != nil {
 		return nil, err
 	}
 	return p, g.beginPartition(p)
@@ -162,11 +162,12 @@ func (g *group) indexOfTopic(id topic.ID) int {
 }
 
 // firstOffset returns where the group begins to read a partition. In one that was added to a topic which the group
-// reads, all records are new, whatever the settings say.
-func (g *group) firstOffset(p *partition) (int64, error) {
+// reads, all records are new, whatever the settings say. So are those that a transit topic has kept for the group.
+func (g *group) firstOffset(t *topic.Topic, p *partition) (int64, error) {
 	c := g.coordinator
 	bounds, err := c.store.Bounds(p.queue)
-	if err != nil || g.settings.startsAtEarliest || p.id.Partition >= p.knownPartitions {
+	areAllNew := p.id.Partition >= p.knownPartitions || slices.Contains(t.Config.TransitGroups, g.id)
+	if err != nil || areAllNew || g.settings.startsAtEarliest {
 		return bounds.LogStart, err
 	}
 
@@ -230,6 +231,23 @@ func (g *group) removePartition(p *partition) {
 	}
 }
 
+// reportDeleted reports the messages of a deleted topic that the group had read and was not done with.
+func (g *group) reportDeleted(id topic.ID) {
+	var count int64
+	for _, p := range g.partitions {
+		if p.id.Topic == id {
+			acquired, available := p.runs.count()
+			count += acquired + available + p.delayed + p.deadLetters
+		}
+	}
+
+	if c := g.coordinator; count > 0 {
+		c.metrics.messages[outcomeDeleted].Add(float64(count))
+		c.log.Warn("a topic was deleted before a share group was done with its messages",
+			"group", g.id, "topic_id", id.String(), "messages", count)
+	}
+}
+
 // forgetTopic removes all that the group has of a topic. It returns the last append, nil if there was nothing.
 func (g *group) forgetTopic(id topic.ID) (last *store.PendingAppend, err error) {
 	if g.indexOfTopic(id) < 0 {
@@ -241,7 +259,7 @@ func (g *group) forgetTopic(id topic.ID) (last *store.PendingAppend, err error) 
 		if p.id.Topic != id {
 			continue
 		}
-		if last, err = g.append(&record{queue: p.queue, isCleared: p.delayed+p.deadLetters > 0}); err != nil {
+		if last, err = g.append(&record{queue: p.queue, isCleared: p.mayHaveReferences()}); err != nil {
 			return nil, err
 		}
 		g.removePartition(p)

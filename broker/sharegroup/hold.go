@@ -38,6 +38,9 @@ func (p *partition) heldFrom() (int64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
+	if p.isDamaged && !p.isGone {
+		return 0, nil
+	}
 	if p.isGone || g.coordinator.cautiousNow() > p.latestTime+max(g.settings.deadLetterAge, minHold).Milliseconds() {
 		return math.MaxInt64, nil
 	}
@@ -49,6 +52,9 @@ func (p *partition) heldFrom() (int64, error) {
 
 // firstNeeded returns the first offset that the group still has to deliver, or of which it has a dead letter.
 func (p *partition) firstNeeded() (int64, error) {
+	if p.isDamaged {
+		return 0, nil
+	}
 	start, err := p.startOffset()
 	if err != nil {
 		return 0, err

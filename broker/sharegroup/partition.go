@@ -32,8 +32,9 @@ type partition struct {
 	timer   *time.Timer   // nil: none is running
 	timerAt time.Duration // when it fires; see Coordinator.uptime
 
-	isGone  bool // the group no longer has it
-	isReady bool // guarded by the lock of the ready list
+	isGone    bool // the group no longer has it
+	isDamaged bool // see errDamaged
+	isReady   bool // guarded by the lock of the ready list
 }
 
 // unfinished returns an append if it is not durable yet. Otherwise it forgets it, and returns nil.
@@ -67,6 +68,18 @@ func (p *partition) scanReferences(kind byte, f func(reference) bool, from ...in
 		return err == nil && f(r), err
 	})
 }
+
+// countReferences returns how many references of a kind the index has.
+func (p *partition) countReferences(kind byte) (count int64, err error) {
+	err = p.scanReferences(kind, func(reference) bool {
+		count++
+		return true
+	})
+	return count, err
+}
+
+// mayHaveReferences reports whether the index may have delayed messages or dead letters of the partition.
+func (p *partition) mayHaveReferences() bool { return p.delayed+p.deadLetters > 0 || p.isDamaged }
 
 // firstOffsetOf returns the lowest offset of the references of a kind, or math.MaxInt64 if there are none.
 func (p *partition) firstOffsetOf(kind byte, count int64) (offset int64, err error) {

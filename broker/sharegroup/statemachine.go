@@ -90,6 +90,7 @@ func (r *record) applyToQueue(b *index.Batch) (err error) {
 // load reads all groups and their partitions from the index.
 func (c *Coordinator) load() error {
 	byNumber := map[uint64]*group{}
+	orphans := map[uint64]PartitionID{}
 	for _, kind := range []byte{keyKindGroup, keyKindProgress} {
 		err := scan(c.index, kindKey(kind), endOf(kindKey(kind)), func(value []byte) (bool, error) {
 			r, err := decodeRecord(value)
@@ -100,12 +101,18 @@ func (c *Coordinator) load() error {
 				byNumber[r.number] = c.restoreGroup(r.number, r.group)
 			case r.progress != nil && byNumber[r.number] != nil:
 				byNumber[r.number].addPartition(&partition{queue: r.queue, progress: *r.progress})
+			case r.progress != nil:
+				orphans[r.number] = r.progress.id
 			}
 			return true, nil
 		})
 		if err != nil {
 			return fmt.Errorf("reading the share groups from the index: %w", err)
 		}
+	}
+
+	if c.cfg.WasRepaired {
+		return c.checkAfterRepair(orphans)
 	}
 	return nil
 }
