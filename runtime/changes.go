@@ -112,7 +112,7 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 // leavesHistory reports whether a source that has run gets another topic for its schema history, and is not told to fill it.
 func (c Change) leavesHistory() bool {
 	isRecovery := strings.Contains(strings.ToLower(c.After[snapshotModeKey]), "recovery")
-	keepsOffset := c.Before[topicPrefixKey] == c.After[topicPrefixKey]
+	keepsOffset := TopicPrefixOf(c.Before) == TopicPrefixOf(c.After)
 	return len(c.Topics) > 0 && keepsOffset && !isRecovery && historyTopicOf(c.Before) != historyTopicOf(c.After)
 }
 
@@ -126,7 +126,7 @@ func (c Change) asksForLateSnapshot() bool {
 	hasMode := func(cfg map[string]string, modes ...string) bool {
 		return slices.Contains(modes, strings.ToLower(strings.TrimSpace(cfg[snapshotModeKey])))
 	}
-	keepsOffset := c.Before[topicPrefixKey] == c.After[topicPrefixKey]
+	keepsOffset := TopicPrefixOf(c.Before) == TopicPrefixOf(c.After)
 	return keepsOffset && hasMode(c.Before, "no_data", "schema_only", "never") &&
 		hasMode(c.After, "", "initial", "initial_only", "when_needed")
 }

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	topicPrefixKey  = "topic.prefix"
-	serverIDKey     = "database.server.id"
-	historyTopicKey = "schema.history.internal.kafka.topic"
+	topicPrefixKey    = "topic.prefix"
+	oldTopicPrefixKey = "database.server.name"
+	serverIDKey       = "database.server.id"
+	historyTopicKey   = "schema.history.internal.kafka.topic"
 )
 
 // AddConflicts adds what is wrong with a configuration because of the other connectors, whose configurations are given
@@ -80,7 +81,7 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 
 	reads := sink.Guess(cfg)
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		prefix := strings.TrimSpace(others[name][topicPrefixKey])
+		prefix := TopicPrefixOf(others[name])
 		history := historyTopicOf(others[name])
 		if prefix != "" && reads(history) {
 			item := v.item("topics.regex")
@@ -94,8 +95,7 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 
 // historyTopicOf returns the topic with the schema history of a source of database changes.
 func historyTopicOf(cfg map[string]string) string {
-	named := cmp.Or(cfg[historyTopicKey], cfg["database.history.kafka.topic"])
-	return cmp.Or(strings.TrimSpace(named), prefixOf(cfg)+".schema-history")
+	return cmp.Or(valueOf(cfg, historyTopicKey), TopicPrefixOf(cfg)+".schema-history")
 }
 
 // OwnTopics returns the topics that a connector keeps for itself: those of its schema history, its signals, its offsets
@@ -109,20 +109,30 @@ func OwnTopics(cfg map[string]string, class *plugins.ConnectorClass) []string {
 		return hasKey
 	}
 
-	history, signals := strings.TrimSpace(cfg[historyTopicKey]), strings.TrimSpace(cfg[signalTopicKey])
+	history, signals := valueOf(cfg, historyTopicKey), strings.TrimSpace(cfg[signalTopicKey])
 	if hasDefaultFor(historyTopicKey) {
 		history = historyTopicOf(cfg)
 	}
 	if signals == "" && hasDefaultFor(signalTopicKey) {
-		signals = prefixOf(cfg) + "-signal"
+		signals = TopicPrefixOf(cfg) + "-signal"
 	}
 
 	topics := []string{history, signals, strings.TrimSpace(cfg[offsetTopicKey]), deadletter.TopicOf(cfg)}
 	return slices.DeleteFunc(topics, func(topic string) bool { return topic == "" })
 }
 
-func prefixOf(cfg map[string]string) string {
-	return strings.TrimSpace(cmp.Or(cfg[topicPrefixKey], cfg["database.server.name"]))
+// TopicPrefixOf returns the name of a source of database changes, with which its topics begin.
+func TopicPrefixOf(cfg map[string]string) string { return valueOf(cfg, topicPrefixKey) }
+
+// oldNames has the names that keys had in Debezium 1.
+var oldNames = map[string]string{topicPrefixKey: oldTopicPrefixKey, historyTopicKey: "database.history.kafka.topic"}
+
+// valueOf returns the value of a key, which may be given under its old name.
+func valueOf(cfg map[string]string, key string) string {
+	if oldName, hasOldName := oldNames[key]; hasOldName && cfg[key] == "" {
+		key = oldName
+	}
+	return strings.TrimSpace(cfg[key])
 }
 
 // onSameServer returns those of the other connectors that name the same database server.
@@ -136,13 +146,13 @@ func onSameServer(cfg map[string]string, others map[string]map[string]string) ma
 
 // warnIfShared warns if another connector has the same value for a key. harm completes a sentence that begins with "both can".
 func (v *Validation) warnIfShared(cfg map[string]string, others map[string]map[string]string, key, harm string) {
-	value := strings.TrimSpace(cfg[key])
+	value := valueOf(cfg, key)
 	if value == "" {
 		return
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if strings.TrimSpace(others[name][key]) == value {
+		if valueOf(others[name], key) == value {
 			item := v.item(key)
 			item.Value.Warnings = append(item.Value.Warnings,
 				fmt.Sprintf("connector %s has the same %s, so both can %s: give each its own", name, key, harm))

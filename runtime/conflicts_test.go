@@ -40,6 +40,17 @@ func TestSharedReplicaIDIsAWarningOnTheSameServer(t *testing.T) {
 	}
 }
 
+func TestOldNamesOfKeysConflictWithTheNewOnes(t *testing.T) {
+	for key, oldName := range oldNames {
+		v := &Validation{Class: &plugins.ConnectorClass{}}
+		v.AddConflicts(map[string]string{oldName: "shop"}, map[string]map[string]string{"b": {key: "shop"}})
+
+		if len(v.Warnings()) != 1 {
+			t.Errorf("%s: the warnings are %q", oldName, v.Warnings())
+		}
+	}
+}
+
 func TestASinkIsWarnedOfASchemaHistoryAmongItsTopics(t *testing.T) {
 	others := map[string]map[string]string{"source": {topicPrefixKey: "shop"}}
 

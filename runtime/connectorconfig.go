@@ -26,7 +26,7 @@ func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
 // frameworkPrefixes begin the keys that say where a connector's records and offsets are, and how records are written.
 var frameworkPrefixes = []string{
 	"producer.override.", "consumer.override.", "admin.override.", "key.converter", "value.converter", "header.converter",
-	"transforms", "predicates", "errors.", "topic", offsetTopicKey, signalTopicKey,
+	"transforms", "predicates", "errors.", "topic", oldTopicPrefixKey, offsetTopicKey, signalTopicKey,
 }
 
 // resolveFrameworkKeys is like resolve, but leaves out the keys that only the plugin needs. A worker that only answers

@@ -37,7 +37,7 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 		return err
 	}
 
-	prefix := strings.TrimSpace(resolved.Values["topic.prefix"])
+	prefix := TopicPrefixOf(resolved.Values)
 	topic := cmp.Or(strings.TrimSpace(resolved.Values[signalTopicKey]), prefix+"-signal")
 	if err := r.rightsOf(cfg["name"], cfg).require(access.Write, access.Topic, topic); err != nil {
 		return resolved.HideInError(err)

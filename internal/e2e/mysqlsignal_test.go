@@ -17,7 +17,9 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE again; CREATE TABLE again.t (id INT PRIMARY KEY); INSERT INTO again.t VALUES (1), (2)")
 	s := server(t, "file", "mysql")
-	s.Create(t, "shop", mysqlSource(db, "shop", "again", nil))
+	source := mysqlSource(db, "shop", "again", config{"database.server.name": "shop"}) // as in Debezium 1
+	delete(source, "topic.prefix")
+	s.Create(t, "shop", source)
 	s.Create(t, "file", fileSink(filepath.Join(s.Dir, "out"), "lines"))
 
 	testenv.Eventually(t, 30*time.Second, "the status shows the activity", func() bool {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/rest/series"
+	"github.com/penstockio/penstock/runtime"
 )
 
 // addDebezium sends what the MySQL connector reports.
@@ -29,7 +30,7 @@ func (s *scrape) addDebezium(configOf func(connector string) map[string]string) 
 			continue
 		}
 		config := configOf(connector)
-		name, plugin := config["topic.prefix"], "mysql"
+		name, plugin := runtime.TopicPrefixOf(config), "mysql"
 		if strings.Contains(strings.ToLower(config["connector.class"]), "mariadb") {
 			plugin = "mariadb"
 		}

@@ -291,7 +291,7 @@ func tablesOfTopics(source map[string]string, topics []string) (tables []string,
 		return allTables, false
 	}
 
-	prefix := strings.TrimSpace(source["topic.prefix"]) + "."
+	prefix := runtime.TopicPrefixOf(source) + "."
 	for _, topic := range topics {
 		table, hasPrefix := strings.CutPrefix(topic, prefix)
 		if !hasPrefix {

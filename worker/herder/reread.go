@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/access"
+	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/runtime/policy"
 )
@@ -100,7 +101,7 @@ func snapshotReloadAdvice(sink string, sources []string) string {
 }
 
 // isChangeSource reports whether a connector writes the changes of a database. All of those have Debezium's key topic.prefix.
-func isChangeSource(config map[string]string) bool { return config["topic.prefix"] != "" }
+func isChangeSource(config map[string]string) bool { return runtime.TopicPrefixOf(config) != "" }
 
 // changeSourceOf returns a connector that writes the changes of a database to one of the topics, or "" if the caller
 // can see none.

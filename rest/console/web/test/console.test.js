@@ -261,7 +261,7 @@ test('a table is loaded again', async () => {
   await keyboard.button('shop.customers');
   await keyboard.button('Load');
 
-  await see('The source was asked.');
+  await see('The source has accepted the request.');
   await eventually(countIn('shop_shop_customers'), '4');
 });
 

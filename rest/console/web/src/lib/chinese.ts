@@ -314,8 +314,10 @@ export const chinese = {
     '连接器将跳过记录 {id} 继续运行，目标中会缺少这条记录。',
   'The source sends all rows of the tables again, and goes on sending changes meanwhile.':
     '源端会重新发送这些表的所有行，同时继续发送变更。',
-  'The source was asked. The activity of its task shows what becomes of it.':
-    '已向源端发出请求，进展请看任务的当前活动。',
+  'The source has accepted the request. The activity of its task shows the progress.':
+    '源端已接受请求，进展请看任务的当前活动。',
+  'The source has not answered yet. The request waits for it: check that its task is running.':
+    '源端尚未应答。请求会继续等待，请检查其任务是否在运行。',
   'The topic was not scanned to its end.': '尚未扫描完整个主题。',
   'The value of {key} must be a string, a number or a boolean.': '{key} 的值必须是字符串、数字或布尔值。',
   'The warnings are removed, and tasks that show one are restarted. That mends no data.':

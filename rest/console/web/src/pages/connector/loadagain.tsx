@@ -26,7 +26,7 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
   return null;
 }
 
-/** awaitSignal waits some seconds until the activity of the task names a signal, and fails if that has failed. */
+/** awaitSignal waits some seconds until the activity of the task names a signal, and fails unless it was accepted. */
 async function awaitSignal(connector: string, id: string) {
   for (let looks = 0; looks < 20; looks++) {
     await new Promise((resolve) => setTimeout(resolve, 500));
@@ -35,6 +35,7 @@ async function awaitSignal(connector: string, id: string) {
     if (outcome?.startsWith('has failed: ')) throw new Error(outcome.replace(/^has failed: |; (signal|at) .*/g, ''));
     if (outcome) return;
   }
+  throw new Error(t('The source has not answered yet. The request waits for it: check that its task is running.'));
 }
 
 /** tablesOf returns the first tables of a source, as far as the names of its topics tell them. */
@@ -48,7 +49,7 @@ function SnapshotDialog({ connector }: { connector: Details }) {
     const signal = { type: 'execute-snapshot', data: { 'data-collections': splitList(tables) } };
     const { id } = await call<{ id: string }>('POST', path`/connectors/${connector.name}/signals`, signal);
     await awaitSignal(connector.name, id);
-    tell(t('The source was asked. The activity of its task shows what becomes of it.'));
+    tell(t('The source has accepted the request. The activity of its task shows the progress.'));
   }
 
   return (
