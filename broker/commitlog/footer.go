@@ -31,20 +31,16 @@ const (
 // read them.
 type footer struct {
 	entries      []FooterEntry
-	indexByQueue map[uint32]int
+	indexByQueue map[uint32]int32
 	isIncomplete bool // the segment has frames from before the last start, so it gets no footer
 }
 
 // reset begins the summary of another segment.
 func (f *footer) reset() {
 	f.isIncomplete = false
-	if f.indexByQueue == nil || len(f.indexByQueue) > 4096 { // don't keep the memory of a segment with many queues
-		f.indexByQueue, f.entries = map[uint32]int{}, nil
-		return
-	}
 
-	clear(f.indexByQueue)
-	f.entries = f.entries[:0]
+	queues := len(f.entries) // the next segment is likely to have as many
+	f.indexByQueue, f.entries = make(map[uint32]int32, queues), make([]FooterEntry, 0, queues)
 }
 
 // frameSize returns the size of the footer's frame as it would be written now.
@@ -77,7 +73,7 @@ func (f *footer) add(kind Kind, queue uint32, payload []byte) {
 
 	i, ok := f.indexByQueue[queue]
 	if !ok {
-		i = len(f.entries)
+		i = int32(len(f.entries))
 		f.indexByQueue[queue] = i
 		f.entries = append(f.entries, FooterEntry{Queue: queue, First: b.BaseOffset(), MaxTime: b.MaxTime()})
 	}

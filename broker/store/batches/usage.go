@@ -48,10 +48,16 @@ type Usage struct {
 	key, value []byte // buffers
 }
 
+// queueInSegment has no padding between its fields, so that maps hash it in one step.
 type queueInSegment struct {
-	segment Segment
-	queue   queue.ID
+	first int64
+	queue queue.ID
+	store uint32
 }
+
+func keyOf(s Segment, q queue.ID) queueInSegment { return queueInSegment{s.First, q, uint32(s.Store)} }
+
+func (k queueInSegment) segment() Segment { return Segment{uint8(k.store), k.first} }
 
 // queueUsage counts the live batches of a queue in a segment.
 type queueUsage struct {
@@ -156,7 +162,7 @@ func (u *Usage) Add(q queue.ID, e *index.Entry) error {
 	if err != nil {
 		return err
 	}
-	usage, err := u.get(queueInSegment{segment, q})
+	usage, err := u.get(keyOf(segment, q))
 	if err != nil {
 		return err
 	}
@@ -174,7 +180,7 @@ func (u *Usage) Add(q queue.ID, e *index.Entry) error {
 func (u *Usage) count(usage *queueUsage, batches, bytes int64) {
 	usage.Batches += batches
 	usage.Bytes += bytes
-	u.growth[usage.key.segment] += bytes
+	u.growth[usage.key.segment()] += bytes
 	if !usage.isChanged {
 		usage.isChanged = true
 		u.changed = append(u.changed, usage)
@@ -190,7 +196,7 @@ func (u *Usage) Remove(q queue.ID, e *index.Entry) error {
 	if err != nil {
 		return err
 	}
-	usage, err := u.get(queueInSegment{segment, q})
+	usage, err := u.get(keyOf(segment, q))
 	if err != nil {
 		return err
 	}
@@ -212,7 +218,7 @@ func (u *Usage) RemoveQueues(queues []queue.ID) error {
 			return err
 		}
 		for _, segment := range slices.Concat(segments, added) {
-			usage, err := u.get(queueInSegment{segment, q})
+			usage, err := u.get(keyOf(segment, q))
 			if err != nil {
 				return err
 			}
@@ -267,12 +273,12 @@ func (u *Usage) get(k queueInSegment) (*queueUsage, error) {
 		return usage, nil
 	}
 
-	value, err := u.reader.Index.Get(index.SegmentKey(k.segment.Store, k.segment.First, uint32(k.queue)))
+	value, err := u.reader.Index.Get(index.SegmentKey(uint8(k.store), k.first, uint32(k.queue)))
 	if err == nil {
 		usage.SegmentUsage, err = index.DecodeSegmentUsage(value)
 	}
 	if err != nil && !errors.Is(err, index.ErrNotFound) {
-		return nil, fmt.Errorf("reading what queue %d keeps in the segment at %d: %w", k.queue, k.segment.First, err)
+		return nil, fmt.Errorf("reading what queue %d keeps in the segment at %d: %w", k.queue, k.first, err)
 	}
 	u.queues[k] = usage
 	return usage, nil
@@ -280,13 +286,15 @@ func (u *Usage) get(k queueInSegment) (*queueUsage, error) {
 
 // isNew reports whether the index surely has no key for a queue in a segment. From now on it may have one.
 func (u *Usage) isNew(k queueInSegment) bool {
-	if k.segment.Store == index.StoreMain && k.segment.First > u.newest.First {
-		u.newest, u.inNewest = k.segment, nil
-		if u.Live()[k.segment] == 0 {
-			u.inNewest = map[queue.ID]struct{}{}
+	segment := k.segment()
+	if segment.Store == index.StoreMain && segment.First > u.newest.First {
+		queues := len(u.inNewest) // it is likely to get as many as the one before
+		u.newest, u.inNewest = segment, nil
+		if u.Live()[segment] == 0 {
+			u.inNewest = make(map[queue.ID]struct{}, queues)
 		}
 	}
-	if k.segment != u.newest || u.inNewest == nil {
+	if segment != u.newest || u.inNewest == nil {
 		return false
 	}
 
@@ -304,13 +312,13 @@ func (u *Usage) HasManyChanges() bool { return len(u.changed) >= maxChangedUsage
 // WriteTo puts what has changed into a batch that is about to be committed.
 func (u *Usage) WriteTo(b *index.Batch) error {
 	slices.SortFunc(u.changed, func(a, b *queueUsage) int { // Pebble inserts keys faster in their order
-		return cmp.Or(cmp.Compare(a.key.segment.First, b.key.segment.First), cmp.Compare(a.key.queue, b.key.queue))
+		return cmp.Or(cmp.Compare(a.key.first, b.key.first), cmp.Compare(a.key.queue, b.key.queue))
 	})
 	for _, usage := range u.changed {
 		usage.isChanged = false
 		k := usage.key
 
-		u.key = index.AppendSegmentKey(u.key[:0], k.segment.Store, k.segment.First, uint32(k.queue))
+		u.key = index.AppendSegmentKey(u.key[:0], uint8(k.store), k.first, uint32(k.queue))
 		if usage.Bytes <= 0 {
 			delete(u.queues, k)
 			if err := b.Delete(u.key); err != nil {
@@ -335,7 +343,7 @@ func (u *Usage) WriteTo(b *index.Batch) error {
 // Forget removes the keys of a segment that is about to be deleted.
 func (u *Usage) Forget(s Segment, b *index.Batch) error {
 	for k := range u.queues {
-		if k.segment == s {
+		if k.segment() == s {
 			delete(u.queues, k)
 		}
 	}
