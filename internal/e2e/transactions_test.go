@@ -200,6 +200,25 @@ func readLevels(ctx context.Context, t *testing.T, s *testenv.Penstock, topic st
 	return out.String()
 }
 
+func TestAnExactlyOnceSourceFollowsItsConfiguration(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "file")
+	write(t, filepath.Join(s.Dir, "penstock.properties"), "exactly.once.source.support=enabled\n")
+	s.Start(t)
+	first, second := filepath.Join(s.Dir, "first"), filepath.Join(s.Dir, "second")
+	write(t, first, "a\n")
+	write(t, second, "b\n")
+	lines := newTap(t, s, "lines")
+	s.Create(t, "in", fileSource(first, "lines"))
+	lines.count(t, time.Minute, 1)
+
+	if a := call(t, s, "PATCH", "/connectors/in/config", fmt.Sprintf(`{"file":%q}`, second)); a.code != 200 {
+		t.Fatalf("the change gets %d %s", a.code, a.body)
+	}
+
+	lines.count(t, 30*time.Second, 2)
+}
+
 func TestSinksLeaveOutAbortedRecordsWithExactlyOnce(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, "file")

@@ -71,10 +71,8 @@ func (s runnerSet) of(connectors map[string]bool) []*runtime.Runner {
 // should run.
 func (h *Herder) updateRunner(name string) {
 	desired := h.computeDesiredState(name)
-	for _, task := range desired.Tasks {
-		if task.MustWait {
-			h.taskGate.noteWaiting(name)
-		}
+	if h.hasWaitingTask(name) {
+		h.taskGate.noteWaiting(name)
 	}
 
 	runner := h.runners.active[name]
@@ -92,6 +90,18 @@ func (h *Herder) updateRunner(name string) {
 		h.runners.active[name] = runner
 	}
 	runner.Set(desired)
+}
+
+// hasWaitingTask reports whether a task of a connector waits here for a rebalance. One that also awaits fencing is not
+// in the desired state, but needs the rebalance all the same: the leader fences only after it.
+func (h *Herder) hasWaitingTask(name string) bool {
+	connector, _ := h.cfg.Configs.Get(name)
+	for task := range connector.Tasks {
+		if h.units.hasTask(name, task) {
+			return h.taskGate.holdsBack(connector)
+		}
+	}
+	return false
 }
 
 // computeDesiredState returns what should run of a connector here. That follows from its configuration, from what is
