@@ -314,6 +314,9 @@ export const chinese = {
     '连接器将跳过记录 {id} 继续运行，目标中会缺少这条记录。',
   'The source sends all rows of the tables again, and goes on sending changes meanwhile.':
     '源端会重新发送这些表的所有行，同时继续发送变更。',
+  'The sink stays at this record until you act.': '在你处理之前，连接器会一直停在这条记录。',
+  'It is skipped each time it is read, until you remove it from {key}.':
+    '每次读到它都会跳过，直到你把它从 {key} 中移除。',
   'The source has accepted the request. The activity of its task shows the progress.':
     '源端已接受请求，进展请看任务的当前活动。',
   'The source has not answered yet. The request waits for it: check that its task is running.':

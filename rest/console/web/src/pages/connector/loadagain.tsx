@@ -17,8 +17,10 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
     );
   }
   if (['elasticsearch', 'iceberg', 'lake'].includes(plugin)) {
+    const needsSnapshot = JSON.stringify(connector.status).includes('--from-snapshot'); // as its errors and warnings advise
+    const ask = () => open(<ReloadDialog name={name} needsSnapshot={needsSnapshot} />);
     return (
-      <Action allowed={rights.includes('alter-configs')} onClick={() => open(<ReloadDialog name={name} />)}>
+      <Action allowed={rights.includes('alter-configs')} onClick={ask}>
         {t('Build the target anew')}
       </Action>
     );
@@ -88,9 +90,9 @@ function progressOf({ state, problem, backlog }: Reload) {
   return t('Records left: {count}.', { count: count(backlog) });
 }
 
-function ReloadDialog({ name }: { name: string }) {
+function ReloadDialog({ name, needsSnapshot }: { name: string; needsSnapshot: boolean }) {
   const reloadPath = path`/api/v1/connectors/${name}/reload`;
-  const [fromSnapshot, setFromSnapshot] = useState(false);
+  const [fromSnapshot, setFromSnapshot] = useState(needsSnapshot);
   const [force, setForce] = useState(false);
   const [skipsBadRecords, setSkipsBadRecords] = useState(false);
   const [reload, setReload] = useState<Reload>();

@@ -31,6 +31,7 @@ function Failure({ connector }: { connector: Details }) {
       <small>
         {since && t('Since {time}.', { time: moment(since) })}{' '}
         {next_try && t('It is started again at {time}.', { time: moment(next_try) })}
+        {record && !next_try && t('The sink stays at this record until you act.')}
         {connector.health === 'STALLED' && t('It goes on by itself when the cause is gone.')}
       </small>
       {trace && trace.trim() !== connector.reason && (
@@ -49,6 +50,7 @@ function Failure({ connector }: { connector: Details }) {
             {t('Restart what failed')}
           </Action>
           {record && <RecordButtons connector={connector} record={record} />}
+          {/connector reload/.test(trace) && <LoadAgainButton connector={connector} />}
           <a class="button" href={link('connectors', name, 'config')}>
             {t('Change the configuration')}
           </a>
@@ -75,6 +77,7 @@ function RecordButtons({ connector, record }: { connector: Details; record: stri
     open(
       <Dialog title={t('Skip the record')} action={t('Skip the record')} danger onSubmit={skip}>
         <p>{t('The sink goes on without the record {id}. It will be missing in the target.', { id: record })}</p>
+        <p>{t('It is skipped each time it is read, until you remove it from {key}.', { key: skipKey })}</p>
       </Dialog>,
     );
 
