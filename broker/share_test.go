@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -434,6 +435,9 @@ func TestMemberWithoutTheRightToReadATopicGetsNoMessages(t *testing.T) {
 
 	_, err := m.tryFetch(m.newFetch(1))
 	expectError(t, "a fetch", err, kerr.TopicAuthorizationFailed)
+	if strings.Contains(fmt.Sprint(err), "jobs") {
+		t.Errorf("a client that has sent an id learns the topic's name: %v", err)
+	}
 	expectError(t, "a change of settings", m.alterGroup("workers", "share.delivery.count.limit=1"), kerr.GroupAuthorizationFailed)
 
 	accesstest.Allow(t, b.access, "User:shop", access.Topic, "jobs", access.Read)

@@ -101,7 +101,7 @@ func (m *shareMember) tryFetch(req *kmsg.ShareFetchRequest) (deliveries []delive
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
 			if p.ErrorCode != 0 {
-				return nil, kerr.ErrorForCode(p.ErrorCode)
+				return nil, fmt.Errorf("%s: %w", *cmp.Or(p.ErrorMessage, new(string)), kerr.ErrorForCode(p.ErrorCode))
 			}
 			for _, r := range p.AcquiredRecords {
 				if !hasOffsets(p.Records, r.FirstOffset, r.LastOffset) {

@@ -62,6 +62,7 @@ type Server struct {
 
 	turns           *handlerTurns
 	checkTurns      userTurns
+	shareTurns      userTurns // for acquiring messages, which may decompress batches
 	largeBatchTurns userTurns
 	searchTurns     userTurns
 	changeTurns     userTurns // at the lock of all topics
@@ -99,6 +100,7 @@ func New(config Config, backend Backend, log *slog.Logger, registerer prometheus
 		responseBudget: newBudget(config.responseMemory(), connAllowance),
 		fetchBudget:    fetchBudget{size: fetchMemory, minimum: minFetchMemory},
 		turns:          newHandlerTurns(),
+		shareTurns:     userTurns{size: turnsOfUser},
 		changeTurns:    userTurns{size: 1},
 		conns:          map[*conn]struct{}{},
 		connsByUser:    map[string]int{},

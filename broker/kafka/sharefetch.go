@@ -88,7 +88,10 @@ func (s *Server) beginShareCall(r *request, request *sharegroup.Request) (*share
 	request.User = r.session.limitedUser()
 	request.CheckTopic = func(t *topic.Topic) error {
 		if t != last {
-			last, lastErr = t, s.checkTopic(r, access.Read, t.Name)
+			last, lastErr = t, nil
+			if !r.isAllowed(access.Read, access.Topic, t.Name) { // the client may not know the name
+				lastErr = fmt.Errorf("topic %s: %w", t.ID, kerr.TopicAuthorizationFailed)
+			}
 		}
 		return lastErr
 	}
@@ -112,6 +115,13 @@ func (s *Server) acquire(r *request, req *kmsg.ShareFetchRequest, call *sharegro
 	const copies = 2 // of the batches: in the response, and encoded
 	var turn largeBatchTurn
 	tryOnce := func() sharegroup.Progress {
+		turns := s.shareTurns.of(r.session.User)
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		if r.ctx.Err() != nil {
+			return sharegroup.Progress{}
+		}
+
 		reserved := s.fetchBudget.reserve(copies * min(s.config.MaxFetchBytes, max(int(req.MaxBytes), 1)))
 		progress := call.Acquire(sharegroup.Limits{
 			Messages:      int64(req.MaxRecords),

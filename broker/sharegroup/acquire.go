@@ -26,9 +26,14 @@ type Limits struct {
 	MaxFirstBatch int // see store.Cursor
 }
 
+// maxWalkTime is how long a fetch may walk through batches before it lets go of the group's lock. A small batch can take
+// long to decompress.
+const maxWalkTime = 50 * time.Millisecond
+
 // allowance is what is left of the limits of a fetch, which goes through several partitions.
 type allowance struct {
 	Limits
+	walkTime    time.Duration
 	hasRead     bool
 	hasAcquired bool
 	isHeldBack  bool // the first batch is larger than MaxFirstBatch
@@ -233,8 +238,8 @@ func (a *acquisition) takeBatch(b batch.Batch, isHidden bool) (err error) {
 	for err == nil && a.wanted() > 0 && a.next <= b.LastOffset() {
 		err = a.admit(b)
 		a.takeAvailable(b.LastOffset())
-		if len(a.record.addedDelays) >= maxAtOnce {
-			a.allowance.Messages = 0 // the record is large enough
+		if len(a.record.addedDelays) >= maxAtOnce || a.allowance.walkTime >= maxWalkTime {
+			a.allowance.Messages = 0 // the record is large enough, or the time is up
 		}
 	}
 
@@ -260,7 +265,7 @@ func (a *acquisition) admit(b batch.Batch) error {
 	}
 
 	if b.MayHaveDeliverAt() {
-		now := g.coordinator.now()
+		now, start := g.coordinator.now(), time.Now()
 		err := b.Walk(func(m batch.Meta) error {
 			offset := b.BaseOffset() + int64(m.OffsetDelta)
 			switch {
@@ -279,6 +284,7 @@ func (a *acquisition) admit(b batch.Batch) error {
 			a.next = offset + 1
 			return nil
 		})
+		a.allowance.walkTime += time.Since(start)
 		if err != nil {
 			return fmt.Errorf("reading the batch at offset %d: %w", b.BaseOffset(), err)
 		}

@@ -158,18 +158,17 @@ func (c *Coordinator) Delete(id string) error {
 
 	stored := g.storedGroup
 	stored.exists = false
-	if err := g.appendAndWait(&record{isCleared: true, group: &stored}); err != nil {
+	if _, err = g.forgetTopics(func(topic.ID) bool { return true }); err == nil {
+		err = g.appendAndWait(&record{group: &stored})
+	}
+	if err != nil {
 		return fmt.Errorf("deleting share group %q: %w", id, err)
 	}
 
 	for _, s := range g.sessions {
 		s.remove()
 	}
-	for _, p := range g.partitions {
-		g.removePartition(p)
-	}
-	g.ready.removeGone()
-	g.exists, g.topics, g.epoch = false, nil, 0
+	g.exists, g.epoch = false, 0
 	return nil
 }
 
@@ -198,7 +197,15 @@ func (c *Coordinator) Reset(id, user string, starts []Start) (errs []error, err 
 
 	errs = make([]error, len(starts))
 	var last *store.PendingAppend
+	isNamed := map[PartitionID]bool{}
 	for i, start := range starts {
+		id := PartitionID{start.Topic.ID, start.Partition}
+		if isNamed[id] {
+			errs[i] = fmt.Errorf("partition %d is named twice: %w", start.Partition, kerr.InvalidRequest)
+			continue
+		}
+		isNamed[id] = true
+
 		var p *partition
 		if p, errs[i] = g.reset(start); errs[i] == nil {
 			last = p.lastWrite
@@ -234,23 +241,28 @@ func (g *group) reset(start Start) (*partition, error) {
 		return p, g.beginPartition(p)
 	}
 
+	return p, p.reset(offset)
+}
+
+func (p *partition) reset(offset int64) (err error) {
 	c := p.beginChange()
+	if p.isDamaged {
+		if c.deadLetters, err = p.countReferences(keyKindDeadLetter); err != nil {
+			return err
+		}
+	}
+
+	var removedLetters int64
+	if c.record, removedLetters, err = p.clearingRecord(offset); err != nil {
+		return err
+	}
 	c.next, c.rest, c.delayed, c.mustBeWritten = offset, nil, 0, true
-	c.record.isCleared, c.record.keptBelow = p.mayHaveReferences(), offset
-	if c.record.isCleared {
-		c.deadLetters = 0
-		err = p.scanReferences(keyKindDeadLetter, func(letter reference) bool {
-			if letter.offset < offset {
-				c.deadLetters++
-			}
-			return letter.offset < offset
-		})
+	c.deadLetters -= removedLetters
+	if err := c.commit(); err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.commit()
-	}
-	p.isDamaged = p.isDamaged && err != nil
-	return p, err
+	p.isDamaged = false
+	return nil
 }
 
 // ForgetTopics removes all that a group without members has of some topics. The errors are in the order of
@@ -265,14 +277,17 @@ func (c *Coordinator) ForgetTopics(id string, topics []topic.ID) (errs []error, 
 		return nil, err
 	}
 
-	for _, t := range topics {
-		last, err := g.forgetTopic(t)
-		if last != nil {
-			err = last.Wait()
-		} else if err == nil {
-			err = fmt.Errorf("share group %q has no offsets in the topic: %w", id, kerr.UnknownTopicOrPartition)
+	errs = make([]error, len(topics))
+	isNamed := map[topic.ID]bool{}
+	for i, t := range topics {
+		if isNamed[t] = true; !g.hasBegun(t) {
+			errs[i] = fmt.Errorf("share group %q has no offsets in the topic: %w", id, kerr.UnknownTopicOrPartition)
 		}
-		errs = append(errs, err)
 	}
-	return errs, nil
+
+	last, err := g.forgetTopics(func(t topic.ID) bool { return isNamed[t] })
+	if last != nil && err == nil {
+		err = last.Wait()
+	}
+	return errs, err
 }

@@ -67,13 +67,13 @@ func (c *change) release(r run, reason Reason) {
 func (c *change) hasRoomForDelays(count int64) bool {
 	p := c.partition
 	g, coordinator := p.group, p.group.coordinator
-	if g.delayed-p.delayed+c.delayed+count <= coordinator.cfg.MaxDelayed {
+	if c.delayed-p.delayed+count <= g.room(&coordinator.delayed, g.delayed, coordinator.cfg.MaxDelayed) {
 		return true
 	}
 
 	coordinator.limitsLog.Log(coordinator.log, slog.LevelWarn,
-		"a share group has group.share.max.delayed.records delayed messages. Until some are due, it retries without "+
-			"a delay, and reads no partition beyond the next message that has one", "group", g.id)
+		"a share group or its user has all delayed messages that group.share.max.delayed.records allows. Until some are "+
+			"due, it retries without a delay, and reads no partition beyond the next message that has one", "group", g.id)
 	return false
 }
 
@@ -96,7 +96,7 @@ func (c *change) giveUp(r run, reason Reason) {
 
 	var room int64
 	if g.settings.deadLetterAge > 0 {
-		room = g.coordinator.cfg.MaxDeadLetters - (g.deadLetters - p.deadLetters + c.deadLetters)
+		room = g.room(&g.coordinator.deadLetters, g.deadLetters, g.coordinator.cfg.MaxDeadLetters) - (c.deadLetters - p.deadLetters)
 	}
 	kept := max(min(r.count(), room), 0)
 	for offset := r.first; offset < r.first+kept; offset++ {
@@ -157,6 +157,6 @@ func (c *change) report() {
 	warn(&coordinator.lossLog, c.outcomes[outcomeDeleted], "messages were deleted before a share group was done with them")
 	if g.settings.deadLetterAge > 0 {
 		warn(&coordinator.lossLog, c.outcomes[outcomeDropped],
-			"a share group gave up messages and keeps no dead letters of them, since it has group.share.max.dead.letters")
+			"a share group gave up messages and keeps no dead letters of them, since group.share.max.dead.letters is reached")
 	}
 }

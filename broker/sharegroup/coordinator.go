@@ -46,7 +46,8 @@ type Coordinator struct {
 	defaults *settings
 	log      *slog.Logger
 	metrics  *metrics
-	memory   memoryUse
+
+	memory, delayed, deadLetters tally
 
 	createdAt     time.Time // for the monotonic clock
 	createdAtWall time.Time
@@ -72,7 +73,6 @@ func New(st store.API, topics *topic.Registry, cfg Config, log *slog.Logger, reg
 		topics:        topics,
 		cfg:           cfg,
 		log:           log.With("component", "share"),
-		memory:        memoryUse{byUser: map[string]int64{}},
 		createdAt:     time.Now(),
 		createdAtWall: cfg.Now(),
 		stop:          func() {},
@@ -233,14 +233,7 @@ const cleaningInterval = 10 * time.Second
 func (c *Coordinator) Clean() {
 	c.eachGroup(func(g *group) {
 		g.expireMembers()
-
-		for _, t := range slices.Clone(g.topics) {
-			if c.topics.GetByID(t.id) == nil {
-				g.reportDeleted(t.id)
-				_, err := g.forgetTopic(t.id)
-				g.logFailure("forgetting a deleted topic", err)
-			}
-		}
+		g.logFailure("forgetting a deleted topic", g.forgetDeletedTopics())
 
 		if g.deadLetters > 0 {
 			for _, p := range g.partitions {

@@ -43,4 +43,5 @@
 //
 // One lock guards all of a group. It is taken before that of the coordinator, and that one before the lock of a group's
 // ready list. The store's goroutine takes only the last two, so the holder of a group's lock may wait for the store.
+// Lists, metrics, retention and changes of topics need the lock of every group, so no request may hold one for long.
 package sharegroup

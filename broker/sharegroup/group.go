@@ -34,17 +34,11 @@ type group struct {
 	members  map[string]*member
 	sessions map[string]*Session // by the id of the member
 
-	topics      []knownTopic
+	topics      map[topic.ID]int32 // those that it has begun to read, with how many partitions each had then
 	partitions  map[PartitionID]*partition
 	locked      map[*partition]struct{} // those with acquired messages
 	delayed     int64                   // in all partitions
 	deadLetters int64
-}
-
-// knownTopic is a topic that a group has begun to read.
-type knownTopic struct {
-	id         topic.ID
-	partitions int32 // how many it had then
 }
 
 // put sets a key in a map that may be nil.
@@ -89,10 +83,6 @@ func (g *group) unlock() {
 // store refuses all further ones until a restart.
 func (g *group) append(r *record) (*store.PendingAppend, error) {
 	r.number = g.number
-	if r.group != nil && !r.group.exists && len(r.group.ownSettings) == 0 {
-		r.group, r.isCleared = nil, true
-	}
-
 	pending := g.coordinator.store.Append(store.Durable, store.Entry{Kind: commitlog.KindShare, Payload: r.encode()})
 	return pending, pending.Err()
 }
@@ -151,14 +141,16 @@ func (g *group) newPartition(t *topic.Topic, number int32) (*partition, error) {
 
 	p := &partition{group: g, queue: q}
 	p.id, p.knownPartitions = PartitionID{t.ID, number}, t.Partitions()
-	if i := g.indexOfTopic(t.ID); i >= 0 {
-		p.knownPartitions = g.topics[i].partitions
+	if g.hasBegun(t.ID) {
+		p.knownPartitions = g.topics[t.ID]
 	}
 	return p, g.checkMemory(partitionCost)
 }
 
-func (g *group) indexOfTopic(id topic.ID) int {
-	return slices.IndexFunc(g.topics, func(t knownTopic) bool { return t.id == id })
+// hasBegun reports whether the group has begun to read a topic.
+func (g *group) hasBegun(id topic.ID) bool {
+	_, ok := g.topics[id]
+	return ok
 }
 
 // firstOffset returns where the group begins to read a partition. In one that was added to a topic which the group
@@ -191,8 +183,8 @@ func (g *group) readableEnd(bounds store.Bounds) int64 {
 func (g *group) addPartition(p *partition) {
 	p.group, p.storedNext = g, p.next
 	put(&g.partitions, p.id, p)
-	if g.indexOfTopic(p.id.Topic) < 0 {
-		g.topics = append(g.topics, knownTopic{p.id.Topic, p.knownPartitions})
+	if !g.hasBegun(p.id.Topic) {
+		put(&g.topics, p.id.Topic, p.knownPartitions)
 	}
 	g.count(&p.progress, 1)
 
@@ -207,20 +199,19 @@ func (g *group) count(p *progress, sign int64) {
 	g.countMemory(sign * (partitionCost + int64(len(p.runs))*runCost))
 	g.delayed += sign * p.delayed
 	g.deadLetters += sign * p.deadLetters
+	if p.delayed+p.deadLetters != 0 {
+		g.coordinator.delayed.add(g.owner, sign*p.delayed)
+		g.coordinator.deadLetters.add(g.owner, sign*p.deadLetters)
+	}
 }
 
-// removePartition removes a partition from memory. The caller then calls ready.removeGone.
+// removePartition removes a partition from memory. The caller then calls tidyAfterRemovals.
 func (g *group) removePartition(p *partition) {
 	p.isGone = true
 	p.stopTimer()
 	remove(&g.partitions, p.id)
 	remove(&g.locked, p)
 	g.count(&p.progress, -1)
-	for _, s := range g.sessions {
-		if s.has(p.id) {
-			put(&s.unopened, p.id, struct{}{})
-		}
-	}
 
 	c := g.coordinator
 	c.mu.Lock()
@@ -231,41 +222,72 @@ func (g *group) removePartition(p *partition) {
 	}
 }
 
-// reportDeleted reports the messages of a deleted topic that the group had read and was not done with.
-func (g *group) reportDeleted(id topic.ID) {
-	var count int64
-	for _, p := range g.partitions {
-		if p.id.Topic == id {
-			acquired, available := p.runs.count()
-			count += acquired + available + p.delayed + p.deadLetters
+// tidyAfterRemovals tells the ready list and the sessions of the partitions that were removed.
+func (g *group) tidyAfterRemovals() {
+	g.ready.removeGone()
+	for _, s := range g.sessions {
+		for id := range s.partitions {
+			if g.partitions[id] == nil {
+				put(&s.unopened, id, struct{}{})
+			}
 		}
-	}
-
-	if c := g.coordinator; count > 0 {
-		c.metrics.messages[outcomeDeleted].Add(float64(count))
-		c.log.Warn("a topic was deleted before a share group was done with its messages",
-			"group", g.id, "topic_id", id.String(), "messages", count)
 	}
 }
 
-// forgetTopic removes all that the group has of a topic. It returns the last append, nil if there was nothing.
-func (g *group) forgetTopic(id topic.ID) (last *store.PendingAppend, err error) {
-	if g.indexOfTopic(id) < 0 {
-		return nil, nil
-	}
-	defer g.ready.removeGone()
+// forgetTopics removes all that the group has of some topics. It returns the last append, nil if there was nothing.
+func (g *group) forgetTopics(isForgotten func(topic.ID) bool) (last *store.PendingAppend, err error) {
+	defer g.tidyAfterRemovals()
 
 	for _, p := range g.partitions {
-		if p.id.Topic != id {
+		if !isForgotten(p.id.Topic) {
 			continue
 		}
-		if last, err = g.append(&record{queue: p.queue, isCleared: p.mayHaveReferences()}); err != nil {
+		r, _, err := p.clearingRecord(0)
+		if err == nil {
+			last, err = g.append(&r)
+		}
+		if err != nil {
 			return nil, err
 		}
 		g.removePartition(p)
 	}
-	g.topics = slices.DeleteFunc(g.topics, func(t knownTopic) bool { return t.id == id })
+
+	for id := range g.topics {
+		if isForgotten(id) {
+			remove(&g.topics, id)
+		}
+	}
 	return last, nil
+}
+
+// forgetDeletedTopics removes what the group has of deleted topics. It reports the messages that the group had read
+// there and was not done with.
+func (g *group) forgetDeletedTopics() error {
+	c := g.coordinator
+	var isDeleted map[topic.ID]bool
+	for id := range g.topics {
+		if c.topics.GetByID(id) == nil {
+			put(&isDeleted, id, true)
+		}
+	}
+	if isDeleted == nil {
+		return nil
+	}
+
+	var count int64
+	for _, p := range g.partitions {
+		if isDeleted[p.id.Topic] {
+			acquired, available := p.runs.count()
+			count += acquired + available + p.delayed + p.deadLetters
+		}
+	}
+	if count > 0 {
+		c.metrics.messages[outcomeDeleted].Add(float64(count))
+		c.log.Warn("a topic was deleted before a share group was done with its messages", "group", g.id, "messages", count)
+	}
+
+	_, err := g.forgetTopics(func(id topic.ID) bool { return isDeleted[id] })
+	return err
 }
 
 // sortedPartitions returns the partitions in the order of their queues.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -69,6 +71,82 @@ func TestOneUserCanTakeHalfOfTheMemoryAndGivesAllBack(t *testing.T) {
 	must(t, m.Delete("greedy"))
 	if used, _ := m.memory.add("greedy", 0); used != 0 {
 		t.Errorf("%d bytes are left", used)
+	}
+}
+
+func TestOneUserHasTheDeadLettersOfFourGroups(t *testing.T) {
+	m := newMachine(t, func(cfg *Config) { cfg.MaxDeadLetters = 3 })
+	giveUpThree := func(id, user string) int64 {
+		g, err := m.lockOrCreateGroup(id, user)
+		must(t, err)
+		defer g.unlock()
+		must(t, g.create())
+		p, err := g.openPartition(m.jobs, 0)
+		must(t, err)
+		c := p.beginChange()
+		c.giveUp(run{first: 0, last: 2}, Rejected)
+		must(t, c.commit())
+		return g.deadLetters
+	}
+
+	kept := []int64{
+		giveUpThree("a", "eve"), giveUpThree("b", "eve"), giveUpThree("c", "eve"), giveUpThree("d", "eve"),
+		giveUpThree("e", "eve"), giveUpThree("f", "bob"),
+	}
+	must(t, m.Delete("a"))
+	kept = append(kept, giveUpThree("e", "eve"))
+
+	if want := []int64{3, 3, 3, 3, 0, 3, 3}; !slices.Equal(kept, want) {
+		t.Errorf("the groups keep %v dead letters, want %v", kept, want)
+	}
+}
+
+func TestResetRemovesFewReferencesOneByOneAndManyAsRanges(t *testing.T) {
+	for _, count := range []int64{2, maxSingleRemovals} {
+		m := newMachine(t, nil)
+		m.create("g", nil)
+		m.produce(append(make([]time.Duration, count+1), time.Hour)...)
+		m.expect(Range{0, count, 1})
+		must(t, m.acknowledge(0, count, AckReject))
+
+		g := m.lockGroup("g")
+		r, _, err := g.partitions[PartitionID{Topic: m.jobs.ID}].clearingRecord(1)
+		g.unlock()
+		if err != nil || r.isCleared != (count == maxSingleRemovals) {
+			t.Errorf("%d dead letters are removed as a range: %v (%v)", count, r.isCleared, err)
+		}
+
+		errs, err := m.Reset("g", "", []Start{{Topic: m.jobs, Offset: 1}, {Topic: m.jobs, Offset: 0}})
+		if err != nil || errs[0] != nil || !errors.Is(errs[1], kerr.InvalidRequest) {
+			t.Errorf("a reset that names the partition twice gets %v, %v", errs, err)
+		}
+		m.stop()
+		m.cfg.WasRepaired = true // which compares the counts with the index
+		m.start()
+		m.expect(Range{1, count, 1})
+		if got := m.deadOffsets(); !slices.Equal(got, []int64{0}) {
+			t.Errorf("the dead letters are %v", got)
+		}
+
+		must(t, m.Delete("g"))
+		must(t, scan(m.index, kindKey(0), kindKey(0xff), func(value []byte) (bool, error) {
+			return false, fmt.Errorf("the index still has %x", value)
+		}))
+	}
+}
+
+func TestFetchLetsGoOfTheLockWhenItsTimeIsUp(t *testing.T) {
+	m := newMachine(t, nil)
+	m.create("g", nil)
+	m.produce(time.Hour)
+	m.produce(time.Hour)
+
+	g := m.lockGroup("g")
+	defer g.unlock()
+	_, _, err := g.partitions[PartitionID{Topic: m.jobs.ID}].acquire("a", &allowance{Limits: exactly(1), walkTime: maxWalkTime})
+
+	if err != nil || g.delayed != 1 {
+		t.Errorf("the fetch has read %d batches (%v), want one", g.delayed, err)
 	}
 }
 

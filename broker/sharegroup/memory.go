@@ -36,23 +36,47 @@ func settingsMemory(own map[string]string) (n int64) {
 	return n
 }
 
-// memoryUse has how many bytes the groups take. It is safe for concurrent use.
-type memoryUse struct {
+// tally adds up what the groups have of something. It is safe for concurrent use.
+type tally struct {
 	mu     sync.Mutex
 	total  int64
 	byUser map[string]int64
 }
 
-// add changes what a user's groups take. It returns the new amount, and that of all groups.
-func (m *memoryUse) add(user string, n int64) (ofUser, total int64) {
+// add changes what a user's groups have. It returns the new amount, and that of all groups.
+func (m *tally) add(user string, n int64) (ofUser, total int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	if n == 0 {
+		return m.byUser[user], m.total
+	}
+	if m.byUser == nil {
+		m.byUser = map[string]int64{}
+	}
 	m.total += n
 	if m.byUser[user] += n; m.byUser[user] == 0 {
 		delete(m.byUser, user)
 	}
 	return m.byUser[user], m.total
+}
+
+// giveTo makes an amount count for a user that has counted for nobody.
+func (m *tally) giveTo(user string, n int64) {
+	m.add("", -n)
+	m.add(user, n)
+}
+
+// fullGroupsOfUser is how many times the delayed messages and the dead letters of one group a user may have in all.
+const fullGroupsOfUser = 4
+
+// room returns how many more delayed messages or dead letters the group may have. It has so many now.
+func (g *group) room(all *tally, has, limit int64) int64 {
+	if g.owner == "" {
+		return limit - has
+	}
+	ofUser, _ := all.add(g.owner, 0)
+	return min(limit-has, fullGroupsOfUser*limit-ofUser)
 }
 
 // countMemory notes that the group takes more memory, or less.
@@ -66,8 +90,9 @@ func (g *group) countMemory(n int64) {
 // claim makes the group count for a user, unless it counts for one already.
 func (g *group) claim(user string) {
 	if g.owner == "" && user != "" {
-		g.coordinator.memory.add("", -g.memory)
-		g.coordinator.memory.add(user, g.memory)
+		g.coordinator.memory.giveTo(user, g.memory)
+		g.coordinator.delayed.giveTo(user, g.delayed)
+		g.coordinator.deadLetters.giveTo(user, g.deadLetters)
 		g.owner = user
 	}
 }

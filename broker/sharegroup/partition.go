@@ -78,8 +78,34 @@ func (p *partition) countReferences(kind byte) (count int64, err error) {
 	return count, err
 }
 
-// mayHaveReferences reports whether the index may have delayed messages or dead letters of the partition.
-func (p *partition) mayHaveReferences() bool { return p.delayed+p.deadLetters > 0 || p.isDamaged }
+// maxSingleRemovals is up to how many references a record removes one by one. More go as ranges of keys, which must be
+// rare: each range slows all readers of the index until its next flush.
+const maxSingleRemovals = 1000
+
+// clearingRecord returns a record that removes all delayed messages of the partition, and its dead letters from an
+// offset on.
+func (p *partition) clearingRecord(from int64) (r record, removedLetters int64, err error) {
+	r.queue = p.queue
+	if p.delayed > 0 && p.delayed <= maxSingleRemovals {
+		err = p.scanReferences(keyKindDelayed, func(m reference) bool {
+			r.removedDelays = append(r.removedDelays, m)
+			return len(r.removedDelays) < maxSingleRemovals
+		})
+	}
+	if err == nil && (p.deadLetters > 0 || p.isDamaged) {
+		err = p.scanReferences(keyKindDeadLetter, func(m reference) bool {
+			if removedLetters++; removedLetters <= maxSingleRemovals {
+				r.removedLetters = append(r.removedLetters, m)
+			}
+			return true
+		}, from)
+	}
+
+	if p.delayed+removedLetters > maxSingleRemovals || p.isDamaged {
+		r = record{queue: p.queue, isCleared: true, keptBelow: from}
+	}
+	return r, removedLetters, err
+}
 
 // firstOffsetOf returns the lowest offset of the references of a kind, or math.MaxInt64 if there are none.
 func (p *partition) firstOffsetOf(kind byte, count int64) (offset int64, err error) {

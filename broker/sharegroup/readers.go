@@ -12,7 +12,7 @@ import (
 // Readers returns the ids of the groups that have begun to read a topic, or have a member that is subscribed to it.
 func (c *Coordinator) Readers(t *topic.Topic) (ids []string) {
 	c.eachGroup(func(g *group) {
-		if g.indexOfTopic(t.ID) >= 0 || g.hasSubscriber(t.Name) {
+		if g.hasBegun(t.ID) || g.hasSubscriber(t.Name) {
 			ids = append(ids, g.id)
 		}
 	})
@@ -59,7 +59,7 @@ func (c *Coordinator) FirstNeeded(id string, t *topic.Topic) (map[int32]int64, e
 func (c *Coordinator) Seed(t *topic.Topic, first int32, mode topic.Mode) (err error) {
 	var last *store.PendingAppend
 	c.eachGroup(func(g *group) {
-		if err != nil || g.indexOfTopic(t.ID) >= 0 || !g.hasSubscriber(t.Name) {
+		if err != nil || g.hasBegun(t.ID) || !g.hasSubscriber(t.Name) {
 			return
 		}
 		var pending *store.PendingAppend

@@ -76,6 +76,8 @@ type Call struct {
 	results []*PartitionResult
 	byID    map[PartitionID]*PartitionResult
 	mayWait bool
+
+	failedFetches int // of single partitions
 }
 
 // Begin checks a request, updates its session, and applies its acknowledgements.
@@ -289,7 +291,12 @@ const maxRepeatedErrors = 100
 func (c *Call) openPartitions() {
 	s, g := c.Session, c.Session.group
 	repeatedErrors := 0
+	endsAt := g.coordinator.uptime() + maxWalkTime
 	for id := range s.unopened {
+		if g.settings.startsAgo > 0 && g.coordinator.uptime() > endsAt { // looking for a time may decompress a batch
+			c.mayWait = false
+			return // the next fetch goes on
+		}
 		_, isNamed := c.byID[id]
 		if !isNamed && repeatedErrors == maxRepeatedErrors {
 			continue
@@ -337,7 +344,7 @@ func (c *Call) Acquire(limits Limits) Progress {
 	var progress Progress
 	allowed := &allowance{Limits: limits}
 	count, changed := g.ready.watch()
-	for ; count > 0 && !allowed.isSpent(); count-- {
+	for ; count > 0 && !allowed.isSpent() && c.failedFetches < maxRepeatedErrors; count-- {
 		if p := g.ready.take(); s.has(p.id) && !p.isHidden() {
 			progress.Bytes += c.acquireFrom(p, allowed)
 		} else {
@@ -349,7 +356,7 @@ func (c *Call) Acquire(limits Limits) Progress {
 	if allowed.isSpent() && !allowed.isHeldBack {
 		g.ready.wake() // more is left, for others or for the next call
 	}
-	if c.mayWait && !allowed.hasAcquired {
+	if c.mayWait && !allowed.hasAcquired && c.failedFetches < maxRepeatedErrors {
 		progress.Changed = changed
 	}
 	return progress
@@ -368,6 +375,7 @@ func (c *Call) acquireFrom(p *partition, allowed *allowance) int {
 		*allowed = before
 		p.group.ready.putBack(p)
 		c.result(p.id).FetchErr = err
+		c.failedFetches++
 	}
 	if len(acquired) > 0 {
 		result := c.result(p.id)

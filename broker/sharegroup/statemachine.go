@@ -48,7 +48,11 @@ func (r *record) applyToGroup(b *index.Batch) (err error) {
 			err = errors.Join(err, b.DeleteRange(prefix, endOf(prefix)))
 		}
 	}
-	if r.group != nil {
+	switch {
+	case r.group == nil:
+	case !r.group.exists && len(r.group.ownSettings) == 0:
+		err = errors.Join(err, b.Delete(groupKey(keyKindGroup, r.number)))
+	default:
 		state := record{number: r.number, group: r.group}
 		err = errors.Join(err, b.Set(groupKey(keyKindGroup, r.number), state.encode()))
 	}
@@ -66,10 +70,11 @@ func (r *record) applyToQueue(b *index.Batch) (err error) {
 		)
 	}
 	if r.progress == nil {
-		return errors.Join(err, b.Delete(key(keyKindProgress)))
+		err = errors.Join(err, b.Delete(key(keyKindProgress)))
+	} else {
+		state := record{number: r.number, queue: r.queue, progress: r.progress}
+		err = errors.Join(err, b.Set(key(keyKindProgress), state.encode()))
 	}
-	state := record{number: r.number, queue: r.queue, progress: r.progress}
-	err = errors.Join(err, b.Set(key(keyKindProgress), state.encode()))
 
 	for _, m := range r.removedDelays {
 		err = errors.Join(err, b.Delete(key(keyKindDelayed, m.offset)), b.Delete(key(keyKindDue, m.time, m.offset)))

@@ -13,6 +13,9 @@ import (
 	"github.com/penstockio/penstock/broker/store"
 )
 
+// maxGenerations limits how often a topic grows. Each change of it writes all its generations again.
+const maxGenerations = 1000
+
 // CreatePartitions adds partitions to a topic until it has count of them. Partitions can't be removed, because their
 // records would be lost, but they can be closed (closing.go).
 func (r *Registry) CreatePartitions(ctx context.Context, name string, count int32, mode Mode) error {
@@ -36,6 +39,10 @@ func (r *Registry) CreatePartitions(ctx context.Context, name string, count int3
 	if count > MaxPartitions {
 		return fmt.Errorf("growing topic %q: %d partitions, the limit is %d: %w",
 			name, count, MaxPartitions, kerr.InvalidPartitions)
+	}
+	if len(t.PartitionRanges) >= maxGenerations {
+		return fmt.Errorf("growing topic %q: it has %d generations of partitions, which is the limit: %w",
+			name, maxGenerations, kerr.InvalidPartitions)
 	}
 	if err := r.checkPartitionLimits(ctx, int64(count-t.Partitions())); err != nil {
 		return fmt.Errorf("growing topic %q: %w", name, err)

@@ -221,6 +221,20 @@ func TestBadRequestsAreRefused(t *testing.T) {
 	}
 }
 
+func TestGenerationsAreLimited(t *testing.T) {
+	r, _, _ := open(t, t.TempDir())
+	create(t, r, "a", 1)
+
+	var err error
+	for count := int32(2); err == nil && count <= maxGenerations+1; count++ {
+		err = r.CreatePartitions(t.Context(), "a", count, Apply)
+	}
+
+	if got := r.Get("a").Partitions(); got != maxGenerations || !errors.Is(err, kerr.InvalidPartitions) {
+		t.Errorf("with %d partitions came %v", got, err)
+	}
+}
+
 func TestValidateOnlyCreatesNothing(t *testing.T) {
 	r, _, _ := open(t, t.TempDir())
 
