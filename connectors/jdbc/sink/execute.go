@@ -83,6 +83,9 @@ func (t *task) run(ctx context.Context, tx *transaction, s statement, rows []*ch
 			s.table.name))
 	case lacksUniqueKey(err) && s.verb == upsert:
 		return 0, noUniqueKeyError(s.shape)
+	case isCollationError(err) && (s.verb == remove || s.verb == update):
+		return 0, blame(fmt.Errorf("writing table %s: the key has a character that its column can't store: %w",
+			s.table.name, err))
 	}
 	return 0, fmt.Errorf("writing table %s: %w", s.table.name, t.blameRows(err))
 }
@@ -105,6 +108,13 @@ func isGuardError(err error) bool {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
 	const subqueryHasSeveralRows = 1242
 	return ok && e.Number == subqueryHasSeveralRows
+}
+
+// isCollationError reports whether MySQL could not convert a text to the character set of a column to compare them.
+func isCollationError(err error) bool {
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	const mixOfTwo, mixOfThree, mixOfMore = 1267, 1270, 1271
+	return ok && (e.Number == mixOfTwo || e.Number == mixOfThree || e.Number == mixOfMore)
 }
 
 // lacksUniqueKey reports whether PostgreSQL or SQLite has found no index for the key of an upsert.

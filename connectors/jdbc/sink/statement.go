@@ -207,11 +207,15 @@ func (w *sqlWriter) update() string {
 		w.name, w.assignments(""), w.list(w.keyColumns(), "# = ?", " AND "))
 }
 
+// remove returns a delete. Keys of several columns are not listed after IN: MariaDB does not convert their texts to the
+// character set of the column there, and then finds no rows.
 func (w *sqlWriter) remove(rows int) string {
-	if rows == 1 {
-		return fmt.Sprintf("DELETE FROM %s WHERE %s", w.name, w.list(w.columns, "# = ?", " AND "))
+	if rows > 1 && len(w.columns) == 1 {
+		return fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s)", w.name, w.list(w.columns, "#", ", "), w.tuples(rows))
 	}
-	return fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (%s)", w.name, w.list(w.columns, "#", ", "), w.tuples(rows))
+
+	match := w.list(w.columns, "# = ?", " AND ")
+	return fmt.Sprintf("DELETE FROM %s WHERE %s%s", w.name, match, strings.Repeat(" OR "+match, rows-1))
 }
 
 func (w *sqlWriter) insert(rows int) string {
