@@ -169,6 +169,7 @@ const replica = "insert.mode=upsert pk.mode=record_key delete.enabled=true auto.
 type record struct {
 	key, value connectapi.Value
 	topic      string
+	origin     string // the topic before a transform has renamed it
 	partition  int32
 	millis     int64
 	headers    []connectapi.Header
@@ -317,6 +318,7 @@ func (r *run) try(records ...record) error {
 	for i, record := range records {
 		route := connectapi.NewRoute(cmp.Or(record.topic, "t"), record.key.Schema(), record.value.Schema())
 		route.Partition, route.History = record.partition, r.history
+		route.ReadFrom = record.origin
 		var headers connectapi.Headers
 		for _, header := range record.headers {
 			headers = headers.AppendHeader(catalog, header.Name, header.Value)

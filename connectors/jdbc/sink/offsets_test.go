@@ -123,6 +123,30 @@ func TestTablesThatHaveVanishedAreNoticed(t *testing.T) {
 	})
 }
 
+func TestVanishedTablesThatRecordsChooseAreNoticedAfterARestart(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+	const keys = replica + "table.name.format=${topic}_${source.table}"
+	event, routed := inEnvelope("c", row(1, "a")), inEnvelope("c", row(2, "b"))
+	routed.topic, routed.origin = "routed", "t"
+	first := db.start(keys)
+	first.write(event)
+
+	db.exec("DROP TABLE t_fruit")
+	restarted := db.start(keys)
+	restarted.assign(1)
+	restarted.write(event, routed)
+	db.exec("DROP TABLE routed_fruit")
+	withRouter := db.start(replica + "table.name.format=${topic}_fruit")
+	withRouter.assign(3)
+	withRouter.write(routed)
+
+	expectText(t, restarted.activity, "table t_fruit did not exist", "If earlier records went to this table")
+	expectText(t, withRouter.activity, "table routed_fruit did not exist", "had read topic t before")
+	if first.activity != "" || strings.Contains(restarted.activity, "routed_fruit") {
+		t.Errorf("new tables give the activities %q and %q", first.activity, restarted.activity)
+	}
+}
+
 func TestCommittedOffsetThatIsAheadForAnotherReason(t *testing.T) {
 	topic := numbered(0, 5)
 	for name, c := range map[string]struct {

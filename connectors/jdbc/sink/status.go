@@ -116,6 +116,12 @@ func (s *status) warnOfLostTable(t *table) {
 		"If it should have those, fill it anew, as docs/connectors/jdbc-sink.md describes", t.name)
 }
 
+func (s *status) warnOfPossiblyLostTable(t *table, topic string) {
+	s.warn("table %s did not exist and was created, although the connector had read topic %s before. "+
+		"If earlier records went to this table, it lacks them: fill it anew, as docs/connectors/jdbc-sink.md describes",
+		t.name, topic)
+}
+
 // warnOfRounding is called for a batch that is committed.
 func (s *status) warnOfRounding(b *batch) {
 	warned := map[*column]bool{}

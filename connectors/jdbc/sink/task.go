@@ -42,7 +42,9 @@ type task struct {
 	status    *status
 	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
 
-	writtenTables map[sqldb.TableName]bool // so that the task notices if one is gone
+	// With these the task notices if a table is gone.
+	writtenTables map[sqldb.TableName]bool
+	firstTables   map[string]sqldb.TableName // by the topic that was consumed
 
 	tables       map[sqldb.TableName]*table
 	tableOfTopic map[string]*table
@@ -76,7 +78,7 @@ func open(_ context.Context, cfg Config, host connectapi.SinkContext) (connectap
 
 	t := &task{settings: s, host: host, db: db, events: &eventReader{settings: s}}
 	t.timelines = map[sqldb.TableName]*timeline{}
-	t.writtenTables = map[sqldb.TableName]bool{}
+	t.writtenTables, t.firstTables = map[sqldb.TableName]bool{}, map[string]sqldb.TableName{}
 	t.status = &status{host: host, counts: map[string]float64{}}
 	t.offsets = &offsets{
 		db:        db,
@@ -245,19 +247,29 @@ func (t *task) fill(ctx context.Context, c *change, record *connectapi.Record) e
 	if err != nil {
 		return err
 	}
-	if wasMissing && t.hadEarlierRecords(target, record) {
-		t.status.warnOfLostTable(target)
+	if _, isKnown := t.firstTables[record.Original.Topic]; !isKnown {
+		t.firstTables[record.Original.Topic] = target.name
+	}
+	if wasMissing {
+		t.checkCreatedTable(target, record)
 	}
 	return blame(t.encode(c, l, &e))
 }
 
-// hadEarlierRecords reports whether records before this one were meant for its table.
-func (t *task) hadEarlierRecords(target *table, record *connectapi.Record) bool {
+// checkCreatedTable warns if records before this one were meant for the table that was created for it. If a transform
+// or the record chooses the table, that is only likely, and only while its topic has gone to no other table.
+func (t *task) checkCreatedTable(target *table, record *connectapi.Record) {
 	origin := record.Original
 	tp := connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	hasOneTable := record.Topic == origin.Topic && !t.settings.needsSource(record.Topic)
 	hasOffset := t.offsets.committed[tp] > 0 || t.offsets.claims[tp].stored.next > 0
-	return t.writtenTables[target.name] || hasOneTable && hasOffset
+
+	switch {
+	case t.writtenTables[target.name], hasOffset && hasOneTable:
+		t.status.warnOfLostTable(target)
+	case hasOffset && t.firstTables[origin.Topic] == target.name:
+		t.status.warnOfPossiblyLostTable(target, origin.Topic)
+	}
 }
 
 // noteWrittenTables is called for a batch that is committed.
