@@ -31,7 +31,7 @@ type Config struct {
 	QuotesNames bool     `connect:"quote.identifiers,old_name=sql.quote.identifiers,default=false,importance=low" doc:"If it is set, true stands for quote.sql.identifiers=always, and false for never. Debezium's key; the old name is Aiven's."`
 	Creates     bool     `connect:"auto.create,default=false,importance=high" doc:"Whether a table that is missing is created."`
 	Evolves     bool     `connect:"auto.evolve,default=false,importance=high" doc:"Whether a column that is missing is added."`
-	Evolution   string   `connect:"schema.evolution,default=none,one_of=none|basic,importance=low" doc:"basic sets both auto.create and auto.evolve. Debezium's key."`
+	Evolution   string   `connect:"schema.evolution,default=none,one_of=none|basic,importance=low" doc:"basic sets both auto.create and auto.evolve, and none neither. A value of those that contradicts it is refused. Debezium's key."`
 
 	// Columns.
 	Included        []string `connect:"fields.whitelist,old_name=field.include.list,default=,selects,affects=columns" doc:"The fields of the value that are written, each as field or topic:field; without any, all are. Those of the key always are."`

@@ -61,7 +61,8 @@ func newSettings(cfg Config) (*settings, error) {
 	s.applyClass()
 	mapErr := s.readTableMap()
 
-	return s, errors.Join(mapErr, s.checkKey(), s.checkTableFormat(), s.checkQuoting(), s.checkStrategies())
+	return s, errors.Join(mapErr, s.checkKey(), s.checkTableFormat(), s.checkQuoting(), s.checkStrategies(),
+		s.checkEvolution("auto.create", cfg.Creates), s.checkEvolution("auto.evolve", cfg.Evolves))
 }
 
 // applyClass sets the defaults in which the Java connectors differ.
@@ -92,6 +93,14 @@ func (s *settings) checkQuoting() error {
 	if s.isSet("quote.identifiers", "sql.quote.identifiers") && s.QuotesNames != s.quotes {
 		return connectapi.ConfigErrorf("quote.identifiers",
 			"it contradicts quote.sql.identifiers=%s; remove one of them", s.Quoting)
+	}
+	return nil
+}
+
+// checkEvolution returns an error if schema.evolution contradicts the value of one of the keys that it stands for.
+func (s *settings) checkEvolution(key string, value bool) error {
+	if s.isSet(key) && s.isSet("schema.evolution") && value != (s.Evolution == "basic") {
+		return connectapi.ConfigErrorf(key, "it contradicts schema.evolution=%s; remove one of them", s.Evolution)
 	}
 	return nil
 }

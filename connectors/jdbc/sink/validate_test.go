@@ -58,6 +58,11 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 		"insert.mode=insert":                "warning at insert.mode: the guarantee is at least once",
 		"offsets.table.name=t":              "warning at offsets.table.name",
 
+		"schema.evolution=basic":                   "",
+		"schema.evolution=basic auto.create=false": "error at auto.create: it contradicts",
+		"schema.evolution=basic auto.evolve=false": "error at auto.evolve: it contradicts",
+		"schema.evolution=none auto.evolve=false":  "error at auto.create: it contradicts",
+
 		"quote.identifiers=false quote.sql.identifiers=always":        "error at quote.identifiers: it contradicts",
 		"dialect.sqlserver.identity.insert=true":                      "identity.insert has no effect",
 		"topics=a.b.c connector.class=" + confluentClass:              "error at table.name.format",
