@@ -67,3 +67,18 @@ func TestAKeyThatItsCharacterSetLacksFailsAlone(t *testing.T) {
 		}
 	}, mySQLs...)
 }
+
+func TestVariablesOfTheSessionChangeNoRows(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		variables := "sql_select_limit=1,max_join_size=1,sql_safe_updates=1"
+		if db.Dialect == sqldb.MariaDB {
+			variables += ",sql_mode='EMPTY_STRING_IS_NULL'"
+		}
+		r := db.start(replica + "truncate.enabled=true connection.sessionVariables=" + variables)
+
+		r.write(row(1, "a"))
+		r.write(inEnvelope("t", record{}), row(2, ""), row(3, "c"))
+
+		db.expect(allRows, "2, 3,c")
+	}, mySQLs...)
+}

@@ -102,6 +102,16 @@ func newLoneMariaDB(t *testing.T, args ...string) *database {
 	return connect(t, "shop", fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/shop", server.Port), "root", "")
 }
 
+func TestGlobalVariablesCutNoResult(t *testing.T) {
+	db := newLoneMariaDB(t)
+	db.createEvents()
+	db.insert(1, 5, "2020-01-01 00:00:00")
+
+	db.exec("SET GLOBAL sql_select_limit = 3, GLOBAL max_join_size = 1, GLOBAL sql_mode = 'EMPTY_STRING_IS_NULL'")
+
+	db.start(nil, "mode=timestamp").expect(1, 2, 3, 4, 5)
+}
+
 func TestTheStatusStaysTheSameDuringALongTransaction(t *testing.T) {
 	db := newLoneMariaDB(t)
 	db.createEvents()

@@ -260,6 +260,17 @@ func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
 	})
 }
 
+func TestLimitsOfTheSessionCutNoResult(t *testing.T) {
+	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 5, "2020-01-01 00:00:00")
+
+		r := db.start(nil, "mode=timestamp", "connection.sessionVariables=sql_select_limit=3,max_join_size=1", noWait)
+
+		r.expect(1, 2, 3, 4, 5)
+	})
+}
+
 func TestAnIDThatNeverComesIsPassed(t *testing.T) {
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()

@@ -10,6 +10,7 @@
 //	I2  Only known properties of a URL reach a driver. The others are listed by [DB.Warnings]. So no URL makes a driver
 //	    send local files, or load anything.
 //	I3  Sessions of PostgreSQL, MySQL and MariaDB have the time zone UTC. [DB.Zone] is the zone of columns without one.
-//	I4  Sessions of MySQL and MariaDB are strict: a value that does not fit is an error, and is not cut.
+//	I4  Sessions of MySQL and MariaDB are strict: a value that does not fit is an error, and is not cut. No limit of
+//	    the server cuts their results.
 //	I5  The pool hands out no connection to a file of SQLite that is no longer at its path.
 package sqldb

@@ -101,15 +101,7 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 		cfg.TLS, cfg.AllowFallbackToPlaintext = security.configFor(host), security.mode == tlsPreferred
 	}
 
-	cfg.Params = map[string]string{}
-	for assignment := range strings.SplitSeq(u.take("sessionVariables"), ",") {
-		if name, value, ok := strings.Cut(assignment, "="); ok {
-			cfg.Params[strings.ToLower(strings.TrimSpace(name))] = value
-		}
-	}
-	cfg.Params["time_zone"] = "'+00:00'"
-	mode := cmp.Or(cfg.Params["sql_mode"], "@@sql_mode")
-	cfg.Params["sql_mode"] = "CONCAT_WS(',', NULLIF(" + mode + ", ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')"
+	cfg.Params = mySQLVariables(u.take("sessionVariables"))
 
 	// What these ask for is always done.
 	u.take("allowPublicKeyRetrieval", "rewriteBatchedStatements", "useUnicode", "characterEncoding", "autoReconnect")
@@ -119,6 +111,27 @@ func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {
 		return nil, err
 	}
 	return sql.OpenDB(connector), nil
+}
+
+// mySQLVariables returns the variables of a session: the assignments of the user, and those that the connectors rely on.
+func mySQLVariables(assignments string) map[string]string {
+	variables := map[string]string{}
+	for assignment := range strings.SplitSeq(assignments, ",") {
+		if name, value, ok := strings.Cut(assignment, "="); ok {
+			variables[strings.ToLower(strings.TrimSpace(name))] = value
+		}
+	}
+
+	const noLimit = "18446744073709551615" // DEFAULT would be the server's limit
+	variables["sql_select_limit"], variables["max_join_size"] = noLimit, noLimit
+	variables["sql_safe_updates"] = "0"
+	variables["time_zone"] = "'+00:00'"
+
+	// While MariaDB has the mode EMPTY_STRING_IS_NULL, it can't be replaced with an empty string.
+	mode := cmp.Or(variables["sql_mode"], "@@sql_mode")
+	mode = "REPLACE(UPPER(" + mode + "), 'EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES')"
+	variables["sql_mode"] = "CONCAT_WS(',', NULLIF(" + mode + ", ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')"
+	return variables
 }
 
 func openSQLite(u *jdbcURL) (*sql.DB, error) {
