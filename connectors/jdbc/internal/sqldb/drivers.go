@@ -77,7 +77,7 @@ func openPostgreSQL(u *jdbcURL, as login) (*sql.DB, error) {
 		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 	u.take("stringtype", "reWriteBatchedInserts", "tcpKeepAlive") // what they ask for is always done
-	return stdlib.OpenDB(*cfg), nil
+	return sql.OpenDB(postgreSQLConnector{stdlib.GetConnector(*cfg), security.mode == tlsPreferred}), nil
 }
 
 func openMySQL(u *jdbcURL, as login) (*sql.DB, error) {

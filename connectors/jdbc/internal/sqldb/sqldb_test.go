@@ -84,6 +84,20 @@ func TestWrongURLIsRefusedWithoutItsPassword(t *testing.T) {
 	}
 }
 
+func TestAFailedConnectionToPostgreSQLHasOneLine(t *testing.T) {
+	for url, want := range map[string]string{
+		postgresURL(t) + "x": `password authentication failed for user "postgres"`,
+		strings.Replace(postgresURL(t), "/postgres?", "/x?", 1): `database "x" does not exist`,
+		"jdbc:postgresql://127.0.0.1:1,127.0.0.1:2/x":           "connection refused; 127.0.0.1:2",
+	} {
+		got := fmt.Sprint(connect(t, url).PingContext(t.Context()))
+
+		if !strings.Contains(got, want) || strings.Contains(got, "\n") || strings.Contains(got, "TLS") {
+			t.Errorf("got %q, want one line with %q", got, want)
+		}
+	}
+}
+
 func TestUnknownPropertiesAreNamed(t *testing.T) {
 	db := connect(t, "jdbc:mysql://a/shop?useSSL=false&allowLoadLocalInfile=true&allowAllFiles=true")
 

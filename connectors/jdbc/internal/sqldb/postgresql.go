@@ -1,0 +1,46 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// postgreSQLConnector gives the errors of connecting one line, since a status shows no more. The driver's have a
+// heading, and a line for each attempt.
+type postgreSQLConnector struct {
+	driver.Connector
+	isTLSOptional bool
+}
+
+// Connect opens a connection.
+func (c postgreSQLConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	failure, ok := errors.AsType[*pgconn.ConnectError](err)
+	if !ok {
+		return conn, err
+	}
+
+	var reasons []string
+	for line := range strings.SplitSeq(failure.Unwrap().Error(), "\n") {
+		isHarmless := c.isTLSOptional && strings.HasSuffix(line, "server refused TLS connection")
+		if !isHarmless && !slices.Contains(reasons, line) {
+			reasons = append(reasons, line)
+		}
+	}
+	return nil, &rewordedError{strings.Join(reasons, "; "), err}
+}
+
+// rewordedError is an error with another text.
+type rewordedError struct {
+	text  string
+	cause error
+}
+
+func (e *rewordedError) Error() string { return e.text }
+
+func (e *rewordedError) Unwrap() error { return e.cause }
