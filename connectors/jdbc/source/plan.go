@@ -74,6 +74,18 @@ func (p *plan) findVerbatim() {
 	}
 }
 
+// needsDeclarations reports whether values are read by what only the catalog tells, such as the 1 of TINYINT(1) or
+// BIT(1), or the precision of a decimal.
+func (p *plan) needsDeclarations() bool {
+	if p.table == nil || p.dialect == sqldb.PostgreSQL {
+		return false
+	}
+	return p.dialect == sqldb.SQLite || slices.ContainsFunc(p.columns, func(c sqldb.Column) bool {
+		k := kindOf(p.dialect, c)
+		return k == integer8 || k == mySQLBits || k == numeric || k == decimal
+	})
+}
+
 // column returns the column that a key names. A name such as o.id, which a join needs in Java, counts as id.
 func (p *plan) column(key, name string) (sqldb.Column, error) {
 	name = strings.TrimSpace(name)

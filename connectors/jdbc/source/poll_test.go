@@ -3,6 +3,7 @@ package source
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -326,6 +327,39 @@ func TestChangedColumnsAreFollowed(t *testing.T) {
 		checkContains(t, textOf(r.records[2].Value), "Struct{id=3,v=3,w=new}")
 		if strings.Contains(r.activity, connectapi.WarningPrefix) {
 			t.Errorf("the status is %q", r.activity)
+		}
+	})
+}
+
+func TestAChangedDeclarationIsFollowedAtOnce(t *testing.T) {
+	type change struct{ from, to, value, want string }
+	ofMySQL := []change{
+		{"tinyint(1)", "tinyint", "7", "int8 optional | 7"},
+		{"bit(1)", "bit(4)", "7", "int8 optional | 7"},
+		{"tinyint", "tinyint unsigned", "200", "int16 optional | 200"},
+		{"decimal(3,1)", "decimal(9,1)", "1000", "precision=9"},
+		{"decimal(3,1)", "decimal(3,2)", "1.25", "scale=2"},
+		{"enum('1')", "enum('1','b')", "'b'", "| b"},
+	}
+	changes := map[sqldb.Dialect][]change{
+		sqldb.MySQL:   ofMySQL,
+		sqldb.MariaDB: ofMySQL,
+		sqldb.SQLite:  {{"decimal(3,1)", "decimal(9,1)", "1000", "precision=9"}},
+	}
+
+	onEach(t, oneMySQL(slices.Collect(maps.Keys(changes))), func(t *testing.T, db *database) {
+		for i, c := range changes[db.Dialect] {
+			table := fmt.Sprint("t", i)
+			db.exec("CREATE TABLE "+table+" (id int NOT NULL, v "+c.from+")", "INSERT INTO "+table+" VALUES (1, 1)")
+			r := db.start(nil, "table.whitelist="+table, "mode=incrementing", "incrementing.column.name=id", noWait)
+			r.await(1)
+
+			db.exec("DROP TABLE "+table, "CREATE TABLE "+table+" (id int NOT NULL, v "+c.to+")",
+				"INSERT INTO "+table+" VALUES (2, "+c.value+")")
+			r.await(2)
+			r.close()
+
+			checkContains(t, describeField(r.records[1:], r.records[1].Value.Schema().Fields()[1]), c.want)
 		}
 	})
 }

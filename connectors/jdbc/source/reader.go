@@ -163,6 +163,10 @@ func (r *reader) timeBound(ctx context.Context, s *session) (position, error) {
 
 // read runs a statement and passes its rows on.
 func (r *reader) read(ctx context.Context, s *session, statement string) error {
+	if err := r.checkDeclarations(ctx, s); err != nil {
+		return err
+	}
+
 	c := &cursor{reader: r, db: s.db, complete: r.at}
 	if r.cfg.isBulk() {
 		c.snapshotID = time.Now().UnixMilli()
@@ -177,6 +181,23 @@ func (r *reader) read(ctx context.Context, s *session, statement string) error {
 	}
 	c.addPosition()
 	return err
+}
+
+// checkDeclarations returns errColumnsChanged if a column has changed in a way that a result does not show.
+func (r *reader) checkDeclarations(ctx context.Context, s *session) error {
+	if !r.plan.needsDeclarations() {
+		return nil
+	}
+	table, err := s.db.Describe(ctx, s.conn, r.name)
+	if err != nil {
+		return err
+	}
+
+	isSame := func(a, b sqldb.Column) bool { return a.Name == b.Name && a.Declaration == b.Declaration }
+	if table == nil || !slices.EqualFunc(table.Columns, r.plan.table.Columns, isSame) {
+		return errColumnsChanged
+	}
+	return nil
 }
 
 // cursor passes the rows of one result on.
