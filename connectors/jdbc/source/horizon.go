@@ -38,6 +38,11 @@ type horizon struct {
 	err     error     // errIncompleteList, if that was the last answer
 
 	untracked map[string]untrackedTransaction // by session
+
+	// These are for InnoDB. A start that is not known is zero.
+	starts          map[string]time.Time // of the writers, by their ids
+	othersFrom      time.Time            // no other transaction has written before this time
+	hasUnknownStart bool                 // a writer may be older than settled
 }
 
 // untrackedTransaction is what a session of PostgreSQL with track_activities=off had open when the task last asked.
@@ -104,11 +109,33 @@ func (h *horizon) findOldest(ctx context.Context, s *session, previous *horizon)
 	if err != nil {
 		return err
 	}
+	h.holdAtWriters(writers, previous)
+	return nil
+}
+
+// holdAtWriters notes the transactions of InnoDB. The age of a recovered one may be too low, so what the task has seen
+// the last time counts, too. That keeps rows flowing in MySQL, which calls all prepared transactions recovered.
+func (h *horizon) holdAtWriters(writers []innoDBWriter, previous *horizon) {
+	h.starts, h.othersFrom = map[string]time.Time{}, h.settled
 	for _, w := range writers {
-		h.holdAt(h.now.Add(-w.maxAge), w.session)
+		earliest, wasOpen := previous.starts[w.id]
+		if !wasOpen {
+			earliest = previous.othersFrom
+		}
+
+		start := h.now.Add(-w.maxAge)
+		if w.isRecovered && earliest.Before(start) {
+			start = earliest
+		}
+
+		h.starts[w.id] = start
+		if start.IsZero() {
+			h.hasUnknownStart = true
+		} else {
+			h.holdAt(start, w.session)
+		}
 	}
 	h.settled = h.settled.Add(-innoDBMargin)
-	return nil
 }
 
 // findUntracked notes the transactions whose start PostgreSQL does not tell. Each began after its session did, and
@@ -157,6 +184,9 @@ func parseUTC(text string) (time.Time, error) {
 
 // waitsFor returns what the status says about a transaction that keeps rows from being read, or "".
 func (h *horizon) waitsFor() string {
+	if h.hasUnknownStart {
+		return "the end of a prepared XA transaction whose age is not known; XA RECOVER lists it (timestamp.xmin.wait)"
+	}
 	if h.now.Sub(h.settled) < longWait {
 		return ""
 	}
@@ -209,7 +239,8 @@ func (r *reader) idBound(ctx context.Context, s *session) (bound position, isFou
 	}
 
 	bound = r.seenID.position
-	isFound = !r.horizon.settled.Before(r.seenID.at) && r.horizon.now.Sub(r.seenID.at) >= r.cfg.GapWait
+	isSettled := !r.horizon.hasUnknownStart && !r.horizon.settled.Before(r.seenID.at)
+	isFound = isSettled && r.horizon.now.Sub(r.seenID.at) >= r.cfg.GapWait
 	if count := bound.id - r.at.id; !isFound && count > 0 && count <= maxCountedIDs {
 		row, err := s.queryRow(ctx, r.plan.countStatement(r.at.id, bound.id))
 		if err != nil {

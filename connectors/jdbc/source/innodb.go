@@ -26,16 +26,22 @@ var errIncompleteList = errors.New(innoDBStatusStatement + " does not list them 
 //	MySQL thread id 9, OS thread handle 1401, query id 31 localhost root update
 //	INSERT INTO ...
 var (
-	agePattern     = regexp.MustCompile(`^[^,\n]*, ACTIVE (?:\(PREPARED\) )?(\d{1,9}) sec`)
-	tablesPattern  = regexp.MustCompile(`^.*\nmysql tables in use \d+, locked [1-9]`)
-	locksPattern   = regexp.MustCompile(`(\d+) lock struct\(s\).*`)
-	sessionPattern = regexp.MustCompile(`\n\w+ thread id (\d+)`)
+	agePattern       = regexp.MustCompile(`^[^,\n]*, ACTIVE (?:\(PREPARED\) )?(\d{1,9}) sec`)
+	recoveredPattern = regexp.MustCompile(`^.*\(PREPARED\).* recovered trx`)
+	tablesPattern    = regexp.MustCompile(`^.*\nmysql tables in use \d+, locked [1-9]`)
+	locksPattern     = regexp.MustCompile(`(\d+) lock struct\(s\).*`)
+	sessionPattern   = regexp.MustCompile(`\n\w+ thread id (\d+)`)
 )
 
 // innoDBWriter is an open transaction that has locked or changed something, or whose statement is about to.
 type innoDBWriter struct {
+	id      string
 	maxAge  time.Duration
 	session string
+
+	// isRecovered is set for a prepared XA transaction without a session. If it has survived a restart of the server,
+	// its age counts from there, and so maxAge is too low.
+	isRecovered bool
 }
 
 // listInnoDBWriters returns the writers that are open now, or errIncompleteList.
@@ -70,6 +76,8 @@ func parseInnoDBWriters(status string) (writers []innoDBWriter, err error) {
 
 		seconds, _ := strconv.Atoi(age[1]) // the pattern allows only numbers that fit
 		writer := innoDBWriter{maxAge: time.Duration(seconds+1) * time.Second, session: "0"}
+		writer.id, _, _ = strings.Cut(entry, ",")
+		writer.isRecovered = recoveredPattern.MatchString(entry)
 		if session := sessionPattern.FindStringSubmatch(entry); session != nil { // a prepared one may have none
 			writer.session = session[1]
 		}

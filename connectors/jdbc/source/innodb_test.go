@@ -88,6 +88,11 @@ func TestATransactionThatOnlyReadsIsNoWriter(t *testing.T) {
 
 // newLoneMariaDB returns a database on a server that has no transactions of other tests.
 func newLoneMariaDB(t *testing.T, args ...string) *database {
+	db, _ := startLoneMariaDB(t, args...)
+	return db
+}
+
+func startLoneMariaDB(t *testing.T, args ...string) (*database, *testenv.MariaDB) {
 	if os.Getenv("PENSTOCK_SLOW") == "" {
 		t.Skip("set PENSTOCK_SLOW to run this test, which starts a server of its own")
 	}
@@ -99,7 +104,7 @@ func newLoneMariaDB(t *testing.T, args ...string) *database {
 	t.Cleanup(server.Stop)
 
 	server.Exec(t, "CREATE DATABASE shop")
-	return connect(t, "shop", fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/shop", server.Port), "root", "")
+	return connect(t, "shop", fmt.Sprintf("jdbc:mariadb://127.0.0.1:%d/shop", server.Port), "root", ""), server
 }
 
 func TestGlobalVariablesCutNoResult(t *testing.T) {
@@ -147,4 +152,54 @@ func TestNoRowsAreReadWhileTheListOfTransactionsIsCut(t *testing.T) {
 		end()
 	}
 	r.expect(1)
+}
+
+func TestAPreparedTransactionHoldsRowsBackAfterARestartOfTheServer(t *testing.T) {
+	db, server := startLoneMariaDB(t)
+	db.SetMaxIdleConns(0)
+	db.createEvents()
+	unaware := db.start(nil, "mode=timestamp+incrementing")
+	unaware.expect()
+	db.insert(1, 1, time.Now().UTC().Format(time.DateTime))
+	unaware.expect(1)
+	server.Exec(t, "XA START 'x'; INSERT INTO shop.events (id, changed) VALUES (2, UTC_TIMESTAMP(6)); "+
+		"XA END 'x'; XA PREPARE 'x'")
+	db.exec("INSERT INTO events () VALUES ()")
+	aware := db.start(unaware.committed, "mode=timestamp+incrementing")
+	aware.expect()
+	wait.Sleep(t.Context(), 4*time.Second) // the restart makes the transaction look younger by this
+
+	server.Stop()
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	byTime := db.start(unaware.committed, "mode=timestamp+incrementing")
+	byID := db.start(unaware.committed, "mode=incrementing")
+	byID.expect()
+	wait.Sleep(t.Context(), 3*time.Second)
+	for _, r := range []*run{aware, byTime, byID} {
+		r.expect()
+	}
+	unaware.expect(1)
+	checkContains(t, byTime.waitsFor, "XA RECOVER")
+	db.exec("XA COMMIT 'x'")
+
+	for _, r := range []*run{aware, byTime, byID} {
+		r.expect(2, 3)
+	}
+	unaware.expect(1, 2, 3)
+}
+
+func TestRecoveredTransactionsThatComeAndGoHoldNoRowsForLong(t *testing.T) {
+	start, h := time.Now(), &horizon{}
+	for i := range 3 {
+		now := start.Add(time.Duration(i) * time.Minute)
+		previous := h
+		h = &horizon{now: now, settled: now}
+		h.holdAtWriters([]innoDBWriter{{id: fmt.Sprint(i), maxAge: time.Second, isRecovered: true}}, previous)
+	}
+
+	if want := start.Add(time.Minute - innoDBMargin); h.hasUnknownStart || !h.settled.Equal(want) {
+		t.Errorf("the horizon is %+v, want it at %v", h, want)
+	}
 }

@@ -75,7 +75,7 @@ func (r *reader) poll(ctx context.Context, s *session) (err error) {
 	case r.cfg.isBulk():
 		return r.read(ctx, s, r.withSuffix("SELECT *"+r.plan.extra+" FROM "+s.db.Dialect.QuoteTable(r.name)))
 	case r.cfg.usesTime():
-		if bound, err = r.timeBound(ctx, s); err != nil {
+		if bound, err = r.timeBound(ctx, s); err != nil || r.horizon.hasUnknownStart {
 			return err
 		}
 	case waitsForGaps(r.cfg, s.db.Dialect):
