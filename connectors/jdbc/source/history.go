@@ -5,64 +5,102 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
+
+// look is what a reader has seen of its table at one time.
+type look struct {
+	from           position // of the reader
+	oldest, newest position // of the rows; not set if there were none
+
+	// These are the results of identityQuery.
+	tableID, fileID int64
+	lastGivenID     sql.NullInt64
+}
 
 // checkHistory warns if the table has got rows that lie before the position. That the newest rows are gone proves
 // nothing: they may have been deleted.
-func (r *reader) checkHistory(ctx context.Context, s *session) error {
-	tableID, lastGivenID, err := r.identity(ctx, s)
-	if err != nil {
+func (r *reader) checkHistory(ctx context.Context, s *session) (err error) {
+	now := &look{from: r.at}
+	if err := r.identify(ctx, s, now); err != nil {
 		return fmt.Errorf("looking whether the table was created anew: %w", err)
 	}
 	if !r.at.isSet(r.cfg) || r.isAtInitial {
-		r.tableID = tableID
+		r.tableID = now.tableID
 		return nil
 	}
 
-	newest, err := r.plan.queryPosition(ctx, s, r.plan.extremeStatement("MAX"))
-	if err != nil {
+	if now.oldest, err = r.plan.queryPosition(ctx, s, r.plan.extremeStatement("MIN")); err != nil {
 		return err
 	}
-	isBehind := newest.isSet(r.cfg) && newest.isBefore(r.at)
-	hasGrown := r.hasLooked && (!r.newest.isSet(r.cfg) || r.newest.isBefore(newest))
-	hasCounterGoneBack := lastGivenID.Valid && newest.id <= lastGivenID.Int64 && lastGivenID.Int64 < r.at.id
-	if isBehind && (hasGrown && r.lookedFrom == r.at || hasCounterGoneBack) {
-		r.warnOfUnreadRows("has new rows that lie before")
+	if now.newest, err = r.plan.queryPosition(ctx, s, r.plan.extremeStatement("MAX")); err != nil {
+		return err
 	}
-	r.newest, r.lookedFrom, r.hasLooked = newest, r.at, true
+	last := r.lastLook
+	r.lastLook = now
+	if !now.oldest.isSet(r.cfg) || !now.newest.isSet(r.cfg) { // an empty table is looked at again
+		return nil
+	}
 
-	if r.tableID != 0 && tableID != 0 && tableID != r.tableID {
-		oldest, err := r.plan.queryPosition(ctx, s, r.plan.extremeStatement("MIN"))
-		if err != nil || !oldest.isSet(r.cfg) { // an empty table is looked at again
-			return err
-		}
-		if !r.at.isBefore(oldest) {
-			r.warnOfUnreadRows("was created anew, and has rows that lie before")
-		}
+	isAnother := r.tableID != 0 && now.tableID != 0 && now.tableID != r.tableID
+	switch {
+	case isAnother && !r.at.isBefore(now.oldest):
+		r.warnOfUnreadRows("was created anew, and has rows that lie before")
+	case now.hasCounterGoneBack(), last != nil && now.hasRowsBehind(last, r.cfg):
+		r.warnOfUnreadRows("has new rows that lie before")
+	case last != nil && now.mayBeRefilled(last):
+		r.warnOfUnreadRows("was truncated or rewritten. If it was filled again, its new rows lie before")
 	}
-	if tableID != r.tableID {
-		r.tableID = tableID
-		r.out.batch.Position(r.partition, r.at.offset(tableID))
+
+	if now.tableID != r.tableID {
+		r.tableID = now.tableID
+		r.out.batch.Position(r.partition, r.at.offset(r.tableID))
 	}
 	return nil
 }
 
-// identity returns the result of identityQuery. Only the ids that are read by count.
-func (r *reader) identity(ctx context.Context, s *session) (tableID int64, lastGivenID sql.NullInt64, err error) {
+// hasCounterGoneBack reports whether the database gives out ids again that the reader has passed.
+func (l *look) hasCounterGoneBack() bool {
+	return l.lastGivenID.Valid && l.newest.id <= l.lastGivenID.Int64 && l.lastGivenID.Int64 < l.from.id
+}
+
+// hasRowsBehind reports whether the oldest or the newest row has appeared behind the reader since the last look.
+func (l *look) hasRowsBehind(last *look, cfg Config) bool {
+	wasEmpty := !last.newest.isSet(cfg)
+	hasNewLast := (wasEmpty || last.newest.isBefore(l.newest)) && l.newest.isBefore(l.from) && last.from == l.from
+	hasNewFirst := (wasEmpty || l.oldest.isBefore(last.oldest)) && l.oldest.isBefore(last.from)
+	return hasNewLast || hasNewFirst
+}
+
+// mayBeRefilled reports whether the table has both got a new file and lost its newest rows since the last look. A
+// delete followed by VACUUM FULL looks the same.
+func (l *look) mayBeRefilled(last *look) bool {
+	hasOtherEnd := l.newest.isBefore(last.newest) || last.from != l.from
+	return l.fileID != last.fileID && l.newest.isBefore(l.from) && hasOtherEnd
+}
+
+// identify adds the result of identityQuery to a look. Only the ids that are read by count.
+func (r *reader) identify(ctx context.Context, s *session, l *look) error {
 	var column string
 	if r.cfg.Mode == "incrementing" && r.plan.idColumn.IsAutoIncrement {
 		column = r.plan.idColumn.Name
 	}
 	query, args := identityQuery(s.db.Dialect, r.name, column)
 	if query == "" {
-		return 0, lastGivenID, nil
+		return nil
 	}
 
-	var id sql.NullInt64
-	if err = s.conn.QueryRowContext(ctx, query, args...).Scan(&id, &lastGivenID); errors.Is(err, sql.ErrNoRows) {
-		err = nil
+	var tableID, fileID sql.NullInt64
+	err := s.conn.QueryRowContext(ctx, query, args...).Scan(&tableID, &fileID, &l.lastGivenID)
+	l.tableID, l.fileID = tableID.Int64, fileID.Int64
+
+	// SQLite creates sqlite_sequence with the first table that has AUTOINCREMENT.
+	hasNoCounters := s.db.Dialect == sqldb.SQLite && sqldb.Classify(err) == sqldb.Missing
+	if hasNoCounters || errors.Is(err, sql.ErrNoRows) {
+		return nil
 	}
-	return id.Int64, lastGivenID, err
+	return err
 }
 
 // isBefore compares two positions by the first key.

@@ -387,9 +387,37 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 
 		first.awaitStatus("events has new rows that lie before its offset (id 4)")
 		checkContains(t, first.activity, connectapi.LastingPrefix)
-		if db.Dialect != sqldb.SQLite { // the others know it without having seen the table before
-			db.start(first.committed, settings...).awaitStatus("has new rows that lie before")
+		db.start(first.committed, settings...).awaitStatus("has new rows that lie before") // from the counter alone
+	})
+}
+
+func TestRowsBeforeTheOldestAreNoticed(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id int NOT NULL PRIMARY KEY)", "INSERT INTO a VALUES (5), (6)")
+		r := db.start(nil, "mode=incrementing", "incrementing.column.name=id", "table.poll.interval.ms=1", noWait)
+		r.expect(5, 6)
+
+		db.exec("DELETE FROM a", "INSERT INTO a VALUES (1), (7)")
+
+		r.awaitStatus("has new rows that lie before")
+	})
+}
+
+func TestATableThatWasTruncatedAndFilledIsNoticed(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3), (4)")
+		r := db.start(nil, "mode=incrementing", "incrementing.column.name=id", "table.poll.interval.ms=1", noWait)
+		r.expect(1, 2, 3, 4)
+		for _, harmless := range []string{"VACUUM FULL a", "DELETE FROM a WHERE id = 4", "VACUUM FULL a"} {
+			db.exec(harmless)
+			if r.pollAgain(); strings.Contains(r.activity, connectapi.WarningPrefix) {
+				t.Fatalf("after %s the status is %q", harmless, r.activity)
+			}
 		}
+
+		db.exec("TRUNCATE a", "INSERT INTO a VALUES (1), (2)")
+
+		r.awaitStatus("was truncated or rewritten")
 	})
 }
 

@@ -34,10 +34,7 @@ type reader struct {
 	plan        *plan // nil: it has to be made
 	route       *connectapi.Route
 	seenID      *seenID
-
-	// At the last look at the table's history, its newest row was at newest, and the reader at lookedFrom.
-	hasLooked          bool
-	newest, lookedFrom position
+	lastLook    *look // nil before the first
 
 	dueAt          time.Time
 	rows           int64 // since the task was opened

@@ -109,18 +109,21 @@ const otherSessions = `datname = current_database() AND pid <> pg_backend_pid()
 // the server on which they do it.
 const seesAllTransactionsStatement = "SELECT pg_has_role('pg_read_all_stats', 'USAGE'), pg_is_in_recovery()"
 
-// identityQuery returns a query for a number that changes when a table is created anew, and for the last id that was
-// given out for a column. Either may be null. It returns "" if the database has neither.
+// identityQuery returns a query for a number that changes when a table is created anew, for one that also changes when
+// it is truncated or rewritten, and for the last id that was given out for a column. Each may be null. It returns "" if
+// the database has none of them.
 func identityQuery(d sqldb.Dialect, table sqldb.TableName, column string) (query string, args []any) {
 	switch d {
 	case sqldb.PostgreSQL:
-		return `SELECT c.oid::bigint,
+		return `SELECT c.oid::bigint, c.relfilenode::bigint,
 	CASE WHEN has_sequence_privilege(s, 'SELECT, USAGE') THEN pg_sequence_last_value(s) END
 FROM pg_class c, pg_get_serial_sequence($1, NULLIF($2, '')) s
 WHERE c.oid = to_regclass($1) AND c.relkind IN ('r', 'p')`, []any{d.QuoteTable(table), column}
 	case sqldb.MySQL, sqldb.MariaDB:
-		return `SELECT NULL, IF(? = '', NULL, GREATEST(auto_increment, 1) - 1) FROM information_schema.tables
+		return `SELECT NULL, NULL, IF(? = '', NULL, GREATEST(auto_increment, 1) - 1) FROM information_schema.tables
 WHERE table_schema = ? AND table_name = ?`, []any{column, table.Catalog, table.Table}
+	case sqldb.SQLite:
+		return "SELECT NULL, NULL, seq FROM sqlite_sequence WHERE ? <> '' AND name = ?", []any{column, table.Table}
 	}
 	return "", nil
 }
