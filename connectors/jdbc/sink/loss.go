@@ -26,7 +26,7 @@ var (
 	errBecomesNumber = errors.New("SQLite would make a number of it, as 7 of 007; use a column of type TEXT")
 
 	// textOrNumberType matches the types of SQLite that keep a text as it is, or are meant for numbers. SQLite takes
-	// all others, such as string and uuid, for NUMERIC.
+	// all others, such as string, json and date, for NUMERIC.
 	textOrNumberType = regexp.MustCompile(`^(any)?$|char|clob|text|blob|int|real|float|double|dec|num|money`)
 	sqliteNumber     = regexp.MustCompile(`^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$`)
 	plainFraction    = regexp.MustCompile(`^-?(0|[1-9]\d*)\.\d*[1-9]$`)

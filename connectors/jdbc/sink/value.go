@@ -82,8 +82,9 @@ type encoder struct {
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
-	if isString := f.kind == textKind || f.kind == uuidKind; isString && db.Dialect == sqldb.SQLite {
-		e.makesNumbers = c.kind == textKind && !textOrNumberType.MatchString(c.Type)
+	isString := f.kind == textKind || f.kind == uuidKind || f.kind == jsonKind
+	if isString && db.Dialect == sqldb.SQLite {
+		e.makesNumbers = !textOrNumberType.MatchString(c.Type)
 	}
 
 	if f.kind == arrayKind && c.kind == arrayKind {
