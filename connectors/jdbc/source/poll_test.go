@@ -491,6 +491,18 @@ func TestAValueThatDoesNotFitStopsAtItsRow(t *testing.T) {
 	})
 }
 
+func TestAColumnWithoutATypeChangesNoValue(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE a (id integer PRIMARY KEY, v)",
+			"INSERT INTO a VALUES (1, 1.5), (2, 9007199254740993), (3, '007')")
+
+		first := db.start(nil, "mode=incrementing")
+		checkContains(t, first.failure(), `id 2: column v: "9007199254740993" is not a float`)
+		second := db.start(first.committed, "mode=incrementing")
+		checkContains(t, second.failure(), `id 3: column v: "007" is not an integer`)
+	})
+}
+
 func TestAQueryThatTakesTooLongIsEnded(t *testing.T) {
 	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
 		db.start(nil, "query=SELECT pg_sleep(600)", "query.timeout.ms=300").awaitStatus("query.timeout.ms")

@@ -32,7 +32,16 @@ func newEncoder(cfg Config, db *sqldb.DB, c sqldb.Column) encoder {
 		}}
 	}
 
-	switch k := kindOf(db.Dialect, c); k {
+	k := kindOf(db.Dialect, c)
+	mayHaveNoType := db.Dialect == sqldb.SQLite && c.Declaration == ""
+	if mayHaveNoType && k == integer64 {
+		return encoder{connectapi.Int64Schema, appendExactInteger}
+	}
+	if mayHaveNoType && k == float64Kind {
+		return encoder{connectapi.Float64Schema, appendExactFloat}
+	}
+
+	switch k {
 	case text:
 		return encoder{connectapi.StringSchema, appendText}
 	case integer8, integer16, integer32, integer64:
@@ -105,6 +114,26 @@ func appendFloat64(dst, text []byte) ([]byte, error) {
 		return nil, unfit(text, "a number")
 	}
 	return connectapi.AppendFloat64(dst, value), nil
+}
+
+// appendExactInteger is for a column of SQLite that has the type of its first value. A later one may be the text 007.
+func appendExactInteger(dst, text []byte) ([]byte, error) {
+	var buffer [20]byte
+	n, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil || !bytes.Equal(strconv.AppendInt(buffer[:0], n, 10), text) {
+		return nil, unfit(text, "an integer of 64 bits")
+	}
+	return connectapi.AppendInt(dst, n), nil
+}
+
+// appendExactFloat is like appendExactInteger. It also refuses an integer that a float would round.
+func appendExactFloat(dst, text []byte) ([]byte, error) {
+	var buffer [32]byte
+	f, err := strconv.ParseFloat(string(text), 64)
+	if err != nil || !bytes.Equal(strconv.AppendFloat(buffer[:0], f, 'f', -1, 64), text) {
+		return nil, unfit(text, "a float of 64 bits")
+	}
+	return connectapi.AppendFloat64(dst, f), nil
 }
 
 func appendHex(dst, text []byte) ([]byte, error) {
