@@ -158,36 +158,36 @@ func TestAPreparedTransactionHoldsRowsBackAfterARestartOfTheServer(t *testing.T)
 	db, server := startLoneMariaDB(t)
 	db.SetMaxIdleConns(0)
 	db.createEvents()
-	unaware := db.start(nil, "mode=timestamp+incrementing")
-	unaware.expect()
+	before := db.start(nil, "mode=timestamp+incrementing") // it starts before the transaction does
+	before.expect()
 	db.insert(1, 1, time.Now().UTC().Format(time.DateTime))
-	unaware.expect(1)
+	before.expect(1)
 	server.Exec(t, "XA START 'x'; INSERT INTO shop.events (id, changed) VALUES (2, UTC_TIMESTAMP(6)); "+
 		"XA END 'x'; XA PREPARE 'x'")
 	db.exec("INSERT INTO events () VALUES ()")
-	aware := db.start(unaware.committed, "mode=timestamp+incrementing")
-	aware.expect()
+	during := db.start(before.committed, "mode=timestamp+incrementing")
+	during.expect()
 	wait.Sleep(t.Context(), 4*time.Second) // the restart makes the transaction look younger by this
 
 	server.Stop()
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
-	byTime := db.start(unaware.committed, "mode=timestamp+incrementing")
-	byID := db.start(unaware.committed, "mode=incrementing")
+	byTime := db.start(before.committed, "mode=timestamp+incrementing")
+	byID := db.start(before.committed, "mode=incrementing")
 	byID.expect()
 	wait.Sleep(t.Context(), 3*time.Second)
-	for _, r := range []*run{aware, byTime, byID} {
+	for _, r := range []*run{during, byTime, byID} {
 		r.expect()
 	}
-	unaware.expect(1)
+	before.expect(1)
 	checkContains(t, byTime.waitsFor, "XA RECOVER")
 	db.exec("XA COMMIT 'x'")
 
-	for _, r := range []*run{aware, byTime, byID} {
+	for _, r := range []*run{during, byTime, byID} {
 		r.expect(2, 3)
 	}
-	unaware.expect(1, 2, 3)
+	before.expect(1, 2, 3)
 }
 
 func TestRecoveredTransactionsThatComeAndGoHoldNoRowsForLong(t *testing.T) {
