@@ -114,7 +114,7 @@ func (h *horizon) findOldest(ctx context.Context, s *session, previous *horizon)
 }
 
 // holdAtWriters notes the transactions of InnoDB. The age of a recovered one may be too low, so what the task has seen
-// the last time counts, too. That keeps rows flowing in MySQL, which calls all prepared transactions recovered.
+// the last time counts, too. Only one that is there at the task's first look has no known start.
 func (h *horizon) holdAtWriters(writers []innoDBWriter, previous *horizon) {
 	h.starts, h.othersFrom = map[string]time.Time{}, h.settled
 	for _, w := range writers {
