@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -33,8 +34,9 @@ func (p position) covers(origin connectapi.Origin) bool {
 
 // claim is a task's right to write a partition.
 type claim struct {
-	epoch  int64
-	stored position
+	epoch   int64
+	stored  position
+	knownAt time.Time // when the task has read or written stored
 }
 
 // offsets keeps the table of exactly_once, which has a row for each partition of a connector. A task that gets a
@@ -134,7 +136,7 @@ func (o *offsets) lock(ctx context.Context, tx *transaction, tp connectapi.Topic
 		return claim{}, err
 	}
 
-	var c claim
+	c := claim{knownAt: time.Now()}
 	var history sql.NullString
 	query := o.sql("SELECT epoch, next_offset, history FROM TABLE" + ofPartition)
 	err := tx.QueryRowContext(ctx, query, o.connector, tp.Topic, tp.Partition).Scan(&c.epoch, &c.stored.next, &history)
@@ -224,7 +226,8 @@ func (e *fencedError) Error() string {
 }
 
 // admit reports whether a record has yet to be written. If so, the offset after it is stored with the batch.
-func (t *task) admit(origin connectapi.Origin) (bool, error) {
+func (t *task) admit(record *connectapi.Record) (bool, error) {
+	origin := record.Original
 	o, tp := t.offsets, connectapi.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 	c, isClaimed := o.claims[tp]
 	if !isClaimed {
@@ -232,6 +235,9 @@ func (t *task) admit(origin connectapi.Origin) (bool, error) {
 	}
 	if c.stored.covers(origin) {
 		t.batch.repeated++
+		if record.Time.After(c.knownAt) { // it can't have been written before it was made
+			t.status.warnOfReusedOffsets(tp, c.stored.next)
+		}
 		return false, nil
 	}
 
@@ -282,7 +288,7 @@ func (o *offsets) store(ctx context.Context, tx *transaction) error {
 // confirm is called when the batch is committed.
 func (o *offsets) confirm() {
 	for tp, to := range o.pending {
-		o.claims[tp] = claim{o.claims[tp].epoch, to}
+		o.claims[tp] = claim{o.claims[tp].epoch, to, time.Now()}
 	}
 	clear(o.pending)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -39,6 +40,24 @@ func TestRecordsAreKnownByTheirOffsetAndHistory(t *testing.T) {
 
 		db.expect(allRows, "1,a 2,b 3,c 4,d 5,e 6,f")
 	})
+}
+
+func TestNewRecordsBelowTheStoredOffsetGetAWarning(t *testing.T) {
+	db := newDatabase(t, sqldb.SQLite)
+	old, fresh := row(1, "a"), row(3, "c")
+	old.millis = time.Now().UnixMilli()
+	db.start(exactlyOnce).write(old, row(2, "b"))
+	r := db.start(exactlyOnce) // Kafka is back at a backup with the first record
+	r.write(old)
+	afterRepeat := r.activity
+
+	fresh.millis = time.Now().Add(time.Second).UnixMilli()
+	r.write(fresh)
+
+	expectText(t, r.activity, connectapi.LastingPrefix, "below offset 2 of topic t", "If Kafka was restored")
+	if strings.Contains(afterRepeat, connectapi.WarningPrefix) {
+		t.Errorf("a repeated record gives the activity %q", afterRepeat)
+	}
 }
 
 func TestTaskWithASuccessorIsFenced(t *testing.T) {

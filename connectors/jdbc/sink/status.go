@@ -102,6 +102,12 @@ func (s *status) warnOfUnwrittenRecords(tp connectapi.TopicPartition, committed 
 		tp.Topic, committed, tp.Partition)
 }
 
+func (s *status) warnOfReusedOffsets(tp connectapi.TopicPartition, stored int64) {
+	s.warn("records below offset %d of topic %s, partition %d, are left out as written, but their timestamps are later "+
+		"than that. If Kafka was restored from a backup, they are new: lower the stored offset, as "+
+		"docs/connectors/jdbc-sink.md describes", stored, tp.Topic, tp.Partition)
+}
+
 func (s *status) warnOfCalendar(t *table, e *encoder) {
 	assumed := "PROLEPTIC_GREGORIAN"
 	if e.field.isJulian {

@@ -199,7 +199,7 @@ func (t *task) forgetTables() {
 func (t *task) add(ctx context.Context, record *connectapi.Record) error {
 	t.batch.seen++
 	if t.settings.isExactlyOnce {
-		if isNew, err := t.admit(record.Original); !isNew {
+		if isNew, err := t.admit(record); !isNew {
 			return err
 		}
 	}
