@@ -123,6 +123,19 @@ func TestGrowthSeedsTheGroupsThatReadTheTopic(t *testing.T) {
 	}
 }
 
+func TestTopicThatIsNamedTwiceDoesNotGrow(t *testing.T) {
+	b := startBroker(t, t.TempDir(), nil)
+	createTopic(t, b, "orders", 1)
+	req := emptyRequest(kmsg.CreatePartitions, 3).(*kmsg.CreatePartitionsRequest)
+	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 2}, {Topic: "orders", Count: 3}}
+
+	resp := dial(t, b).mustRequest(req).(*kmsg.CreatePartitionsResponse)
+
+	if got := b.topics.Get("orders").Partitions(); got != 1 || resp.Topics[0].ErrorCode != kerr.InvalidRequest.Code {
+		t.Errorf("the topic has %d partitions, and the answer is %+v", got, resp.Topics)
+	}
+}
+
 func TestGrowthSeedsNothingIfThatIsSwitchedOff(t *testing.T) {
 	b := startBroker(t, t.TempDir(), map[string]string{seedOffsets: "false"})
 	createTopic(t, b, "orders", 1)

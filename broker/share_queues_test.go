@@ -58,6 +58,10 @@ func TestShareGroupReadsAddedPartitionsFromTheirBeginning(t *testing.T) {
 			stopBroker(t, b)
 			b = startBroker(t, dir, nil)
 
+			lags, _ := b.shareGroups.Lags("workers")
+			if positions := b.shareGroups.Positions("workers"); len(positions) != 3 || lags[b.topics.Get("jobs").ID] != 4 {
+				t.Errorf("the group is at %v, with the lags %v", positions, lags)
+			}
 			joinWorkersAt(t, b, 0).expect("") // the group starts at "latest"
 			joinWorkersAt(t, b, 1).expect("0#1 1#1")
 			joinWorkersAt(t, b, 2).expect("0#1 1#1")

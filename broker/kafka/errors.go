@@ -86,6 +86,9 @@ func errorMessage(err error) *string {
 	if errors.As(err, &kafkaError) {
 		if before, ok := strings.CutSuffix(message, kafkaError.Error()); ok {
 			message = before + kafkaError.Description
+			if before != "" && kafkaError == kerr.InvalidPartitions { // its description fits only one of its causes
+				message = strings.TrimSuffix(before, ": ")
+			}
 		}
 	}
 	return &message

@@ -353,10 +353,20 @@ func (s *Server) createPartitions(r *request) kmsg.Response {
 
 	ctx, cancel := beginWaiting(r, req.TimeoutMillis)
 	defer cancel()
+
+	mentions := map[string]int{}
+	for i := range req.Topics {
+		mentions[req.Topics[i].Topic]++
+	}
 	for i := range req.Topics {
 		respTopic := kmsg.NewCreatePartitionsResponseTopic()
 		respTopic.Topic = req.Topics[i].Topic
-		err := s.growTopic(ctx, r, &req.Topics[i])
+		var err error
+		if mentions[respTopic.Topic] > 1 {
+			err = fmt.Errorf("topic %.250q is named more than once: %w", respTopic.Topic, kerr.InvalidRequest)
+		} else {
+			err = s.growTopic(ctx, r, &req.Topics[i])
+		}
 		respTopic.ErrorCode, respTopic.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Topics = append(resp.Topics, respTopic)
 	}

@@ -308,8 +308,8 @@ func (a *acquisition) takeAvailable(batchEnd int64) {
 	for a.keepAcquired(); a.rest.beginsBelow(batchEnd + 1); a.keepAcquired() {
 		r, last := a.rest[0], batchEnd
 
-		// Messages that were abandoned together get their last try alone, since one of them may crash its consumer.
-		if r.wasAbandoned && r.deliveries >= limit-1 {
+		// A message gets its last try alone, since another one may have made the consumer fail for all.
+		if r.deliveries > 0 && r.deliveries >= limit-1 {
 			if !allowed.hasAcquired {
 				a.take(r.first)
 			}
@@ -330,7 +330,7 @@ func (a *acquisition) takeAvailable(batchEnd int64) {
 // take acquires the next run, up to an offset.
 func (a *acquisition) take(last int64) {
 	r := a.rest.takeFirst(last)
-	r.holder, r.deadline, r.wasAbandoned = a.member, a.deadline, false
+	r.holder, r.deadline = a.member, a.deadline
 	r.deliveries++
 	a.runs.add(r)
 

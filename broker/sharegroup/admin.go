@@ -95,7 +95,8 @@ type Position struct {
 	Err         error
 }
 
-// Positions returns how far a group is in each partition that it has read, in the order in which these were created.
+// Positions returns how far a group is in each partition that it has read, in the order in which these were created, and
+// then in those that were added since.
 // It leaves out those that are closed for reading.
 func (c *Coordinator) Positions(id string) (positions []Position) {
 	g := c.lockGroup(id)
@@ -112,6 +113,25 @@ func (c *Coordinator) Positions(id string) (positions []Position) {
 		position := Position{ID: p.id, Lag: p.lag(bounds), LeaderEpoch: bounds.LeaderEpoch}
 		position.StartOffset, position.Err = p.startOffset()
 		positions = append(positions, position)
+	}
+	return append(positions, g.addedPositions()...)
+}
+
+// addedPositions returns the partitions that were added to the group's topics, and from which no member has fetched yet.
+// The group will read them from their beginning.
+func (g *group) addedPositions() (positions []Position) {
+	c := g.coordinator
+	for id, known := range g.topics {
+		t := c.topics.GetByID(id)
+		for number := known; t != nil && number < t.Partitions(); number++ {
+			q, _ := t.Queue(number)
+			position := Position{ID: PartitionID{id, number}}
+			if bounds, err := c.store.Bounds(q); err == nil && g.partitions[position.ID] == nil {
+				position.StartOffset, position.LeaderEpoch = bounds.LogStart, bounds.LeaderEpoch
+				position.Lag = bounds.HighWatermark - bounds.LogStart
+				positions = append(positions, position)
+			}
+		}
 	}
 	return positions
 }
@@ -135,7 +155,11 @@ func (c *Coordinator) Lags(id string) (lags map[topic.ID]int64, partitions int) 
 			lags[p.id.Topic] += p.lag(bounds)
 		}
 	}
-	return lags, len(g.partitions)
+	added := g.addedPositions()
+	for _, position := range added {
+		lags[position.ID.Topic] += position.Lag
+	}
+	return lags, len(g.partitions) + len(added)
 }
 
 func (g *group) checkIsEmpty() error {

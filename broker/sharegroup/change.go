@@ -54,7 +54,7 @@ func (c *change) release(r run, reason Reason) {
 
 	delay := g.settings.retryDelay(r.deliveries)
 	if reason != Released || delay == 0 || !c.hasRoomForDelays(r.count()) {
-		c.runs.add(run{first: r.first, last: r.last, deliveries: r.deliveries, wasAbandoned: reason != Released})
+		c.runs.add(run{first: r.first, last: r.last, deliveries: r.deliveries})
 		return
 	}
 	due := g.coordinator.now() + delay.Milliseconds()

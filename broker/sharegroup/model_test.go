@@ -66,16 +66,23 @@ func (m *model) produceSome() {
 	m.produce(delays...)
 }
 
-// fetch checks that a member gets the lowest offsets that are available.
+// fetch checks that a member gets the lowest offsets that are available, and a last try alone.
 func (m *model) fetch(member string) {
 	limit := 1 + m.random.IntN(10)
 	var want, got []Range
 	for offset := range int64(len(m.messages)) {
 		message := &m.messages[offset]
-		if len(want) < limit && !message.isDone && message.holder == "" && message.due <= m.now() {
+		if len(want) == limit || message.isDone || message.holder != "" || message.due > m.now() {
+			continue
+		}
+		isLastTry := message.deliveries == modelLimit-1
+		if !isLastTry || len(want) == 0 {
 			message.holder = member
 			message.deliveries++
 			want = append(want, Range{offset, offset, message.deliveries})
+		}
+		if isLastTry {
+			break
 		}
 	}
 

@@ -4,11 +4,10 @@ import "time"
 
 // run is a range of messages that are in the same state, which is available or acquired.
 type run struct {
-	first, last  int64
-	holder       string        // the member that has acquired them; empty: they are available
-	deadline     time.Duration // when their lock expires; see Coordinator.uptime
-	deliveries   int16         // including the one to the holder
-	wasAbandoned bool          // their last holder did not acknowledge them
+	first, last int64
+	holder      string        // the member that has acquired them; empty: they are available
+	deadline    time.Duration // when their lock expires; see Coordinator.uptime
+	deliveries  int16         // including the one to the holder
 }
 
 func (r run) count() int64     { return r.last - r.first + 1 }
