@@ -321,7 +321,7 @@ func TestResetDeliversEverythingFromItsOffsetAgain(t *testing.T) {
 
 	m.expect("2#1 3#1 4#1")
 	expectDeadLetters(t, b, "jobs:0:0 #1 rejected")
-	if d, _ := b.shareGroups.Describe("workers"); d.DeadLetters != 1 || d.Delayed != 0 {
+	if d, _ := b.shareGroups.Describe("workers"); d.DeadLetters != 1 || d.Delayed != 1 { // those below the offset
 		t.Errorf("the group is %+v", d)
 	}
 }

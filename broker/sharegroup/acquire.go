@@ -116,7 +116,7 @@ func (c *change) takeDue(most int64) error {
 		c.rest.add(r)
 	}
 	c.delayed -= int64(len(*due))
-	c.mustBeWritten = len(*due) > 0
+	c.mustBeWritten = c.mustBeWritten || len(*due) > 0
 	return err
 }
 

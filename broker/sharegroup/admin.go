@@ -204,8 +204,8 @@ type Start struct {
 }
 
 // Reset makes a group without members begin at other offsets, and creates the group if it does not exist. It delivers
-// all messages from there on, as if it had never read them, and none below. Dead letters below stay. The errors are in
-// the order of starts.
+// all messages from there on, as if it had never read them, and of those below only the delayed ones. Dead letters
+// below stay. The errors are in the order of starts.
 func (c *Coordinator) Reset(id, user string, starts []Start) (errs []error, err error) {
 	g, err := c.lockOrCreateGroup(id, user)
 	if err != nil {
@@ -271,17 +271,15 @@ func (g *group) reset(start Start) (*partition, error) {
 func (p *partition) reset(offset int64) (err error) {
 	c := p.beginChange()
 	if p.isDamaged {
-		if c.deadLetters, err = p.countReferences(keyKindDeadLetter); err != nil {
+		if c.delayed, c.deadLetters, err = p.countReferences(); err != nil {
 			return err
 		}
 	}
 
-	var removedLetters int64
-	if c.record, removedLetters, err = p.clearingRecord(offset); err != nil {
+	if err := c.removeReferences(offset); err != nil {
 		return err
 	}
-	c.next, c.rest, c.delayed, c.mustBeWritten = offset, nil, 0, true
-	c.deadLetters -= removedLetters
+	c.next, c.rest, c.mustBeWritten = offset, nil, true
 	if err := c.commit(); err != nil {
 		return err
 	}
@@ -304,7 +302,8 @@ func (c *Coordinator) ForgetTopics(id string, topics []topic.ID) (errs []error, 
 	errs = make([]error, len(topics))
 	isNamed := map[topic.ID]bool{}
 	for i, t := range topics {
-		if isNamed[t] = true; !g.hasBegun(t) {
+		isNamed[t] = true
+		if !g.hasBegun(t) {
 			errs[i] = fmt.Errorf("share group %q has no offsets in the topic: %w", id, kerr.UnknownTopicOrPartition)
 		}
 	}

@@ -143,20 +143,22 @@ func (c *change) commit() error {
 
 // report counts what has happened to messages, and logs what somebody should look at.
 func (c *change) report() {
-	g, coordinator := c.partition.group, c.partition.group.coordinator
+	p, coordinator := c.partition, c.partition.group.coordinator
 	coordinator.metrics.count(&c.outcomes)
 
-	warn := func(limiter *lograte.Limiter, count int64, message string) {
-		if count > 0 {
-			limiter.Log(coordinator.log, slog.LevelWarn, message,
-				"group", g.id, "topic", coordinator.topicName(c.id.Topic), "partition", c.id.Partition, "messages", count)
-		}
-	}
-	warn(&coordinator.deadLetterLog, c.outcomes[outcomeDeadLetter],
+	p.warn(&coordinator.deadLetterLog, c.outcomes[outcomeDeadLetter],
 		"a share group gave up messages: see penstock dlq list --group")
-	warn(&coordinator.lossLog, c.outcomes[outcomeDeleted], "messages were deleted before a share group was done with them")
-	if g.settings.deadLetterAge > 0 {
-		warn(&coordinator.lossLog, c.outcomes[outcomeDropped],
+	p.warn(&coordinator.lossLog, c.outcomes[outcomeDeleted], "messages were deleted before a share group was done with them")
+	if p.group.settings.deadLetterAge > 0 {
+		p.warn(&coordinator.lossLog, c.outcomes[outcomeDropped],
 			"a share group gave up messages and keeps no dead letters of them, since group.share.max.dead.letters is reached")
+	}
+}
+
+// warn logs that something has happened to a number of messages, unless that is 0.
+func (p *partition) warn(limiter *lograte.Limiter, count int64, message string) {
+	if c := p.group.coordinator; count > 0 {
+		limiter.Log(c.log, slog.LevelWarn, message,
+			"group", p.group.id, "topic", c.topicName(p.id.Topic), "partition", p.id.Partition, "messages", count)
 	}
 }

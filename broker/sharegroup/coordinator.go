@@ -52,7 +52,7 @@ type Coordinator struct {
 	createdAt     time.Time // for the monotonic clock
 	createdAtWall time.Time
 
-	limitsLog, lossLog, deadLetterLog, failureLog lograte.Limiter
+	limitsLog, lossLog, deadLetterLog, expiryLog, lockLog, failureLog lograte.Limiter
 
 	isRunning atomic.Bool // between Start and Close
 	stop      context.CancelFunc

@@ -29,22 +29,27 @@ func (c *Coordinator) checkAfterRepair(orphans map[uint64]PartitionID) (err erro
 // findDamage marks the partitions whose numbers of references differ from those in the index.
 func (g *group) findDamage() error {
 	for _, p := range g.partitions {
-		delayed, err := p.countReferences(keyKindDelayed)
-		if err != nil {
-			return err
-		}
-		deadLetters, err := p.countReferences(keyKindDeadLetter)
+		delayed, deadLetters, err := p.countReferences()
 		if err != nil {
 			return err
 		}
 
-		if p.isDamaged = delayed != p.delayed || deadLetters != p.deadLetters; p.isDamaged {
+		p.isDamaged = delayed != p.delayed || deadLetters != p.deadLetters
+		if p.isDamaged {
 			g.coordinator.log.Error("a share group gets no messages from a partition", "error", errDamaged,
 				"group", g.id, "topic", g.coordinator.topicName(p.id.Topic), "partition", p.id.Partition,
 				"delayed", p.delayed, "delayed_found", delayed, "dead_letters", p.deadLetters, "dead_letters_found", deadLetters)
 		}
 	}
 	return nil
+}
+
+// countReferences returns what the index has of the partition.
+func (p *partition) countReferences() (delayed, deadLetters int64, err error) {
+	if _, delayed, err = p.listReferences(keyKindDelayed, 0); err == nil {
+		_, deadLetters, err = p.listReferences(keyKindDeadLetter, 0)
+	}
+	return delayed, deadLetters, err
 }
 
 // removeOrphan removes the rest of a group whose own record was lost, and with that its name.

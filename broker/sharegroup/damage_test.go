@@ -76,9 +76,14 @@ func TestDeletedTopicCountsTheMessagesThatWereNotDone(t *testing.T) {
 	must(t, m.topics.Delete(t.Context(), []topic.ID{m.jobs.ID})[0])
 	m.Clean()
 
+	m.expectDeleted(3)
+}
+
+func (m *machine) expectDeleted(want float64) {
+	m.t.Helper()
 	var deleted dto.Metric
-	must(t, m.metrics.messages[outcomeDeleted].Write(&deleted))
-	if got := deleted.GetCounter().GetValue(); got != 3 {
-		t.Errorf("%v messages count as deleted, want 3", got)
+	must(m.t, m.metrics.messages[outcomeDeleted].Write(&deleted))
+	if got := deleted.GetCounter().GetValue(); got != want {
+		m.t.Errorf("%v messages count as deleted, want %v", got, want)
 	}
 }

@@ -248,5 +248,7 @@ func (p *partition) expireDeadLetters() error {
 	if err != nil {
 		return err
 	}
+	p.warn(&g.coordinator.expiryLog, int64(len(c.record.removedLetters))-c.outcomes[outcomeDeleted],
+		"dead letters of a share group have expired, and can't be replayed any more")
 	return c.commit()
 }

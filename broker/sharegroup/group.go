@@ -158,9 +158,13 @@ func (g *group) hasBegun(id topic.ID) bool {
 func (g *group) firstOffset(t *topic.Topic, p *partition) (int64, error) {
 	c := g.coordinator
 	bounds, err := c.store.Bounds(p.queue)
-	areAllNew := p.id.Partition >= p.knownPartitions || slices.Contains(t.Config.TransitGroups, g.id)
-	if err != nil || areAllNew || g.settings.startsAtEarliest {
+	switch {
+	case err != nil, slices.Contains(t.Config.TransitGroups, g.id):
 		return bounds.LogStart, err
+	case p.id.Partition >= p.knownPartitions:
+		return 0, nil // what was deleted meanwhile is reported as lost
+	case g.settings.startsAtEarliest:
+		return bounds.LogStart, nil
 	}
 
 	if ago := g.settings.startsAgo; ago > 0 {
@@ -242,9 +246,15 @@ func (g *group) forgetTopics(isForgotten func(topic.ID) bool) (last *store.Pendi
 		if !isForgotten(p.id.Topic) {
 			continue
 		}
-		r, _, err := p.clearingRecord(0)
+		c := p.beginChange()
+		c.record.queue = p.queue
+		if p.isDamaged || p.delayed+p.deadLetters > maxAtOnce {
+			c.record.isCleared = true
+		} else {
+			err = c.removeReferences(0)
+		}
 		if err == nil {
-			last, err = g.append(&r)
+			last, err = g.append(&c.record)
 		}
 		if err != nil {
 			return nil, err

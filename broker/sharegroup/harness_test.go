@@ -36,6 +36,7 @@ type machine struct {
 	jobs  *topic.Topic
 	stop  func()
 
+	partition   int32        // that produce and call use
 	clockOffset atomic.Int64 // by which the wall clock was set, as a duration
 }
 
@@ -105,7 +106,7 @@ func (m *machine) produce(delays ...time.Duration) {
 	}
 	b, err := builder.Build()
 	must(m.t, err)
-	q, _ := m.jobs.Queue(0)
+	q, _ := m.jobs.Queue(m.partition)
 	must(m.t, m.store.Append(store.Durable, store.Entry{Kind: commitlog.KindData, Queue: q, Batch: b}).Wait())
 }
 
@@ -128,7 +129,7 @@ func (m *machine) call(member string, limits Limits, acks ...Acknowledgement) *P
 		Group:      "g",
 		Member:     member,
 		IsFetch:    true,
-		Partitions: []PartitionRequest{{ID: PartitionID{Topic: m.jobs.ID}}},
+		Partitions: []PartitionRequest{{ID: PartitionID{m.jobs.ID, m.partition}}},
 		CheckTopic: func(*topic.Topic) error { return nil },
 	}
 	_, err := m.Begin(r)

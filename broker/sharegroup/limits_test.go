@@ -102,18 +102,23 @@ func TestOneUserHasTheDeadLettersOfFourGroups(t *testing.T) {
 }
 
 func TestResetRemovesFewReferencesOneByOneAndManyAsRanges(t *testing.T) {
-	for _, count := range []int64{2, maxSingleRemovals} {
+	for _, count := range []int64{2, maxAtOnce} {
 		m := newMachine(t, nil)
-		m.create("g", nil)
-		m.produce(append(make([]time.Duration, count+1), time.Hour)...)
-		m.expect(Range{0, count, 1})
-		must(t, m.acknowledge(0, count, AckReject))
+		m.create("g", map[string]string{"share.partition.max.record.locks": "10000"})
+		m.produce(0)
+		m.expect(Range{0, 0, 1})
+		must(t, m.acknowledge(0, 0, AckReject))
+		m.produce(append(make([]time.Duration, count), time.Hour)...)
+		m.expect(Range{1, count, 1})
+		must(t, m.acknowledge(1, count, AckReject))
+		m.expect()
 
 		g := m.lockGroup("g")
-		r, _, err := g.partitions[PartitionID{Topic: m.jobs.ID}].clearingRecord(1)
+		c := g.partitions[PartitionID{Topic: m.jobs.ID}].beginChange()
+		err := c.removeReferences(1)
 		g.unlock()
-		if err != nil || r.isCleared != (count == maxSingleRemovals) {
-			t.Errorf("%d dead letters are removed as a range: %v (%v)", count, r.isCleared, err)
+		if err != nil || c.record.isCleared != (count == maxAtOnce) {
+			t.Errorf("%d dead letters are removed as a range: %v (%v)", count, c.record.isCleared, err)
 		}
 
 		errs, err := m.Reset("g", "", []Start{{Topic: m.jobs, Offset: 1}, {Topic: m.jobs, Offset: 0}})
@@ -129,10 +134,52 @@ func TestResetRemovesFewReferencesOneByOneAndManyAsRanges(t *testing.T) {
 		}
 
 		must(t, m.Delete("g"))
+		must(t, m.AlterSettings("g", "", topic.Apply, func(own map[string]string) error {
+			clear(own)
+			return nil
+		}))
 		must(t, scan(m.index, kindKey(0), kindKey(0xff), func(value []byte) (bool, error) {
 			return false, fmt.Errorf("the index still has %x", value)
 		}))
 	}
+}
+
+func TestResetKeepsTheDelayedMessagesBelowItsOffset(t *testing.T) {
+	m := newMachine(t, nil)
+	m.create("g", nil)
+	m.produce(time.Hour, 0, time.Hour)
+	m.expect(Range{1, 1, 1})
+	resetTo := func(offset int64) error {
+		errs, err := m.Reset("g", "", []Start{{Topic: m.jobs, Offset: offset}})
+		return errors.Join(append(errs, err)...)
+	}
+
+	must(t, resetTo(1))
+	m.expect(Range{1, 1, 1})
+	m.produce(slices.Repeat([]time.Duration{3 * time.Hour}, maxAtOnce)...)
+	m.expect()
+	if err := resetTo(1); !errors.Is(err, kerr.InvalidRequest) {
+		t.Errorf("a reset between many delayed messages gets %v", err)
+	}
+	must(t, resetTo(3+maxAtOnce))
+
+	m.clockOffset.Store(int64(2 * time.Hour))
+	m.expect(Range{0, 0, 1}, Range{2, 2, 1})
+}
+
+func TestLossInAnAddedPartitionIsCounted(t *testing.T) {
+	m := newMachine(t, nil)
+	m.create("g", nil)
+	must(t, m.topics.CreatePartitions(t.Context(), "jobs", 2, topic.Apply))
+	m.jobs, m.partition = m.topics.Get("jobs"), 1
+	m.produce(0, 0, 0)
+	q, _ := m.jobs.Queue(1)
+	_, err := m.store.DeleteRecords(q, 2)
+	must(t, err)
+
+	m.expect(Range{2, 2, 1})
+
+	m.expectDeleted(2)
 }
 
 func TestFetchLetsGoOfTheLockWhenItsTimeIsUp(t *testing.T) {

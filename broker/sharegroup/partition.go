@@ -1,8 +1,12 @@
 package sharegroup
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
@@ -69,42 +73,45 @@ func (p *partition) scanReferences(kind byte, f func(reference) bool, from ...in
 	})
 }
 
-// countReferences returns how many references of a kind the index has.
-func (p *partition) countReferences(kind byte) (count int64, err error) {
-	err = p.scanReferences(kind, func(reference) bool {
-		count++
+// listReferences returns up to maxAtOnce references of a kind from an offset on, and how many there are.
+func (p *partition) listReferences(kind byte, from int64) (first []reference, count int64, err error) {
+	err = p.scanReferences(kind, func(r reference) bool {
+		if count++; count <= maxAtOnce {
+			first = append(first, r)
+		}
 		return true
-	})
-	return count, err
+	}, from)
+	return first, count, err
 }
 
-// maxSingleRemovals is up to how many references a record removes one by one. More go as ranges of keys, which must be
-// rare: each range slows all readers of the index until its next flush.
-const maxSingleRemovals = 1000
+// removeReferences removes the delayed messages and the dead letters from an offset on. Only many go as ranges of keys,
+// since each range slows all readers of the index until its next flush.
+func (c *change) removeReferences(from int64) error {
+	p := c.partition
+	if c.delayed+c.deadLetters == 0 {
+		return nil
+	}
+	delays, delayCount, delayErr := p.listReferences(keyKindDelayed, from)
+	letters, letterCount, letterErr := p.listReferences(keyKindDeadLetter, from)
+	if err := cmp.Or(delayErr, letterErr); err != nil {
+		return err
+	}
+	c.delayed -= delayCount
+	c.deadLetters -= letterCount
 
-// clearingRecord returns a record that removes all delayed messages of the partition, and its dead letters from an
-// offset on.
-func (p *partition) clearingRecord(from int64) (r record, removedLetters int64, err error) {
-	r.queue = p.queue
-	if p.delayed > 0 && p.delayed <= maxSingleRemovals {
-		err = p.scanReferences(keyKindDelayed, func(m reference) bool {
-			r.removedDelays = append(r.removedDelays, m)
-			return len(r.removedDelays) < maxSingleRemovals
-		})
+	if delayCount+letterCount <= maxAtOnce {
+		c.record.removedDelays, c.record.removedLetters = delays, letters
+		return nil
 	}
-	if err == nil && (p.deadLetters > 0 || p.isDamaged) {
-		err = p.scanReferences(keyKindDeadLetter, func(m reference) bool {
-			if removedLetters++; removedLetters <= maxSingleRemovals {
-				r.removedLetters = append(r.removedLetters, m)
-			}
-			return true
-		}, from)
+	if c.delayed == 0 {
+		c.record.isCleared, c.record.keptBelow = true, from
+		return nil
 	}
 
-	if p.delayed+removedLetters > maxSingleRemovals || p.isDamaged {
-		r = record{queue: p.queue, isCleared: true, keptBelow: from}
-	}
-	return r, removedLetters, err
+	// Delayed messages are also stored by their time, so no range has just some of them.
+	first, err := p.firstOffsetOf(keyKindDelayed, c.delayed)
+	return cmp.Or(err, fmt.Errorf("%d delayed messages are below offset %d, and more than %d delayed messages or dead letters "+
+		"are not: choose offset %d, or a later time: %w", c.delayed, from, maxAtOnce, first, kerr.InvalidRequest))
 }
 
 // firstOffsetOf returns the lowest offset of the references of a kind, or math.MaxInt64 if there are none.
@@ -200,6 +207,10 @@ func (p *partition) takeBack(reason Reason, isAbandoned func(run) bool) error {
 		return nil
 	}
 
+	if reason == LockExpired {
+		p.warn(&p.group.coordinator.lockLog, count, "locks of a share group have expired, so work may be done twice: "+
+			"fetch fewer messages at once, or raise share.record.lock.duration.ms")
+	}
 	c.outcomes[outcomeAbandoned] = count
 	return c.commit()
 }

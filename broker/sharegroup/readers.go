@@ -48,7 +48,8 @@ func (c *Coordinator) FirstNeeded(id string, t *topic.Topic) (map[int32]int64, e
 		if err != nil {
 			return nil, fmt.Errorf("looking at what a share group needs of partition %d: %w", number, err)
 		}
-		offsets[number] = min(offset, p.storedNext) // or a restart would take deleted transaction markers for a loss
+		// A restart goes back to storedNext. If transaction markers after it were deleted, it would report them as lost.
+		offsets[number] = min(offset, p.storedNext)
 	}
 	return offsets, nil
 }

@@ -50,7 +50,7 @@ type progress struct {
 
 	next        int64 // the first offset that the group has not read
 	runs        runs
-	delayed     int64 // how many messages are
+	delayed     int64 // how many messages wait for their time
 	deadLetters int64
 	latestTime  int64 // the highest time that a reference has had
 }

@@ -104,7 +104,7 @@ func (c *Coordinator) Begin(r *Request) (*Call, error) {
 		result := call.result(p.ID)
 		if len(p.Acknowledgements) > 0 {
 			result.AcknowledgeErr = call.acknowledge(p, result)
-			call.mayWait = false // the member wants to know
+			call.mayWait = false // the member waits for the result
 		}
 	}
 
@@ -174,7 +174,7 @@ func (g *group) continueSession(r *Request) (*Session, error) {
 		return nil, fmt.Errorf("the session expects epoch %d, not %d: %w", s.epoch, r.Epoch, kerr.InvalidShareSessionEpoch)
 	}
 
-	s.epoch = s.epoch%math.MaxInt32 + 1
+	s.epoch = s.epoch%math.MaxInt32 + 1 // the highest one is followed by 1
 	return s, nil
 }
 

@@ -61,7 +61,7 @@ type queueChange struct {
 	state      queue.State
 	policy     Policy
 	visibleEnd int64 // the high watermark that readers still see
-	addedBytes int64 // of record batches; they alone do not make the queue modified, see deferred.go
+	addedBytes int64 // of record batches; they alone do not make the queue modified, see deferredheads.go
 
 	isModified bool // the state or the policy must be written
 	isTrimmed  bool // the log start has moved

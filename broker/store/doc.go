@@ -12,7 +12,7 @@
 // are, moves the ends of the queues, and wakes readers (applier.go). Meanwhile the caller holds a PendingAppend, which
 // tells when the append is as durable as asked.
 //
-// What follows from the places of the batches, such as the size of a queue, is written to the index later (deferred.go).
+// What follows from the places of the batches, such as the size of a queue, is written to the index later (deferredheads.go).
 //
 // # How a start goes
 //

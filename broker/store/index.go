@@ -157,7 +157,7 @@ func (s *Store) onIndexFailing(err error) {
 	s.logger.Warn("the index cannot be written; appends are refused until it can", "reason", e.Reason, "error", err)
 }
 
-// loadQueues fills the queue table from the index. It makes up for what was deferred: see deferred.go.
+// loadQueues fills the queue table from the index. It makes up for what was deferred: see deferredheads.go.
 func (s *Store) loadQueues(usagePosition int64) error {
 	defer s.usage.Publish()
 	return s.batches.EachHead(func(q queue.ID, head *index.Head, added []index.Entry) error {

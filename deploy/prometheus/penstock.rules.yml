@@ -128,6 +128,15 @@ groups:
           summary: "Records went to a dead letter queue in the last hour"
           description: "Task {{ $labels.task }} of connector {{ $labels.connector }} has put records into its dead letter queue."
           advice: "See why with penstock dlq list, mend the cause, and replay them."
+      - alert: PenstockShareGroupDeadLetters
+        expr: 'penstock_broker_group_dead_letters > 0'
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "A share group has dead letters"
+          description: "Share group {{ $labels.group }} has given up messages, which expire unless they are replayed."
+          advice: "See them with penstock dlq list --group, mend the cause, and replay or discard them."
       - alert: PenstockRecordsDropped
         expr: '(time() - penstock_task_last_skip_timestamp_seconds{outcome="dropped"}) < 3600'
         for: 0s

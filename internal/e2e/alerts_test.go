@@ -122,6 +122,7 @@ var provocations = map[string]struct {
 	"bad records": {provokeBadRecords, []string{
 		"TaskFailed strict", "DeadLetters queue", "RecordsDropped lax", "DataMissingOrWrong lax",
 	}},
+	"a message that fails":   {provokeRejection, []string{"ShareGroupDeadLetters"}},
 	"a plugin that is gone":  {provokeMissingPlugin, []string{"ConnectorFailed out", "TaskFailed out", "WebhookFails"}},
 	"a plugin that crashes":  {provokeCrashes, []string{"TaskFlapping out"}},
 	"a target that hangs":    {provokeHangingTarget, []string{"TaskStalled out", "LagGrowing out"}},
@@ -158,6 +159,15 @@ func TestAlertsAreProvoked(t *testing.T) {
 			p.provoke(t).await(t, p.fires)
 		})
 	}
+}
+
+func provokeRejection(t *testing.T) watched {
+	w := watch(t, newServer(t))
+	produce(t, w.Penstock, value("mails", "bad"))
+	newShell(t, w.REST, w.Broker).expect(0, "group alter mailers --config share.auto.offset.reset=earliest --yes")
+
+	work(t, w.Penstock, "bad")
+	return w
 }
 
 func provokeBadRecords(t *testing.T) watched {

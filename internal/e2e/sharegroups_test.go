@@ -46,6 +46,7 @@ func TestShareGroupOnTheCommandLine(t *testing.T) {
 	sh.withInput("one\nbad 1\nbad 2\n").expect(0, "topic produce mails --header to=ann")
 	sh.withInput("later\n").expect(0, "topic produce mails --deliver-at +1h")
 	sh.withInput("never\n").expect(2, "topic produce mails --deliver-at +1000h", "40 days")
+	sh.withInput("never\n").expect(4, "topic produce mails --header penstock.deliver.at=tomorrow", "Unix milliseconds")
 
 	sh.expect(4, "group alter mailers --config penstock.share.retry.delays=soon --dry-run", "such as 1s,30s,10m")
 	sh.expect(0, "group alter mailers --config share.auto.offset.reset=earliest --yes")

@@ -180,6 +180,14 @@ var rules = []*rule{
 		advice:   "See why with penstock dlq list, mend the cause, and replay them.",
 	},
 	{
+		name:     "PenstockShareGroupDeadLetters",
+		severity: api.Warning,
+		when:     metric("penstock_broker_group_dead_letters").above(0),
+		summary:  "A share group has dead letters",
+		message:  "Share group {group} has given up messages, which expire unless they are replayed.",
+		advice:   "See them with penstock dlq list --group, mend the cause, and replay or discard them.",
+	},
+	{
 		name:     "PenstockRecordsDropped",
 		severity: api.Warning,
 		when:     skippedLately("dropped"),

@@ -126,6 +126,10 @@ var cases = map[string][]history{
 		{captured: line(0, 60), retention: always(10 * 60)},
 		{captured: always(0), retention: always(0)},
 	},
+	"PenstockShareGroupDeadLetters": {
+		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 0, 1)},
+		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 1, 0)},
+	},
 	"PenstockWebhookFails": {
 		{"penstock_alerts_webhook_failing{}": always(1)},
 		{"penstock_alerts_webhook_failing{}": change(38, 0, 1)},

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -113,6 +114,9 @@ func (s *session) produce(ctx context.Context, p production) (int64, error) {
 			switch {
 			case err == nil:
 				written.Add(1)
+			case errors.Is(err, kerr.InvalidRecord) && slices.ContainsFunc(record.Headers, isDeliverAt):
+				fail(fmt.Errorf("writing line %d: %w The header %s needs Unix milliseconds: see --deliver-at",
+					number, err, batch.DeliverAtHeader))
 			case errors.Is(err, kerr.InvalidRecord) && p.keySeparator == "":
 				fail(fmt.Errorf("writing line %d: %w A compacted topic needs keys: see --key-separator", number, err))
 			case errors.Is(err, kerr.PolicyViolation):
@@ -153,3 +157,5 @@ func (p production) record(line []byte) (r *kgo.Record, ok bool) {
 	}
 	return r, ok
 }
+
+func isDeliverAt(h kgo.RecordHeader) bool { return h.Key == batch.DeliverAtHeader }
