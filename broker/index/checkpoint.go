@@ -7,7 +7,7 @@ import (
 )
 
 // Format is the version of all keys and values together. An index with another one is built again from the log.
-const Format = 3
+const Format = 4
 
 // Checkpoint says up to where the log was applied to the index, and by which version of the code.
 type Checkpoint struct {

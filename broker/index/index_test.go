@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -53,7 +54,7 @@ func TestGolden(t *testing.T) {
 	aborted := Aborted{Producer: 1234, First: 40, Last: 55, Stable: 50}
 	few := e
 	few.Count, few.Store = 4, StoreCold
-	share := SegmentUsage{First: 900, Last: 1000, Batches: 7, Bytes: 54321}
+	usages := []SegmentUsage{{Queue: 39, First: 900, Last: 1000, Batches: 7, Bytes: 54321}, {Queue: 63, Batches: 1, Bytes: 70}}
 	var out strings.Builder
 	line := func(name string, key, value []byte) {
 		fmt.Fprintf(&out, "%-12s %s = %s\n", name, hex.EncodeToString(key), hex.EncodeToString(value))
@@ -61,7 +62,7 @@ func TestGolden(t *testing.T) {
 	line("batch", BatchKey(7, e.Last), AppendEntry(nil, &e))
 	line("compacted", BatchKey(7, e.Last), AppendEntry(nil, &few))
 	line("head", HeadKey(7), AppendHead(nil, &head))
-	line("segment", SegmentKey(StoreCold, 1<<28, 7), AppendSegmentUsage(nil, &share))
+	line("segment", SegmentKey(StoreCold, 1<<28, 39), AppendSegmentUsages(nil, usages))
 	line("epoch", EpochKey(7, 2), AppendEpochStart(nil, 300))
 	line("producer key", ProducerKey(7, 1234), nil)
 	line("aborted", AbortedKey(7, 55), AppendAborted(nil, &aborted))
@@ -88,8 +89,8 @@ func TestGolden(t *testing.T) {
 	if got, err := DecodeHead(AppendHead(nil, &head)); err != nil || got != head {
 		t.Errorf("%+v became %+v, %v", head, got, err)
 	}
-	if got, err := DecodeSegmentUsage(AppendSegmentUsage(nil, &share)); err != nil || got != share {
-		t.Errorf("%+v became %+v, %v", share, got, err)
+	if got, err := DecodeSegmentUsages(32, AppendSegmentUsages(nil, usages)); err != nil || !slices.Equal(got, usages) {
+		t.Errorf("%+v became %+v, %v", usages, got, err)
 	}
 	if got, err := DecodeCheckpoint(AppendCheckpoint(nil, &cp)); err != nil || !reflect.DeepEqual(got, cp) {
 		t.Errorf("%+v became %+v, %v", cp, got, err)
@@ -383,7 +384,7 @@ func TestCloseOnFullDisk(t *testing.T) {
 func FuzzValues(f *testing.F) {
 	e := Entry{Last: 1000, Base: 990, Position: 1 << 28, Size: 4321, MaxTime: 1_700_000_000_000, Count: 4}
 	f.Add(AppendEntry(nil, &e))
-	f.Add(AppendSegmentUsage(nil, &SegmentUsage{First: 1, Last: 3, Batches: 2, Bytes: 100}))
+	f.Add(AppendSegmentUsages(nil, []SegmentUsage{{First: 1, Last: 3, Batches: 2, Bytes: 100}}))
 	f.Add(AppendHead(nil, &Head{Next: 5, TierEnd: -1}))
 	f.Add(AppendAborted(nil, &Aborted{Producer: 7, First: 3, Last: 9, Stable: 5}))
 	f.Add(AppendOpen(nil, 7))
@@ -394,8 +395,8 @@ func FuzzValues(f *testing.F) {
 				t.Fatalf("%+v became %+v, %v", e, got, err)
 			}
 		}
-		if s, err := DecodeSegmentUsage(v); err == nil {
-			if got, err := DecodeSegmentUsage(AppendSegmentUsage(nil, &s)); err != nil || got != s {
+		if s, err := DecodeSegmentUsages(0, v); err == nil {
+			if got, err := DecodeSegmentUsages(0, AppendSegmentUsages(nil, s)); err != nil || !slices.Equal(got, s) {
 				t.Fatalf("%+v became %+v, %v", s, got, err)
 			}
 		}

@@ -69,7 +69,7 @@ func newModel(t testing.TB, rng *rand.Rand, s *Store) *model {
 func (m *model) openQueue(p Policy) queue.ID {
 	m.t.Helper()
 	q := m.nextQueue
-	m.nextQueue++
+	m.nextQueue += index.QueuesPerSegmentKey/2 - 1 // so that only some share a key
 	open(m.t, m.store, p, q)
 	m.queues[q] = &modelQueue{policy: p, producers: map[int64]*modelProducer{}}
 	return q
@@ -404,11 +404,14 @@ func withoutHints(t testing.TB, dump map[string]string) map[string]string {
 			e.MaxTime = 0
 			plain[k] = fmt.Sprintf("%+v", e)
 		case index.PrefixSegment:
-			u, err := index.DecodeSegmentUsage(value)
+			usages, err := index.DecodeSegmentUsages(0, value)
 			if err != nil {
 				t.Fatal(err)
 			}
-			plain[k] = fmt.Sprintf("%d batches, %d bytes", u.Batches, u.Bytes)
+			plain[k] = ""
+			for _, u := range usages {
+				plain[k] += fmt.Sprintf("%d: %d batches, %d bytes; ", u.Queue, u.Batches, u.Bytes)
+			}
 		}
 	}
 	return plain

@@ -1,7 +1,6 @@
 package batches
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,7 +20,7 @@ type Segment struct {
 
 // Usage counts the live batches of each log segment: those that the index names. A segment without any can be deleted.
 //
-// What each queue has in a segment is a key of the index, so that counting goes on after a restart. Changes stay in
+// What each queue has in a segment is in the index, so that counting goes on after a restart. Changes stay in
 // memory until WriteTo is called, and EachQueue does not see them before. Live and EachQueue are safe for concurrent
 // use. All other methods are for the one goroutine that writes the index.
 type Usage struct {
@@ -34,44 +33,11 @@ type Usage struct {
 	growth map[Segment]int64
 	added  map[Segment]bool
 
-	queues  map[queueInSegment]*queueUsage // a cache of keys, and what is not written yet
-	changed []*queueUsage                  // those that are not written yet
-
-	// inNewest has all queues that can have a key for the newest segment of the main log, which saves looking for the
-	// keys of the others. It is nil if the segment had keys before Load.
-	newest   Segment
-	inNewest map[queue.ID]struct{}
+	blocks blockCache
 
 	lastSegment    Segment // the segment that was last looked up, and where it ends
 	lastSegmentEnd int64
-
-	key, value []byte // buffers
 }
-
-// queueInSegment has no padding between its fields, so that maps hash it in one step.
-type queueInSegment struct {
-	first int64
-	queue queue.ID
-	store uint32
-}
-
-func keyOf(s Segment, q queue.ID) queueInSegment { return queueInSegment{s.First, q, uint32(s.Store)} }
-
-func (k queueInSegment) segment() Segment { return Segment{uint8(k.store), k.first} }
-
-// queueUsage counts the live batches of a queue in a segment.
-type queueUsage struct {
-	index.SegmentUsage
-	key       queueInSegment
-	isChanged bool // since it was written to the index
-}
-
-const (
-	// maxCachedUsages bounds how many keys are kept in memory after they are written.
-	maxCachedUsages = 1 << 12
-	// maxChangedUsages is how many keys should be written at once, at most: appends wait meanwhile.
-	maxChangedUsages = 1 << 13
-)
 
 // NewUsage returns the usage of an empty index. Call Load for another one.
 func NewUsage(r *Reader) *Usage {
@@ -80,8 +46,7 @@ func NewUsage(r *Reader) *Usage {
 		live:   map[Segment]int64{},
 		growth: map[Segment]int64{},
 		added:  map[Segment]bool{},
-		queues: map[queueInSegment]*queueUsage{},
-		newest: Segment{First: -1},
+		blocks: newBlockCache(r),
 	}
 }
 
@@ -90,8 +55,7 @@ func (u *Usage) Load() error {
 	u.mu.Lock()
 	clear(u.live)
 	u.mu.Unlock()
-	clear(u.queues)
-	u.newest, u.inNewest = Segment{First: -1}, nil
+	u.blocks = newBlockCache(u.reader)
 	u.lastSegment, u.lastSegmentEnd = Segment{}, 0
 
 	it, err := u.reader.Index.Iter(index.PrefixRange(index.PrefixSegment))
@@ -99,23 +63,25 @@ func (u *Usage) Load() error {
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		segment, _, usage, err := decodeUsage(it)
+		segment, usages, err := decodeUsages(it)
 		if err != nil {
 			return errors.Join(err, it.Close())
 		}
-		u.growth[segment] += usage.Bytes
+		for _, usage := range usages {
+			u.growth[segment] += usage.Bytes
+		}
 	}
 	u.Publish()
 	return errors.Join(it.Error(), it.Close())
 }
 
-func decodeUsage(it *index.Iterator) (Segment, queue.ID, index.SegmentUsage, error) {
-	store, first, q, err := index.SegmentOf(it.Key())
+func decodeUsages(it *index.Iterator) (Segment, []index.SegmentUsage, error) {
+	store, first, firstQueue, err := index.SegmentOf(it.Key())
 	if err != nil {
-		return Segment{}, 0, index.SegmentUsage{}, err
+		return Segment{}, nil, err
 	}
-	usage, err := index.DecodeSegmentUsage(it.Value())
-	return Segment{store, first}, queue.ID(q), usage, err
+	usages, err := index.DecodeSegmentUsages(firstQueue, it.Value())
+	return Segment{store, first}, usages, err
 }
 
 // Live returns how many bytes of batches live in each segment that is not empty.
@@ -145,12 +111,14 @@ func (u *Usage) EachQueue(s Segment, f func(queue.ID, index.SegmentUsage) bool) 
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		_, q, usage, err := decodeUsage(it)
+		_, usages, err := decodeUsages(it)
 		if err != nil {
 			return errors.Join(err, it.Close())
 		}
-		if !f(q, usage) {
-			break
+		for _, usage := range usages {
+			if !f(queue.ID(usage.Queue), usage) {
+				return it.Close()
+			}
 		}
 	}
 	return errors.Join(it.Error(), it.Close())
@@ -162,29 +130,29 @@ func (u *Usage) Add(q queue.ID, e *index.Entry) error {
 	if err != nil {
 		return err
 	}
-	usage, err := u.get(keyOf(segment, q))
+	if segment.Store == index.StoreMain && segment.First > u.blocks.newest.First {
+		u.blocks.beginSegment(segment, u.Live()[segment] == 0)
+	}
+	b, err := u.blocks.get(segment, q)
 	if err != nil {
 		return err
 	}
 
+	usage := u.blocks.change(b, q)
 	if usage.Bytes == 0 {
 		usage.First, usage.Last = e.Base, e.Last
 	}
 	usage.First = min(usage.First, e.Base)
 	usage.Last = max(usage.Last, e.Last)
-	u.count(usage, 1, int64(e.Size))
+	u.count(segment, usage, 1, int64(e.Size))
 	u.added[segment] = true
 	return nil
 }
 
-func (u *Usage) count(usage *queueUsage, batches, bytes int64) {
+func (u *Usage) count(segment Segment, usage *index.SegmentUsage, batches, bytes int64) {
 	usage.Batches += batches
 	usage.Bytes += bytes
-	u.growth[usage.key.segment()] += bytes
-	if !usage.isChanged {
-		usage.isChanged = true
-		u.changed = append(u.changed, usage)
-	}
+	u.growth[segment] += bytes
 }
 
 // Remove stops counting a batch that the index no longer names.
@@ -196,12 +164,12 @@ func (u *Usage) Remove(q queue.ID, e *index.Entry) error {
 	if err != nil {
 		return err
 	}
-	usage, err := u.get(keyOf(segment, q))
+	b, err := u.blocks.get(segment, q)
 	if err != nil {
 		return err
 	}
 
-	u.count(usage, -1, -int64(e.Size))
+	u.count(segment, u.blocks.change(b, q), -1, -int64(e.Size))
 	return nil
 }
 
@@ -218,12 +186,13 @@ func (u *Usage) RemoveQueues(queues []queue.ID) error {
 			return err
 		}
 		for _, segment := range slices.Concat(segments, added) {
-			usage, err := u.get(keyOf(segment, q))
+			b, err := u.blocks.get(segment, q)
 			if err != nil {
 				return err
 			}
-			if usage.Bytes > 0 {
-				u.count(usage, -usage.Batches, -usage.Bytes)
+			if i, isFound := b.find(q); isFound && b.usages[i].Bytes > 0 {
+				usage := u.blocks.change(b, q)
+				u.count(segment, usage, -usage.Batches, -usage.Bytes)
 			}
 		}
 	}
@@ -262,90 +231,17 @@ func (u *Usage) segmentOf(e *index.Entry) (Segment, error) {
 	return u.lastSegment, nil
 }
 
-func (u *Usage) get(k queueInSegment) (*queueUsage, error) {
-	if usage := u.queues[k]; usage != nil {
-		return usage, nil
-	}
-
-	usage := &queueUsage{key: k}
-	if u.isNew(k) {
-		u.queues[k] = usage
-		return usage, nil
-	}
-
-	value, err := u.reader.Index.Get(index.SegmentKey(uint8(k.store), k.first, uint32(k.queue)))
-	if err == nil {
-		usage.SegmentUsage, err = index.DecodeSegmentUsage(value)
-	}
-	if err != nil && !errors.Is(err, index.ErrNotFound) {
-		return nil, fmt.Errorf("reading what queue %d keeps in the segment at %d: %w", k.queue, k.first, err)
-	}
-	u.queues[k] = usage
-	return usage, nil
-}
-
-// isNew reports whether the index surely has no key for a queue in a segment. From now on it may have one.
-func (u *Usage) isNew(k queueInSegment) bool {
-	segment := k.segment()
-	if segment.Store == index.StoreMain && segment.First > u.newest.First {
-		queues := len(u.inNewest) // it is likely to get as many as the one before
-		u.newest, u.inNewest = segment, nil
-		if u.Live()[segment] == 0 {
-			u.inNewest = make(map[queue.ID]struct{}, queues)
-		}
-	}
-	if segment != u.newest || u.inNewest == nil {
-		return false
-	}
-
-	known := len(u.inNewest)
-	u.inNewest[k.queue] = struct{}{}
-	return len(u.inNewest) > known
-}
-
 // HasChanges reports whether there is something for WriteTo.
-func (u *Usage) HasChanges() bool { return len(u.changed) > 0 }
+func (u *Usage) HasChanges() bool { return len(u.blocks.changed) > 0 }
 
 // HasManyChanges reports whether it is time to call WriteTo.
-func (u *Usage) HasManyChanges() bool { return len(u.changed) >= maxChangedUsages }
+func (u *Usage) HasManyChanges() bool { return len(u.blocks.changed) >= maxChangedBlocks }
 
 // WriteTo puts what has changed into a batch that is about to be committed.
-func (u *Usage) WriteTo(b *index.Batch) error {
-	slices.SortFunc(u.changed, func(a, b *queueUsage) int { // Pebble inserts keys faster in their order
-		return cmp.Or(cmp.Compare(a.key.first, b.key.first), cmp.Compare(a.key.queue, b.key.queue))
-	})
-	for _, usage := range u.changed {
-		usage.isChanged = false
-		k := usage.key
-
-		u.key = index.AppendSegmentKey(u.key[:0], uint8(k.store), k.first, uint32(k.queue))
-		if usage.Bytes <= 0 {
-			delete(u.queues, k)
-			if err := b.Delete(u.key); err != nil {
-				return err
-			}
-			continue
-		}
-		u.value = index.AppendSegmentUsage(u.value[:0], &usage.SegmentUsage)
-		if err := b.Set(u.key, u.value); err != nil {
-			return err
-		}
-	}
-
-	clear(u.changed)
-	u.changed = u.changed[:0]
-	if len(u.queues) > maxCachedUsages {
-		clear(u.queues)
-	}
-	return nil
-}
+func (u *Usage) WriteTo(b *index.Batch) error { return u.blocks.writeTo(b) }
 
 // Forget removes the keys of a segment that is about to be deleted.
 func (u *Usage) Forget(s Segment, b *index.Batch) error {
-	for k := range u.queues {
-		if k.segment() == s {
-			delete(u.queues, k)
-		}
-	}
+	u.blocks.forget(s)
 	return b.DeleteRange(index.SegmentRange(s.Store, s.First))
 }
