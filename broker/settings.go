@@ -148,7 +148,8 @@ var brokerKeys = []Key{
 		Default: "10000000",
 		min:     1,
 		max:     1 << 40,
-		Doc:     "Most delayed messages of one share group; a user may have four times as many. They take no memory. Not a Kafka setting.",
+		Doc: "Most delayed messages of one share group; a user may have four times as many. " +
+			"They take no memory. Not a Kafka setting.",
 	},
 	{
 		Name:    shareMaxDeadLetters,
@@ -156,7 +157,8 @@ var brokerKeys = []Key{
 		Default: "1000000",
 		min:     1,
 		max:     1 << 40,
-		Doc:     "Most dead letters of one share group; a user may have four times as many. Further ones are dropped. Not a Kafka setting.",
+		Doc: "Most dead letters of one share group; a user may have four times as many. " +
+			"Further ones are dropped. Not a Kafka setting.",
 	},
 	{
 		Name:    maxSessionTimeoutMs,

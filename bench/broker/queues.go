@@ -150,7 +150,7 @@ func formatFigure(v float64) string {
 	return fmt.Sprintf("%.0f", v)
 }
 
-// queueRun takes one broker through the life of a number of queues.
+// queueRun measures one broker with a number of queues: it creates, uses and deletes them.
 type queueRun struct {
 	arm    *queueArm
 	queues int

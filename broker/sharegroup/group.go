@@ -226,7 +226,7 @@ func (g *group) removePartition(p *partition) {
 	}
 }
 
-// tidyAfterRemovals tells the ready list and the sessions of the partitions that were removed.
+// tidyAfterRemovals takes removed partitions out of the ready list, and marks them as unopened in the sessions.
 func (g *group) tidyAfterRemovals() {
 	g.ready.removeGone()
 	for _, s := range g.sessions {

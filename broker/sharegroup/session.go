@@ -371,6 +371,7 @@ func (c *Call) acquireFrom(p *partition, allowed *allowance) int {
 	if err == nil {
 		batches, acquired, err = p.acquire(c.Session.member, allowed)
 	}
+
 	if err != nil {
 		*allowed = before
 		p.group.ready.putBack(p)

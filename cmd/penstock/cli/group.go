@@ -204,7 +204,8 @@ func (s *session) resetGroupCommand() *cobra.Command {
 
 		moves, t := describeMoves(group, offsets)
 		if group.isShared() {
-			t.footer = "\nThe group will get every message from NEW on, done or not. Below it, only delayed messages and dead letters stay.\n"
+			t.footer = "\nThe group will get every message from NEW on, done or not. " +
+				"Below it, only delayed messages and dead letters stay.\n"
 		}
 		if !*isDryRun {
 			if !s.isConfirmed {

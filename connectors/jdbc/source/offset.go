@@ -10,13 +10,14 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
-// The names in partitions and offsets are those of the Java connectors, which ignore tableIDField.
+// The names in partitions and offsets are those of the Java connectors, which ignore tableIDField and zoneField.
 const (
 	tableField   = "table"
 	idField      = "incrementing"
 	millisField  = "timestamp"
 	nanosField   = "timestamp_nanos" // of the second, so it repeats the milliseconds
 	tableIDField = "table_id"
+	zoneField    = "zone_seconds" // by how much the column's time was ahead of UTC
 )
 
 var queryPartition = connectapi.NewPartition("query", "query")
@@ -43,6 +44,9 @@ type position struct {
 	wall           time.Time      // the date and time that the column has, as if they were UTC (I3)
 	zone           *time.Location // of the column
 	id             int64
+
+	// storedWall is the wall of a stored offset, by the zone in which it was written. It is zero if that is not known.
+	storedWall time.Time
 }
 
 // isSet reports whether the position keeps any rows from being read.
@@ -50,12 +54,16 @@ func (p position) isSet(cfg Config) bool {
 	return cfg.usesTime() && p.hasTime || cfg.Mode == "incrementing" && p.hasID
 }
 
-// in returns the same position for a column in a zone.
+// in returns the same position for a column in a zone. If db.timezone was changed since the position was stored, it does
+// not move forward, since that would skip rows.
 func (p position) in(zone *time.Location) position {
 	if p.hasTime && p.zone != zone && !p.wall.Equal(earliestTime) {
 		p.wall = wallOf(instantOf(p.wall, p.zone), zone)
 	}
-	p.zone = zone
+	if !p.storedWall.IsZero() && p.storedWall.Before(p.wall) {
+		p.wall = p.storedWall
+	}
+	p.zone, p.storedWall = zone, time.Time{}
 	return p
 }
 
@@ -82,6 +90,7 @@ func (p position) offset(tableID int64) connectapi.Offset {
 			at = instantOf(p.wall, p.zone)
 			// A time that the clocks have skipped comes back as a later one. An earlier one loses no rows.
 			at = at.Add(-max(wallOf(at, p.zone).Sub(p.wall), 0))
+			fields = append(fields, zoneField, int64(wallOf(at, p.zone).Sub(at)/time.Second))
 		}
 		fields = append(fields, millisField, at.UnixMilli(), nanosField, at.Nanosecond())
 	}
@@ -116,6 +125,9 @@ func parseOffset(offset connectapi.Offset) (p position, err error) {
 	}
 	if hasTime && hasNanos {
 		p.wall = time.Unix(p.wall.Unix(), nanos).UTC()
+	}
+	if seconds, hasZone := number(zoneField); hasTime && hasZone {
+		p.storedWall = p.wall.Add(time.Duration(seconds) * time.Second)
 	}
 	return p, err
 }

@@ -77,7 +77,7 @@ func TestAQueryMayBeAnySelect(t *testing.T) {
 
 		r.expect(1, 3, 4, 9)
 		checkContains(t, r.committed,
-			`{"query":"query"}:{"incrementing":9,"timestamp":1577836800000,"timestamp_nanos":0}`)
+			`{"query":"query"}:{"incrementing":9,"timestamp":1577836800000,"timestamp_nanos":0,"zone_seconds":0}`)
 		if topic := r.records[0].Topic; topic != "p." {
 			t.Errorf("the topic is %s", topic)
 		}
@@ -258,6 +258,32 @@ func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
 		db.insert(2, 2, "2020-01-01 00:00:00")
 
 		r.expect(1, 2)
+	})
+}
+
+func TestAChangeOfTheZoneSkipsNoRows(t *testing.T) {
+	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, "2020-01-01 00:00:00")
+		first := db.start(nil, "mode=timestamp+incrementing", noWait)
+		first.expect(1)
+		first.close()
+
+		db.insert(2, 2, "2020-01-01 00:30:00")
+		db.insert(3, 3, "2020-01-01 02:00:00")
+
+		db.start(first.committed, "mode=timestamp+incrementing", "db.timezone=Europe/Berlin", noWait).expect(2, 3)
+	})
+}
+
+func TestTextIsReadAsUTF8WhateverTheSessionHas(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE t (v text) CHARSET utf8mb4", "INSERT INTO t VALUES ('日本 😀')")
+
+		r := db.start(nil, "connection.sessionVariables=character_set_results=latin1")
+		r.await(1)
+
+		checkContains(t, textOf(r.records[0].Value), "日本 😀")
 	})
 }
 

@@ -42,7 +42,7 @@ func describe(r *run) string {
 	schema := r.records[0].Value.Schema()
 	text := fmt.Sprintf("topic %s, schema %s\n", r.records[0].Topic, schema.Name())
 	for partition, offset := range r.committed {
-		withoutOurs := regexp.MustCompile(`"table_id":\d+,?`).ReplaceAllString(string(offset), "")
+		withoutOurs := regexp.MustCompile(`"table_id":\d+,?|,"zone_seconds":-?\d+`).ReplaceAllString(string(offset), "")
 		text += fmt.Sprintf("%s %s\n", partition, withoutOurs)
 	}
 	for _, field := range schema.Fields() {

@@ -127,6 +127,11 @@ func mySQLVariables(assignments string) map[string]string {
 	variables["sql_safe_updates"] = "0"
 	variables["time_zone"] = "'+00:00'"
 
+	// A server may ignore the character set of the handshake, or set another one in init_connect.
+	for _, name := range []string{"character_set_client", "character_set_connection", "character_set_results"} {
+		variables[name] = "'utf8mb4'"
+	}
+
 	// While MariaDB has the mode EMPTY_STRING_IS_NULL, it can't be replaced with an empty string.
 	mode := cmp.Or(variables["sql_mode"], "@@sql_mode")
 	mode = "REPLACE(UPPER(" + mode + "), 'EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES')"

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// postgreSQLConnector gives the errors of connecting one line, since a status shows no more. The driver's have a
-// heading, and a line for each attempt.
+// postgreSQLConnector opens connections, and puts the driver's error on one line, since a status shows only the first.
+// The driver writes a heading, and then a line for each attempt.
 type postgreSQLConnector struct {
 	driver.Connector
 	isTLSOptional bool
