@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/broker/index"
+	"github.com/penstockio/penstock/broker/queue"
+	"github.com/penstockio/penstock/broker/store/batches"
 )
 
 // The topics of the test, and the group that commits offsets.
@@ -244,12 +246,19 @@ func readStableKeys(t *testing.T, dir string) map[string]string {
 	keys := map[string]string{}
 	for ok := it.First(); ok; ok = it.Next() {
 		switch index.Prefix(it.Key()[0]) {
-		case index.PrefixCheckpoint, index.PrefixBatch, index.PrefixSegment:
+		case index.PrefixCheckpoint, index.PrefixBatch, index.PrefixSegment, index.PrefixHead:
 		default:
 			keys[string(it.Key())] = string(it.Value())
 		}
 	}
-	if err := errors.Join(it.Close(), db.Close()); err != nil {
+
+	// A stored head may lack the newest batches of its queue, so heads are compared as a start reads them.
+	reader := batches.Reader{Index: db}
+	err = reader.EachHead(func(q queue.ID, head *index.Head, _ []index.Entry) error {
+		keys[fmt.Sprint("head ", q)] = fmt.Sprintf("%+v", *head)
+		return nil
+	})
+	if err := errors.Join(err, it.Close(), db.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return keys
