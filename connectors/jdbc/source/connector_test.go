@@ -47,6 +47,9 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 			events + "mode=incrementing;timestamp.initial=-1":                "timestamp.initial has no effect",
 			events + "mode=timestamp;query.suffix=limit 10":                  "query.suffix: error",
 			events + "mode=incrementing;query.suffix=limit 10 offset 1":      "query.suffix: error",
+			events + "mode=incrementing;query.suffix=desc limit 10":          "query.suffix: error: with DESC",
+			events + "mode=incrementing;query.suffix=for share skip locked":  "query.suffix: error: rows that SKIP",
+			"mode=incrementing;query=SELECT 1 FOR UPDATE SKIP LOCKED":        "query: error: rows that SKIP",
 			"query=SELECT * FROM events LIMIT 5":                             "",
 			"mode=incrementing;query=SELECT * FROM events LIMIT 5 -- a":      "move it to query.suffix",
 			"mode=incrementing;query=SELECT * FROM (SELECT 1 LIMIT 5) a":     "query: warning: a subquery",
@@ -128,6 +131,22 @@ func TestValidateWarnsOfASequenceWithACache(t *testing.T) {
 		got := db.findings("table.whitelist=c,d") +
 			db.findings("table.whitelist=A", "mode=timestamp+incrementing", "timestamp.column.name=changed")
 		if got != "" {
+			t.Errorf("false alarm: %s", got)
+		}
+	})
+}
+
+func TestValidateWarnsOfRowLevelSecurity(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.createEvents()
+		user := db.name + "_limited"
+		db.exec("CREATE USER "+user+" PASSWORD 'x'", "GRANT SELECT ON events TO "+user, "ALTER TABLE events ENABLE ROW LEVEL SECURITY")
+		asUser := []string{"mode=bulk", "connection.user=" + user, "connection.password=x"}
+
+		checkContains(t, db.findings(asUser...), "connection.user: warning", "row-level security")
+
+		db.exec("ALTER ROLE " + user + " BYPASSRLS")
+		if got := db.findings(asUser...); strings.Contains(got, "row-level") {
 			t.Errorf("false alarm: %s", got)
 		}
 	})

@@ -29,7 +29,23 @@ func checkLimits(cfg Config, d sqldb.Dialect) error {
 		suffixErr = connectapi.ConfigErrorf("query.suffix", "a limit may end among rows with one timestamp, "+
 			"and the others would be lost; use mode=timestamp+incrementing")
 	}
-	return errors.Join(queryErr, suffixErr)
+	return errors.Join(queryErr, suffixErr, checkOrderAndLocks(cfg, d))
+}
+
+// checkOrderAndLocks refuses what lets the position pass rows that were not read.
+func checkOrderAndLocks(cfg Config, d sqldb.Dialect) error {
+	for key, text := range map[string]string{cfg.queryKey(): cfg.query(), "query.suffix": cfg.QuerySuffix} {
+		tokens := tokensOf(d, text)
+		if i := slices.Index(tokens, "LOCKED"); i > 0 && tokens[i-1] == "SKIP" {
+			return connectapi.ConfigErrorf(key, "rows that SKIP LOCKED leaves out would be lost; remove it")
+		}
+	}
+
+	if tokens := tokensOf(d, cfg.QuerySuffix); len(tokens) > 0 && tokens[0] == "DESC" {
+		return connectapi.ConfigErrorf("query.suffix", "with DESC the newest rows would come first, "+
+			"and the others could be lost; remove it")
+	}
+	return nil
 }
 
 // warnOfLimitedSubquery warns of a limit that may be meant, such as in a join with the newest row of another table.

@@ -102,13 +102,30 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		p, err := makePlan(ctx, s, cfg, table)
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
 		if err == nil && len(warnings) < maxProblems {
-			if warning := warnOfUnorderedIDs(ctx, s, cfg, table, p); warning != nil {
+			warning := errors.Join(warnOfUnorderedIDs(ctx, s, cfg, table, p), warnOfRowSecurity(ctx, s, table))
+			if warning != nil {
 				warnings = append(warnings, warning)
 			}
 		}
 	}
 	warnings = append(warnings, warnOfMissingTables(cfg, s.db, all, tables))
 	return errors.Join(append(problems, warnings...)...)
+}
+
+// warnOfRowSecurity warns if PostgreSQL may hide rows of a table from the connector's user.
+func warnOfRowSecurity(ctx context.Context, s *session, table sqldb.TableName) error {
+	if s.db.Dialect != sqldb.PostgreSQL {
+		return nil
+	}
+
+	var isActive bool
+	row := s.conn.QueryRowContext(ctx, "SELECT row_security_active(to_regclass($1))", s.db.Dialect.QuoteTable(table))
+	if err := row.Scan(&isActive); err != nil || !isActive { // servers that only resemble PostgreSQL lack the function
+		return nil //nolint:nilerr // see above
+	}
+	text := fmt.Sprintf("table %s has row-level security, so only the rows that its policies show to the user are read. "+
+		"For all rows, run ALTER ROLE with BYPASSRLS", table)
+	return &connectapi.ConfigWarning{Key: "connection.user", Text: text}
 }
 
 // warnOfUnorderedIDs warns if a new row of a table can get an id that is not above all earlier ones.
