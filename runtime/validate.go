@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -113,6 +114,10 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	}
 	if err := r.validateConvertersAndTopics(v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
+	}
+
+	if resolveErr == nil && r.checkOverrides(resolved.Values) == nil { // the worker's policy may forbid the files
+		v.warnOfUnusableRegistries(ctx, resolved.Values)
 	}
 
 	v.item(plugins.VersionKey).Value.Recommended = r.plugins.Versions(plugins.SelectorOf(cfg))
@@ -330,6 +335,28 @@ func (r *Runtime) validateConvertersAndTopics(v *Validation, cfg map[string]stri
 		v.addErrors(r.invalidTopicSettings(cfg))
 	}
 	return nil
+}
+
+// warnOfUnusableRegistries calls the external schema registries of the converters. A failure is no error, since a task
+// waits for its registry.
+func (v *Validation) warnOfUnusableRegistries(ctx context.Context, cfg map[string]string) {
+	const timeout = 2 * time.Second
+
+	for _, converter := range []string{"key.converter", "value.converter"} {
+		key := converter + ".schema.registry.url"
+		if cfg[converter] == "" || cfg[key] == "" {
+			continue
+		}
+
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		err := convert.CheckRegistry(ctx, cfg[converter], keysUnder(cfg, converter+"."))
+		cancel()
+		if err != nil {
+			item := v.item(key)
+			item.Value.Warnings = append(item.Value.Warnings,
+				fmt.Sprintf("%v. Mend that, or remove %s to use the registry that is part of Penstock", err, key))
+		}
+	}
 }
 
 // addKeys validates the values of some keys, and adds an item for each. The keys' names get the prefix.

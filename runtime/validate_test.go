@@ -2,6 +2,8 @@ package runtime
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +41,34 @@ func TestValidateReportsEachProblemAtItsKey(t *testing.T) {
 	} {
 		if !strings.Contains(errorsOf[key], want) {
 			t.Errorf("%s: %q, want %q", key, errorsOf[key], want)
+		}
+	}
+}
+
+func TestValidateWarnsOfARegistryThatCannotBeUsed(t *testing.T) {
+	r := newTestRuntime(t)
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if _, password, _ := req.BasicAuth(); password != "right" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		_, _ = w.Write([]byte("[]"))
+	}))
+	defer registry.Close()
+	const sink = "name=out connector.class=file-sink topics=t file=/dev/null value.converter=io.confluent.connect.avro.AvroConverter "
+
+	for url, want := range map[string]string{
+		"http://127.0.0.1:1": "connection refused. Mend that, or remove value.converter.schema",
+		"http://a:hunter2@" + registry.Listener.Addr().String(): "answered 401",
+		"http://a:right@" + registry.Listener.Addr().String():   "",
+	} {
+		v, err := r.Validate(t.Context(), configOf(sink+"value.converter.schema.registry.url="+url))
+		if err != nil || len(v.Errors()) > 0 {
+			t.Fatal(err, v.Errors())
+		}
+
+		got := strings.Join(v.Warnings(), "\n")
+		if !strings.Contains(got, want) || want == "" && got != "" || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: got the warnings %q, want %q", url, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -155,4 +156,23 @@ func newRegistryClient(urls string, cfg map[string]any) (*client.Client, error) 
 		return nil, fmt.Errorf("schema.registry.%w", err)
 	}
 	return client.New(config)
+}
+
+// CheckRegistry calls the external registry that a converter's keys name, if any, and returns why it can't be used.
+func CheckRegistry(ctx context.Context, class string, cfg map[string]string) error {
+	definition, err := Definition(class)
+	if err != nil {
+		return err
+	}
+	parsed, err := definition.Parse(cfg)
+	urls, _ := parsed["schema.registry.url"].(string)
+	if err != nil || urls == "" {
+		return err
+	}
+
+	registry, err := newRegistryClient(urls, parsed)
+	if err != nil {
+		return err
+	}
+	return registry.Check(ctx)
 }

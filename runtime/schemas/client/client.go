@@ -94,6 +94,16 @@ func isHTTP(u *url.URL) bool {
 	return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
+// Check returns an error if the registry does not answer, or wants another login. Other refusals don't count, since
+// registries differ in what they offer and allow.
+func (c *Client) Check(ctx context.Context) error {
+	_, err := c.registry.SupportedTypes(ctx)
+	if answer, ok := errors.AsType[*sr.ResponseError](err); ok && answer.StatusCode != http.StatusUnauthorized {
+		return nil
+	}
+	return c.translateError(err)
+}
+
 // Register implements [schemas.Registry]. Registries before Confluent Platform 8 answer only the id, so the result has
 // neither a number nor a GUID then.
 func (c *Client) Register(
