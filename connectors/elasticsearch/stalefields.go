@@ -173,7 +173,7 @@ func staleFieldsWarning(served string) string { return "index " + served + " kee
 
 func (t *task) warnOfStaleFields(ctx context.Context, r *connectapi.Record, index string, lost []string) {
 	topic, beginning := r.Original.Topic, staleFieldsWarning(servedNameOf(index))
-	advice := "Rebuild it: "
+	advice := "Nothing is wrong if the column was never dropped, and the source has only sent older records again. Else rebuild it: "
 	if r.Value.Schema() == nil {
 		advice = "That is right if records leave out fields on purpose. For the rows of a table, rebuild it: "
 	}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // warnOfEarlierRun warns if a connector without an offset finds a schema history of its topic.prefix. Its topics then have
@@ -13,11 +14,11 @@ func (t *task) warnOfEarlierRun(ctx context.Context) {
 	}
 	t.isNew = false
 
-	hasHistory, err := t.hasEarlierHistory(ctx)
+	hasRun, err := t.hasRunBefore(ctx)
 	if err != nil && ctx.Err() == nil {
 		t.log.Warn("it is not known whether the topics have rows of an earlier connector", "error", err)
 	}
-	if !hasHistory {
+	if !hasRun {
 		return
 	}
 
@@ -29,16 +30,38 @@ func (t *task) warnOfEarlierRun(ctx context.Context) {
 		t.settings.HistoryTopic, t.settings.Prefix, advice)
 }
 
-func (t *task) hasEarlierHistory(ctx context.Context) (bool, error) {
+// hasRunBefore reports whether rows may have been sent with the connector's topic.prefix.
+//
+// A first start that fails, such as at a converter, leaves a history too. But it leaves the topic of the schema changes empty,
+// and these are sent before any row.
+func (t *task) hasRunBefore(ctx context.Context) (bool, error) {
+	const usualRetention = 7 * 24 * time.Hour
+
+	began, err := t.startOfHistory(ctx)
+	if err != nil || began.IsZero() {
+		return false, err
+	}
+	if !t.settings.SendsSchemaChanges || time.Since(began) > usualRetention {
+		return true, nil
+	}
+
+	for range t.host.ReadTopic(ctx, t.settings.Prefix, false) {
+		return ctx.Err() == nil, nil // a topic that can't be read counts as one with records
+	}
+	return false, nil
+}
+
+// startOfHistory returns when the first record of the schema history was written, or the zero time if there is none.
+func (t *task) startOfHistory(ctx context.Context) (time.Time, error) {
 	for stored, err := range t.host.ReadTopic(ctx, t.settings.HistoryTopic, false) {
 		if err != nil {
-			return false, fmt.Errorf("reading the schema history from topic %s: %w", t.settings.HistoryTopic, err)
+			return time.Time{}, fmt.Errorf("reading the schema history from topic %s: %w", t.settings.HistoryTopic, err)
 		}
 
 		record, err := t.conn.Dialect.ParseRecord(stored.Value.Encoded())
 		if err == nil && record.Server == t.settings.Prefix {
-			return true, nil
+			return stored.Time, nil
 		}
 	}
-	return false, nil
+	return time.Time{}, nil
 }

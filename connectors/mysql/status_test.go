@@ -165,3 +165,24 @@ func TestStatusWarnsIfAFirstSnapshotFindsAnEarlierHistory(t *testing.T) {
 
 	f.awaitActivity(t, warning, true)
 }
+
+func TestAFirstStartThatSentNothingIsNoEarlierRun(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, mysqltest.SharedServer(t, mysqltest.MariaDB))
+	f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	hasWarned := func() bool { return strings.Contains(strings.Join(f.LogLines(), "\n"), "shows an earlier run") }
+	f.run("include.schema.changes", "true", "schema.history.internal.kafka.topic", "history")
+
+	f.Crash(0)
+	f.run()
+	f.Stop()
+	if len(f.Topic("history")) == 0 || hasWarned() {
+		t.Fatalf("the history has %d records, and the log is %q", len(f.Topic("history")), f.LogLines())
+	}
+
+	f.Commit(`{"server":"test"}`, "")
+	f.run()
+	if !hasWarned() {
+		t.Error("there is no warning after a run that has sent rows")
+	}
+}

@@ -38,9 +38,15 @@ func (c *Connector) appendRaw(topic string, key, value []byte) {
 	})
 }
 
-// ReadTopic returns the records of a raw topic. A topic that does not exist is empty.
+// ReadTopic returns the records of a raw topic. Those of other topics come without keys and values, and are not followed.
 func (s *sourceContext) ReadTopic(ctx context.Context, topic string, follow bool) iter.Seq2[connectapi.Record, error] {
 	return func(yield func(connectapi.Record, error) bool) {
+		for _, record := range s.connector.Records() {
+			if record.Topic == topic && !yield(connectapi.Record{Topic: topic}, nil) {
+				return
+			}
+		}
+
 		offset := 0
 		for {
 			changed := s.connector.nextChange()
