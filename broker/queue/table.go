@@ -50,7 +50,7 @@ const slabSize = 1024
 // Table holds the state of all queues. It is safe for concurrent use.
 type Table struct {
 	mu        sync.RWMutex
-	slots     map[ID]uint32      // where a queue's state is in slabs
+	slots     slotIndex          // where a queue's state is in slabs
 	slabs     []*[slabSize]State // grows without moving the states
 	freeSlots []uint32
 
@@ -62,7 +62,11 @@ type Table struct {
 
 // NewTable returns an empty table.
 func NewTable() *Table {
-	return &Table{slots: map[ID]uint32{}, policyIndex: map[Policy]uint32{}, oldestOpen: map[ID]int64{}}
+	return &Table{
+		slots:       slotIndex{pages: map[ID]*slotPage{}},
+		policyIndex: map[Policy]uint32{},
+		oldestOpen:  map[ID]int64{},
+	}
 }
 
 // Put adds a queue, or replaces its state and policy.
@@ -70,13 +74,13 @@ func (t *Table) Put(q ID, s State, p Policy) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok {
 		slot = t.newSlot()
+		t.slots.add(q, slot)
 	}
 	s.id, s.isInUse, s.policy = q, true, t.indexOfPolicy(p)
 	*t.at(slot) = s
-	t.slots[q] = slot
 }
 
 // Get returns a queue's state and policy, and false if there is no such queue.
@@ -84,7 +88,7 @@ func (t *Table) Get(q ID) (State, Policy, bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok {
 		return State{}, Policy{}, false
 	}
@@ -97,7 +101,7 @@ func (t *Table) GetWithLastStable(q ID) (s State, lastStable int64, ok bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok {
 		return State{}, -1, false
 	}
@@ -120,7 +124,7 @@ func (t *Table) Advance(q ID, oldestOpen int64, change func(*State)) (from, to i
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok {
 		return -1, -1
 	}
@@ -141,7 +145,7 @@ func (t *Table) SetPolicy(q ID, p Policy) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if ok {
 		t.at(slot).policy = t.indexOfPolicy(p)
 	}
@@ -154,7 +158,7 @@ func (t *Table) AssignOffsets(q ID, n int64) (before State, p Policy, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok || t.at(slot).dropping {
 		return State{}, Policy{}, false
 	}
@@ -170,7 +174,7 @@ func (t *Table) MarkDropping(q ID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok || t.at(slot).dropping {
 		return false
 	}
@@ -183,7 +187,7 @@ func (t *Table) SetClosed(q ID, isClosed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	if slot, ok := t.slots[q]; ok {
+	if slot, ok := t.slots.get(q); ok {
 		t.at(slot).closed = isClosed
 	}
 }
@@ -193,11 +197,11 @@ func (t *Table) Remove(q ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	slot, ok := t.slots[q]
+	slot, ok := t.slots.get(q)
 	if !ok {
 		return
 	}
-	delete(t.slots, q)
+	t.slots.remove(q)
 	delete(t.oldestOpen, q)
 	*t.at(slot) = State{}
 	t.freeSlots = append(t.freeSlots, slot)
@@ -240,7 +244,7 @@ func (t *Table) each(f func(*State)) {
 func (t *Table) Len() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return len(t.slots)
+	return t.slots.count
 }
 
 // Bytes returns the size of all batches in all queues.
@@ -259,7 +263,7 @@ func (t *Table) newSlot() uint32 {
 		return slot
 	}
 
-	slot := uint32(len(t.slots)) // without free slots all below are used
+	slot := uint32(t.slots.count) // without free slots all below are used
 	if int(slot) == len(t.slabs)*slabSize {
 		t.slabs = append(t.slabs, new([slabSize]State))
 	}
@@ -272,7 +276,7 @@ func (t *Table) indexOfPolicy(p Policy) uint32 {
 		return i
 	}
 
-	if len(t.policies) > 2*len(t.slots)+1024 {
+	if len(t.policies) > 2*t.slots.count+1024 {
 		t.forgetUnusedPolicies()
 	}
 	i := uint32(len(t.policies))
@@ -284,8 +288,12 @@ func (t *Table) indexOfPolicy(p Policy) uint32 {
 func (t *Table) forgetUnusedPolicies() {
 	newIndex := map[uint32]uint32{}
 	var used []Policy
-	for _, slot := range t.slots {
+	for slot := range uint32(len(t.slabs) * slabSize) {
 		s := t.at(slot)
+		if !s.isInUse {
+			continue
+		}
+
 		i, ok := newIndex[s.policy]
 		if !ok {
 			i = uint32(len(used))
