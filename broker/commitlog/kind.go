@@ -26,7 +26,7 @@ const (
 	KindShare            Kind = 0x16 // a share group, or how far it is in a queue
 	KindSynced           Kind = 0x80 // the position up to which the log was synced
 	KindClosed           Kind = 0x81 // the log was closed properly
-	KindFooter           Kind = 0x82 // summary of a full segment
+	KindFooter           Kind = 0x82 // written by earlier versions, and never read
 	KindSnapshotBegin    Kind = 0x83
 	KindSnapshotPart     Kind = 0x84
 	KindSnapshotEnd      Kind = 0x85

@@ -627,10 +627,6 @@ func TestGolden(t *testing.T) {
 	with := func(k Kind, flags byte) frameHeader { h := base; h.kind, h.flags = k, flags; return h }
 	epoch := EpochRecord{Epoch: 3, Previous: 2, PreviousEnd: 4096, Node: uuid, Reason: ReasonStart, History: 1}
 	seg := segmentHeader{logUUID: uuid, first: 1 << 28, epoch: 3, capacity: 256<<20 - blockSize}
-	var foot footer
-	foot.reset()
-	foot.add(KindData, 7, b)
-	foot.add(KindData, 9, b)
 	copied := RelocatedBatch{Refs: []Ref{{Queue: 7, Base: 0, MaxTime: 1_700_000_000_001, Time: 1_700_000_000_002}}, Batch: b}
 	golden := map[string]string{
 		"frame-data.hex":     frame(with(KindData, 0), b),
@@ -639,7 +635,6 @@ func TestGolden(t *testing.T) {
 		"frame-synced.hex":   frame(with(KindSynced, 0), []byte{0, 0, 0, 0, 0, 0, 16, 0}),
 		"frame-closed.hex":   frame(with(KindClosed, 0), nil),
 		"frame-pad.hex":      frame(with(KindPad, 0), make([]byte, 16)),
-		"frame-footer.hex":   frame(with(KindFooter, 0), foot.encode()),
 		"frame-copied.hex":   frame(with(KindRelocatedBatch, FlagMore), AppendRelocatedBatch(nil, &copied)),
 		"segment-header.hex": hex.Dump(seg.encode()),
 	}
@@ -661,9 +656,6 @@ func TestGolden(t *testing.T) {
 	back, err := decodeSegmentHeader(seg.encode())
 	if err != nil || back != seg {
 		t.Fatalf("%+v, %v", back, err)
-	}
-	if f, err := DecodeFooter(foot.encode()); err != nil || !reflect.DeepEqual(f, foot.entries) {
-		t.Fatalf("%+v, %v", f, err)
 	}
 	if c, err := DecodeRelocatedBatch(AppendRelocatedBatch(nil, &copied)); err != nil || !reflect.DeepEqual(c, copied) {
 		t.Fatalf("%+v, %v", c, err)

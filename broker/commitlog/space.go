@@ -94,12 +94,15 @@ func (l *Log) freeAfter(size int64) int64 {
 	if l.currentSegment == nil {
 		return -1
 	}
-	needed := size + l.footer.spaceAfter(size)
+	needed := size + segmentEndSize()
 	if l.filling == nil {
 		needed += FrameSize(syncedSize)
 	}
 	return l.currentSegment.end() - l.nextPosition - needed
 }
+
+// segmentEndSize returns the space that ending a segment takes at most: a synced frame and a pad.
+func segmentEndSize() int64 { return FrameSize(syncedSize) + HeaderSize }
 
 // MaxGroup returns the largest size of an append group: a quarter of a segment and one header, so that a
 // message of a quarter segment fits.
@@ -108,8 +111,7 @@ func (l *Log) MaxGroup() int64 { return FrameSize(int(l.options.SegmentBytes / 4
 // capacityFor returns the capacity of a segment whose file has a size, or more if a first append group of
 // size bytes needs it.
 func (l *Log) capacityFor(fileBytes, size int64) int64 {
-	var empty footer
-	least := size + empty.spaceAfter(size) + FrameSize(syncedSize) + l.mustLeaveFree(ForData) + blockSize
+	least := size + segmentEndSize() + FrameSize(syncedSize) + l.mustLeaveFree(ForData) + blockSize
 	return align(max(fileBytes, least)) - blockSize
 }
 
@@ -216,23 +218,17 @@ func (l *Log) continueIn(next *segment) {
 	l.metrics.segmentsCreated.Inc()
 
 	l.currentSegment, l.nextPosition = next, next.first
-	l.footer.reset()
 }
 
-// endSegment writes the footer of the current segment and fills the rest of it. What is left is either
-// nothing or enough for a frame.
+// endSegment fills the rest of the current segment. What is left is either nothing or enough for a frame.
 func (l *Log) endSegment() {
 	if l.currentSegment == nil {
 		return
 	}
 
 	end := l.currentSegment.end()
-	if l.filling == nil && end-l.nextPosition >= FrameSize(syncedSize)+HeaderSize {
+	if l.filling == nil && end-l.nextPosition >= segmentEndSize() {
 		l.openBatch(withSyncedFrame)
-	}
-	footerFits := end-l.nextPosition >= l.footer.frameSize()+HeaderSize
-	if !l.footer.isIncomplete && l.filling != nil && footerFits {
-		l.Put(KindFooter, 0, l.footer.encode(), false)
 	}
 	if l.nextPosition < end {
 		l.padTo(end)

@@ -29,75 +29,6 @@ func (h *harness) data(queue uint32, base int64, n int) int64 {
 	return at
 }
 
-// footers reads the footers of all segments, by first position.
-func footers(t testing.TB, l *Log) map[int64][]FooterEntry {
-	t.Helper()
-	got := map[int64][]FooterEntry{}
-	if err := l.Replay(l.First(), func(f Frame, _ bool, end int64) error {
-		if f.Kind != KindFooter {
-			return nil
-		}
-		s, _ := l.SegmentOf(f.Position)
-		e, err := DecodeFooter(f.Payload)
-		got[s.First] = e
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return got
-}
-
-// TestFooters: each sealed segment sums up what was written to it, with thousands of queues that take room for it.
-// A segment with a restart in it has no footer, rather than one that misses batches.
-func TestFooters(t *testing.T) {
-	d := disk.NewMem()
-	h := begin(t, d)
-	next := map[uint32]int64{}
-	want := map[int64]map[uint32]FooterEntry{}
-	var restarted int64
-	for i := range 4000 {
-		q := uint32(i*i) % 1500
-		at := h.data(q, next[q], i%300)
-		s, _ := h.SegmentOf(at)
-		if want[s.First] == nil {
-			want[s.First] = map[uint32]FooterEntry{}
-		}
-		e, ok := want[s.First][q]
-		if !ok {
-			e = FooterEntry{Queue: q, First: next[q]}
-		}
-		b, err := h.ReadBatch(nil, q, at, sizeAt(t, h, at))
-		if err != nil {
-			t.Fatal(err)
-		}
-		e.Batches, e.Bytes, e.Last, e.MaxTime = e.Batches+1, e.Bytes+int64(len(b)), next[q], 1000+next[q]
-		want[s.First][q] = e
-		next[q]++
-		if i == 1500 {
-			restarted = s.First
-			if err := h.Close(); err != nil {
-				t.Fatal(err)
-			}
-			h = begin(t, d)
-		}
-	}
-	segs, got := h.Segments(), footers(t, h.Log)
-	delete(want, restarted)
-	if len(segs) < 5 || len(got) != len(segs)-2 {
-		t.Fatalf("%d footers in %d segments", len(got), len(segs))
-	}
-	for _, s := range segs[:len(segs)-1] {
-		if len(got[s.First]) != len(want[s.First]) {
-			t.Fatalf("the footer at %d names %d queues, want %d", s.First, len(got[s.First]), len(want[s.First]))
-		}
-		for _, e := range got[s.First] {
-			if e != want[s.First][e.Queue] {
-				t.Fatalf("the footer at %d says %+v, want %+v", s.First, e, want[s.First][e.Queue])
-			}
-		}
-	}
-}
-
 // sizeAt reads a data frame's batch size from its header.
 func sizeAt(t testing.TB, h *harness, at int64) int {
 	t.Helper()
@@ -197,16 +128,12 @@ func TestColdStore(t *testing.T) {
 }
 
 func FuzzPayloads(f *testing.F) {
-	f.Add((&footer{entries: []FooterEntry{{Queue: 1, Batches: 2, Bytes: 3, First: 4, Last: 5, MaxTime: 6}}}).encode())
 	b, err := new(batch.Builder).Add(batch.Record{Time: 1, Value: []byte("v")}).Build()
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(AppendRelocatedBatch(nil, &RelocatedBatch{Refs: []Ref{{Queue: 1}, {Queue: 2}}, Batch: b}))
 	f.Fuzz(func(t *testing.T, p []byte) {
-		if e, err := DecodeFooter(p); err == nil && len(e)*footerEntrySize > len(p) {
-			t.Fatalf("%d entries from %d bytes", len(e), len(p))
-		}
 		if c, err := DecodeRelocatedBatch(p); err == nil && string(AppendRelocatedBatch(nil, &c)) != string(p) {
 			t.Fatalf("%x became %+v", p, c)
 		}

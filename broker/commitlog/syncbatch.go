@@ -174,7 +174,6 @@ func (l *Log) put(kind Kind, queue uint32, payload []byte, more bool, patch *Pat
 		h.payloadCRC = payloadCRC(stored)
 	}
 	h.encodeTo(frame, stored)
-	l.footer.add(kind, queue, stored)
 
 	b.Frames = append(b.Frames, Placed{
 		Frame: Frame{Kind: kind, Queue: queue, Position: position, Epoch: l.epoch, Time: h.time, Payload: stored},

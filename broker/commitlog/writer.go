@@ -27,7 +27,6 @@ type writer struct {
 	lastTime       int64  // of an append, Unix ms
 	nextPosition   int64
 	currentSegment *segment
-	footer         footer // of the current segment
 
 	// Sync batches that the writing goroutine has not taken yet. filling is the last of them while it takes
 	// frames, or nil.
@@ -49,7 +48,6 @@ func (l *Log) initWriter() {
 	l.memoryReleased.L, l.batchPending.L = &l.mu, &l.mu
 	l.done = make(chan struct{})
 	l.zeroFill.init()
-	l.footer.reset()
 }
 
 // Start opens the log for writing at the end that Recover has found. It returns when the epoch frame is on
@@ -64,7 +62,6 @@ func (l *Log) Start(rec Recovery, e EpochRecord, h Hooks) error {
 	l.epoch, l.startEpoch, l.lastTime, l.hooks = rec.Epoch, e.Epoch, rec.Time, h
 	if i := l.indexOfSegment(rec.End); i >= 0 && rec.End < l.segments[i].end() {
 		l.currentSegment = l.segments[i]
-		l.footer.isIncomplete = rec.End > l.currentSegment.first
 	}
 	l.zeroFill.reset(rec.End)
 	l.state = writerOpen

@@ -40,8 +40,8 @@ func (b *block) find(q queue.ID) (i int, isFound bool) {
 
 // blockCache has the blocks that are not written yet, and some others.
 //
-// It keeps all blocks that it has seen of the newest segment of the main log, which takes about as much memory as that
-// segment's footer. So appends need not read the index.
+// It keeps all blocks that it has seen of the newest segment of the main log, about 40 bytes for each queue in it.
+// So appends need not read the index.
 type blockCache struct {
 	reader *Reader
 
