@@ -222,6 +222,8 @@ func argument(d sqldb.Dialect, c *column, cell []byte, isNull bool) any {
 		return []byte(nil)
 	case isNull:
 		return nil
+	case c.isUntyped(d):
+		return argument(d, typedColumns[kind(cell[0])], cell[1:], false)
 	case c.isBinary(d) && len(cell) == 0: // nil would be null
 		return []byte{}
 	case c.isBinary(d):

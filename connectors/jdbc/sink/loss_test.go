@@ -76,6 +76,13 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{"SQLite", "string", row(1, "007a"), fits, "007a"},
 		{"SQLite", "nvarchar(9)", row(1, "007"), fits, "007"},
 		{"SQLite", "INTEGER", row(1, "18446744073709551615"), fails, ""},
+		{"SQLite", "money", rowWith(decimal, decimalOf(long)), fails, ""},
+		{"SQLite", "string", rowWith(decimal, decimalOf(long)), fails, ""},
+		{"SQLite", "int8", jsonRow("12345678901234567891"), fails, ""},
+		{"SQLite", "float8", rowWith(integer, int64(1<<53+1)), warns, ""},
+		{"SQLite", "int2", rowWith(connectapi.BooleanSchema, true), fits, "1"},
+		{"SQLite", "", rowWith(decimal, decimalOf(long)), fits, long},
+		{"SQLite", "", jsonRow(long), warns, ""},
 
 		{onServers, "DECIMAL(10,2)", rowWith(double, 1.234), warns, "1.23"},
 		{onServers, "DECIMAL(10,2)", rowWith(double, 1e-9), warns, "0.00"},

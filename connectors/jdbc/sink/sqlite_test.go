@@ -28,3 +28,16 @@ func TestRowsGoIntoTheFileThatHasReplacedTheDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestAColumnWithoutATypeGetsThatOfEachValue(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t, sqldb.SQLite)
+	db.exec("CREATE TABLE t (id PRIMARY KEY, v)", "INSERT INTO t VALUES (1, 'old')")
+	r := db.start("insert.mode=upsert pk.mode=record_key delete.enabled=true")
+
+	r.write(row(1, "7"), row(2, nil), row(3, "gone"), tombstone(3),
+		jsonRecord(`{"id":4}`, `{"id":4,"v":7}`), jsonRecord(`{"id":5}`, `{"id":5,"v":1.5}`),
+		jsonRecord(`{"id":6}`, `{"id":6,"v":true}`), jsonRecord(`{"id":"6"}`, `{"id":"6","v":""}`))
+
+	db.expect("SELECT quote(id), quote(v) FROM t ORDER BY id", "1,'7' 2,NULL 4,7 5,1.5 6,1 '6',''")
+}

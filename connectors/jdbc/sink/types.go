@@ -45,6 +45,8 @@ func (k kind) isInteger() bool { return int8Kind <= k && k <= int64Kind }
 
 func (k kind) isNumber() bool { return int8Kind <= k && k <= decimalKind }
 
+func (k kind) isString() bool { return k == textKind || k == uuidKind || k == jsonKind }
+
 func (k kind) isTemporal() bool { return dateKind <= k && k <= zonedTimestampKind }
 
 func (k kind) isTimeOfDay() bool { return k == timeKind || k == zonedTimeKind }
@@ -280,6 +282,8 @@ func kindOfColumn(d sqldb.Dialect, typeName string) kind {
 		return booleanKind
 	case d == sqldb.Oracle && typeName == "date":
 		return localTimestampKind
+	case d == sqldb.SQLite && columnKinds[typeName] == textKind:
+		return kindOfSQLiteType(typeName)
 	}
 	return columnKinds[typeName[strings.LastIndexByte(typeName, '.')+1:]] // PostGIS may be in another schema
 }

@@ -74,7 +74,8 @@ type encoder struct {
 	cell    []byte           // of the current element
 	json    jsonvalue.Format // of a document
 
-	makesNumbers bool // SQLite stores those of its strings as numbers that look like one
+	makesNumbers bool     // SQLite stores those of its texts as numbers that look like one
+	typed        *encoder // makes the cells if the column has no type
 
 	isRounded  bool // since takeRounding
 	hasOldDate bool // it has got a date from before the Gregorian calendar
@@ -82,10 +83,10 @@ type encoder struct {
 
 func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 	e := &encoder{field: f, column: c, dialect: db.Dialect, zone: db.Zone, scale: f.number("scale")}
-	isString := f.kind == textKind || f.kind == uuidKind || f.kind == jsonKind
-	if isString && db.Dialect == sqldb.SQLite {
-		e.makesNumbers = !textOrNumberType.MatchString(c.Type)
+	if c.isUntyped(db.Dialect) {
+		e.typed = newEncoder(db, f, typedColumnFor(f))
 	}
+	e.makesNumbers = db.Dialect == sqldb.SQLite && !textOrNumberType.MatchString(c.Type)
 
 	if f.kind == arrayKind && c.kind == arrayKind {
 		element, ofElement := newField(f.name, f.schema.Elem()), c
@@ -109,6 +110,10 @@ func newEncoder(db *sqldb.DB, f field, c *column) *encoder {
 
 // append appends the cell for a value that is not null.
 func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
+	if e.typed != nil {
+		return e.appendUntyped(dst, v)
+	}
+
 	start := len(dst)
 	dst, err := e.appendValue(dst, v)
 	if err != nil {
@@ -132,7 +137,9 @@ func (e *encoder) append(dst []byte, v connectapi.Value) ([]byte, error) {
 	case e.column.Type == "money" && e.dialect == sqldb.PostgreSQL:
 		_, notNumber := strconv.ParseFloat(string(cell), 64)
 		e.isRounded = e.isRounded || notNumber == nil && e.exceedsScale(cell, e.column.moneyScale)
-	case e.makesNumbers && isChangedAsNumber(cell):
+	case e.makesNumbers && e.field.kind == decimalKind:
+		err = e.checkSQLiteDigits(cell)
+	case e.makesNumbers && e.field.kind.isString() && isChangedAsNumber(cell):
 		err = errBecomesNumber
 	case e.losesSpaces(cell):
 		err = errTooLong
