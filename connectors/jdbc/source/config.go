@@ -53,7 +53,7 @@ type Config struct {
 	MapsPrecision    bool     `connect:"numeric.precision.mapping,default=false,importance=low,affects=values" doc:"The old way to say numeric.mapping=precision_only."`
 	UnboundedNumeric string   `connect:"numeric.unconstrained,default=string,one_of=string|variable_scale|scale_127,affects=values" doc:"What a NUMERIC without a precision becomes: a string, Debezium's VariableScaleDecimal, or a Decimal with the scale 127, as in Confluent's connector."`
 	Granularity      string   `connect:"timestamp.granularity,default=connect_logical,one_of=connect_logical|micros_long|micros_string|micros_iso_datetime_string|nanos_long|nanos_string|nanos_iso_datetime_string,affects=values" doc:"What a timestamp becomes. connect_logical is a Timestamp, which has milliseconds."`
-	Calendar         string   `connect:"date.calendar.system,default=LEGACY,one_of=LEGACY|PROLEPTIC_GREGORIAN,importance=low,affects=values" doc:"LEGACY reads dates before 15 October 1582 as Julian ones."`
+	Calendar         string   `connect:"date.calendar.system,default=LEGACY,one_of=LEGACY|PROLEPTIC_GREGORIAN,importance=low,affects=values" doc:"LEGACY reads dates before 15 October 1582 as Julian ones, but not for the numbers and strings of timestamp.granularity."`
 
 	TaskTables string `connect:"task.tables,internal,default=" doc:"The tables of a task, as JSON."`
 }

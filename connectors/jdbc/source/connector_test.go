@@ -152,6 +152,24 @@ func TestValidateWarnsOfRowLevelSecurity(t *testing.T) {
 	})
 }
 
+func TestValidateWarnsOfTablesWhoseWritersAreUnknown(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.exec("CREATE MATERIALIZED VIEW copy AS SELECT * FROM events",
+			"CREATE TABLE split (id int NOT NULL) PARTITION BY RANGE (id)",
+			"CREATE EXTENSION file_fdw", "CREATE SERVER files FOREIGN DATA WRAPPER file_fdw",
+			"CREATE FOREIGN TABLE part PARTITION OF split DEFAULT SERVER files OPTIONS (filename '/dev/null')")
+		db.settings = db.values("mode=incrementing", "incrementing.column.name=id", "validate.non.null=false",
+			"table.types=TABLE,MATERIALIZED VIEW,PARTITIONED TABLE")
+
+		checkContains(t, db.findings("table.whitelist=copy,split"), "mode: warning", "a materialized view", "a foreign table")
+		got := db.findings("table.whitelist=events") + db.findings("table.whitelist=copy", "incrementing.gap.wait.ms=1000")
+		if strings.Contains(got, "can't be waited for") {
+			t.Errorf("false alarm: %s", got)
+		}
+	})
+}
+
 func TestListsSelectTables(t *testing.T) {
 	for _, c := range []struct{ url, tables, settings, want string }{
 		{"postgresql", "public.a public.b x.c", "", "public.a public.b x.c"},

@@ -93,6 +93,7 @@ func (s *scanner) clock() time.Duration {
 	for unit := time.Minute; unit >= time.Second && s.skip(':'); unit /= 60 {
 		n, _ := s.number()
 		clock += time.Duration(n) * unit
+		s.hasFailed = s.hasFailed || n > 59
 	}
 	if s.skip('.') {
 		fraction, digits := s.number()
@@ -190,7 +191,8 @@ func temporalEncoder(cfg Config, db *sqldb.DB, k kind) encoder {
 	case localTime, zonedTime:
 		schema, appendInstant = connectapi.NewTime().MustBuild(), appendTimeOfDay
 	}
-	isSQLite, isLegacy := db.Dialect == sqldb.SQLite, cfg.Calendar == "LEGACY"
+	isSQLite := db.Dialect == sqldb.SQLite
+	isLegacy := cfg.Calendar == "LEGACY" && schema.Name() != "" // no reader expects Julian dates in plain numbers and strings
 
 	return encoder{schema, func(dst, text []byte) ([]byte, error) {
 		if k == year {

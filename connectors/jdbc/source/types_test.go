@@ -167,6 +167,8 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 			{"date", "'infinity'", "", "| 2147483647"},
 			{"date", "'0001-12-31 BC'", "date.calendar.system=PROLEPTIC_GREGORIAN", "| -719163"},
 			{"date", "'1582-10-04'", "", "| -141428"},
+			{"timestamp", "'0001-01-01'", "timestamp.granularity=micros_iso_datetime_string", "| 0001-01-01T00:00:00.000000"},
+			{"timestamp", "'0001-01-01'", "timestamp.granularity=micros_long", "| -62135596800000000"},
 			{"timestamp", "'9999-12-31'", "timestamp.granularity=nanos_long", "the year 9999 does not fit"},
 		},
 		sqldb.SQLite: {
@@ -191,6 +193,8 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 			{"time", "'00:01Z'", "db.timezone=Asia/Tokyo", "Time | 60000"},
 			{"datetime", "1500", "", "int64 optional Timestamp | 1500"},
 			{"date", "'2024-13-01'", "", "is not a day of the calendar"},
+			{"time", "'10:75:00'", "", "is not a date or a time of day"},
+			{"decimal(10,2)", "'1/2'", "", "is not a decimal number"},
 			{"datetime", "'noon'", "", `"noon" is not a date`},
 		},
 	}

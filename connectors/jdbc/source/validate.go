@@ -102,7 +102,8 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		p, err := makePlan(ctx, s, cfg, table)
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
 		if err == nil && len(warnings) < maxProblems {
-			warning := errors.Join(warnOfUnorderedIDs(ctx, s, cfg, table, p), warnOfRowSecurity(ctx, s, table))
+			warning := errors.Join(warnOfUnorderedIDs(ctx, s, cfg, table, p), warnOfRowSecurity(ctx, s, table),
+				warnOfCopiedTable(ctx, s, cfg, table))
 			if warning != nil {
 				warnings = append(warnings, warning)
 			}
@@ -126,6 +127,30 @@ func warnOfRowSecurity(ctx context.Context, s *session, table sqldb.TableName) e
 	text := fmt.Sprintf("table %s has row-level security, so only the rows that its policies show to the user are read. "+
 		"For all rows, run ALTER ROLE with BYPASSRLS", table)
 	return &connectapi.ConfigWarning{Key: "connection.user", Text: text}
+}
+
+// warnOfCopiedTable warns if the rows of a table are written by transactions that its server of PostgreSQL does not know.
+func warnOfCopiedTable(ctx context.Context, s *session, cfg Config, table sqldb.TableName) error {
+	key, waits := cfg.waitForLateRows()
+	if s.db.Dialect != sqldb.PostgreSQL || cfg.isBulk() || waits {
+		return nil
+	}
+
+	var what string
+	if err := s.conn.QueryRowContext(ctx, copiedTableQuery, s.db.Dialect.QuoteTable(table)).Scan(&what); err != nil {
+		return nil //nolint:nilerr // it is no copy, or the server only resembles PostgreSQL
+	}
+	text := fmt.Sprintf("mode=%s loses a row of %s that appears after a newer one was read: it is %s, so the transactions that "+
+		"write it can't be waited for. Read the original, or set %s to more than such a row can be late", cfg.Mode, table, what, key)
+	return &connectapi.ConfigWarning{Key: "mode", Text: text}
+}
+
+// waitForLateRows returns the key with which the mode waits for a fixed time, and whether that is set.
+func (cfg Config) waitForLateRows() (key string, isSet bool) {
+	if cfg.usesTime() {
+		return "timestamp.delay.interval.ms", cfg.Delay > 0
+	}
+	return "incrementing.gap.wait.ms", cfg.GapWait > 0
 }
 
 // warnOfUnorderedIDs warns if a new row of a table can get an id that is not above all earlier ones.
@@ -220,10 +245,7 @@ func warnOfMissingTables(cfg Config, db *sqldb.DB, all []listedTable, selected [
 
 // warnOfLateCommits warns if nothing keeps the position from passing the rows of an open transaction.
 func warnOfLateCommits(ctx context.Context, s *session, cfg Config) error {
-	key, waits := "timestamp.delay.interval.ms", cfg.Delay > 0
-	if !cfg.usesTime() {
-		key, waits = "incrementing.gap.wait.ms", cfg.GapWait > 0
-	}
+	key, waits := cfg.waitForLateRows()
 	commitsInOrder := s.db.Dialect == sqldb.SQLite && !cfg.usesTime()
 	if cfg.isBulk() || waits || commitsInOrder {
 		return nil

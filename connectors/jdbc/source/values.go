@@ -220,7 +220,7 @@ func decimalEncoder(precision, scale int) encoder {
 		}
 
 		number, ok := new(big.Rat).SetString(string(text))
-		if !ok {
+		if !ok || len(bytes.Trim(text, "+-.0123456789eE")) > 0 { // Rat also reads 1/2 and 0x10
 			return nil, unfit(text, "a decimal number")
 		}
 		// Only SQLite has more digits than a column declares. They are rounded.
