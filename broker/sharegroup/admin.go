@@ -1,6 +1,7 @@
 package sharegroup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -268,10 +269,10 @@ func (g *group) reset(start Start) (*partition, error) {
 	return p, p.reset(offset)
 }
 
-func (p *partition) reset(offset int64) (err error) {
+func (p *partition) reset(offset int64) error {
 	c := p.beginChange()
 	if p.isDamaged {
-		if c.delayed, c.deadLetters, err = p.countReferences(); err != nil {
+		if err := cmp.Or(p.removeOutdatedTimes(), c.adoptReferences()); err != nil {
 			return err
 		}
 	}
@@ -279,10 +280,16 @@ func (p *partition) reset(offset int64) (err error) {
 	if err := c.removeReferences(offset); err != nil {
 		return err
 	}
-	c.next, c.rest, c.mustBeWritten = offset, nil, true
+	if c.record.changesReferences() {
+		c.heldThrough = max(c.heldThrough, c.next)
+	}
+	dropped := c.dropAvailableBelow(offset)
+	c.next, c.runs, c.rest, c.mustBeWritten = offset, nil, nil, true
 	if err := c.commit(); err != nil {
 		return err
 	}
+
+	p.warn(&p.group.coordinator.lossLog, dropped, "a reset has dropped messages that a share group had read and was not done with")
 	p.isDamaged = false
 	return nil
 }

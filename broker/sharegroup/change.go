@@ -116,6 +116,8 @@ func (c *change) commit() error {
 	}
 
 	if c.mustBeWritten {
+		r := &c.record
+		c.checksum += checksumOf(r.addedDelays, r.addedLetters) - checksumOf(r.removedDelays, r.removedLetters)
 		c.record.queue, c.record.progress = p.queue, &c.progress
 		pending, err := g.append(&c.record)
 		if err != nil {

@@ -1,6 +1,7 @@
 package sharegroup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -26,30 +27,70 @@ func (c *Coordinator) checkAfterRepair(orphans map[uint64]PartitionID) (err erro
 	return nil
 }
 
-// findDamage marks the partitions whose numbers of references differ from those in the index.
+// findDamage marks the partitions whose references are not those that their progress was stored with.
 func (g *group) findDamage() error {
 	for _, p := range g.partitions {
-		delayed, deadLetters, err := p.countReferences()
-		if err != nil {
+		delays, delayErr := p.listReferences(keyKindDelayed, 0)
+		due, dueErr := p.listReferences(keyKindDue, 0)
+		letters, letterErr := p.listReferences(keyKindDeadLetter, 0)
+		if err := cmp.Or(delayErr, dueErr, letterErr); err != nil {
 			return err
 		}
 
-		p.isDamaged = delayed != p.delayed || deadLetters != p.deadLetters
+		hasSameCounts := delays.count == p.delayed && letters.count == p.deadLetters
+		p.isDamaged = !hasSameCounts || delays.checksum+letters.checksum != p.checksum || due.checksum != delays.checksum
 		if p.isDamaged {
 			g.coordinator.log.Error("a share group gets no messages from a partition", "error", errDamaged,
 				"group", g.id, "topic", g.coordinator.topicName(p.id.Topic), "partition", p.id.Partition,
-				"delayed", p.delayed, "delayed_found", delayed, "dead_letters", p.deadLetters, "dead_letters_found", deadLetters)
+				"delayed", p.delayed, "delayed_found", delays.count,
+				"dead_letters", p.deadLetters, "dead_letters_found", letters.count)
 		}
 	}
 	return nil
 }
 
-// countReferences returns what the index has of the partition.
-func (p *partition) countReferences() (delayed, deadLetters int64, err error) {
-	if _, delayed, err = p.listReferences(keyKindDelayed, 0); err == nil {
-		_, deadLetters, err = p.listReferences(keyKindDeadLetter, 0)
+// adoptReferences makes a change count the references that the index has.
+func (c *change) adoptReferences() error {
+	delays, delayErr := c.partition.listReferences(keyKindDelayed, 0)
+	letters, letterErr := c.partition.listReferences(keyKindDeadLetter, 0)
+	c.delayed, c.deadLetters, c.checksum = delays.count, letters.count, delays.checksum+letters.checksum
+	return cmp.Or(delayErr, letterErr)
+}
+
+// removeOutdatedTimes removes the keys by time that a lost record would have removed. They belong to messages that were
+// delivered since, and perhaps delayed again. The partition's progress stays as it is.
+func (p *partition) removeOutdatedTimes() error {
+	for {
+		r, err := p.findOutdatedTimes()
+		if err != nil || len(r.removedDelays) == 0 {
+			return err
+		}
+		if err := p.group.appendAndWait(r); err != nil {
+			return err
+		}
 	}
-	return delayed, deadLetters, err
+}
+
+// findOutdatedTimes returns a record that removes up to maxAtOnce of these keys.
+func (p *partition) findOutdatedTimes() (*record, error) {
+	r := &record{queue: p.queue, progress: &p.progress}
+	var lookupErr error
+	err := p.scanReferences(keyKindDue, func(due reference) bool {
+		current := reference{offset: -1}
+		lookupErr = p.scanReferences(keyKindDelayed, func(m reference) bool {
+			current = m
+			return false
+		}, due.offset)
+
+		if current != due {
+			r.removedDelays = append(r.removedDelays, due)
+		}
+		if current != due && current.offset == due.offset { // the removal takes its key by offset, too
+			r.addedDelays = append(r.addedDelays, current)
+		}
+		return lookupErr == nil && len(r.removedDelays) < maxAtOnce
+	})
+	return r, cmp.Or(err, lookupErr)
 }
 
 // removeOrphan removes the rest of a group whose own record was lost, and with that its name.

@@ -66,6 +66,57 @@ func TestPartitionThatLostReferencesWaitsForAReset(t *testing.T) {
 	}
 }
 
+func TestALostRecordIsNoticedIfTheNumbersOfReferencesStay(t *testing.T) {
+	for name, later := range map[string]int64{"another message is delayed": 1, "the message is delayed again": 0} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t, nil)
+			m.create("g", nil)
+			m.produce(time.Hour, 0)
+			m.expect(Range{1, 1, 1})
+			must(t, m.acknowledge(1, 1, AckAccept))
+
+			// The lost record has removed the first delay. For another message, it has also added the second.
+			m.restartRepaired(func(p *partition) *record {
+				second := reference{offset: later, time: p.firstDue.time + time.Hour.Milliseconds()}
+				p.checksum = second.checksum()
+				r := &record{queue: p.queue, progress: &p.progress}
+				if later == 0 {
+					r.addedDelays = []reference{second}
+				}
+				return r
+			})
+
+			if err := m.call("a", exactly(1)).FetchErr; !errors.Is(err, errDamaged) {
+				t.Errorf("a member gets the error %v", err)
+			}
+			errs, err := m.Reset("g", "", []Start{{Topic: m.jobs, Offset: 2}})
+			must(t, errors.Join(append(errs, err)...))
+			m.stop()
+			m.start()
+			m.clockOffset.Store(int64(3 * time.Hour))
+			m.expect(Range{0, 0, 1})
+		})
+	}
+}
+
+func TestAResetKeepsTheRecordsOfReferencesUntilTheyAreReadAgain(t *testing.T) {
+	m := newMachine(t, nil)
+	m.create("g", nil)
+	m.produce(0, time.Hour)
+	m.expect(Range{0, 0, 1})
+	must(t, m.acknowledge(0, 0, AckAccept))
+
+	errs, err := m.Reset("g", "", []Start{{Topic: m.jobs, Offset: 1}})
+	must(t, errors.Join(append(errs, err)...))
+	m.stop()
+	m.start()
+
+	q, _ := m.jobs.Queue(0)
+	if held, err := m.heldFrom(q); held != 1 {
+		t.Errorf("the group holds from %d (%v), want 1", held, err)
+	}
+}
+
 func TestDeletedTopicCountsTheMessagesThatWereNotDone(t *testing.T) {
 	m := newMachine(t, nil)
 	m.create("g", nil)

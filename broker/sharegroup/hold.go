@@ -44,7 +44,7 @@ func (p *partition) heldFrom() (int64, error) {
 	if p.isGone || g.coordinator.cautiousNow() > p.latestTime+max(g.settings.deadLetterAge, minHold).Milliseconds() {
 		return math.MaxInt64, nil
 	}
-	if len(p.runs) == 0 && p.delayed+p.deadLetters == 0 {
+	if len(p.runs) == 0 && p.delayed+p.deadLetters == 0 && p.next >= p.heldThrough {
 		return math.MaxInt64, nil
 	}
 	return p.firstNeeded()

@@ -154,6 +154,7 @@ func (m *model) replayOne() {
 }
 
 func (m *model) crash() {
+	m.cfg.WasRepaired = true // so that the start checks the references
 	m.cutPower(m.random)
 	for i := range m.messages {
 		if message := &m.messages[i]; message.holder != "" {

@@ -23,6 +23,11 @@ type PartitionID struct {
 type partition struct {
 	group *group
 	queue queue.ID
+
+	isGone    bool // the group no longer has it
+	isDamaged bool // see errDamaged
+	isReady   bool // guarded by the lock of the ready list
+
 	progress
 	storedNext int64 // what next is after a restart
 
@@ -35,10 +40,6 @@ type partition struct {
 
 	timer   *time.Timer   // nil: none is running
 	timerAt time.Duration // when it fires; see Coordinator.uptime
-
-	isGone    bool // the group no longer has it
-	isDamaged bool // see errDamaged
-	isReady   bool // guarded by the lock of the ready list
 }
 
 // unfinished returns an append if it is not durable yet. Otherwise it forgets it, and returns nil.
@@ -73,15 +74,23 @@ func (p *partition) scanReferences(kind byte, f func(reference) bool, from ...in
 	})
 }
 
-// listReferences returns up to maxAtOnce references of a kind from an offset on, and how many there are.
-func (p *partition) listReferences(kind byte, from int64) (first []reference, count int64, err error) {
+// referenceList describes some references of a partition.
+type referenceList struct {
+	first    []reference // up to maxAtOnce
+	count    int64
+	checksum uint64
+}
+
+// listReferences returns the references of a kind from an offset on, or with keyKindDue from a time on.
+func (p *partition) listReferences(kind byte, from int64) (list referenceList, err error) {
 	err = p.scanReferences(kind, func(r reference) bool {
-		if count++; count <= maxAtOnce {
-			first = append(first, r)
+		if list.count++; list.count <= maxAtOnce {
+			list.first = append(list.first, r)
 		}
+		list.checksum += r.checksum()
 		return true
 	}, from)
-	return first, count, err
+	return list, err
 }
 
 // removeReferences removes the delayed messages and the dead letters from an offset on. Only many go as ranges of keys,
@@ -91,20 +100,21 @@ func (c *change) removeReferences(from int64) error {
 	if c.delayed+c.deadLetters == 0 {
 		return nil
 	}
-	delays, delayCount, delayErr := p.listReferences(keyKindDelayed, from)
-	letters, letterCount, letterErr := p.listReferences(keyKindDeadLetter, from)
+	delays, delayErr := p.listReferences(keyKindDelayed, from)
+	letters, letterErr := p.listReferences(keyKindDeadLetter, from)
 	if err := cmp.Or(delayErr, letterErr); err != nil {
 		return err
 	}
-	c.delayed -= delayCount
-	c.deadLetters -= letterCount
+	c.delayed -= delays.count
+	c.deadLetters -= letters.count
 
-	if delayCount+letterCount <= maxAtOnce {
-		c.record.removedDelays, c.record.removedLetters = delays, letters
+	if delays.count+letters.count <= maxAtOnce {
+		c.record.removedDelays, c.record.removedLetters = delays.first, letters.first
 		return nil
 	}
 	if c.delayed == 0 {
 		c.record.isCleared, c.record.keptBelow = true, from
+		c.checksum -= delays.checksum + letters.checksum
 		return nil
 	}
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/penstockio/penstock/broker/queue"
@@ -53,6 +54,9 @@ type progress struct {
 	delayed     int64 // how many messages wait for their time
 	deadLetters int64
 	latestTime  int64 // the highest time that a reference has had
+
+	checksum    uint64 // of the references; see reference.checksum
+	heldThrough int64  // what next was before a reset has removed references; the records stay until it is there again
 }
 
 // reference stands for a message that is delayed, or for a dead letter.
@@ -61,6 +65,21 @@ type reference struct {
 	time       int64 // in Unix ms: when it is due, or when it was given up
 	deliveries int16
 	reason     Reason // of a dead letter
+}
+
+// checksum returns what the reference adds to the checksum of its partition, which is the sum over all references.
+func (r reference) checksum() uint64 {
+	var buffer [4 * binary.MaxVarintLen64]byte
+	return xxhash.Sum64(r.appendTo(buffer[:0]))
+}
+
+func checksumOf(lists ...[]reference) (sum uint64) {
+	for _, list := range lists {
+		for _, r := range list {
+			sum += r.checksum()
+		}
+	}
+	return sum
 }
 
 const recordVersion = 1
@@ -99,6 +118,8 @@ const (
 	fieldDelayedCount    protowire.Number = 6
 	fieldDeadLetterCount protowire.Number = 7
 	fieldLatestTime      protowire.Number = 8
+	fieldChecksum        protowire.Number = 9
+	fieldHeldThrough     protowire.Number = 10
 )
 
 // encode returns the payload of a commitlog.KindShare frame.
@@ -139,7 +160,9 @@ func (p *progress) encode() []byte {
 	b = statemachine.AppendBytes(b, fieldRuns, p.runs.encode())
 	b = statemachine.AppendNumberUnlessZero(b, fieldDelayedCount, uint64(p.delayed))
 	b = statemachine.AppendNumberUnlessZero(b, fieldDeadLetterCount, uint64(p.deadLetters))
-	return statemachine.AppendNumberUnlessZero(b, fieldLatestTime, uint64(p.latestTime))
+	b = statemachine.AppendNumberUnlessZero(b, fieldLatestTime, uint64(p.latestTime))
+	b = statemachine.AppendNumberUnlessZero(b, fieldChecksum, p.checksum)
+	return statemachine.AppendNumberUnlessZero(b, fieldHeldThrough, uint64(p.heldThrough))
 }
 
 // encode returns three numbers for each run: its distance from the one before, its length, and its deliveries that have
@@ -269,6 +292,10 @@ func (p *progress) decodeField(f statemachine.Field) (err error) {
 		p.deadLetters = int64(f.Value)
 	case fieldLatestTime:
 		p.latestTime = int64(f.Value)
+	case fieldChecksum:
+		p.checksum = f.Value
+	case fieldHeldThrough:
+		p.heldThrough = int64(f.Value)
 	}
 	return err
 }

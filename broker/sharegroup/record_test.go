@@ -13,6 +13,11 @@ var sampleRecords = map[string]*record{
 		number: 1 << 60,
 		group:  &storedGroup{id: "g", exists: true, ownSettings: map[string]string{"a": "1", "b": ""}},
 	},
+	"checksum.bin": {
+		number:   1,
+		queue:    7,
+		progress: &progress{checksum: reference{11, 2000, 1, Rejected}.checksum(), heldThrough: 12},
+	},
 	"partition.bin": {
 		number:    1 << 60,
 		queue:     7,

@@ -205,7 +205,7 @@ func (s *session) resetGroupCommand() *cobra.Command {
 		moves, t := describeMoves(group, offsets)
 		if group.isShared() {
 			t.footer = "\nThe group will get every message from NEW on, done or not. " +
-				"Below it, only delayed messages and dead letters stay.\n"
+				"Below it, only dead letters stay, and messages whose delay has not ended.\n"
 		}
 		if !*isDryRun {
 			if !s.isConfirmed {
