@@ -337,7 +337,7 @@ func TestBackupOfADamagedLogSaysSo(t *testing.T) {
 		t.Fatalf("the damage is %q, and the restore has ended with %v", status.Damage, err)
 	}
 	restore.Repair = func() error {
-		_, _, err := Repair(t.Context(), restore.DataDir, discardLogs())
+		_, err := Repair(t.Context(), restore.DataDir, discardLogs())
 		return err
 	}
 	if _, err := restore.Run(t.Context(), discardLogs()); err != nil {

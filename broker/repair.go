@@ -26,32 +26,40 @@ func Reindex(ctx context.Context, dataDir string, log *slog.Logger) error {
 	return rebuildIndex(ctx, dataDir, log, func(*Broker) {})
 }
 
-// Repair removes what is damaged from the log of a stopped broker, and rebuilds the index if there was damage: see
-// repair.Repair. It also returns the names of all partitions by their queues, so that the caller can name the
-// partitions that have lost records.
-func Repair(
-	ctx context.Context, dataDir string, log *slog.Logger,
-) (result repair.Result, partitions map[queue.ID]string, err error) {
-	result, err = repair.Repair(ctx, dataDir, datadir.Options{}, log)
-	nothingWasRepaired := result.History == 0
+// Repaired says what Repair has done.
+type Repaired struct {
+	repair.Result
+	Partitions map[queue.ID]string // the names of all partitions, for those that have lost records
+	TopicNotes []string            // about the topics whose metadata records were among the damaged
+}
+
+// Repair removes what is damaged from the log of a stopped broker. If there was damage, it rebuilds the index, and restores
+// what the old index knew of topics. See repair.Repair.
+func Repair(ctx context.Context, dataDir string, log *slog.Logger) (r Repaired, err error) {
+	r.Result, err = repair.Repair(ctx, dataDir, datadir.Options{}, log)
+	nothingWasRepaired := r.History == 0
 	if err != nil || nothingWasRepaired {
-		return result, nil, err
+		return r, err
 	}
 
-	partitions = map[queue.ID]string{}
+	var restoreErr error
+	r.Partitions = map[queue.ID]string{}
 	err = rebuildIndex(ctx, dataDir, log, func(b *Broker) {
+		if len(r.Topics) > 0 {
+			r.TopicNotes, restoreErr = b.topics.Restore(ctx, r.Topics)
+		}
 		for _, t := range b.topics.All() {
 			for partition := range t.AllPartitions() {
 				if q, ok := t.QueueEvenIfClosed(partition); ok {
-					partitions[q] = fmt.Sprintf("%s-%d", t.Name, partition)
+					r.Partitions[q] = fmt.Sprintf("%s-%d", t.Name, partition)
 				}
 			}
 		}
 	})
 	if err != nil {
-		err = fmt.Errorf("the log was repaired, but the broker does not start on it: %w", err)
+		return r, fmt.Errorf("the log was repaired, but the broker does not start on it: %w", err)
 	}
-	return result, partitions, err
+	return r, restoreErr
 }
 
 // rebuildIndex starts a broker without listeners, which rebuilds its index, calls inspect with it, and closes it.

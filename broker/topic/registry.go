@@ -119,9 +119,17 @@ func (r *Registry) Start() {
 	for _, t := range r.byID {
 		r.store.CloseForWriting(t.closedQueues()...)
 	}
+	for r.hasQueue(queue.ID(r.nextQueueID)) { // a repair has taken out the record of its topic
+		r.nextQueueID++
+	}
 	r.mu.Unlock()
 
 	r.dropQueues(queues)
+}
+
+func (r *Registry) hasQueue(q queue.ID) bool {
+	_, exists := r.store.Policy(q)
+	return exists
 }
 
 // Get returns the topic with a name, nil if there is none.

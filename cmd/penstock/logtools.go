@@ -228,7 +228,7 @@ func printLogReport(out io.Writer, name string, r commitlog.Report) {
 // repairLog takes out what is damaged, and prints what was lost. If the repair fails halfway, it prints what was lost by
 // then.
 func repairLog(ctx context.Context, out io.Writer, log *slog.Logger, dataDir string) error {
-	result, partitions, err := broker.Repair(ctx, dataDir, log)
+	result, err := broker.Repair(ctx, dataDir, log)
 
 	for _, removed := range append(result.Log, result.ColdLog...) {
 		fmt.Fprintln(out, "taken out:", removed.Damage)
@@ -240,11 +240,21 @@ func repairLog(ctx context.Context, out io.Writer, log *slog.Logger, dataDir str
 		fmt.Fprintf(out, "filled: log positions %d to %d, whose segment file was missing\n", gap.From, gap.To)
 	}
 	for _, lost := range result.Lost {
-		partition, isKnown := partitions[lost.Queue]
+		partition, isKnown := result.Partitions[lost.Queue]
 		if !isKnown {
 			partition = fmt.Sprint("a deleted partition, queue ", lost.Queue)
 		}
 		fmt.Fprintf(out, "lost: offsets %d to %d of %s\n", lost.From, lost.To-1, partition)
+	}
+	for _, note := range result.TopicNotes {
+		fmt.Fprintln(out, note)
+	}
+	if len(result.Log)+len(result.Filled) > 0 {
+		fmt.Fprintln(out, "if a change of a group was taken out, the group has its earlier offsets or settings again")
+		if !result.KnowsAllTopics {
+			fmt.Fprintln(out, "warning: a change of a topic may be lost, too. Earlier settings can delete records, "+
+				"so check all topics with penstock log topics before you start the broker")
+		}
 	}
 
 	if err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/broker"
@@ -137,9 +139,76 @@ func damage(t *testing.T, file, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	content[bytes.Index(content, []byte(text))] ^= 0xff
+	content[bytes.LastIndex(content, []byte(text))] ^= 0xff
 	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestARepairRestoresTheChangesOfTopics(t *testing.T) {
+	const topicRecord, otherTopicsRecord = "things", "later-groups"
+	for name, c := range map[string]struct {
+		loss      string
+		grows     bool
+		dropIndex bool
+		want      string
+	}{
+		"creation":          {topicRecord, false, false, "topic things had lost a change"},
+		"growth":            {topicRecord, true, false, "topic things had lost a change"},
+		"setting":           {otherTopicsRecord, false, false, "topic other had lost a change"},
+		"without the index": {topicRecord, true, true, "warning: a change of a topic may be lost"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dataDir, ctx := t.TempDir(), t.Context()
+			use := func(do func(*kgo.Client, *kadm.Client) error) {
+				err := withBroker(t, dataDir, func(client *kgo.Client) {
+					if err := do(client, kadm.NewClient(client)); err != nil {
+						t.Error(err)
+					}
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			use(func(_ *kgo.Client, admin *kadm.Client) error {
+				_, createErr := admin.CreateTopics(ctx, 1, 1, nil, "other", "things")
+				setting := kadm.AlterConfig{Name: "penstock.transit.groups", Value: new(otherTopicsRecord)}
+				_, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{setting}, "other")
+				if err == nil && c.grows {
+					_, err = admin.UpdatePartitions(ctx, 2, "things")
+				}
+				return errors.Join(createErr, err)
+			})
+			use(func(client *kgo.Client, _ *kadm.Client) error {
+				for i := range 8 {
+					client.Produce(ctx, &kgo.Record{Topic: "things", Key: fmt.Append(nil, i)}, nil)
+				}
+				return client.Flush(ctx)
+			})
+			before, _ := runCommand("log", "--data-dir", dataDir, "topics")
+			damage(t, filepath.Join(dataDir, "log", fmt.Sprintf("%020d.log", 0)), c.loss)
+			if c.dropIndex {
+				_ = os.RemoveAll(filepath.Join(dataDir, "index"))
+			}
+
+			output, err := runCommand("log", "--data-dir", dataDir, "repair", "--yes")
+
+			if err != nil || !strings.Contains(output, c.want) {
+				t.Fatalf("repairing: %v\n%s", err, output)
+			}
+			if after, _ := runCommand("log", "--data-dir", dataDir, "topics"); (after == before) == c.dropIndex {
+				t.Errorf("the topics were\n%s\nand are\n%s", before, after)
+			}
+			use(func(_ *kgo.Client, admin *kadm.Client) error {
+				_, createErr := admin.CreateTopic(ctx, 1, 1, nil, "new")
+				ends, err := admin.ListEndOffsets(ctx, "new")
+				if end := ends["new"][0].Offset; end != 0 {
+					t.Errorf("a new topic has %d records of another", end)
+				}
+				return errors.Join(createErr, err)
+			})
+		})
 	}
 }
 

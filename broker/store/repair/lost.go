@@ -16,12 +16,7 @@ import (
 // queues, and what is missing at their ends. It also notes these ends in the directory's meta, for the next start.
 // knownEnds holds the next offset of each queue as the index had it.
 func (r *Result) findLostRanges(ctx context.Context, dir *datadir.Dir, knownEnds map[queue.ID]int64) error {
-	takenOut := slices.Clone(r.Filled)
-	for _, m := range r.Log {
-		takenOut = append(takenOut, LogRange{m.From, m.To})
-	}
-
-	queues, err := scanQueues(ctx, dir.Log, takenOut)
+	queues, err := scanQueues(ctx, dir.Log, r.takenOut())
 	if err != nil {
 		return err
 	}
@@ -47,6 +42,15 @@ func (r *Result) findLostRanges(ctx context.Context, dir *datadir.Dir, knownEnds
 	}
 	dir.Meta.MinNextOffsets = ends
 	return nil
+}
+
+// takenOut returns the stretches of the main log that hold padding now.
+func (r *Result) takenOut() []LogRange {
+	ranges := slices.Clone(r.Filled)
+	for _, m := range r.Log {
+		ranges = append(ranges, LogRange{m.From, m.To})
+	}
+	return ranges
 }
 
 // scannedQueues holds the offsets that were found in the logs.

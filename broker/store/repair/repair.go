@@ -20,6 +20,11 @@ type Result struct {
 	Filled  []LogRange // positions of the main log whose segment file was missing; they hold padding now
 	Lost    []LostRange
 	History uint32 // the number of the new history of the log, 0 if there was nothing to repair
+
+	// Topics has the metadata records of topics that were known before the repair, the newest of each topic last.
+	Topics [][]byte
+	// KnowsAllTopics is false if what was taken out may have had a record that the index had not seen.
+	KnowsAllTopics bool
 }
 
 // LogRange is a stretch of log positions.
@@ -64,6 +69,10 @@ func Repair(ctx context.Context, path string, o datadir.Options, logger *slog.Lo
 
 	if err := r.findLostRanges(ctx, dir, knownEnds); err != nil {
 		return r, err
+	}
+
+	if err := r.findTopics(ctx, dir); err != nil {
+		logger.Warn("the index can't tell what the topics were like", "error", err)
 	}
 
 	// The new history comes first: an index of the old one is not used any more, whatever happens to its files.
