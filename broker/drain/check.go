@@ -22,7 +22,7 @@ type Groups interface {
 }
 
 // Check returns an error if a group has yet to read a record in the readable partitions from first on. These must be
-// closed for writing.
+// closed for writing. A compacted topic is a table, so its records are never done with.
 func Check(ctx context.Context, s *store.Store, groups Groups, t *topic.Topic, first int32) error {
 	for partition := first; partition < t.Partitions(); partition++ {
 		q, _ := t.Queue(partition)
@@ -33,6 +33,10 @@ func Check(ctx context.Context, s *store.Store, groups Groups, t *topic.Topic, f
 		if bounds.LastStable < bounds.End {
 			return fmt.Errorf("partition %d has an open transaction from offset %d on: wait until it has ended: %w",
 				partition, bounds.LastStable, kerr.PolicyViolation)
+		}
+		if t.Config.Compact && bounds.LogStart < bounds.HighWatermark {
+			return fmt.Errorf("the topic is compacted, so whoever reads it from its start needs the keys in partition %d. "+
+				"If they are not needed, force the change (%s=true): %w", partition, topic.Force, kerr.PolicyViolation)
 		}
 	}
 

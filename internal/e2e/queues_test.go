@@ -105,6 +105,22 @@ func TestTopicCommandsCountShareGroups(t *testing.T) {
 	sh.expect(4, "topic alter jobs --read-partitions 1 --dry-run", `group "workers" has not drained partition 1`)
 }
 
+func TestPartitionsOfACompactedTopicChangeOnlyByForce(t *testing.T) {
+	t.Parallel()
+	s := server(t, "file")
+	sh := newShell(t, s.REST, s.Broker)
+	sh.expect(0, "topic create table --partitions 2 --config cleanup.policy=compact")
+	record := &kgo.Record{Topic: "table", Key: []byte("k"), Partition: 1}
+	if err := client(t, s, kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), record).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+
+	sh.expect(4, "topic alter table --partitions 3 --yes", "it is compacted", "--force")
+	sh.expect(0, "topic alter table --write-partitions 1 --force --yes", "it is compacted")
+	sh.expect(4, "topic alter table --read-partitions 1 --yes", "needs the keys in partition 1", "--force")
+	sh.expect(0, "topic alter table --read-partitions 1 --force --yes")
+}
+
 // TestSinkTaskStartsAfterPartitionsWereHidden has the leader of a sink's group assign partitions that a new task can't see.
 func TestSinkTaskStartsAfterPartitionsWereHidden(t *testing.T) {
 	if os.Getenv("PENSTOCK_SLOW") == "" {

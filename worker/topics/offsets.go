@@ -45,9 +45,19 @@ type Offsets struct {
 // storedOffset is a source offset as it stands in the topic.
 type storedOffset struct {
 	SourceOffset
-	key          []byte // of the record; later records of the partition must have the same
-	recordOffset int64
-	writtenAt    time.Time
+	key            []byte // of the record; later records of the partition must have the same
+	topicPartition int32
+	recordOffset   int64
+	writtenAt      time.Time
+}
+
+// isBefore reports whether another offset of the same source partition was written later. They are in different partitions
+// of the topic if somebody has changed their number.
+func (s storedOffset) isBefore(other storedOffset) bool {
+	if s.topicPartition != other.topicPartition {
+		return s.writtenAt.Before(other.writtenAt)
+	}
+	return s.recordOffset < other.recordOffset
 }
 
 // size returns about how much memory it takes in the view. The partition is there three times. All short offsets
@@ -149,7 +159,7 @@ func (o *Offsets) Latest(ctx context.Context, connector string) ([]WrittenOffset
 	// The view may have passed some records of the tail by now.
 	for _, r := range tail {
 		name, partition, stored, err := decodeOffset(r)
-		if err == nil && name == connector && stored.recordOffset >= offsets[partition].recordOffset {
+		if err == nil && name == connector && !stored.isBefore(offsets[partition]) {
 			offsets[partition] = stored
 		}
 	}
@@ -271,7 +281,12 @@ func (o *Offsets) apply(r *kgo.Record) {
 		return
 	}
 
-	growth := stored.size() - o.connectors[connector][partition].size()
+	known := o.connectors[connector][partition]
+	if stored.topicPartition != known.topicPartition && stored.isBefore(known) {
+		return
+	}
+
+	growth := stored.size() - known.size()
 	if o.owner != nil && !o.makeRoom(connector, growth) {
 		return
 	}
@@ -325,10 +340,11 @@ func decodeOffset(r *kgo.Record) (connector, partition string, stored storedOffs
 	}
 
 	stored = storedOffset{
-		SourceOffset: SourceOffset{Partition: bytes.Clone(key[1]), Offset: bytes.Clone(r.Value)},
-		key:          bytes.Clone(r.Key),
-		recordOffset: r.Offset,
-		writtenAt:    r.Timestamp,
+		SourceOffset:   SourceOffset{Partition: bytes.Clone(key[1]), Offset: bytes.Clone(r.Value)},
+		key:            bytes.Clone(r.Key),
+		topicPartition: r.Partition,
+		recordOffset:   r.Offset,
+		writtenAt:      r.Timestamp,
 	}
 	return connector, partition, stored, nil
 }

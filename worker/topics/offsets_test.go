@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,6 +44,23 @@ func TestAStoredPartitionKeepsTheBytesOfItsKey(t *testing.T) {
 	}
 	if got, err := offsets.Committed(ctx, "c"); err != nil || len(got) != 1 || string(got[0].Offset) != `{"position":2}` {
 		t.Errorf("committed are %v, %v", got, err)
+	}
+}
+
+func TestTheNewestOffsetCountsAfterTheTopicHasGrown(t *testing.T) {
+	key, now := []byte(`["c",{"a":1}]`), time.Now()
+	older := &kgo.Record{Key: key, Value: []byte(`{"at":1}`), Partition: 15, Offset: 9, Timestamp: now}
+	newer := &kgo.Record{Key: key, Value: []byte(`{"at":2}`), Partition: 5, Offset: 0, Timestamp: now.Add(time.Second)}
+
+	for _, records := range [][]*kgo.Record{{older, newer}, {newer, older}} {
+		offsets := &Offsets{connectors: map[string]map[string]storedOffset{}}
+		for _, r := range records {
+			offsets.apply(r)
+		}
+
+		if got := offsets.connectors["c"][`{"a":1}`].Offset; string(got) != `{"at":2}` {
+			t.Errorf("with partition %d read first, the offset is %s", records[0].Partition, got)
+		}
 	}
 }
 

@@ -156,11 +156,20 @@ func parseCount(value string, all int32) int32 {
 
 // risksOf returns the effects of a change that need --force. Whether partitions are drained is for the broker to say.
 func (s *session) risksOf(ctx context.Context, name string, change topicChange, visible int32) (risks []string, err error) {
-	if write, _ := change.count(topic.WritePartitions); write >= 0 {
-		config, err := s.brokers.topicConfig(ctx, name)
-		if err != nil {
+	write, _ := change.count(topic.WritePartitions)
+	var config map[string]string
+	if write >= 0 || change.partitions > visible {
+		if config, err = s.brokers.topicConfig(ctx, name); err != nil {
 			return nil, err
 		}
+	}
+
+	movesKeys := change.partitions > visible || write >= 0 && write < visible
+	if movesKeys && config["cleanup.policy"] == "compact" {
+		risks = append(risks, "it is compacted, so the old value of a key that moves stays for ever, even if the key is deleted. "+
+			"Never do this to the workers' own topics, such as connect-configs and connect-offsets")
+	}
+	if write >= 0 {
 		if before := parseCount(config[topic.WritePartitions], visible); write < before {
 			risks = append(risks, fmt.Sprintf("producers fail with POLICY_VIOLATION when they write to partitions %d to %d. "+
 				"Kafka's clients go on choosing them until they are closed for reading, for about %d%% of all keys.%s "+

@@ -50,7 +50,11 @@ func (s *session) describeQueues(ctx context.Context, t describedTopic) (*descri
 
 		transit := transitGroup{Group: group}
 		for _, p := range t.Partitions {
-			transit.Holds += max(p.End-max(positions[p.Partition], p.Start), 0)
+			if position := positions[p.Partition]; position <= p.End {
+				transit.Holds += p.End - max(position, p.Start)
+			} else { // no reading leads there
+				transit.Holds += p.End - p.Start
+			}
 		}
 		queues.Transit = append(queues.Transit, transit)
 	}
