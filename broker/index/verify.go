@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -37,7 +39,7 @@ func newDamageError(file string, cause error) *DamageError {
 const tableSuffix = ".sst"
 
 // VerifyFiles checks every block of the files in the folder of an index that is not open. The error is a
-// *DamageError if one does not hold what was written.
+// *DamageError if one does not hold what was written. Files that a crash has left unfinished do not count.
 func VerifyFiles(ctx context.Context, fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -54,12 +56,32 @@ func VerifyFiles(ctx context.Context, fsys vfs.FS, dir string) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := verifyFile(fsys, fsys.PathJoin(dir, name)); err != nil {
+		if err := verifyFile(fsys, fsys.PathJoin(dir, name)); err != nil && !isUnused(fsys, dir, name) {
 			return err
 		}
 	}
 	return nil
 }
+
+// isUnused reports whether a file is known not to be part of the index, like one of an interrupted flush or compaction.
+// Pebble deletes those when it is opened for writing.
+func isUnused(fsys vfs.FS, dir, name string) bool {
+	db, err := pebble.Open(dir, &pebble.Options{
+		FS:            fsys,
+		ReadOnly:      true,
+		Logger:        &pebbleLogger{log: slog.New(slog.DiscardHandler)},
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
+	})
+	if err != nil {
+		return false
+	}
+
+	levels, err := db.SSTables()
+	isNamed := func(table pebble.SSTableInfo) bool { return fileOf(table) == name }
+	return errors.Join(err, db.Close()) == nil && !slices.ContainsFunc(slices.Concat(levels...), isNamed)
+}
+
+func fileOf(table pebble.SSTableInfo) string { return table.BackingSSTNum.String() + tableSuffix }
 
 // Verify checks every block of the files of the open index, as VerifyFiles does. throttle is called with the
 // size of a file before it is read, and may wait to limit the load on the disk.
@@ -74,8 +96,7 @@ func (d *DB) Verify(throttle func(bytes int) error) error {
 			if err := throttle(int(table.Size)); err != nil {
 				return err
 			}
-			name := table.BackingSSTNum.String() + tableSuffix
-			err := verifyFile(d.fs, d.fs.PathJoin(d.dir, name))
+			err := verifyFile(d.fs, d.fs.PathJoin(d.dir, fileOf(table)))
 			if errors.Is(err, fs.ErrNotExist) { // compacted away since it was listed
 				continue
 			}

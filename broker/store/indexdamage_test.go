@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/index"
 )
 
 // indexedRecords is how many records each of the two queues has, one in a batch: enough for several levels of
@@ -102,6 +104,28 @@ func offsetsToDamage(fileSize int64) (offsets []int64) {
 		offsets = append(offsets, i*fileSize/4, fileSize-footer-1-i*i*100)
 	}
 	return append(offsets, fileSize-1)
+}
+
+func TestFilesOfAnInterruptedFlushAreNoDamage(t *testing.T) {
+	dir, indexFile := indexedDirectory(t)
+	dir = filepath.Join(dir, "index")
+	content, err := os.ReadFile(filepath.Join(dir, indexFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	verifyWith := func(name string, content []byte) error {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return index.VerifyFiles(t.Context(), vfs.Default, dir)
+	}
+
+	if err := errors.Join(verifyWith("000998.sst", nil), verifyWith("000999.sst", content[:len(content)/2])); err != nil {
+		t.Error(err)
+	}
+	if err := verifyWith(indexFile, content[:len(content)/2]); !index.IsDamage(err) {
+		t.Errorf("with half of a file that is in use, the error is %v", err)
+	}
 }
 
 // TestFlippedBitsInTheIndex: wherever a bit is flipped, reads return what is right or an error. Health names
