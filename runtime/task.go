@@ -221,7 +221,7 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	o := &observer{
 		task:            running,
 		declaredMetrics: t.class.Metrics,
-		otherWarnings:   []func() string{builder.errorPolicy.Skipped, builder.errorPolicy.Lost, builder.transforms.Warning},
+		otherWarnings:   []func() string{builder.errorPolicy.Skipped, builder.errorPolicy.LastingWarning, builder.transforms.Warning},
 		onLasting:       func(warning string) { r.schedule(func() { r.callbacks.LastingWarning(r.name, t.id, warning) }) },
 		onMended:        func(beginning string) { r.schedule(func() { r.callbacks.MendedWarnings(r.name, beginning) }) },
 		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },

@@ -175,7 +175,7 @@ func (t *task) run(ctx context.Context) error {
 		pause := backoff.Next()
 		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
 			"in", pause.String())
-		t.status.reportInterruption(fmt.Sprintf("connecting to %s again: %v", t.settings.connection.Address(), err))
+		t.status.reportInterruption(fmt.Sprintf("a new connection to %s: %v", t.settings.connection.Address(), err))
 		if !wait.Sleep(ctx, pause) {
 			return nil
 		}

@@ -184,12 +184,15 @@ func (p *Policy) Skipped() string {
 		p.skippedCount.Load(), strings.TrimSuffix(*reason, "."), p.advice)
 }
 
-// Lost returns a lasting warning if records were skipped that no dead letter queue has, and otherwise "".
-func (p *Policy) Lost() string {
-	if p.hasQueue || p.lastReason.Load() == nil {
+// LastingWarning says where the skipped records are, in a way that outlives the task. It returns "" if there are none.
+func (p *Policy) LastingWarning() string {
+	switch {
+	case p.lastReason.Load() == nil:
 		return ""
+	case p.hasQueue:
+		return connectapi.LastingPrefix + "records went to the dead letter queue, and are missing unless they have been replayed"
 	}
-	return connectapi.LastingPrefix + "the skipped records are in no dead letter queue, so only the log names them"
+	return connectapi.LastingPrefix + "the skipped records are in no dead letter queue, so only the worker's log names them"
 }
 
 // maxReasonBytes limits the error of a skipped record in the task's status.

@@ -51,12 +51,19 @@ func (s *Statuses) noteEvent(connector string, task int, before, now Status, at 
 	if now.Trace != nil {
 		reason, _, _ = strings.Cut(*now.Trace, "\n")
 	}
+
+	// The units of a connector are in different partitions of the topic, so after a start their events come in any order.
 	events := s.events[connector]
-	s.events[connector] = append(slices.Delete(events, 0, max(len(events)-maxEvents+1, 0)), Event{
+	place := len(events)
+	for place > 0 && events[place-1].At.After(at) {
+		place--
+	}
+	events = slices.Insert(events, place, Event{
 		At:       at,
 		Task:     task,
 		State:    now.State,
 		WorkerID: now.WorkerID,
 		Reason:   strings.Clone(shorten.Cut(reason, maxReasonBytes)),
 	})
+	s.events[connector] = slices.Delete(events, 0, max(len(events)-maxEvents, 0))
 }

@@ -187,6 +187,8 @@ export const chinese = {
   'Nothing was changed.': '没有任何修改。',
   'Nothing was created yet. Read the warnings at the fields, and choose Create again.':
     '尚未创建。请阅读各字段处的警告，然后再次选择“创建”。',
+  'Nothing was saved yet. Read the warnings at the fields, and choose Save again.':
+    '尚未保存。请阅读各字段处的警告，然后再次选择“保存”。',
   'Nothing would change.': '不会有任何变化。',
   Now: '当前',
   Offset: '偏移量',

@@ -93,7 +93,7 @@ export function Editor(props: {
     setChecked({ draft, findings, errors: validation.error_count });
     const hasFindings = Object.values(findings).some((finding) => finding?.errors.length || finding?.warnings);
     if (hasFindings) setJSON(undefined);
-    return { hasFindings, errors: validation.error_count };
+    return { findings, hasFindings, errors: validation.error_count };
   }
 
   // The server validates a draft when it is saved. Only a call of its own tells which key each error belongs to.
@@ -104,6 +104,13 @@ export function Editor(props: {
       if (errors) return;
       if (hasFindings)
         throw new Error(t('Nothing was created yet. Read the warnings at the fields, and choose Create again.'));
+    }
+
+    // A change waits only for warnings at the keys that it touches. An error does not stop it here: a database may be away.
+    if (!props.isNew && checked?.draft !== draft) {
+      const { findings } = await check();
+      if (Object.keys(changesOf(props.first, draft)).some((key) => findings[key]?.warnings?.length))
+        throw new Error(t('Nothing was saved yet. Read the warnings at the fields, and choose Save again.'));
     }
 
     try {

@@ -40,9 +40,12 @@ async function awaitSignal(connector: string, id: string) {
   throw new Error(t('The source has not answered yet. The request waits for it: check that its task is running.'));
 }
 
-/** tablesOf returns the first tables of a source, as far as the names of its topics tell them. */
-const tablesOf = ({ topics }: Details) =>
-  topics.flatMap((topic) => topic.match(/^(?!__).+\.([^.]+\.[^.]+)$/)?.[1] ?? []).slice(0, 20);
+/** tablesOf returns the first tables of a source, as far as its warnings and the names of its topics tell them. */
+function tablesOf({ topics, status }: Details) {
+  const unread = JSON.stringify(status).match(/[\w$.-]+(?= needs a snapshot)/g) ?? [];
+  const read = topics.flatMap((topic) => topic.match(/^(?!__).+\.([^.]+\.[^.]+)$/)?.[1] ?? []);
+  return [...new Set([...unread, ...read])].slice(0, 20);
+}
 
 function SnapshotDialog({ connector }: { connector: Details }) {
   const [tables, setTables] = useState('');

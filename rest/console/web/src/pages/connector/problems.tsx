@@ -117,7 +117,7 @@ function DataWarnings({ connector }: { connector: Details }) {
         <p>{text}</p>
       ))}
       <div class="buttons">
-        {connector.skipped > 0 && (
+        {warnings.some((text) => text.includes('went to the dead letter queue')) && (
           <a class="button" href={link('connectors', name, 'dead-letters')}>
             {t('Show dead letters')}
           </a>
