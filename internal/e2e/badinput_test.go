@@ -113,7 +113,7 @@ func TestDatabaseGoesAway(t *testing.T) {
 	db.Kill()
 	testenv.Eventually(t, 20*time.Second, "the loss is told", func() bool { return strings.Contains(s.Log(), "capturing was interrupted") })
 	testenv.Eventually(t, 30*time.Second, "the status says what the task waits for", func() bool {
-		return strings.Contains(call(t, s, "GET", "/connectors/away/status", "").body, `"waiting_for":"connecting to `)
+		return strings.Contains(call(t, s, "GET", "/connectors/away/status", "").body, `"waiting_for":"a new connection to `)
 	})
 	if err := db.Start(); err != nil {
 		t.Fatal(err)
