@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -94,9 +95,16 @@ func (t *task) describeLosses(ctx context.Context, target *table) (err error) {
 // losesSpaces reports whether the database would cut the spaces at the end of a cell that is too long.
 func (e *encoder) losesSpaces(cell []byte) bool {
 	c := e.column
-	hasLimit := c.Size >= 0 && (c.Type == "varchar" || c.Type == "character varying") && e.dialect != sqldb.SQLite
-	return hasLimit && bytes.HasSuffix(cell, []byte(" ")) && utf8.RuneCount(cell) > c.Size
+	if len(cell) == 0 || !unicode.IsSpace(rune(cell[len(cell)-1])) || e.dialect == sqldb.SQLite {
+		return false
+	}
+	if limit, ok := mySQLTextBytes[c.Type]; ok && e.dialect.IsMySQL() {
+		return utf8.RuneCount(cell) > limit // it has at least so many bytes in any character set
+	}
+	return c.Size >= 0 && (c.Type == "varchar" || c.Type == "character varying") && utf8.RuneCount(cell) > c.Size
 }
+
+var mySQLTextBytes = map[string]int{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "mediumtext": 1<<24 - 1}
 
 // rounds reports whether the column rounds the cell for a number.
 func (e *encoder) rounds(cell []byte) bool {

@@ -46,6 +46,8 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{postgres, "TIME", row(1, "10:00:00-08:00"), fails, ""},
 		{postgres, "TIMESTAMP", row(1, "2024-01-02 10:00:00 PST"), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
+		{onServers, "VARCHAR(2)", row(1, "ab\r\n"), fails, ""},
+		{"MySQL MariaDB", "TINYTEXT", row(1, strings.Repeat("a", 255)+" "), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},
 		{everywhere, "TIMESTAMP NOT NULL", row(1, nil), fails, ""},
 		{everywhere, "TIMESTAMP NULL", row(1, nil), fits, "NULL"},

@@ -135,6 +135,29 @@ func TestTimesThatSQLiteCannotReadGetALastingWarning(t *testing.T) {
 	})
 }
 
+func TestSecondsOfSQLiteWaitForTheDelay(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE events (id INTEGER PRIMARY KEY, changed INTEGER NOT NULL)",
+			"INSERT INTO events VALUES (1, unixepoch() - 7200), (2, (unixepoch() - 7100) * 1000), (3, unixepoch())")
+
+		r := db.start(nil, "mode=timestamp", "timestamp.column.name=changed", "timestamp.delay.interval.ms=3600000")
+		r.expect(1, 2)
+
+		db.exec("INSERT INTO events VALUES (4, unixepoch() - 7000)")
+		r.expect(1, 2, 4)
+	})
+}
+
+func TestUnsuitableValuesOfSQLiteAreNamed(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE events (id NOT NULL, changed DATE NOT NULL)", "INSERT INTO events VALUES ('1', '2024-07-01')")
+
+		db.start(nil, "mode=timestamp", "timestamp.column.name=changed").awaitStatus("dates without a time in column changed, such as 2024-07-01")
+
+		checkContains(t, db.start(nil, "mode=incrementing", "incrementing.column.name=id").failure(), "has the id 1 as a text")
+	})
+}
+
 func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
 	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {

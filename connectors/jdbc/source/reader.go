@@ -125,7 +125,7 @@ func (r *reader) replan(ctx context.Context, s *session) (err error) {
 	return r.checkHistory(ctx, s)
 }
 
-// checkTimes warns of rows that are never selected because SQLite can't read their timestamps.
+// checkTimes warns of rows that are never selected because SQLite can't read their timestamps, or these are only dates.
 func (r *reader) checkTimes(ctx context.Context, s *session) error {
 	if s.db.Dialect != sqldb.SQLite || !r.cfg.usesTime() || r.timeWarning != "" {
 		return nil
@@ -139,6 +139,16 @@ func (r *reader) checkTimes(ctx context.Context, s *session) error {
 		r.timeWarning = fmt.Sprintf("%s has rows that are not read, since SQLite does not take their value in column "+
 			"%s for a time, such as %q. Write times like 2024-07-01 12:00:00 or 2024-07-01T12:00:00+02:00, and then "+
 			"reset the offsets. Or use mode=incrementing", r, strings.Join(r.plan.timeColumns, " or "), row[0])
+		return nil
+	}
+
+	if row, err = s.queryRow(ctx, r.plan.plainDateStatement(r.plan.timeColumns)); err != nil {
+		return fmt.Errorf("looking for timestamps without a time of day: %w", err)
+	}
+	if row != nil {
+		r.timeWarning = fmt.Sprintf("%s has dates without a time in column %s, such as %s. After one row of a day was read, "+
+			"later changes of that day can be missed. Write the time too, or use mode=incrementing",
+			r, strings.Join(r.plan.timeColumns, " or "), row[0])
 	}
 	return nil
 }
@@ -244,6 +254,10 @@ func (c *cursor) next(row [][]byte) (err error) {
 		if at, err = c.plan.positionOf(added[len(c.plan.verbatim):]); err != nil {
 			return connectapi.DataError(err)
 		}
+	}
+	if isRepeated := c.at.hasID && at.wall.Equal(c.at.wall) && at.id <= c.at.id; isRepeated && c.db.Dialect == sqldb.SQLite {
+		return connectapi.DataError(fmt.Errorf("column %s has the id %d as a text, which SQLite puts after all numbers, "+
+			"so its row would be read at each poll; store integers there", c.plan.idColumn.Name, at.id))
 	}
 	if c.isHolding {
 		if err := c.release(at != c.heldAt); err != nil {

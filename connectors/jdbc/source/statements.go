@@ -186,9 +186,10 @@ func timeExpression(d sqldb.Dialect, names []string) string {
 	if d != sqldb.SQLite {
 		return expression
 	}
-	// SQLite has times as text in several forms, which don't sort together, or as the milliseconds of its Java driver.
+	// SQLite has times as text in several forms, which don't sort together, as the seconds of unixepoch(), or as the
+	// milliseconds of its Java driver. 1e11 milliseconds are in 1973, and so many seconds in the year 5138.
 	return strings.ReplaceAll("strftime('%Y-%m-%d %H:%M:%f', "+
-		"iif(typeof(@) = 'integer', @ / 86400000.0 + 2440587.5, @))", "@", expression)
+		"iif(typeof(@) = 'integer', @ / iif(@ < 1e11, 86400.0, 86400000.0) + 2440587.5, @))", "@", expression)
 }
 
 func (o order) timeLiteral(wall time.Time) string {
@@ -280,6 +281,11 @@ func (o order) keysStatement(from, bound position) string {
 func (o order) oddTimeStatement(names []string) string {
 	return fmt.Sprintf("SELECT substr(%s, 1, 60) FROM %s WHERE %[1]s IS NOT NULL AND %[3]s IS NULL LIMIT 1",
 		firstNotNull(o.dialect, names), o.from, o.time)
+}
+
+// plainDateStatement selects a value in the timestamp columns of SQLite that has no time of day.
+func (o order) plainDateStatement(names []string) string {
+	return fmt.Sprintf("SELECT substr(%s, 1) FROM %s WHERE %[1]s LIKE '____-__-__' LIMIT 1", firstNotNull(o.dialect, names), o.from)
 }
 
 // lastIDStatement selects the highest id after a position.
