@@ -40,7 +40,7 @@ func (r topicReaders) Seed(ctx context.Context, t *topic.Topic, first int32, sta
 	if !r.seedsOffsets {
 		return nil
 	}
-	err := r.shareGroups.Seed(t, first, mode)
+	err := r.shareGroups.Seed(ctx, t, first, mode)
 	if err == nil {
 		err = r.groups.SeedOffsets(t, first, starts, mode)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/broker/batch"
+	"github.com/penstockio/penstock/broker/drain"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/broker/topic"
 )
@@ -212,4 +213,36 @@ func TestTransitReportsNoLossOfTransactionMarkersAfterARestart(t *testing.T) {
 
 	tt.expectStart("after the restart", 11)
 	tt.expectCount("penstock_broker_transit_missed_records_total", 0)
+}
+
+func TestClosingEmptyPartitionsAsksNoGroup(t *testing.T) {
+	const groups, partitions = 3, 100
+	b := startBroker(t, t.TempDir(), nil)
+	createTopic(t, b, "jobs", 1)
+	for i := range groups {
+		start := sharegroup.Start{Topic: b.topics.Get("jobs")}
+		if _, err := b.shareGroups.Reset(fmt.Sprint(i), "", []sharegroup.Start{start}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := growTopic(t, b, "jobs", partitions); err != nil {
+		t.Fatal(err)
+	}
+	readers := &countingReaders{topicReaders: topicReaders{b}}
+
+	err := drain.Check(t.Context(), b.store, readers, b.topics.Get("jobs"), 1)
+
+	if err != nil || readers.calls > 0 {
+		t.Errorf("for empty partitions, %d groups were asked (%v)", readers.calls, err)
+	}
+}
+
+type countingReaders struct {
+	topicReaders
+	calls int
+}
+
+func (r *countingReaders) Positions(group string, t *topic.Topic) (map[int32]int64, error) {
+	r.calls++
+	return r.topicReaders.Positions(group, t)
 }

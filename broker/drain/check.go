@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,35 +24,50 @@ type Groups interface {
 
 // Check returns an error if a group has yet to read a record in the readable partitions from first on. These must be
 // closed for writing. A compacted topic is a table, so its records are never done with.
+//
+// A group passes only with a position in each partition that has records. So the work grows with what the groups have
+// stored, and not with their number times that of the partitions.
 func Check(ctx context.Context, s *store.Store, groups Groups, t *topic.Topic, first int32) error {
-	for partition := first; partition < t.Partitions(); partition++ {
-		q, _ := t.Queue(partition)
-		bounds, err := s.Bounds(q)
-		if err != nil {
-			return fmt.Errorf("looking at partition %d: %w", partition, err)
-		}
-		if bounds.LastStable < bounds.End {
-			return fmt.Errorf("partition %d has an open transaction from offset %d on: wait until it has ended: %w",
-				partition, bounds.LastStable, kerr.PolicyViolation)
-		}
-		if t.Config.Compact && bounds.LogStart < bounds.HighWatermark {
-			return fmt.Errorf("the topic is compacted, so whoever reads it from its start needs the keys in partition %d. "+
-				"If they are not needed, force the change (%s=true): %w", partition, topic.Force, kerr.PolicyViolation)
-		}
+	filled, err := filledPartitions(s, t, first)
+	if err != nil || len(filled) == 0 {
+		return err
+	}
+	if t.Config.Compact {
+		return fmt.Errorf("the topic is compacted, so whoever reads it from its start needs the keys in partition %d. "+
+			"If they are not needed, force the change (%s=true): %w", filled[0], topic.Force, kerr.PolicyViolation)
 	}
 
 	readers := slices.Concat(groups.Readers(t), t.Config.TransitGroups)
 	slices.Sort(readers)
 	for _, group := range slices.Compact(readers) {
 		positions, err := groups.Positions(group, t)
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if err := checkGroup(ctx, s, t, first, reader{group, positions}); err != nil {
+		if filled, err = checkGroup(ctx, s, t, filled, reader{group, positions}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// filledPartitions returns those from first on that are not empty. It fails if one has an open transaction.
+func filledPartitions(s *store.Store, t *topic.Topic, first int32) (filled []int32, err error) {
+	for partition := first; partition < t.Partitions(); partition++ {
+		q, _ := t.Queue(partition)
+		bounds, err := s.Bounds(q)
+		if err != nil {
+			return nil, fmt.Errorf("looking at partition %d: %w", partition, err)
+		}
+		if bounds.LastStable < bounds.End {
+			return nil, fmt.Errorf("partition %d has an open transaction from offset %d on: wait until it has ended: %w",
+				partition, bounds.LastStable, kerr.PolicyViolation)
+		}
+		if bounds.LogStart < bounds.HighWatermark {
+			filled = append(filled, partition)
+		}
+	}
+	return filled, nil
 }
 
 // reader is a group with its positions in one topic.
@@ -66,12 +82,13 @@ func (r reader) position(partition int32, bounds store.Bounds) (int64, bool) {
 	return position, exists && position <= bounds.HighWatermark
 }
 
-func checkGroup(ctx context.Context, s *store.Store, t *topic.Topic, first int32, r reader) error {
-	for partition := first; partition < t.Partitions(); partition++ {
+// checkGroup checks one group. It returns the partitions without those in which it has found only markers and aborted records.
+func checkGroup(ctx context.Context, s *store.Store, t *topic.Topic, partitions []int32, r reader) (filled []int32, err error) {
+	for _, partition := range partitions {
 		q, _ := t.Queue(partition)
 		bounds, err := s.Bounds(q)
 		if err != nil {
-			return fmt.Errorf("looking at partition %d: %w", partition, err)
+			return nil, fmt.Errorf("looking at partition %d: %w", partition, err)
 		}
 		next := bounds.LogStart
 		if position, isValid := r.position(partition, bounds); isValid {
@@ -80,7 +97,10 @@ func checkGroup(ctx context.Context, s *store.Store, t *topic.Topic, first int32
 
 		isBehind, err := hasRecords(ctx, s, q, next, bounds.HighWatermark)
 		if err != nil {
-			return fmt.Errorf("reading partition %d from offset %d: %w", partition, next, err)
+			return nil, fmt.Errorf("reading partition %d from offset %d: %w", partition, next, err)
+		}
+		if next > bounds.LogStart {
+			filled = append(filled, partition)
 		}
 		if !isBehind {
 			continue
@@ -90,11 +110,11 @@ func checkGroup(ctx context.Context, s *store.Store, t *topic.Topic, first int32
 		if topic.IsForUser(ctx) { // who may have no right to know of the group
 			who = "a group"
 		}
-		return fmt.Errorf("%s has not drained partition %d: it is at offset %d of %d. Wait for it, delete it, or force "+
+		return nil, fmt.Errorf("%s has not drained partition %d: it is at offset %d of %d. Wait for it, delete it, or force "+
 			"the change (%s=true). A share group also needs its delayed messages and dead letters: %w",
 			who, partition, next, bounds.HighWatermark, topic.Force, kerr.PolicyViolation)
 	}
-	return nil
+	return filled, nil
 }
 
 // hasRecords reads so many bytes at a time, so many times. After that it takes the rest for records.

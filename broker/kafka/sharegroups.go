@@ -167,6 +167,9 @@ func (s *Server) describeShareGroupOffsets(r *request) kmsg.Response {
 
 	req.Groups = distinctBy(req.Groups, func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID })
 	for _, reqGroup := range req.Groups {
+		if r.failure != nil || r.ctx.Err() != nil { // no answer is sent, and each group can take long
+			break
+		}
 		respGroup := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: reqGroup.GroupID}
 		if err := s.checkGroup(r, access.Describe, reqGroup.GroupID); err != nil {
 			respGroup.ErrorCode, respGroup.ErrorMessage = errorCode(err), errorMessage(err)

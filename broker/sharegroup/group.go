@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 
@@ -49,10 +50,19 @@ func put[K comparable, V any](m *map[K]V, key K, value V) {
 	(*m)[key] = value
 }
 
-// remove deletes a key, and makes the map nil if it was the last one.
+// remove deletes a key, and makes the map nil if it was the last one. A loop over the map may remove only its current key.
+//
+// A map keeps the memory of its largest size, which no limit would count. So it is copied now and then, by a chance that
+// makes a removal copy one entry on average.
 func remove[K comparable, V any](m *map[K]V, key K) {
-	if delete(*m, key); len(*m) == 0 {
+	before := len(*m)
+	delete(*m, key)
+
+	switch left := len(*m); {
+	case left == 0:
 		*m = nil
+	case left < before && rand.N(left) == 0:
+		*m = maps.Collect(maps.All(*m))
 	}
 }
 

@@ -15,6 +15,33 @@ import (
 	"github.com/penstockio/penstock/broker/topic"
 )
 
+func TestMapsGiveTheirMemoryBack(t *testing.T) {
+	const count, largest = 100, 10_000
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	all, before := make([]map[int]int, count), heap()
+
+	for i := range all {
+		for key := range largest {
+			put(&all[i], key, key)
+		}
+		for key := range all[i] {
+			if key != 7 {
+				remove(&all[i], key)
+			}
+		}
+	}
+
+	const bytesOfOneLargest = 30 * largest // by chance, a map stays large once in thousands of times
+	if grown := heap() - before; grown > 10*bytesOfOneLargest || len(all[0]) != 1 || all[0][7] != 7 {
+		t.Errorf("%d maps like %v take %d bytes", count, all[0], grown)
+	}
+}
+
 func TestIdleGroupTakesLessThanAKibibyte(t *testing.T) {
 	const groups = 10_000
 	m := newMachine(t, nil)

@@ -2,6 +2,7 @@ package sharegroup
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -39,11 +40,8 @@ func (c *Coordinator) FirstNeeded(id string, t *topic.Topic) (map[int32]int64, e
 	defer g.unlock()
 
 	offsets := map[int32]int64{}
-	for number := range t.AllPartitions() {
-		p := g.partitions[PartitionID{t.ID, number}]
-		if p == nil {
-			continue
-		}
+	for _, p := range g.partitionsOf(t) {
+		number := p.id.Partition
 		offset, err := p.firstNeeded()
 		if err != nil {
 			return nil, fmt.Errorf("looking at what a share group needs of partition %d: %w", number, err)
@@ -54,13 +52,32 @@ func (c *Coordinator) FirstNeeded(id string, t *topic.Topic) (map[int32]int64, e
 	return offsets, nil
 }
 
+// partitionsOf returns the partitions that the group has of a topic. Either of the two can have a million.
+func (g *group) partitionsOf(t *topic.Topic) (found []*partition) {
+	if len(g.partitions) < int(t.AllPartitions()) {
+		for id, p := range g.partitions {
+			if id.Topic == t.ID {
+				found = append(found, p)
+			}
+		}
+		return found
+	}
+
+	for number := range t.AllPartitions() {
+		if p := g.partitions[PartitionID{t.ID, number}]; p != nil {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
 // Seed makes sure that groups read the partitions of a topic from first on, which are about to appear, from their
 // beginning. A group that has begun to read the topic does so anyway (see firstOffset). So those that have only
 // subscribed to it begin now, in partition 0.
-func (c *Coordinator) Seed(t *topic.Topic, first int32, mode topic.Mode) (err error) {
+func (c *Coordinator) Seed(ctx context.Context, t *topic.Topic, first int32, mode topic.Mode) (err error) {
 	var last *store.PendingAppend
 	c.eachGroup(func(g *group) {
-		if err != nil || g.hasBegun(t.ID) || !g.hasSubscriber(t.Name) {
+		if err = cmp.Or(err, ctx.Err()); err != nil || g.hasBegun(t.ID) || !g.hasSubscriber(t.Name) {
 			return
 		}
 		var pending *store.PendingAppend

@@ -103,7 +103,7 @@ func parseGroups(list string) []string {
 		}
 	}
 	slices.Sort(groups)
-	return slices.Compact(groups)
+	return slices.Clone(slices.Compact(groups)) // without the room of the duplicates
 }
 
 // maxTransitGroups bounds the work for each partition of a transit topic.
