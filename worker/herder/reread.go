@@ -32,6 +32,16 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 		warnings = append(warnings, "the source begins anew. Rows that were deleted after its old offset get no event, and "+
 			"stay in the sinks' targets until those are rebuilt.")
 	}
+	isMoved := func(c offsets.Change) bool { return c.New != "" && c.New != c.Old }
+	if isChangeSource(config) && slices.ContainsFunc(changes, isMoved) {
+		warnings = append(warnings, "if the new offset is ahead of the old one, the changes between them are never sent. The "+
+			"sinks' targets then have old rows until their tables are loaded again, and deleted rows until they are rebuilt.")
+	}
+	if policy.Is(config["delivery.guarantee"], "exactly_once") {
+		return append(warnings, fmt.Sprintf("with delivery.guarantee=exactly_once the sink goes by the offsets in its database, "+
+			"so this neither writes a record again nor skips one. For that, also run DELETE FROM %s WHERE connector = '%s' "+
+			"there while the sink is stopped, and then move its offsets.", cmp.Or(config["offsets.table.name"], "penstock_offsets"), sink))
+	}
 	if isIncomplete {
 		warnings = append(warnings, "the first offset of a topic is above 0, so records were removed from it, as by "+
 			"retention. An index or a table that is rebuilt from it may lack rows. To get all rows, load the source's table "+
