@@ -45,8 +45,8 @@ func (t *task) hasRunBefore(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 
-	for range t.host.ReadTopic(ctx, t.settings.Prefix, false) {
-		return ctx.Err() == nil, nil // a topic that can't be read counts as one with records
+	for _, err := range t.host.ReadTopic(ctx, t.settings.Prefix, false) {
+		return ctx.Err() == nil, err // a topic that can't be read counts as one with records
 	}
 	return false, nil
 }

@@ -17,7 +17,7 @@ var sqliteAffinities = []struct {
 	{regexp.MustCompile(`int`), int64Kind},
 	{regexp.MustCompile(`char|clob|text`), textKind},
 	{regexp.MustCompile(`blob`), bytesKind},
-	{regexp.MustCompile(`real|floa|doub`), float64Kind},
+	{regexp.MustCompile(`real|floa|doub`), float64Kind}, //nolint:misspell // these are SQLite's letters
 	{regexp.MustCompile(`dec|num|money`), decimalKind},
 }
 

@@ -110,3 +110,11 @@ func idleKeys(c Config, d sqldb.Dialect) []idlekeys.Condition {
 		idlekeys.When(d == sqldb.SQLite || d == sqldb.Oracle, inDialect, "transaction.isolation.mode"),
 	}
 }
+
+// waitForLateRows returns the key with which the mode waits for a fixed time, and whether that is set.
+func (c Config) waitForLateRows() (key string, isSet bool) {
+	if c.usesTime() {
+		return "timestamp.delay.interval.ms", c.Delay > 0
+	}
+	return "incrementing.gap.wait.ms", c.GapWait > 0
+}

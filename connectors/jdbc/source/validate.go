@@ -145,14 +145,6 @@ func warnOfCopiedTable(ctx context.Context, s *session, cfg Config, table sqldb.
 	return &connectapi.ConfigWarning{Key: "mode", Text: text}
 }
 
-// waitForLateRows returns the key with which the mode waits for a fixed time, and whether that is set.
-func (cfg Config) waitForLateRows() (key string, isSet bool) {
-	if cfg.usesTime() {
-		return "timestamp.delay.interval.ms", cfg.Delay > 0
-	}
-	return "incrementing.gap.wait.ms", cfg.GapWait > 0
-}
-
 // warnOfUnorderedIDs warns if a new row of a table can get an id that is not above all earlier ones.
 func warnOfUnorderedIDs(ctx context.Context, s *session, cfg Config, table sqldb.TableName, p *plan) error {
 	switch {
