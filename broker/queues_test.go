@@ -356,9 +356,11 @@ func TestNamedGroupBeginsAtTheStartOfATransitTopic(t *testing.T) {
 	tt := startTransitTest(t, "first")
 	tt.commit("first", 4)
 	tt.expectStart("the first group has committed", 4)
-	mustAlterTopic(t, tt.broker, txnTestTopic, topic.TransitGroups, "first,second")
+	tt.commit("behind", 2)
+	tt.commit("connect-behind", 2)
+	mustAlterTopic(t, tt.broker, txnTestTopic, topic.TransitGroups, "first,second,behind,connect-behind")
 
-	for group, want := range map[string]int64{"second": 4, "other": -1} {
+	for group, want := range map[string]int64{"second": 4, "other": -1, "behind": 4, "connect-behind": 2} {
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: txnTestTopic, Partitions: []int32{0}}}
 		resp, err := req.RequestWith(t.Context(), newClient(t, tt.broker))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -243,8 +244,11 @@ func (s *Server) committedTopicOffsets(
 			if committed, ok := s.groups.FetchOffset(groupID, t.ID, partition); ok {
 				p.Offset, p.LeaderEpoch, p.Metadata = committed.Offset, committed.LeaderEpoch, &committed.Metadata
 				metadataBytes += int64(len(committed.Metadata))
-			} else {
-				p.Offset = s.transitStart(groupID, t, partition)
+			}
+			// A sink goes to the start by itself, and has to see that it has missed records.
+			isOfSink := p.Offset >= 0 && strings.HasPrefix(groupID, sinkGroupPrefix)
+			if start := s.transitStart(groupID, t, partition); p.Offset < start && !isOfSink {
+				p.Offset, p.LeaderEpoch = start, -1
 			}
 		}
 		respTopic.Partitions = append(respTopic.Partitions, p)
@@ -253,6 +257,9 @@ func (s *Server) committedTopicOffsets(
 	// Only the metadata needs memory here: it is copied when the response is encoded.
 	return respTopic, r.reserveResponse(metadataBytes)
 }
+
+// sinkGroupPrefix begins the names of the groups of sinks, here and in Kafka Connect.
+const sinkGroupPrefix = "connect-"
 
 // transitStart returns where a partition begins if it keeps its records for a group, and else -1. A group that began at
 // "latest" there would have them all deleted with its first commit.
