@@ -48,6 +48,7 @@ func Repair(ctx context.Context, dataDir string, log *slog.Logger) (r Repaired, 
 		if len(r.Topics) > 0 {
 			r.TopicNotes, restoreErr = b.topics.Restore(ctx, r.Topics)
 		}
+		restoreErr = errors.Join(restoreErr, b.topics.OpenMissingQueues())
 		for _, t := range b.topics.All() {
 			for partition := range t.AllPartitions() {
 				if q, ok := t.QueueEvenIfClosed(partition); ok {

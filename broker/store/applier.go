@@ -182,6 +182,13 @@ func (a *applier) applyFrame(f commitlog.Frame) error {
 func (a *applier) applyRecordBatch(f commitlog.Frame) error {
 	q, b := queue.ID(f.Queue), batch.Batch(f.Payload)
 	c := a.change(q)
+	if c == nil && f.Position < a.store.dir.Meta.AcceptedLossEnd {
+		// No batch follows a drop, so a repair has taken out the record that opened the queue. Its topic sets the policy.
+		if err := a.openQueue(q, Policy{RetentionMs: -1, RetentionBytes: -1}); err != nil {
+			return err
+		}
+		c = a.change(q)
+	}
 	if c == nil {
 		return nil // the queue was dropped
 	}

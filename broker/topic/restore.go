@@ -34,11 +34,10 @@ func (r *Registry) Restore(ctx context.Context, payloads [][]byte) (notes []stri
 		if t != nil && bytes.Equal(t.encode(), rec.encode()) {
 			continue
 		}
-		note, err := r.restore(rec, t)
-		if err != nil {
+		if err := r.restore(rec, t); err != nil {
 			return notes, fmt.Errorf("restoring topic %q: %w", name, err)
 		}
-		notes = append(notes, note)
+		notes = append(notes, fmt.Sprintf("topic %s had lost a change, which was restored from the old index", name))
 	}
 
 	for _, t := range r.All() {
@@ -50,7 +49,7 @@ func (r *Registry) Restore(ctx context.Context, payloads [][]byte) (notes []stri
 }
 
 // restore writes the record of a topic again. current is the topic of that name, or nil.
-func (r *Registry) restore(rec *Record, current *Topic) (note string, err error) {
+func (r *Registry) restore(rec *Record, current *Topic) error {
 	var entries []store.Entry
 	if current != nil && current.ID != rec.ID { // its deletion is lost as well
 		deleted := current.Record
@@ -58,19 +57,22 @@ func (r *Registry) restore(rec *Record, current *Topic) (note string, err error)
 		entries = append(entries, recordEntry(&deleted))
 	}
 
-	restored := &Topic{Record: *rec, Config: r.defaults.resolve(rec.Settings)}
-	missing := slices.DeleteFunc(rec.queues(), r.hasQueue)
-	entries = store.AppendOpenEntries(entries, restored.Config.policy(), missing...)
-	for part := range slices.Chunk(append(entries, recordEntry(rec)), maxEntriesPerAppend) {
-		if err := r.appendAndWait(part); err != nil {
-			return "", err
+	if err := r.appendAndWait(append(entries, recordEntry(rec))); err != nil {
+		return err
+	}
+	r.publish(&Topic{Record: *rec, Config: r.defaults.resolve(rec.Settings)})
+	return nil
+}
+
+// OpenMissingQueues opens the empty queues whose first records a repair has taken out. The store opens the others itself.
+func (r *Registry) OpenMissingQueues() error {
+	for _, t := range r.All() {
+		missing := slices.DeleteFunc(t.queues(), r.hasQueue)
+		for part := range slices.Chunk(store.AppendOpenEntries(nil, t.Config.policy(), missing...), maxEntriesPerAppend) {
+			if err := r.appendAndWait(part); err != nil {
+				return fmt.Errorf("opening the queues of topic %q: %w", t.Name, err)
+			}
 		}
 	}
-	r.publish(restored)
-
-	note = fmt.Sprintf("topic %s had lost a change, which was restored from the old index", rec.Name)
-	if len(missing) > 0 {
-		note += fmt.Sprintf(". The records of %d of its partitions are lost", len(missing))
-	}
-	return note, nil
+	return nil
 }

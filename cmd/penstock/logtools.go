@@ -250,7 +250,8 @@ func repairLog(ctx context.Context, out io.Writer, log *slog.Logger, dataDir str
 		fmt.Fprintln(out, note)
 	}
 	if len(result.Log)+len(result.Filled) > 0 {
-		fmt.Fprintln(out, "if a change of a group was taken out, the group has its earlier offsets or settings again")
+		fmt.Fprintln(out, "if a change of a group was taken out, the group has its earlier offsets or settings again. "+
+			"One that then has no offset begins as a new one, perhaps at the end: check with penstock group describe")
 		if !result.KnowsAllTopics {
 			fmt.Fprintln(out, "warning: a change of a topic may be lost, too. Earlier settings can delete records, "+
 				"so check all topics with penstock log topics before you start the broker")

@@ -212,6 +212,58 @@ func TestARepairRestoresTheChangesOfTopics(t *testing.T) {
 	}
 }
 
+func TestARepairLosesOnlyTheRecordsThatItNames(t *testing.T) {
+	origin := t.TempDir()
+	err := withBroker(t, origin, func(client *kgo.Client) {
+		for _, value := range []string{"thing 0", "thing 1"} {
+			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "things", Value: []byte(value)}).FirstErr(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	segment := filepath.Join("log", fmt.Sprintf("%020d.log", 0))
+	content, readErr := os.ReadFile(filepath.Join(origin, segment))
+	if err != nil || readErr != nil {
+		t.Fatal(err, readErr)
+	}
+
+	// The frame that opens the queue is the last one before that of the topic, and no frame is shorter than the step.
+	topicRecord := bytes.Index(content, []byte("things"))
+	places := []int{bytes.Index(content, []byte("thing 0"))}
+	for back := 40; back <= 160; back += 40 {
+		places = append(places, topicRecord-back)
+	}
+	for _, place := range places {
+		dataDir := t.TempDir()
+		if err := os.CopyFS(dataDir, os.DirFS(origin)); err != nil {
+			t.Fatal(err)
+		}
+		content[place] ^= 0xff
+		if err := os.WriteFile(filepath.Join(dataDir, segment), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		content[place] ^= 0xff
+
+		output, err := runCommand("log", "--data-dir", dataDir, "repair", "--yes")
+
+		want := []string{"0 thing 0", "1 thing 1"}
+		if place == places[0] {
+			want = want[1:]
+		}
+		if err != nil || strings.Contains(output, "lost: offsets 0 to 0 of things-0") != (len(want) == 1) {
+			t.Fatalf("repairing byte %d: %v\n%s", place, err, output)
+		}
+		err = withBroker(t, dataDir, func(client *kgo.Client) {
+			if got := consume(t, client, len(want)); !slices.Equal(got, want) {
+				t.Errorf("after the repair of byte %d there are %q", place, got)
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // consume returns the offsets and values of the next n records.
 func consume(t *testing.T, client *kgo.Client, n int) []string {
 	t.Helper()

@@ -71,8 +71,9 @@ func Repair(ctx context.Context, path string, o datadir.Options, logger *slog.Lo
 		return r, err
 	}
 
-	if err := r.findTopics(ctx, dir); err != nil {
-		logger.Warn("the index can't tell what the topics were like", "error", err)
+	if err := r.askOldIndex(ctx, dir); err != nil {
+		logger.Warn("the index can't tell what the topics were like, nor whether partitions have lost their first records",
+			"error", err)
 	}
 
 	// The new history comes first: an index of the old one is not used any more, whatever happens to its files.

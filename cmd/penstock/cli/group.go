@@ -205,7 +205,8 @@ func (s *session) resetGroupCommand() *cobra.Command {
 		moves, t := describeMoves(group, offsets)
 		if group.isShared() {
 			t.footer = "\nThe group will get every message from NEW on, done or not. " +
-				"Below it, only dead letters stay, and messages whose delay has not ended.\n"
+				"Below it, only dead letters stay, and delayed messages that the group has already seen. " +
+				"Unread messages there are skipped, even those for a later time.\n"
 		}
 		if !*isDryRun {
 			if !s.isConfirmed {
