@@ -87,6 +87,7 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 			return nil, blame(fmt.Errorf("two fields belong into column %s of table %s; rename one",
 				c.Name, target.name))
 		}
+		t.warnOfRepeatedHour(target, f, c)
 		columns, l.encoders = append(columns, c), append(l.encoders, newEncoder(t.db, f, c))
 	}
 	if len(columns) == 0 {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -49,10 +50,10 @@ SELECT EXISTS (SELECT 1 FROM information_schema.triggers
 	WHERE event_object_schema = COALESCE(NULLIF(?, ''), DATABASE()) AND event_object_table = ?
 		AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' AND LOCATE(?, action_statement) > 0)`
 
-// silentLossesInPostgreSQL asks whether a table is unlogged, and whether it hides rows from the user.
+// silentLossesInPostgreSQL asks whether a table or one of its partitions is unlogged, and whether it hides rows from the user.
 const silentLossesInPostgreSQL = `
-SELECT COALESCE(bool_or(relpersistence = 'u'), false), COALESCE(bool_or(row_security_active(oid)), false)
-FROM pg_class WHERE oid = to_regclass($1)`
+SELECT COALESCE(bool_or(relpersistence = 'u'), false), COALESCE(row_security_active(to_regclass($1)), false)
+FROM pg_class WHERE oid = to_regclass($1) OR oid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))`
 
 // warnOfSilentLosses warns if a table of PostgreSQL can lose changes without an error.
 func (t *task) warnOfSilentLosses(ctx context.Context, target *table) error {
@@ -71,6 +72,16 @@ func (t *task) warnOfSilentLosses(ctx context.Context, target *table) error {
 			"without an error. Give the user BYPASSRLS, or policies for all rows", target.name)
 	}
 	return nil
+}
+
+// warnOfRepeatedHour warns if two instants can become the same key when the clocks go back.
+func (t *task) warnOfRepeatedHour(target *table, f field, c *column) {
+	isInstant := f.kind == instantKind || f.kind == zonedTimestampKind
+	_, nextChange := time.Now().In(t.db.Zone).ZoneBounds()
+	if f.isKey && isInstant && c.kind == localTimestampKind && !nextChange.IsZero() {
+		t.status.warn("key column %s of table %s has no time zone. When the clocks of db.timezone go back, two instants get the "+
+			"same key there, and one row replaces the other. Give the column a zone, or set db.timezone=UTC", c.Name, target.name)
+	}
 }
 
 // describeLosses finds out how the columns of a table change values, where their types alone don't tell.
@@ -99,7 +110,10 @@ func (e *encoder) losesSpaces(cell []byte) bool {
 		return false
 	}
 	if limit, ok := mySQLTextBytes[c.Type]; ok && e.dialect.IsMySQL() {
-		return utf8.RuneCount(cell) > limit // it has at least so many bytes in any character set
+		return len(cell) > limit // in bytes of UTF-8, as nearly all such columns count
+	}
+	if c.Type == "char" && e.dialect.IsMySQL() { // which keeps no blanks at the end anyway
+		return c.Size >= 0 && utf8.RuneCount(bytes.TrimRight(cell, " ")) > c.Size
 	}
 	return c.Size >= 0 && (c.Type == "varchar" || c.Type == "character varying") && utf8.RuneCount(cell) > c.Size
 }

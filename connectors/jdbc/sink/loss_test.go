@@ -48,6 +48,8 @@ func TestValueThatLosesSomethingFailsOrWarns(t *testing.T) {
 		{onServers, "VARCHAR(2)", row(1, "ab "), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ab\r\n"), fails, ""},
 		{"MySQL MariaDB", "TINYTEXT", row(1, strings.Repeat("a", 255)+" "), fails, ""},
+		{"MySQL MariaDB", "CHAR(2)", row(1, "ab\n"), fails, ""},
+		{everywhere, "INTEGER", row(1, "+-5"), fails, ""},
 		{onServers, "VARCHAR(2)", row(1, "ü "), fits, "ü "},
 		{everywhere, "TIMESTAMP NOT NULL", row(1, nil), fails, ""},
 		{everywhere, "TIMESTAMP NULL", row(1, nil), fits, "NULL"},
@@ -302,4 +304,18 @@ func TestTriggerMayReplaceANull(t *testing.T) {
 
 		db.expect(allRows, "1,2024-01-02 00:00:00")
 	}, sqldb.MySQL, sqldb.MariaDB)
+}
+
+func TestAKeyWithoutAZoneWarnsOfTheRepeatedHour(t *testing.T) {
+	t.Parallel()
+	for zone, want := range map[string]bool{"Europe/Berlin": true, "UTC": false, "Asia/Tokyo": false} {
+		db := newDatabase(t, sqldb.SQLite)
+		r := db.start("auto.create=true pk.mode=record_value pk.fields=v db.timezone=" + zone)
+
+		r.write(rowWith(timestamp, midnight))
+
+		if strings.Contains(r.activity, "two instants get the same key") != want {
+			t.Errorf("in %s the status is %q", zone, r.activity)
+		}
+	}
 }

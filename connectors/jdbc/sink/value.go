@@ -193,7 +193,10 @@ func (e *encoder) appendValue(dst []byte, v connectapi.Value) ([]byte, error) {
 // wholeNumber returns a number without the zeros after its point. MySQL would round any other.
 func wholeNumber(cell []byte) ([]byte, error) {
 	whole, fraction, _ := bytes.Cut(cell, []byte("."))
-	digits := bytes.TrimLeft(whole, "+-")
+	digits := whole
+	if len(whole) > 0 && (whole[0] == '+' || whole[0] == '-') {
+		digits = whole[1:]
+	}
 	if len(digits) == 0 || len(bytes.Trim(digits, "0123456789")) > 0 || len(bytes.Trim(fraction, "0")) > 0 {
 		return nil, errNoInteger
 	}

@@ -83,6 +83,8 @@ func kindOf(d sqldb.Dialect, c sqldb.Column) kind {
 	switch {
 	case d == sqldb.SQLite && strings.Contains(c.Type, "int"): // whatever the type says, it has 64 bits
 		return integer64
+	case d == sqldb.SQLite && c.Type == "bytea":
+		return binary
 	case d == sqldb.PostgreSQL && c.Type == "bit" && c.Size == 1:
 		return boolean
 	}

@@ -170,6 +170,24 @@ func TestValidateWarnsOfTablesWhoseWritersAreUnknown(t *testing.T) {
 	})
 }
 
+func TestValidateWarnsOfKeysThatLoseDigits(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.PostgreSQL, sqldb.MariaDB}, func(t *testing.T, db *database) {
+		db.exec("CREATE TABLE events (fine timestamp(6) NULL, coarse timestamp(3) NULL, clock time(6))")
+
+		for settings, want := range map[string]bool{
+			"key.columns=fine":   true,
+			"key.columns=clock":  true,
+			"key.columns=coarse": false,
+			"key.columns=fine;timestamp.granularity=micros_long": false,
+		} {
+			got := db.findings(append(strings.Split(settings, ";"), "mode=bulk")...)
+			if strings.Contains(got, "get the same key") != want {
+				t.Errorf("%s: got %q", settings, got)
+			}
+		}
+	})
+}
+
 func TestListsSelectTables(t *testing.T) {
 	for _, c := range []struct{ url, tables, settings, want string }{
 		{"postgresql", "public.a public.b x.c", "", "public.a public.b x.c"},

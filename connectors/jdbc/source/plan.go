@@ -19,6 +19,7 @@ type plan struct {
 	madeAt   time.Time
 	table    *sqldb.Table   // nil for a query
 	columns  []sqldb.Column // as results have them; nil for a query in bulk mode
+	layout   *layout        // of these columns
 	idColumn *sqldb.Column  // nil if the mode has none
 	zone     *time.Location // in which the timestamp columns are read
 
@@ -59,7 +60,8 @@ func makePlan(ctx context.Context, s *session, cfg Config, name sqldb.TableName)
 	if cfg.usesID() {
 		idErr = p.findID(cfg, s.db, name)
 	}
-	_, layoutErr := newLayout(cfg, s.db, name.Table, p.table, p.columns)
+	var layoutErr error
+	p.layout, layoutErr = newLayout(cfg, s.db, name.Table, p.table, p.columns)
 	return p, errors.Join(timeErr, idErr, layoutErr)
 }
 

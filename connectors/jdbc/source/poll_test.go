@@ -158,6 +158,32 @@ func TestUnsuitableValuesOfSQLiteAreNamed(t *testing.T) {
 	})
 }
 
+func TestATableThatComesLaterKeepsItsFirstRows(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.SQLite}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, time.Now().UTC().Add(-time.Hour).Format(time.DateTime))
+		db.insert(2, 2, time.Now().UTC().Add(-30*time.Second).Format(time.DateTime))
+		committed := offsets{partitionOf("other"): connectapi.NewOffset(millisField, time.Now().UnixMilli())}
+
+		db.start(committed, "mode=timestamp", "timestamp.initial=-1").expect(2)
+	})
+}
+
+func TestADateWithoutADayDoesNotMoveThePositionBack(t *testing.T) {
+	onEach(t, []sqldb.Dialect{sqldb.MariaDB}, func(t *testing.T, db *database) {
+		db.createEvents()
+		db.insert(1, 1, "2020-01-01 00:00:00")
+		db.exec("SET STATEMENT sql_mode = '' FOR INSERT INTO events (id, changed) VALUES (2, '2024-06-00')")
+
+		r := db.start(nil, "mode=timestamp")
+		r.await(3)
+
+		if ids := r.ids(); slices.Contains(ids[1:], 1) {
+			t.Errorf("the rows are %v", ids)
+		}
+	})
+}
+
 func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
 	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {

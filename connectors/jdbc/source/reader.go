@@ -255,6 +255,13 @@ func (c *cursor) next(row [][]byte) (err error) {
 			return connectapi.DataError(err)
 		}
 	}
+	previous := c.at
+	if c.isHolding {
+		previous = c.heldAt
+	}
+	if at.hasTime && at.wall.Equal(earliestTime) && previous.wall.After(earliestTime) {
+		at = previous // a date such as 2024-06-00 has no position of its own
+	}
 	if isRepeated := c.at.hasID && at.wall.Equal(c.at.wall) && at.id <= c.at.id; isRepeated && c.db.Dialect == sqldb.SQLite {
 		return connectapi.DataError(fmt.Errorf("column %s has the id %d as a text, which SQLite puts after all numbers, "+
 			"so its row would be read at each poll; store integers there", c.plan.idColumn.Name, at.id))

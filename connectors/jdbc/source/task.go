@@ -101,6 +101,9 @@ func (t *task) newReader(name sqldb.TableName, committed map[connectapi.Partitio
 		if t.cfg.usesTime() && t.cfg.InitialTime != 0 && t.cfg.InitialTime != -1 {
 			r.at.hasTime, r.at.wall = true, time.UnixMilli(t.cfg.InitialTime).UTC()
 		}
+		if t.cfg.usesTime() && t.cfg.InitialTime == -1 {
+			r.at.wall, r.at.hasTime = startOfLateTable(committed, t.cfg.TableInterval)
+		}
 	}
 	return r, nil
 }
@@ -267,4 +270,25 @@ func (t *task) Close(context.Context) error {
 		t.stopPoll()
 	}
 	return t.db.Close()
+}
+
+// startOfLateTable returns what "now" is for a table that appears while others are read already. It may have got rows since
+// the connector last looked for tables, which is at most an interval before the newest offset. It returns false if there is
+// no offset.
+func startOfLateTable(committed map[connectapi.Partition]connectapi.Offset, interval time.Duration) (time.Time, bool) {
+	const restartOfTasks = time.Minute
+
+	var newest time.Time
+	for _, offset := range committed {
+		if millis, err := offset.Int64(millisField); err == nil && time.UnixMilli(millis).After(newest) {
+			newest = time.UnixMilli(millis)
+		}
+	}
+	if newest.IsZero() {
+		return newest, false
+	}
+	if now := time.Now(); now.Before(newest) {
+		newest = now
+	}
+	return newest.Add(-interval - restartOfTasks).UTC(), true
 }

@@ -195,6 +195,9 @@ func temporalEncoder(cfg Config, db *sqldb.DB, k kind) encoder {
 	isLegacy := cfg.Calendar == "LEGACY" && schema.Name() != "" // no reader expects Julian dates in plain numbers and strings
 
 	return encoder{schema, func(dst, text []byte) ([]byte, error) {
+		if k == year && len(text) == len("24") {
+			return nil, unfit(text, "a year of four digits")
+		}
 		if k == year {
 			text = firstDayOf(text)
 		}

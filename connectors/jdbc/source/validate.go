@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -80,7 +81,10 @@ func checkKeys(cfg Config) error {
 // checkData checks the query, or the tables.
 func checkData(ctx context.Context, s *session, cfg Config) error {
 	if cfg.query() != "" {
-		_, err := makePlan(ctx, s, cfg, sqldb.TableName{})
+		p, err := makePlan(ctx, s, cfg, sqldb.TableName{})
+		if err == nil {
+			return warnOfInexactKey(p, "the query")
+		}
 		return errors.Join(problemsOf(hideQuery(cfg, err), cfg.queryKey(), "the query")...)
 	}
 
@@ -103,7 +107,7 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 		problems = append(problems, problemsOf(err, "table.whitelist", "table "+table.String())...)
 		if err == nil && len(warnings) < maxProblems {
 			warning := errors.Join(warnOfUnorderedIDs(ctx, s, cfg, table, p), warnOfRowSecurity(ctx, s, table),
-				warnOfCopiedTable(ctx, s, cfg, table))
+				warnOfCopiedTable(ctx, s, cfg, table), warnOfInexactKey(p, "table "+table.String()))
 			if warning != nil {
 				warnings = append(warnings, warning)
 			}
@@ -111,6 +115,45 @@ func checkData(ctx context.Context, s *session, cfg Config) error {
 	}
 	warnings = append(warnings, warnOfMissingTables(cfg, s.db, all, tables))
 	return errors.Join(append(problems, warnings...)...)
+}
+
+// warnOfInexactKey warns if different rows can get the same key, because a field has fewer digits than its column.
+func warnOfInexactKey(p *plan, subject string) error {
+	if p.layout == nil {
+		return nil
+	}
+
+	for _, i := range p.layout.keyFields {
+		c, schema := described(p.columns[i], p.table, p.dialect), p.layout.fields[i].schema
+		var advice string
+		switch k := kindOf(p.dialect, c); {
+		case schema.Name() == connectapi.TimestampName && mayHaveMicroseconds(p.dialect, c):
+			advice = "set timestamp.granularity=micros_iso_datetime_string"
+		case schema.Name() == connectapi.TimeName && mayHaveMicroseconds(p.dialect, c):
+			advice = "select it as text in a query"
+		case schema.Type() == connectapi.TypeFloat64 && k == numeric && c.Size > float64Digits:
+			advice = "set numeric.mapping=none"
+		default:
+			continue
+		}
+		text := fmt.Sprintf("the field for key column %s of %s has fewer digits than the column. Rows that differ only in these "+
+			"get the same key, so upserts and compaction keep one of them. Unless there are none, %s", c.Name, subject, advice)
+		return &connectapi.ConfigWarning{Key: "key.columns", Text: text}
+	}
+	return nil
+}
+
+// float64Digits is the number of digits that a float64 always keeps.
+const float64Digits = 15
+
+var declaredDigits = regexp.MustCompile(`\((\d)\)`)
+
+func mayHaveMicroseconds(d sqldb.Dialect, c sqldb.Column) bool {
+	if digits := declaredDigits.FindStringSubmatch(c.Declaration); digits != nil {
+		return digits[1] > "3"
+	}
+	hasWholeSeconds := d.IsMySQL() && c.Declaration != ""
+	return !hasWholeSeconds && d != sqldb.SQLite
 }
 
 // warnOfRowSecurity warns if PostgreSQL may hide rows of a table from the connector's user.
