@@ -215,6 +215,21 @@ func TestTransitReportsNoLossOfTransactionMarkersAfterARestart(t *testing.T) {
 	tt.expectCount("penstock_broker_transit_missed_records_total", 0)
 }
 
+func TestGrowthLooksUpNoTimeForAShareGroup(t *testing.T) {
+	b := startBroker(t, t.TempDir(), nil)
+	createTopic(t, b, "jobs", 1)
+	if err := dial(t, b).alterGroup("workers", "share.auto.offset.reset=by_duration:PT1H"); err != nil {
+		t.Fatal(err)
+	}
+	newShareMember(t, b.Addr(), "workers", "a", "jobs").join()
+
+	err := growTopic(t, b, "jobs", 2)
+
+	if positions := b.shareGroups.Positions("workers"); err != nil || len(positions) > 0 {
+		t.Errorf("the group is at %+v (%v)", positions, err)
+	}
+}
+
 func TestClosingEmptyPartitionsAsksNoGroup(t *testing.T) {
 	const groups, partitions = 3, 100
 	b := startBroker(t, t.TempDir(), nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/penstockio/penstock/broker/lograte"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/broker/topic"
@@ -27,6 +28,8 @@ type Transit struct {
 	topics *topic.Registry
 	groups Groups
 	log    *slog.Logger
+
+	missedLog lograte.Limiter
 
 	deletedRecords prometheus.Counter
 	missedRecords  prometheus.Counter
@@ -196,7 +199,7 @@ func (t *Transit) reportMissed(tp *topic.Topic, r reader, bounds []store.Bounds)
 	}
 
 	t.missedRecords.Add(float64(missed))
-	t.log.Error("records of a transit topic were deleted before a group had passed them; "+
+	t.missedLog.Log(t.log, slog.LevelError, "records of a transit topic were deleted before a group had passed them; "+
 		"look after the group, or raise retention.ms and retention.bytes of the topic",
 		"topic", tp.Name, "group", r.group, "records", missed)
 }

@@ -362,3 +362,19 @@ func TestLongNameCountsForEachOffset(t *testing.T) {
 		}
 	}
 }
+
+func TestSeedsCountForTheShareOfTheirOwner(t *testing.T) {
+	cfg := testConfig()
+	cfg.MaxMemory = 1 << 20
+	c, _ := open(t, t.TempDir(), cfg)
+	for _, id := range []string{"a", "b"} {
+		commit(t, c, CommitRequest{User: "mallory", Group: id, Generation: -1, Offsets: []PartitionOffset{offsetOf(1, 0)}})
+	}
+	grown := &topic.Topic{Record: topic.Record{ID: topic.ID{1}}}
+
+	err := c.SeedOffsets(grown, 1, make([]int64, cfg.MaxMemory/3/offsetCost), topic.ValidateOnly)
+
+	if err == nil || !strings.Contains(err.Error(), "more than half") {
+		t.Errorf("with a third of the memory for each group, the error is %v", err)
+	}
+}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -88,6 +89,7 @@ func (c *Coordinator) CommittedOffsets(groupID string, t topic.ID) map[int32]int
 func (c *Coordinator) SeedOffsets(t *topic.Topic, first int32, starts []int64, mode topic.Mode) error {
 	readers := c.Readers(t)
 	var addedBytes int64
+	bytesByOwner := map[string]int64{}
 	for _, id := range readers {
 		g := c.lockGroup(id)
 		if g == nil {
@@ -96,7 +98,8 @@ func (c *Coordinator) SeedOffsets(t *topic.Topic, first int32, starts []int64, m
 		count := len(g.missingOffsets(t.ID, first, starts))
 		bytes := int64(count) * (offsetCost + nameCost(id))
 		addedBytes += bytes
-		err := g.checkSeeds(count, bytes, addedBytes)
+		bytesByOwner[g.owner] += bytes
+		err := g.checkSeeds(count, bytesByOwner[g.owner], addedBytes)
 		g.mu.Unlock()
 		if err != nil {
 			return err
@@ -107,6 +110,16 @@ func (c *Coordinator) SeedOffsets(t *topic.Topic, first int32, starts []int64, m
 	}
 
 	var waits []func() error
+	var failure error
+	awaitAll := func() { // also after an error, since they make the offsets visible
+		for _, wait := range waits {
+			failure = cmp.Or(failure, wait())
+		}
+		waits = nil
+	}
+
+	const maxUnfinished = 50_000 // offsets; an append takes several times the memory that they keep
+	unfinished := 0
 	for _, id := range readers {
 		g := c.lockGroup(id)
 		if g == nil {
@@ -114,22 +127,22 @@ func (c *Coordinator) SeedOffsets(t *topic.Topic, first int32, starts []int64, m
 		}
 		for offsets := range slices.Chunk(g.missingOffsets(t.ID, first, starts), maxSeedsPerRecord) {
 			waits = append(waits, g.appendCommit(offsets))
+			unfinished += len(offsets)
 		}
 		g.mu.Unlock()
-	}
 
-	var failure error
-	for _, wait := range waits { // all of them, since they make the offsets visible
-		if err := wait(); failure == nil {
-			failure = err
+		if unfinished > maxUnfinished {
+			awaitAll()
+			unfinished = 0
 		}
 	}
+	awaitAll()
 	return failure
 }
 
-// checkSeeds returns an error if the group has no room for more offsets, which take so many bytes. bytesOfAll includes
-// the offsets for the groups that were checked before.
-func (g *group) checkSeeds(count int, bytes, bytesOfAll int64) error {
+// checkSeeds returns an error if the group has no room for more offsets. The bytes include the offsets for the groups that
+// were checked before: for those of the same owner, and for all.
+func (g *group) checkSeeds(count int, bytesOfOwner, bytesOfAll int64) error {
 	if count == 0 {
 		return nil
 	}
@@ -139,7 +152,7 @@ func (g *group) checkSeeds(count int, bytes, bytesOfAll int64) error {
 		return fmt.Errorf("%w: all groups take %d bytes and would take at least %d more, "+
 			"above seven eighths of group.memory.max.bytes=%d", ErrLimit, used, bytesOfAll, c.cfg.MaxMemory)
 	}
-	return errors.Join(g.checkOffsetCount(g.offsets.count()+count), g.checkMemory(bytes, kerr.InvalidCommitOffsetSize))
+	return errors.Join(g.checkOffsetCount(g.offsets.count()+count), g.checkMemory(bytesOfOwner, kerr.InvalidCommitOffsetSize))
 }
 
 // missingOffsets returns those of the offsets for which the group has none yet.

@@ -130,6 +130,9 @@ func (s *Server) acquire(r *request, req *kmsg.ShareFetchRequest, call *sharegro
 			MaxFirstBatch: turn.maxFirstBatch(&s.fetchBudget, reserved),
 		})
 		s.fetchBudget.adjust(reserved, copies*progress.Bytes)
+		if progress.Delaying != nil && progress.Bytes == 0 {
+			_ = progress.Delaying.Wait() // in the user's turn, so that more groups don't make more work; the next try meets an error
+		}
 		return progress
 	}
 

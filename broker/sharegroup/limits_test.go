@@ -370,3 +370,23 @@ func TestGroupForgetsADeletedTopic(t *testing.T) {
 		t.Errorf("the index has %d keys, want only that of the group", keys)
 	}
 }
+
+func TestAFetchThatOnlyFindsDelaysGetsTheAppendToWaitFor(t *testing.T) {
+	m := newMachine(t, nil)
+	m.create("g", nil)
+	m.produce(time.Hour)
+	call, err := m.Begin(&Request{
+		Group:      "g",
+		Member:     "a",
+		IsFetch:    true,
+		Partitions: []PartitionRequest{{ID: PartitionID{Topic: m.jobs.ID}}},
+		CheckTopic: func(*topic.Topic) error { return nil },
+	})
+	must(t, err)
+
+	first, second := call.Acquire(exactly(1)), call.Acquire(exactly(1))
+
+	if first.Delaying == nil || second.Delaying != nil {
+		t.Errorf("the tries have returned %+v and %+v", first, second)
+	}
+}

@@ -73,11 +73,12 @@ func (g *group) partitionsOf(t *topic.Topic) (found []*partition) {
 
 // Seed makes sure that groups read the partitions of a topic from first on, which are about to appear, from their
 // beginning. A group that has begun to read the topic does so anyway (see firstOffset). So those that have only
-// subscribed to it begin now, in partition 0.
+// subscribed to it begin now, in partition 0, unless their settings let them begin in the past anyway.
 func (c *Coordinator) Seed(ctx context.Context, t *topic.Topic, first int32, mode topic.Mode) (err error) {
 	var last *store.PendingAppend
 	c.eachGroup(func(g *group) {
-		if err = cmp.Or(err, ctx.Err()); err != nil || g.hasBegun(t.ID) || !g.hasSubscriber(t.Name) {
+		beginsInThePast := g.settings.startsAtEarliest || g.settings.startsAgo > 0
+		if err = cmp.Or(err, ctx.Err()); err != nil || beginsInThePast || g.hasBegun(t.ID) || !g.hasSubscriber(t.Name) {
 			return
 		}
 		var pending *store.PendingAppend

@@ -328,6 +328,10 @@ type Progress struct {
 
 	// Changed is closed when it is worth to call Acquire again. It is nil if the request should be answered now.
 	Changed <-chan struct{}
+
+	// Delaying is the last append that has changed references, or nil. The store does not slow such appends, so a caller
+	// that has got no message must wait for it before it calls Acquire again.
+	Delaying *store.PendingAppend
 }
 
 // Acquire acquires the messages that there are now for a fetch.
@@ -346,7 +350,11 @@ func (c *Call) Acquire(limits Limits) Progress {
 	count, changed := g.ready.watch()
 	for ; count > 0 && !allowed.isSpent() && c.failedFetches < maxRepeatedErrors; count-- {
 		if p := g.ready.take(); s.has(p.id) && !p.isHidden() {
+			earlier := p.referenceWrite
 			progress.Bytes += c.acquireFrom(p, allowed)
+			if p.referenceWrite != earlier && p.referenceWrite != nil {
+				progress.Delaying = p.referenceWrite
+			}
 		} else {
 			g.ready.putBack(p)
 		}
