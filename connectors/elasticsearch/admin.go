@@ -65,7 +65,7 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 			return connectionProblem(a.set, err)
 		}
 
-		next, reason := wait, fmt.Sprintf("Elasticsearch at %s cannot be reached: %v", a.set.hosts(), err)
+		next, reason := wait, fmt.Sprintf("Elasticsearch at %s, which cannot be reached: %v", a.set.hosts(), err)
 		if err == nil {
 			next = judgeStatus(status, errorOf(reply).Type)
 			reason = fmt.Sprintf("%s at %s: %s", doing, a.set.hosts(), a.set.redact(statusText(status, reply)))

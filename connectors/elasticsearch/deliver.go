@@ -218,7 +218,7 @@ func (l *lane) judgeLostRequest(err error) outcome {
 		return outcome{verdict: fatal, err: connectionProblem(l.t.set, err)}
 	}
 
-	reason := fmt.Sprintf("Elasticsearch at %s cannot be reached: %v", l.t.set.hosts(), err)
+	reason := fmt.Sprintf("Elasticsearch at %s, which cannot be reached: %v", l.t.set.hosts(), err)
 	return outcome{verdict: wait, reason: reason, hasTimedOut: errors.Is(err, errTimeout)}
 }
 

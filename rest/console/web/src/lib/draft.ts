@@ -111,7 +111,7 @@ export interface Source {
 export function sinkFor(source: Source, plugin: string): Config {
   const draft: Config = { name: `${source.name}-to-${plugin.replace(/-sink$|.*\./, '')}`, 'connector.class': plugin };
   for (const [key, value] of Object.entries(source.config)) {
-    if (/^(key|value)\.converter/.test(key) && !value.includes(hidden)) draft[key] = value;
+    if (/^(key|value)\.converter(?!\.auto\.register)/.test(key) && !value.includes(hidden)) draft[key] = value;
   }
 
   const { config } = source;

@@ -109,7 +109,8 @@ export function Editor(props: {
     // A change waits only for warnings at the keys that it touches. An error does not stop it here: a database may be away.
     if (!props.isNew && checked?.draft !== draft) {
       const { findings } = await check();
-      if (Object.keys(changesOf(props.first, draft)).some((key) => findings[key]?.warnings?.length))
+      const changed = Object.keys(changesOf(props.first, draft)).map((key) => findings[key]);
+      if (changed.some((finding) => finding?.warnings?.length) && !changed.some((finding) => finding?.errors.length))
         throw new Error(t('Nothing was saved yet. Read the warnings at the fields, and choose Save again.'));
     }
 
