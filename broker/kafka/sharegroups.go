@@ -47,12 +47,17 @@ func (s *Server) shareGroupHeartbeat(r *request) kmsg.Response {
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	resp.Version = req.Version
 
-	err := s.checkShareGroup(r, access.Read, req.GroupID)
+	// As in Kafka, missing rights are reported before the group's kind.
+	err := s.checkGroup(r, access.Read, req.GroupID)
 	for _, name := range req.SubscribedTopicNames {
 		if err == nil {
 			err = s.checkTopic(r, access.Describe, name)
 		}
 	}
+	if err == nil {
+		err = s.checkShareGroup(r, access.Read, req.GroupID)
+	}
+
 	var result sharegroup.HeartbeatResult
 	if err == nil {
 		client := describeClient(r.session)

@@ -120,7 +120,7 @@ var provocations = map[string]struct {
 	fires   []string
 }{
 	"bad records": {provokeBadRecords, []string{
-		"TaskFailed strict", "DeadLetters queue", "RecordsDropped lax", "DataMissingOrWrong lax",
+		"TaskFailed strict", "DeadLetters queue", "RecordsDropped lax", "DataMissingOrWrong lax", "DataMissingOrWrong queue",
 	}},
 	"a message that fails":   {provokeRejection, []string{"ShareGroupDeadLetters"}},
 	"a plugin that is gone":  {provokeMissingPlugin, []string{"ConnectorFailed out", "TaskFailed out", "WebhookFails"}},
