@@ -26,7 +26,7 @@ func Reindex(ctx context.Context, dataDir string, log *slog.Logger) error {
 	return rebuildIndex(ctx, dataDir, log, func(*Broker) {})
 }
 
-// Repaired says what Repair has done.
+// Repaired is the result of Repair.
 type Repaired struct {
 	repair.Result
 	Partitions map[queue.ID]string // the names of all partitions, for those that have lost records

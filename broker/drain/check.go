@@ -23,7 +23,7 @@ type Groups interface {
 }
 
 // Check returns an error if a group has yet to read a record in the readable partitions from first on. These must be
-// closed for writing. A compacted topic is a table, so its records are never done with.
+// closed for writing. The records of a compacted topic always count as needed, since readers take it as a table.
 //
 // A group passes only with a position in each partition that has records. So the work grows with what the groups have
 // stored, and not with their number times that of the partitions.
@@ -82,7 +82,8 @@ func (r reader) position(partition int32, bounds store.Bounds) (int64, bool) {
 	return position, exists && position <= bounds.HighWatermark
 }
 
-// checkGroup checks one group. It returns the partitions without those in which it has found only markers and aborted records.
+// checkGroup returns an error if a group has yet to read a record in the partitions. Otherwise it returns those that the next
+// group must be checked in: all but the ones that it has read from their start, and found to have no record.
 func checkGroup(ctx context.Context, s *store.Store, t *topic.Topic, partitions []int32, r reader) (filled []int32, err error) {
 	for _, partition := range partitions {
 		q, _ := t.Queue(partition)

@@ -130,8 +130,10 @@ func (s *Server) acquire(r *request, req *kmsg.ShareFetchRequest, call *sharegro
 			MaxFirstBatch: turn.maxFirstBatch(&s.fetchBudget, reserved),
 		})
 		s.fetchBudget.adjust(reserved, copies*progress.Bytes)
+
+		// Waiting within the user's turn keeps a user with many groups from writing faster than one with few.
 		if progress.Delaying != nil && progress.Bytes == 0 {
-			_ = progress.Delaying.Wait() // in the user's turn, so that more groups don't make more work; the next try meets an error
+			_ = progress.Delaying.Wait() // if the log has failed, the next try reports that
 		}
 		return progress
 	}

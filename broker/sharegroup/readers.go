@@ -52,7 +52,8 @@ func (c *Coordinator) FirstNeeded(id string, t *topic.Topic) (map[int32]int64, e
 	return offsets, nil
 }
 
-// partitionsOf returns the partitions that the group has of a topic. Either of the two can have a million.
+// partitionsOf returns the partitions that the group has of a topic. It walks those of the group or those of the topic,
+// whichever are fewer, since either can be a million.
 func (g *group) partitionsOf(t *topic.Topic) (found []*partition) {
 	if len(g.partitions) < int(t.AllPartitions()) {
 		for id, p := range g.partitions {

@@ -576,7 +576,8 @@ func (t *task) watchAnswer(lane int, doing string) (stop func()) {
 	reported := make(chan struct{})
 	timer := time.AfterFunc(t.slowAfter, func() {
 		defer close(reported)
-		t.waits(lane, fmt.Sprintf("Elasticsearch at %s, which has not answered for more than %v (%s)", t.set.hosts(), t.slowAfter, doing))
+		t.waits(lane, fmt.Sprintf("Elasticsearch at %s, which has not answered for more than %v (%s)",
+			t.set.hosts(), t.slowAfter, doing))
 	})
 
 	return func() {

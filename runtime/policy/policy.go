@@ -184,7 +184,8 @@ func (p *Policy) Skipped() string {
 		p.skippedCount.Load(), strings.TrimSuffix(*reason, "."), p.advice)
 }
 
-// LastingWarning says where the skipped records are, in a way that outlives the task. It returns "" if there are none.
+// LastingWarning returns a warning that records were skipped, or "" if none were. Unlike that of Skipped, it stays in the
+// status after the task has ended.
 func (p *Policy) LastingWarning() string {
 	switch {
 	case p.lastReason.Load() == nil:

@@ -37,10 +37,11 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 		warnings = append(warnings, "if the new offset is ahead of the old one, the changes between them are never sent. The "+
 			"sinks' targets then have old rows until their tables are loaded again, and deleted rows until they are rebuilt.")
 	}
-	if policy.Is(config["delivery.guarantee"], "exactly_once") {
-		return append(warnings, fmt.Sprintf("with delivery.guarantee=exactly_once the sink goes by the offsets in its database, "+
-			"so this neither writes a record again nor skips one. For that, also run DELETE FROM %s WHERE connector = '%s' "+
-			"there while the sink is stopped, and then move its offsets.", cmp.Or(config["offsets.table.name"], "penstock_offsets"), sink))
+	if isExactlyOnceJDBCSink(config) {
+		table := cmp.Or(config["offsets.table.name"], "penstock_offsets")
+		warnings = append(warnings, fmt.Sprintf("with delivery.guarantee=exactly_once the sink goes by the offsets in its "+
+			"database, so this neither writes a record again nor skips one. For that, also run DELETE FROM %s WHERE "+
+			"connector = '%s' there while the sink is stopped, and then move its offsets.", table, sink))
 	}
 	if isIncomplete {
 		warnings = append(warnings, "the first offset of a topic is above 0, so records were removed from it, as by "+
@@ -74,6 +75,13 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 	snapshots := "`penstock connector snapshot " + strings.Join(sources, "` and `penstock connector snapshot ") + "`"
 	return append(warnings, outdatedRecordsWarning(sources[0])+fmt.Sprintf("For the tables as they are now, empty the target, "+
 		"set the offsets to latest, and run %s.", snapshots))
+}
+
+// isExactlyOnceJDBCSink reports whether a sink keeps its offsets in its database. Connectors of other vendors have the
+// same key, so the class counts too.
+func isExactlyOnceJDBCSink(config map[string]string) bool {
+	isJDBC := strings.Contains(strings.ToLower(config["connector.class"]), "jdbc")
+	return isJDBC && policy.Is(config["delivery.guarantee"], "exactly_once")
 }
 
 // reloadWarnings returns the warnings for the start of a reload.

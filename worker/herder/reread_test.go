@@ -12,7 +12,7 @@ func TestAMoveOfOffsetsWarnsOfWhatIsNotSentOrWritten(t *testing.T) {
 
 	for want, config := range map[string]map[string]string{
 		"the changes between them are never sent":                {"topic.prefix": "shop"},
-		"DELETE FROM penstock_offsets WHERE connector = 'moved'": {"delivery.guarantee": "exactly_once"},
+		"DELETE FROM penstock_offsets WHERE connector = 'moved'": {"connector.class": "jdbc-sink", "delivery.guarantee": "exactly_once"},
 	} {
 		got := new(Herder).rereadWarnings(t.Context(), "moved", config, move)
 

@@ -52,7 +52,7 @@ func (s *session) describeQueues(ctx context.Context, t describedTopic) (*descri
 		for _, p := range t.Partitions {
 			if position := positions[p.Partition]; position <= p.End {
 				transit.Holds += p.End - max(position, p.Start)
-			} else { // no reading leads there
+			} else { // an offset beyond the end counts as none
 				transit.Holds += p.End - p.Start
 			}
 		}

@@ -109,13 +109,16 @@ func (e *encoder) losesSpaces(cell []byte) bool {
 	if len(cell) == 0 || !unicode.IsSpace(rune(cell[len(cell)-1])) || e.dialect == sqldb.SQLite {
 		return false
 	}
-	if limit, ok := mySQLTextBytes[c.Type]; ok && e.dialect.IsMySQL() {
-		return len(cell) > limit // in bytes of UTF-8, as nearly all such columns count
-	}
-	if c.Type == "char" && e.dialect.IsMySQL() { // which keeps no blanks at the end anyway
+
+	switch maxBytes, isText := mySQLTextBytes[c.Type]; {
+	case isText && e.dialect.IsMySQL():
+		return len(cell) > maxBytes // in UTF-8, which nearly all such columns have
+	case c.Type == "char" && e.dialect.IsMySQL(): // it keeps no blanks at the end anyway
 		return c.Size >= 0 && utf8.RuneCount(bytes.TrimRight(cell, " ")) > c.Size
+	case c.Type == "varchar", c.Type == "character varying":
+		return c.Size >= 0 && utf8.RuneCount(cell) > c.Size
 	}
-	return c.Size >= 0 && (c.Type == "varchar" || c.Type == "character varying") && utf8.RuneCount(cell) > c.Size
+	return false
 }
 
 var mySQLTextBytes = map[string]int{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "mediumtext": 1<<24 - 1}

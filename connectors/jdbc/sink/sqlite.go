@@ -1,6 +1,8 @@
 package sink
 
 import (
+	"context"
+	"fmt"
 	"regexp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -64,4 +66,23 @@ func (e *encoder) appendUntyped(dst []byte, v connectapi.Value) ([]byte, error) 
 	dst, err := e.typed.append(append(dst, byte(e.typed.column.kind)), v)
 	e.isRounded, e.hasOldDate = e.typed.takeRounding(), e.typed.hasOldDate
 	return dst, err
+}
+
+const definitionInSQLite = `SELECT COALESCE((SELECT sql FROM sqlite_schema WHERE name = ? COLLATE NOCASE AND type = 'table'), '')`
+
+var silentConflictClause = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+(REPLACE|IGNORE)\b`)
+
+// warnOfConflictClauses warns if a table of SQLite drops or replaces rows that break a constraint. The sink does not
+// override that, since it may be meant.
+func (t *task) warnOfConflictClauses(ctx context.Context, target *table) error {
+	var definition string
+	if err := t.db.QueryRowContext(ctx, definitionInSQLite, target.name.Table).Scan(&definition); err != nil {
+		return fmt.Errorf("reading the definition of table %s: %w", target.name, err)
+	}
+
+	if clause := silentConflictClause.FindString(definition); clause != "" {
+		t.status.warn("table %s has %s, so a record that breaks that constraint is dropped or changed, or replaces another row, "+
+			"without an error. Unless you want that, create the table without the clause", target.name, clause)
+	}
+	return nil
 }

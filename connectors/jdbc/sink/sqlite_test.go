@@ -2,6 +2,7 @@ package sink
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
@@ -40,4 +41,19 @@ func TestAColumnWithoutATypeGetsThatOfEachValue(t *testing.T) {
 		jsonRecord(`{"id":6}`, `{"id":6,"v":true}`), jsonRecord(`{"id":"6"}`, `{"id":"6","v":""}`))
 
 	db.expect("SELECT quote(id), quote(v) FROM t ORDER BY id", "1,'7' 2,NULL 4,7 5,1.5 6,1 '6',''")
+}
+
+func TestAConflictClauseThatLosesRowsGetsAWarning(t *testing.T) {
+	t.Parallel()
+	for clause, want := range map[string]bool{"on conflict replace": true, "ON CONFLICT IGNORE": true, "ON CONFLICT FAIL": false} {
+		db := newDatabase(t, sqldb.SQLite)
+		db.exec("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT UNIQUE " + clause + ")")
+		r := db.start("insert.mode=upsert pk.mode=record_key")
+
+		r.write(row(1, "a"))
+
+		if strings.Contains(r.activity, "has "+clause) != want {
+			t.Errorf("with %s the status is %q", clause, r.activity)
+		}
+	}
 }

@@ -144,6 +144,8 @@ func (t *task) describe(ctx context.Context, target *table) error {
 		}
 		row := t.db.QueryRowContext(ctx, shortcutsQuery, d.QuoteTable(target.name))
 		return row.Scan(&target.allowsCopy, &target.allowsMerge)
+	case d == sqldb.SQLite:
+		return t.warnOfConflictClauses(ctx, target)
 	case d.IsMySQL(): // it closes the connection after a larger row, which would look like an outage
 		return t.db.QueryRowContext(ctx, "SELECT @@max_allowed_packet - 1024").Scan(&target.maxRowBytes)
 	}

@@ -111,8 +111,8 @@ func idleKeys(c Config, d sqldb.Dialect) []idlekeys.Condition {
 	}
 }
 
-// waitForLateRows returns the key with which the mode waits for a fixed time, and whether that is set.
-func (c Config) waitForLateRows() (key string, isSet bool) {
+// lateRowsKey returns the key that makes the mode wait a fixed time for late rows, and whether it is set.
+func (c Config) lateRowsKey() (key string, isSet bool) {
 	if c.usesTime() {
 		return "timestamp.delay.interval.ms", c.Delay > 0
 	}

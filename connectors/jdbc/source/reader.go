@@ -251,20 +251,9 @@ func (c *cursor) next(row [][]byte) (err error) {
 
 	var at position
 	if !c.cfg.isBulk() {
-		if at, err = c.plan.positionOf(added[len(c.plan.verbatim):]); err != nil {
+		if at, err = c.positionOfRow(added[len(c.plan.verbatim):]); err != nil {
 			return connectapi.DataError(err)
 		}
-	}
-	previous := c.at
-	if c.isHolding {
-		previous = c.heldAt
-	}
-	if at.hasTime && at.wall.Equal(earliestTime) && previous.wall.After(earliestTime) {
-		at = previous // a date such as 2024-06-00 has no position of its own
-	}
-	if isRepeated := c.at.hasID && at.wall.Equal(c.at.wall) && at.id <= c.at.id; isRepeated && c.db.Dialect == sqldb.SQLite {
-		return connectapi.DataError(fmt.Errorf("column %s has the id %d as a text, which SQLite puts after all numbers, "+
-			"so its row would be read at each poll; store integers there", c.plan.idColumn.Name, at.id))
 	}
 	if c.isHolding {
 		if err := c.release(at != c.heldAt); err != nil {
@@ -284,6 +273,30 @@ func (c *cursor) next(row [][]byte) (err error) {
 	}
 	c.isHolding, c.heldAt = true, at
 	return nil
+}
+
+// positionOfRow returns the position of the next row, given the values of its ordering columns.
+func (c *cursor) positionOfRow(keys [][]byte) (position, error) {
+	at, err := c.plan.positionOf(keys)
+	if err != nil {
+		return at, err
+	}
+
+	// A date such as 2024-06-00 has no position of its own. It must not move the reader back.
+	previous := c.at
+	if c.isHolding {
+		previous = c.heldAt
+	}
+	if at.hasTime && at.wall.Equal(earliestTime) && previous.wall.After(earliestTime) {
+		return previous, nil
+	}
+
+	wasReadBefore := c.at.hasID && at.wall.Equal(c.at.wall) && at.id <= c.at.id
+	if wasReadBefore && c.db.Dialect == sqldb.SQLite {
+		return at, fmt.Errorf("column %s has the id %d as a text, which SQLite puts after all numbers, "+
+			"so its row would be read at each poll; store integers there", c.plan.idColumn.Name, at.id)
+	}
+	return at, nil
 }
 
 // release adds the row that was held back to the batch.

@@ -142,7 +142,8 @@ WHERE seqcache > 1 AND (seqrelid = pg_get_serial_sequence($1, $2)::regclass OR s
 	JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass
 	WHERE a.attrelid = to_regclass($1) AND a.attname = $2))`
 
-// copiedTableQuery says what a table is if it gets its rows from elsewhere, or if one of its partitions does.
+// copiedTableQuery selects a row if a table, or one of its partitions, gets its rows from elsewhere. The row describes it
+// for a warning, such as "a foreign table".
 const copiedTableQuery = `WITH RECURSIVE family (id) AS (
 	SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = id)
 SELECT CASE relkind WHEN 'f' THEN 'a foreign table' WHEN 'm' THEN 'a materialized view' ELSE 'filled by a subscription' END

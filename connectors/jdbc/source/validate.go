@@ -148,6 +148,7 @@ const float64Digits = 15
 
 var declaredDigits = regexp.MustCompile(`\((\d)\)`)
 
+// mayHaveMicroseconds reports whether a column of times can have more than three digits after the seconds.
 func mayHaveMicroseconds(d sqldb.Dialect, c sqldb.Column) bool {
 	if digits := declaredDigits.FindStringSubmatch(c.Declaration); digits != nil {
 		return digits[1] > "3"
@@ -164,27 +165,37 @@ func warnOfRowSecurity(ctx context.Context, s *session, table sqldb.TableName) e
 
 	var isActive bool
 	row := s.conn.QueryRowContext(ctx, "SELECT row_security_active(to_regclass($1))", s.db.Dialect.QuoteTable(table))
-	if err := row.Scan(&isActive); err != nil || !isActive { // servers that only resemble PostgreSQL lack the function
-		return nil //nolint:nilerr // see above
+	err := row.Scan(&isActive)
+	if err == nil && !isActive {
+		return nil
 	}
+
 	text := fmt.Sprintf("table %s has row-level security, so only the rows that its policies show to the user are read. "+
 		"For all rows, run ALTER ROLE with BYPASSRLS", table)
+	if err != nil {
+		text = fmt.Sprintf("looking for row-level security of table %s: %v; make sure that the user sees all rows", table, err)
+	}
 	return &connectapi.ConfigWarning{Key: "connection.user", Text: text}
 }
 
 // warnOfCopiedTable warns if the rows of a table are written by transactions that its server of PostgreSQL does not know.
 func warnOfCopiedTable(ctx context.Context, s *session, cfg Config, table sqldb.TableName) error {
-	key, waits := cfg.waitForLateRows()
+	key, waits := cfg.lateRowsKey()
 	if s.db.Dialect != sqldb.PostgreSQL || cfg.isBulk() || waits {
 		return nil
 	}
 
 	var what string
-	if err := s.conn.QueryRowContext(ctx, copiedTableQuery, s.db.Dialect.QuoteTable(table)).Scan(&what); err != nil {
-		return nil //nolint:nilerr // it is no copy, or the server only resembles PostgreSQL
+	err := s.conn.QueryRowContext(ctx, copiedTableQuery, s.db.Dialect.QuoteTable(table)).Scan(&what)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
 	}
+
 	text := fmt.Sprintf("mode=%s loses a row of %s that appears after a newer one was read: it is %s, so the transactions that "+
 		"write it can't be waited for. Read the original, or set %s to more than such a row can be late", cfg.Mode, table, what, key)
+	if err != nil {
+		text = fmt.Sprintf("finding out whether table %s is a copy of another: %v; if it is one, set %s", table, err, key)
+	}
 	return &connectapi.ConfigWarning{Key: "mode", Text: text}
 }
 
@@ -280,7 +291,7 @@ func warnOfMissingTables(cfg Config, db *sqldb.DB, all []listedTable, selected [
 
 // warnOfLateCommits warns if nothing keeps the position from passing the rows of an open transaction.
 func warnOfLateCommits(ctx context.Context, s *session, cfg Config) error {
-	key, waits := cfg.waitForLateRows()
+	key, waits := cfg.lateRowsKey()
 	commitsInOrder := s.db.Dialect == sqldb.SQLite && !cfg.usesTime()
 	if cfg.isBulk() || waits || commitsInOrder {
 		return nil
