@@ -64,6 +64,15 @@ type Source[Config any] struct {
 	// stands for the present end of the source. Without it, users can only give offsets, or delete them.
 	OffsetsAt func(ctx context.Context, cfg Config, at time.Time) ([]Position, error)
 
+	// Delete removes what the connector keeps in the other system, such as a replication slot. It is called when a user
+	// deletes the connector, in whatever state, after its tasks have stopped, with its last configuration and its offsets.
+	// It is never called when the connector is stopped, restarted or changed, nor if the user asks to keep everything.
+	//
+	// The connector is deleted even if Delete fails, and the user gets the error. So the error should say what is left and
+	// how to remove it, also when ctx ends, which it does after some seconds. Delete may be called more than once.
+	// The offsets stay, and a later connector with the same name gets them.
+	Delete func(ctx context.Context, cfg Config, committed []Position) error
+
 	// TransactionBoundaries says that tasks mark where transactions begin and end, see [Batch.BeginTransaction].
 	TransactionBoundaries bool
 
@@ -247,6 +256,7 @@ type Definition struct {
 	Watch        func(ctx context.Context, cfg map[string]string, changed func()) error
 	AlterOffsets func(ctx context.Context, cfg map[string]string, to []Position, dryRun bool) (isComplete bool, err error)
 	OffsetsAt    func(ctx context.Context, cfg map[string]string, at time.Time) ([]Position, error)
+	Delete       func(ctx context.Context, cfg map[string]string, committed []Position) error
 	ExactlyOnce  func(cfg map[string]string) bool
 }
 

@@ -61,6 +61,15 @@ func (s Source[Config]) Definition() (*Definition, error) {
 			return s.OffsetsAt(ctx, cfg, at)
 		}
 	}
+	if s.Delete != nil {
+		d.Delete = func(ctx context.Context, values map[string]string, committed []Position) error {
+			cfg, err := DecodeConfig[Config](def, values)
+			if err != nil {
+				return err
+			}
+			return s.Delete(ctx, cfg, committed)
+		}
+	}
 	if s.ExactlyOnce != nil {
 		d.ExactlyOnce = func(values map[string]string) bool {
 			cfg, err := DecodeConfig[Config](def, values)
