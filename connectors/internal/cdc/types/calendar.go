@@ -1,10 +1,18 @@
 package types
 
-import "time"
+import (
+	"math"
+	"strconv"
+	"time"
+)
 
 const day = 24 * time.Hour
 
-// DateTime is a date and a time of day without a time zone. The date may be one that no calendar has.
+// earliestYear is before all dates. It is a multiple of 400, like the year 0, so that the same years are leap years.
+const earliestYear = -6_000_000
+
+// DateTime is a date and a time of day without a time zone. The date may be one that no calendar has. The year 0 is
+// 1 BC.
 type DateTime struct {
 	Year, Month, Day int
 	Clock            time.Duration // since midnight
@@ -36,11 +44,11 @@ func (t DateTime) midnight() time.Time {
 	return time.Date(t.Year, time.Month(t.Month), t.Day, 0, 0, 0, 0, time.UTC)
 }
 
-// days returns the days since 1970 of a valid date from the year 0 on. It is several times faster than time.Date.
+// days returns the days since 1970 of a valid date. It is several times faster than time.Date.
 func (t DateTime) days() int64 {
-	// Count from March of the year -400, so that nothing is negative and a leap day is the last day of its year.
-	const daysUntil1970 = 865565
-	years, months := uint32(t.Year+400), uint32(t.Month-3)
+	// Count from March of the earliest year, so that nothing is negative and a leap day is the last day of its year.
+	const daysUntil1970 = -earliestYear/400*146097 + 719468
+	years, months := uint64(t.Year-earliestYear), uint64(t.Month-3)
 	if t.Month < 3 {
 		years, months = years-1, months+12
 	}
@@ -49,13 +57,35 @@ func (t DateTime) days() int64 {
 	return int64(days) + int64(t.Day-1) - daysUntil1970
 }
 
+// micros returns the microseconds since 1970 of a valid date. After January of the year 294247 they don't fit, and it
+// returns the largest number, as Debezium does.
+func (t DateTime) micros() int64 {
+	const microsPerDay = int64(day / time.Microsecond)
+	days, clock := t.days(), t.Clock.Microseconds()
+
+	if days > (math.MaxInt64-clock)/microsPerDay {
+		return math.MaxInt64
+	}
+	return days*microsPerDay + clock
+}
+
 // ShortestFraction is the number of digits that asks for a fraction of a second without trailing zeros.
 const ShortestFraction = -1
 
-// appendISODate appends text such as 2018-06-20. The year must be between 0 and 9999.
+// appendISODate appends text such as 2018-06-20. Years before 0 and after 9999 have a sign.
 func appendISODate(dst []byte, t DateTime) []byte {
-	dst = appendTwoDigits(dst, uint(t.Year)/100)
-	dst = appendTwoDigits(dst, uint(t.Year)%100)
+	year := uint(t.Year)
+	if t.Year < 0 {
+		dst, year = append(dst, '-'), uint(-t.Year)
+	} else if t.Year > 9999 {
+		dst = append(dst, '+')
+	}
+	if year > 9999 {
+		dst = strconv.AppendUint(dst, uint64(year/10000), 10)
+	}
+
+	dst = appendTwoDigits(dst, year/100%100)
+	dst = appendTwoDigits(dst, year%100)
 	dst = appendTwoDigits(append(dst, '-'), uint(t.Month))
 	return appendTwoDigits(append(dst, '-'), uint(t.Day))
 }

@@ -20,6 +20,9 @@ const (
 	TimeNanoseconds
 	TimeISOString
 	TimeStructured
+
+	// TimeAdaptive is only for databases whose times are times of day, so ParseTimeMode does not return it.
+	TimeAdaptive
 )
 
 // ParseTimeMode returns the mode that Debezium calls word. An empty word means adaptive_time_microseconds.
@@ -93,6 +96,31 @@ func (m TimeMode) AppendTime(dst []byte, d time.Duration, digits int) ([]byte, e
 	}
 }
 
+// TimeOfDaySchema begins the schema of a time from 00:00:00 to 24:00:00.
+func (m TimeMode) TimeOfDaySchema(digits int) *connectapi.Builder {
+	if m == TimeAdaptive && m.adaptsToMilliseconds(digits) {
+		return Semantic(connectapi.TypeInt32, "time.Time")
+	}
+	return m.TimeSchema()
+}
+
+// AppendTimeOfDay appends a time from 00:00:00 to 24:00:00. As a string, the latter becomes 00:00:00Z.
+func (m TimeMode) AppendTimeOfDay(dst []byte, d time.Duration, digits int) ([]byte, error) {
+	switch {
+	case m == TimeConnect, m == TimeAdaptive && m.adaptsToMilliseconds(digits):
+		return connectapi.AppendInt(dst, d.Milliseconds()), nil
+	case m == TimeISOString:
+		return m.AppendTime(dst, d%day, digits)
+	default:
+		return m.AppendTime(dst, d, digits)
+	}
+}
+
+// adaptsToMilliseconds reports whether the mode chooses the unit by the column, and milliseconds are enough for it.
+func (m TimeMode) adaptsToMilliseconds(digits int) bool {
+	return (m == TimeAdaptive || m == TimeAdaptiveMicroseconds) && digits <= 3
+}
+
 // TimestampSchema begins the schema of a date and time without a time zone.
 func (m TimeMode) TimestampSchema(digits int) *connectapi.Builder {
 	switch {
@@ -104,7 +132,7 @@ func (m TimeMode) TimestampSchema(digits int) *connectapi.Builder {
 		return Semantic(connectapi.TypeString, "time.IsoTimestamp")
 	case m == TimeStructured:
 		return structuredTimestampSchema()
-	case m == TimeAdaptiveMicroseconds && digits <= 3:
+	case m.adaptsToMilliseconds(digits):
 		return Semantic(connectapi.TypeInt64, "time.Timestamp")
 	default:
 		return Semantic(connectapi.TypeInt64, "time.MicroTimestamp")
@@ -118,11 +146,11 @@ func (m TimeMode) AppendTimestamp(dst []byte, t DateTime, digits int) ([]byte, e
 		return appendISOTimestamp(dst, t, ShortestFraction), nil
 	case m == TimeStructured:
 		return appendStructuredTimestamp(dst, t, digits), nil
-	case m == TimeConnect, m == TimeAdaptiveMicroseconds && digits <= 3:
+	case m == TimeConnect, m.adaptsToMilliseconds(digits):
 		return connectapi.AppendInt(dst, t.days()*day.Milliseconds()+t.Clock.Milliseconds()), nil
 	}
 
-	micros := t.days()*day.Microseconds() + t.Clock.Microseconds()
+	micros := t.micros()
 	if m != TimeNanoseconds {
 		return connectapi.AppendInt(dst, micros), nil
 	}

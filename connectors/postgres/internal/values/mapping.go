@@ -1,0 +1,188 @@
+package values
+
+import (
+	"errors"
+	"math"
+	"strconv"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+)
+
+// mapping says how the values of a type are sent.
+type mapping struct {
+	schema *connectapi.Builder
+	encode encoder
+	zero   []byte // the encoded zero of the type; nil if it is that of the schema
+}
+
+func plain(t connectapi.Type, encode encoder) mapping {
+	return mapping{schema: connectapi.NewSchema(t), encode: encode}
+}
+
+// semantic returns the mapping to a semantic type. name is what follows "io.debezium.".
+func semantic(t connectapi.Type, name string, encode encoder) mapping {
+	return mapping{schema: types.Semantic(t, name), encode: encode}
+}
+
+// withZero returns the mapping with the zero that a text means.
+func (m mapping) withZero(text string) mapping {
+	if zero, err := m.encode(nil, []byte(text)); err == nil {
+		m.zero = zero
+	}
+	return m
+}
+
+// mappingOf returns the mapping of a type. If it has none, the result is the one of include.unknown.datatypes.
+func (o *Options) mappingOf(t *Type, modifier int32) (_ mapping, isMapped bool) {
+	t, modifier = t.withoutDomains(modifier)
+	if t.Element == nil {
+		return o.scalarMapping(t, modifier)
+	}
+
+	if t.Element.knownName() == "bit" && !o.fallsBackToText {
+		return bitArrayMapping(modifier), true
+	}
+	element, isMapped := o.elementMapping(t.Element, modifier)
+	return arrayMapping(element, t.Delimiter), isMapped
+}
+
+// elementMapping returns the mapping of the elements of an array. Debezium maps some types only outside of arrays.
+func (o *Options) elementMapping(t *Type, modifier int32) (_ mapping, isMapped bool) {
+	switch t.knownName() {
+	case "bit", "varbit":
+		return o.textFallbackMapping()
+	case "interval", "money", "name", "point", "xml":
+		return o.unknownMapping(), false
+	default:
+		return o.scalarMapping(t, modifier)
+	}
+}
+
+func (o *Options) scalarMapping(t *Type, modifier int32) (_ mapping, isMapped bool) {
+	name := t.knownName()
+	switch {
+	case t.IsEnum:
+		return enumMapping(t.Labels), true
+	case t.isDropped:
+		return plain(connectapi.TypeString, appendText), true
+	}
+
+	switch name {
+	case "int4multirange", "int8multirange", "nummultirange", "datemultirange", "tsmultirange", "tstzmultirange",
+		"pg_lsn", "xid8", "tsquery", "jsonpath":
+		return o.textFallbackMapping()
+	}
+
+	if m := o.knownMapping(name, modifier); m.schema != nil {
+		return m, true
+	}
+	return o.unknownMapping(), false
+}
+
+// knownMapping returns Debezium's mapping of a type of PostgreSQL or of an extension. It is empty if there is none.
+func (o *Options) knownMapping(name string, modifier int32) mapping {
+	switch name {
+	case "bool":
+		return plain(connectapi.TypeBoolean, appendBool)
+	case "int2":
+		return plain(connectapi.TypeInt16, integerEncoder(math.MaxInt16))
+	case "int4":
+		return plain(connectapi.TypeInt32, integerEncoder(math.MaxInt32))
+	case "int8", "oid":
+		return plain(connectapi.TypeInt64, integerEncoder(math.MaxInt64))
+	case "float4":
+		return plain(connectapi.TypeFloat32, appendFloat32)
+	case "float8":
+		return plain(connectapi.TypeFloat64, appendFloat64)
+	case "numeric":
+		return o.numericMapping(modifier)
+	case "money":
+		return o.moneyMapping()
+
+	case "text", "varchar", "bpchar", "char", "name", "citext", "isbn", "inet", "cidr", "macaddr", "macaddr8",
+		"int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange":
+		return plain(connectapi.TypeString, appendText)
+	case "json", "jsonb":
+		return semantic(connectapi.TypeString, "data.Json", appendText)
+	case "ltree":
+		return semantic(connectapi.TypeString, "data.Ltree", appendText)
+	case "tsvector":
+		return semantic(connectapi.TypeString, "data.Tsvector", appendText)
+	case "uuid":
+		return semantic(connectapi.TypeString, "data.Uuid", appendText)
+	case "xml":
+		return semantic(connectapi.TypeString, "data.Xml", appendText)
+	case "hstore":
+		return o.hstoreMapping()
+
+	case "bytea":
+		return mapping{schema: o.binary.Schema(), encode: o.appendBytea}
+	case "bit", "varbit":
+		return bitsMapping(modifier)
+
+	case "date":
+		return o.dateMapping()
+	case "time":
+		return o.timeMapping(timeDigits(modifier))
+	case "timetz":
+		return semantic(connectapi.TypeString, "time.ZonedTime", appendZonedTime).withZero("00:00:00+00")
+	case "timestamp":
+		return o.timestampMapping(timeDigits(modifier))
+	case "timestamptz":
+		return o.zonedTimestampMapping(timeDigits(modifier))
+	case "interval":
+		return o.intervalMapping()
+
+	case "point":
+		return pointMapping()
+	case "geometry":
+		m := spatialMapping("Geometry")
+		m.schema.Optional() // in Debezium even if the column is NOT NULL
+		return m
+	case "geography":
+		return spatialMapping("Geography")
+	case "vector":
+		return vectorMapping("DoubleVector", connectapi.Float64Schema, appendFloat64)
+	case "halfvec":
+		return vectorMapping("FloatVector", connectapi.Float32Schema, appendFloat32)
+	case "sparsevec":
+		return sparseVectorMapping()
+
+	default:
+		return mapping{}
+	}
+}
+
+// textFallbackMapping returns the mapping of a type that has one only with text.fallback.
+func (o *Options) textFallbackMapping() (_ mapping, isMapped bool) {
+	if o.fallsBackToText {
+		return plain(connectapi.TypeString, appendText), true
+	}
+	return o.unknownMapping(), false
+}
+
+// unknownMapping sends the bytes of the text.
+func (o *Options) unknownMapping() mapping {
+	encode := func(dst, text []byte) ([]byte, error) { return o.binary.Append(dst, text), nil }
+	return mapping{schema: o.binary.Schema(), encode: encode}
+}
+
+func bitsMapping(modifier int32) mapping {
+	if modifier == 1 {
+		return plain(connectapi.TypeBoolean, appendBit)
+	}
+
+	m := semantic(connectapi.TypeBytes, "data.Bits", appendBits)
+	m.schema.Parameter("length", strconv.Itoa(bitLength(modifier)))
+	return m
+}
+
+var errBitArray = errors.New("Debezium's schema for an array of bits can't hold an array; use text.fallback=true")
+
+// bitArrayMapping has the schema that Debezium gives to an array of bits, which is that of one element.
+func bitArrayMapping(modifier int32) mapping {
+	m := bitsMapping(modifier)
+	m.encode = func(_, _ []byte) ([]byte, error) { return nil, errBitArray }
+	return m
+}
