@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -75,7 +76,7 @@ func (f *fixture) expand(text string) string {
 
 // signal sends a signal as the worker's REST interface does.
 func (f *fixture) signal(kind, data string) {
-	f.Append("test-signal", []byte("test"), fmt.Appendf(nil, `{"channel":"rest","type":%q,"data":%s}`, kind, f.expand(data)))
+	f.Signal(kind, f.expand(data))
 }
 
 // awaitLog waits until so many lines of the log contain a text, and the connector has caught up.
@@ -92,7 +93,7 @@ func (f *fixture) events() []string {
 	var events []string
 	for _, record := range f.Records() {
 		if record.Op() != "" {
-			events = append(events, record.Op()+" "+mysqltest.FormatRow(record.After()))
+			events = append(events, record.Op()+" "+cdctest.FormatRow(record.After()))
 		}
 	}
 	return events
@@ -106,14 +107,14 @@ func (f *fixture) wantEvents(want ...string) {
 }
 
 // wantEqualReplica checks that the events so far lead to the rows of a new snapshot.
-func (f *fixture) wantEqualReplica(replica *mysqltest.Replica) {
+func (f *fixture) wantEqualReplica(replica *cdctest.Replica) {
 	f.t.Helper()
 	f.MustCatchUp()
 	if err := replica.Apply(f.Records()...); err != nil {
 		f.t.Fatal(err)
 	}
 
-	fresh, want := f.newConnector(f.Server), &mysqltest.Replica{}
+	fresh, want := f.newConnector(f.Server), &cdctest.Replica{}
 	fresh.Start()
 	fresh.MustCatchUp()
 	fresh.Stop()
@@ -130,7 +131,7 @@ func (f *fixture) wantEqualReplica(replica *mysqltest.Replica) {
 func (f *fixture) crashAfter(records int) {
 	f.t.Helper()
 	positions := f.Positions()
-	i := slices.IndexFunc(positions, func(p mysqltest.Position) bool { return p.RecordsBefore >= records })
+	i := slices.IndexFunc(positions, func(p cdctest.Position) bool { return p.RecordsBefore >= records })
 	if i < 0 || positions[i].RecordsBefore == len(f.Records()) {
 		f.t.Fatalf("there is no position between record %d and the last one", records)
 	}

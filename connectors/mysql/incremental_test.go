@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
@@ -39,13 +40,13 @@ func testIncrementalUnderLoad(t *testing.T, f *fixture) {
 
 	rows := map[string]string{}
 	for _, record := range f.Records() {
-		key, row := record.Topic+mysqltest.FormatRow(record.Key), mysqltest.FormatRow(record.After())
-		if mysqltest.Field(record.Value, "source", "snapshot") == "incremental" && row != rows[key] {
+		key, row := record.Topic+cdctest.FormatRow(record.Key), cdctest.FormatRow(record.After())
+		if cdctest.Field(record.Value, "source", "snapshot") == "incremental" && row != rows[key] {
 			t.Fatalf("the snapshot has %s where the log has %s", row, rows[key])
 		}
 		rows[key] = row
 	}
-	f.wantEqualReplica(&mysqltest.Replica{})
+	f.wantEqualReplica(&cdctest.Replica{})
 }
 
 func TestIncrementalChunksContainEachRow(t *testing.T) {
@@ -56,7 +57,7 @@ func TestIncrementalChunksContainEachRow(t *testing.T) {
 		f.signal("execute-snapshot", allTables)
 		f.awaitLog(len(f.session.Query("SHOW TABLES")), tableIsDone)
 
-		f.wantEqualReplica(&mysqltest.Replica{})
+		f.wantEqualReplica(&cdctest.Replica{})
 	})
 }
 
@@ -99,8 +100,8 @@ func TestIncrementalSnapshotIsPausedStoppedAndResumed(t *testing.T) {
 
 		var notes []any
 		for _, record := range f.Records() {
-			if mysqltest.Field(record.Value, "aggregate_type") == "Incremental Snapshot" {
-				notes = append(notes, mysqltest.Field(record.Value, "type"))
+			if cdctest.Field(record.Value, "aggregate_type") == "Incremental Snapshot" {
+				notes = append(notes, cdctest.Field(record.Value, "type"))
 			}
 		}
 		if got := fmt.Sprint(notes); got != "[STARTED PAUSED ABORTED RESUMED TABLE_SCAN_COMPLETED COMPLETED]" {

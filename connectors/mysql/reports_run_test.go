@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -28,12 +29,12 @@ const (
 // reportRun is the state of one report that runs on one flavor.
 type reportRun struct {
 	t      *testing.T
-	report report
+	report cdctest.Situation
 
 	server      *mysqltest.Server // the one behind the proxy
 	standby     *mysqltest.Server // see @replica
 	backup      string            // see @backup
-	proxy       *mysqltest.Proxy
+	proxy       *cdctest.Proxy
 	sessions    map[string]*mysqltest.Session
 	sessionName string
 	undoGlobals []string           // statements that undo each @global
@@ -47,7 +48,7 @@ type reportRun struct {
 	firstStreamed  int  // how many positions there were after the first @start
 }
 
-func newReportRun(t *testing.T, report report, server *mysqltest.Server) *reportRun {
+func newReportRun(t *testing.T, report cdctest.Situation, server *mysqltest.Server) *reportRun {
 	r := &reportRun{
 		t:           t,
 		report:      report,
@@ -57,7 +58,7 @@ func newReportRun(t *testing.T, report report, server *mysqltest.Server) *report
 		stopWriter:  func() {},
 	}
 
-	if args, ok := report.find("own-server"); ok {
+	if args, ok := report.Find("own-server"); ok {
 		r.server = mysqltest.StartServer(t, server.Flavor, strings.Fields(args)...)
 	} else {
 		t.Cleanup(r.cleanServer)
@@ -67,7 +68,7 @@ func newReportRun(t *testing.T, report report, server *mysqltest.Server) *report
 	var err error
 	r.definition, err = mysql.Source.Definition()
 	r.must(err)
-	r.proxy = mysqltest.StartProxy(t, r.server)
+	r.proxy = cdctest.StartProxy(t, r.server.Addr())
 	r.connector = mysqltest.NewConnector(t, r.definition, r.server, map[string]string{
 		"database.port":                       strconv.Itoa(r.proxy.Port),
 		"database.include.list":               reportDatabase,
@@ -81,16 +82,16 @@ func newReportRun(t *testing.T, report report, server *mysqltest.Server) *report
 // SQL of a pending case is valid.
 func (r *reportRun) run() {
 	defer func() { r.stopWriter() }()
-	for _, step := range r.report.steps {
-		if err := r.runStep(step.directive, step.argument); err != nil {
-			r.t.Errorf("%s.sql:%d: @%s: %v", r.report.name, step.line, step.directive, err)
+	for _, step := range r.report.Steps {
+		if err := r.runStep(step.Directive, step.Argument); err != nil {
+			r.t.Errorf("%s.sql:%d: @%s: %v", r.report.Name, step.Line, step.Directive, err)
 			r.connector.Stop()
 		}
 	}
 
 	if r.isRunning && !r.t.Failed() {
 		if err := r.checkEnd(); err != nil {
-			r.t.Errorf("%s.sql: at the end: %v", r.report.name, err)
+			r.t.Errorf("%s.sql: at the end: %v", r.report.Name, err)
 		}
 	}
 }
@@ -124,7 +125,7 @@ func (r *reportRun) runSessionStep(directive, argument string) bool {
 	case "repeat":
 		count, statement, _ := strings.Cut(argument, " ")
 		for i := range r.number(count) {
-			r.session().Exec(numberStatement(statement, i+1))
+			r.session().Exec(cdctest.NumberStatement(statement, i+1))
 		}
 	case "encoded":
 		charset, statement, _ := strings.Cut(argument, " ")
@@ -161,7 +162,7 @@ func (r *reportRun) runServerStep(directive, argument string) bool {
 		r.standby = r.server.StartReplica(r.t, strings.Fields(argument)...)
 	case "read-replica":
 		r.standby.AwaitReplication(r.t, r.server)
-		r.proxy.SwitchTo(r.standby)
+		r.proxy.SwitchTo(r.standby.Addr())
 	case "detach-replica":
 		r.standby.AwaitReplication(r.t, r.server)
 		r.standby.Exec(r.t, "STOP REPLICA")
@@ -255,7 +256,7 @@ func (r *reportRun) runConnectorStep(directive, argument string) error {
 func (r *reportRun) start() error {
 	r.connector.Start()
 	r.isRunning = true
-	if err := r.connector.CatchUp(); errors.Is(err, mysqltest.ErrTimeout) {
+	if err := r.connector.CatchUp(); errors.Is(err, cdctest.ErrTimeout) {
 		return err
 	}
 
@@ -323,7 +324,7 @@ func (r *reportRun) startWriter(statement string) {
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for i := 1; ctx.Err() == nil; i++ {
-			if err := session.Try(numberStatement(statement, i)); err != nil {
+			if err := session.Try(cdctest.NumberStatement(statement, i)); err != nil {
 				r.t.Error(err)
 				return
 			}
@@ -338,7 +339,7 @@ func (r *reportRun) startWriter(statement string) {
 
 func (r *reportRun) switchTo(server *mysqltest.Server) {
 	r.server, r.connector.Server = server, server
-	r.proxy.SwitchTo(server)
+	r.proxy.SwitchTo(server.Addr())
 }
 
 // setGlobal sets a global variable until the case ends.
@@ -376,11 +377,6 @@ func (r *reportRun) cleanServer() {
 		}
 	}
 	r.server.ResetLog(r.t)
-}
-
-// numberStatement replaces $i in a statement with a number.
-func numberStatement(statement string, i int) string {
-	return strings.ReplaceAll(statement, "$i", strconv.Itoa(i))
 }
 
 func (r *reportRun) encode(charset, text string) string {

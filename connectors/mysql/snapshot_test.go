@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
@@ -42,7 +43,7 @@ func TestChunksContainEachRowOnce(t *testing.T) {
 
 		f.run("snapshot.chunk.size", "1", "snapshot.max.threads", "3")
 
-		f.wantEqualReplica(&mysqltest.Replica{})
+		f.wantEqualReplica(&cdctest.Replica{})
 	})
 }
 
@@ -55,7 +56,7 @@ func TestParallelSnapshotIsConsistentUnderLoad(t *testing.T) {
 		f.run("snapshot.chunk.size", "20", "snapshot.max.threads", "4")
 		stop()
 
-		f.wantEqualReplica(&mysqltest.Replica{})
+		f.wantEqualReplica(&cdctest.Replica{})
 	})
 }
 
@@ -116,7 +117,7 @@ func TestFirstAndLastRowsAreMarked(t *testing.T) {
 
 		var got []any
 		for _, record := range f.Records() {
-			got = append(got, mysqltest.Field(record.Value, "source", "snapshot"))
+			got = append(got, cdctest.Field(record.Value, "source", "snapshot"))
 		}
 		if want := []any{"first", "true", "last_in_data_collection", "first_in_data_collection", "last"}; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
 // A transaction of this many rows of 100 KB is too large to be kept in memory.
@@ -26,10 +26,10 @@ func (f *fixture) wantLargeTransactionOnce() {
 
 	// The transactions of markers come before and after it.
 	records := f.Records()
-	first := slices.IndexFunc(records, func(r mysqltest.Record) bool { return r.Op() != "" })
+	first := slices.IndexFunc(records, func(r cdctest.Record) bool { return r.Op() != "" })
 	var got []string
 	for _, record := range records[max(first-1, 0):] {
-		field := func(path ...string) any { return mysqltest.Field(record.Value, path...) }
+		field := func(path ...string) any { return cdctest.Field(record.Value, path...) }
 		if record.Op() != "" {
 			got = append(got, fmt.Sprint(field("after", "id"), field("transaction", "total_order")))
 		} else if len(got) < len(want) {
@@ -58,7 +58,7 @@ func TestLargeTransactionResumesInItsMiddle(t *testing.T) {
 
 func TestConnectionBreaksWhileALargeTransactionIsSent(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
-		proxy := mysqltest.StartProxy(t, f.Server)
+		proxy := cdctest.StartProxy(t, f.Server.Addr())
 		f.session.Exec("CREATE TABLE t (id INT PRIMARY KEY, v LONGBLOB)")
 		f.run("provide.transaction.metadata", "true", "database.port", strconv.Itoa(proxy.Port))
 

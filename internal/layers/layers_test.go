@@ -27,8 +27,10 @@ var allowed = map[string][]string{
 	"rest":                  {"access", "worker", "runtime", "rest/api", "connect-api", "broker"},
 	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
 
-	// A layer of its own, so that only tests can import it.
-	"connectors/mysql/internal/mysqltest": {"connect-api", "internal/testenv"},
+	// Layers of their own, so that only tests can import them.
+	"connectors/internal/cdctest":         {"connect-api"},
+	"connectors/mysql/internal/mysqltest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
+	"connectors/postgres/internal/pgtest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
 }
 
 // within orders packages of one folder: each may import only those before it in its list, and folders not listed

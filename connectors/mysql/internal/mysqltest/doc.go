@@ -2,9 +2,7 @@
 // broker. It knows the connector only by its definition and by Debezium's configuration keys and envelope.
 //
 //   - A [Server] is a MySQL or a MariaDB, and a [Session] is a connection to it.
-//   - A [Connector] runs a source task in the test's process. It keeps in memory what a worker and a broker would keep.
-//   - A [Replica] applies change events to tables in memory, and notices events that are lost, doubled or wrong.
-//   - A [Proxy] stands between task and server, and breaks connections.
+//   - A [Connector] runs a source task in the test's process. Most of its methods are those of [cdctest.Connector].
 //
 // A typical test:
 //

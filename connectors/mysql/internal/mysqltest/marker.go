@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
 // The table into which [Connector.CatchUp] inserts its rows. Every server has it.
@@ -26,18 +30,49 @@ type markerProgress struct {
 	committed   int64 // streamed, and followed by a position
 }
 
-func (p *markerProgress) observe(marker Record) {
-	id, _ := Field(marker.Key, "id").(int64)
-	switch marker.Op() {
+// markers implements [cdctest.Markers].
+type markers struct {
+	mu       sync.Mutex
+	progress markerProgress
+}
+
+func (m *markers) Observe(record cdctest.Record) bool {
+	if !strings.Contains(record.Topic, MarkerDatabase) || !strings.HasSuffix(record.Topic, "marker") {
+		return false
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	id, _ := cdctest.Field(record.Key, "id").(int64)
+	switch record.Op() {
 	case "r":
-		p.snapshotted = max(p.snapshotted, id)
+		m.progress.snapshotted = max(m.progress.snapshotted, id)
 	case "c":
-		p.streamed = max(p.streamed, id)
+		m.progress.streamed = max(m.progress.streamed, id)
+	}
+	return true
+}
+
+func (m *markers) Commit(offset connectapi.Offset) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	// A task also streams before it resumes a snapshot.
+	if _, err := offset.Text("snapshot"); err != nil { // not in a snapshot
+		m.progress.committed = m.progress.streamed
 	}
 }
 
-func isMarker(r Record) bool {
-	return strings.Contains(r.Topic, MarkerDatabase) && strings.HasSuffix(r.Topic, "marker")
+func (m *markers) Reset() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.progress = markerProgress{}
+}
+
+func (m *markers) current() markerProgress {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.progress
 }
 
 func (s *Server) createMarkerTable(t testing.TB) {
@@ -47,8 +82,8 @@ func (s *Server) createMarkerTable(t testing.TB) {
 		"CREATE TABLE IF NOT EXISTS "+MarkerTable+" (id BIGINT PRIMARY KEY)")
 }
 
-// withMarkerTable returns a copy of a configuration whose include lists contain the marker table.
-func withMarkerTable(config map[string]string) map[string]string {
+// Configure returns a copy of a configuration whose include lists contain the marker table.
+func (*markers) Configure(config map[string]string) map[string]string {
 	config = maps.Clone(config)
 	for key, pattern := range map[string]string{
 		"database.include.list": MarkerDatabase,
@@ -78,24 +113,18 @@ func (c *Connector) CatchUp() error {
 		session.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d)", MarkerTable, id))
 
 		var progress markerProgress
-		err := c.await(interval, func() bool {
-			progress = c.markerProgress()
+		err := c.AwaitFor(interval, func() bool {
+			progress = c.markers.current()
 			return progress.committed >= id || progress.snapshotted >= id
 		})
 		if progress.committed >= id {
 			return nil
 		}
-		if err != nil && !errors.Is(err, ErrTimeout) {
+		if err != nil && !errors.Is(err, cdctest.ErrTimeout) {
 			return err
 		}
 	}
-	return ErrTimeout
-}
-
-func (c *Connector) markerProgress() markerProgress {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.markers
+	return cdctest.ErrTimeout
 }
 
 // MustCatchUp is like CatchUp. If there is an error, the test fails.

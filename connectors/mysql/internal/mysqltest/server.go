@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
 )
+
+const defaultTimeout = 30 * time.Second
 
 // Flavor is a kind of server.
 type Flavor string

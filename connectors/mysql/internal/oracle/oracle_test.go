@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -99,8 +100,8 @@ func newConnector(t *testing.T, server *mysqltest.Server, config map[string]stri
 }
 
 // awaitEndRow returns the records of our connector up to the one for a row of the end table.
-func awaitEndRow(t *testing.T, connector *mysqltest.Connector, id int32) []mysqltest.Record {
-	isEnd := func(r mysqltest.Record) bool { return mysqltest.Field(r.Value, "after", "id") == id }
+func awaitEndRow(t *testing.T, connector *mysqltest.Connector, id int32) []cdctest.Record {
+	isEnd := func(r cdctest.Record) bool { return cdctest.Field(r.Value, "after", "id") == id }
 	must(t, connector.Await(func() bool { return slices.ContainsFunc(connector.Records(), isEnd) }))
 
 	records := connector.Records()

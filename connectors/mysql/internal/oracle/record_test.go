@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
 type object = map[string]any
@@ -54,7 +54,7 @@ func (r record) String() string {
 }
 
 // describeRecords converts records of our connector.
-func describeRecords(t *testing.T, records []mysqltest.Record) (described []record) {
+func describeRecords(t *testing.T, records []cdctest.Record) (described []record) {
 	schemas := map[*connectapi.Schema]any{}
 	for _, r := range records {
 		for _, schema := range []*connectapi.Schema{r.KeySchema, r.ValueSchema} {

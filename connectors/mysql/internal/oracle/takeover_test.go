@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -164,7 +165,7 @@ func TestTakesOverFromRecordedOffset(t *testing.T) {
 
 	var rows []string
 	for _, r := range awaitEndRow(t, ours, 6) {
-		rows = append(rows, mysqltest.FormatRow(r.After()))
+		rows = append(rows, cdctest.FormatRow(r.After()))
 	}
 	if want := []string{"id=4 b='d'", "id=5 c='e'", "id=6"}; !slices.Equal(rows, want) {
 		t.Errorf("the rows are %q, want %q", rows, want)

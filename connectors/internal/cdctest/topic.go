@@ -1,8 +1,9 @@
-package mysqltest
+package cdctest
 
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -20,6 +21,12 @@ func (c *Connector) Topic(topic string) []connectapi.Record {
 // Append adds a record to a raw topic, such as a signal or an entry of Debezium's schema history.
 func (c *Connector) Append(topic string, key, value []byte) {
 	c.update(func() { c.appendRaw(topic, key, value) })
+}
+
+// Signal sends a signal as the worker's REST interface does. data is JSON.
+func (c *Connector) Signal(kind, data string) {
+	prefix := c.Config["topic.prefix"]
+	c.Append(prefix+"-signal", []byte(prefix), fmt.Appendf(nil, `{"channel":"rest","type":%q,"data":%s}`, kind, data))
 }
 
 // DeleteTopic deletes a raw topic.

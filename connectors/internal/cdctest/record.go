@@ -1,6 +1,7 @@
-package mysqltest
+package cdctest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -42,9 +43,10 @@ func (r Record) Op() string {
 	return op
 }
 
-// Table returns the table of a change event as database.table.
+// Table returns the table of a change event as schema.table, or as database.table if the server has no schemas.
 func (r Record) Table() string {
-	return fmt.Sprintf("%v.%v", Field(r.Value, "source", "db"), Field(r.Value, "source", "table"))
+	source := Field(r.Value, "source")
+	return fmt.Sprintf("%v.%v", cmp.Or(Field(source, "schema"), Field(source, "db")), Field(source, "table"))
 }
 
 // Before returns the row before the change, or nil.
@@ -93,6 +95,12 @@ func formatValue(schema *connectapi.Schema, value any) string {
 		return "null"
 	case *connectapi.Struct:
 		return "{" + FormatRow(value) + "}"
+	case []any:
+		elements := make([]string, len(value))
+		for i, element := range value {
+			elements[i] = formatValue(schema.Elem(), element)
+		}
+		return "[" + strings.Join(elements, ",") + "]"
 	case string:
 		quoted := strconv.Quote(value)
 		return "'" + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`) + "'"

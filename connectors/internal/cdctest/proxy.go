@@ -1,4 +1,4 @@
-package mysqltest
+package cdctest
 
 import (
 	"io"
@@ -28,12 +28,15 @@ const (
 	faultFlip
 )
 
-// StartProxy starts a proxy that lives until the test ends.
-func StartProxy(t testing.TB, target *Server) *Proxy {
+// StartProxy starts a proxy that lives until the test ends. target is a host and a port.
+func StartProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	p := &Proxy{Port: listener.Addr().(*net.TCPAddr).Port, target: target.Addr(), clients: map[net.Conn]struct{}{}}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	p := &Proxy{Port: listener.Addr().(*net.TCPAddr).Port, target: target, clients: map[net.Conn]struct{}{}}
 	t.Cleanup(func() {
 		_ = listener.Close()
 		p.Cut()
@@ -90,9 +93,9 @@ func (p *Proxy) HasPendingFault() bool {
 }
 
 // SwitchTo closes all connections, and forwards new ones to another server.
-func (p *Proxy) SwitchTo(target *Server) {
+func (p *Proxy) SwitchTo(target string) {
 	p.mu.Lock()
-	p.target = target.Addr()
+	p.target = target
 	p.mu.Unlock()
 	p.Cut()
 }

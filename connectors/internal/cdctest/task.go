@@ -1,4 +1,4 @@
-package mysqltest
+package cdctest
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func (c *Connector) runWithRestarts(ctx context.Context, config map[string]strin
 			return err
 		}
 
-		c.logger().Info("mysqltest restarts the task", "error", err)
+		c.logger().Info("the test restarts the task", "error", err)
 		c.update(func() { c.rollBack(len(c.positions)) })
 		select {
 		case <-time.After(restartDelay):
@@ -68,7 +68,7 @@ func (c *Connector) runTask(ctx context.Context, config map[string]string) error
 		if readErr != nil {
 			return readErr
 		}
-		if err := acknowledge(ctx, task, batch); err != nil {
+		if err := c.acknowledge(ctx, task, batch); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,14 @@ func announce(catalog *connectapi.Catalog, directory *connectapi.Directory) erro
 	return errors.Join(errs...)
 }
 
-func acknowledge(ctx context.Context, task connectapi.SourceTask, batch *connectapi.Batch) error {
+func (c *Connector) acknowledge(ctx context.Context, task connectapi.SourceTask, batch *connectapi.Batch) error {
+	c.mu.Lock()
+	isWithholding := c.isWithholdingAcks
+	c.mu.Unlock()
+	if isWithholding {
+		return nil
+	}
+
 	var durable []connectapi.Position
 	for _, mark := range batch.Marks() {
 		if mark.Partition != "" {
@@ -133,9 +140,7 @@ func (c *Connector) storeRow(row *connectapi.RawRow) error {
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", row.Route.Topic, err)
 	}
-	if isMarker(record) {
-		c.markers.observe(record)
-	} else {
+	if c.Markers == nil || !c.Markers.Observe(record) {
 		c.records = append(c.records, record)
 	}
 	return nil

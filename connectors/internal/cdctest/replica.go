@@ -1,4 +1,4 @@
-package mysqltest
+package cdctest
 
 import (
 	"errors"
@@ -16,6 +16,10 @@ import (
 type Replica struct {
 	AllowRepeats    bool // events overwrite and delete rows without any check
 	HasFixedColumns bool // no DDL has changed rows, so Compare requires the same names and values in all columns
+
+	// HasPartialImages is for PostgreSQL. There an update may have no before image, that of a delete may have only the key,
+	// and a placeholder stands for a large value that has not changed.
+	HasPartialImages bool
 
 	rows map[rowKey][]*connectapi.Struct // only a table without a key has several rows under one rowKey
 }
@@ -40,12 +44,9 @@ func (r *Replica) apply(event Record) error {
 	key := rowKey{table: event.Table(), key: FormatRow(event.Key)}
 	switch event.Op() {
 	case "r", "c":
-		return r.insert(key, event)
+		return r.insert(key, event, event.After())
 	case "u":
-		if err := r.remove(key, event); err != nil {
-			return err
-		}
-		return r.insert(key, event)
+		return r.update(key, event)
 	case "d":
 		return r.remove(key, event)
 	case "t":
@@ -58,23 +59,65 @@ func (r *Replica) apply(event Record) error {
 	return nil
 }
 
-func (r *Replica) insert(key rowKey, event Record) error {
+func (r *Replica) insert(key rowKey, event Record, row *connectapi.Struct) error {
 	if event.Key == nil || len(r.rows[key]) == 0 {
-		r.rows[key] = append(r.rows[key], event.After())
+		r.rows[key] = append(r.rows[key], row)
 		return nil
 	}
 
 	if !r.AllowRepeats && Field(event.Value, "source", "snapshot") != "incremental" {
 		return fmt.Errorf("the row %s exists already", key.key)
 	}
-	r.rows[key][0] = event.After()
+	r.rows[key][0] = row
 	return nil
+}
+
+func (r *Replica) update(key rowKey, event Record) error {
+	row := event.After()
+	if r.HasPartialImages && event.Key != nil && len(r.rows[key]) == 1 {
+		row = withoutPlaceholders(row, r.rows[key][0])
+	}
+
+	if err := r.remove(key, event); err != nil {
+		return err
+	}
+	return r.insert(key, event, row)
+}
+
+// withoutPlaceholders returns a copy of a row that has the values of the previous row instead of placeholders.
+func withoutPlaceholders(row, previous *connectapi.Struct) *connectapi.Struct {
+	merged := connectapi.NewStructValue(row.Schema())
+	for _, field := range row.Schema().Fields() {
+		value := row.At(field.Index)
+		if old, ok := previous.Schema().Field(field.Name); ok && isPlaceholder(value) {
+			value = previous.At(old.Index)
+		}
+		merged.SetAt(field.Index, value)
+	}
+	return merged
+}
+
+// isPlaceholder reports whether a text, bytes, or an array of them is Debezium's default for an unavailable value.
+func isPlaceholder(value any) bool {
+	const placeholder = "__debezium_unavailable_value"
+	switch value := value.(type) {
+	case string:
+		return value == placeholder
+	case []byte:
+		return string(value) == placeholder
+	case []any:
+		return len(value) == 1 && isPlaceholder(value[0])
+	}
+	return false
 }
 
 func (r *Replica) remove(key rowKey, event Record) error {
 	rows := r.rows[key]
 	i := indexOfRow(rows, event.Before(), isSameRow)
+	isPartial := r.HasPartialImages && event.Key != nil && (event.Op() == "d" || event.Before() == nil)
 	switch {
+	case isPartial && len(rows) == 1:
+		delete(r.rows, key)
 	case i >= 0:
 		r.rows[key] = slices.Delete(rows, i, i+1)
 	case r.AllowRepeats:
@@ -84,9 +127,20 @@ func (r *Replica) remove(key rowKey, event Record) error {
 	case len(rows) == 1:
 		return fmt.Errorf("the before image is %.300s, but the row is %.300s", FormatRow(event.Before()), FormatRow(rows[0]))
 	default:
-		return fmt.Errorf("the row %.300s does not exist", FormatRow(event.Before()))
+		return fmt.Errorf("the row %.300s with the key %s does not exist", FormatRow(event.Before()), key.key)
 	}
 	return nil
+}
+
+// Rows returns the rows of a table, in no particular order. table is named as by [Record.Table].
+func (r *Replica) Rows(table string) []*connectapi.Struct {
+	var all []*connectapi.Struct
+	for key, rows := range r.rows {
+		if key.table == table {
+			all = append(all, rows...)
+		}
+	}
+	return all
 }
 
 // Compare returns an error that shows some of the rows in which r differs from want, or nil if there are none.
