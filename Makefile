@@ -145,6 +145,8 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 ./rest/alerts
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -parallel 3 -run 'TestAlertsAreProvoked|TestAHealthyPipeline' ./internal/e2e
 	@tools/deps.sh postgres
+	@tools/deps.sh postgres-versions
+	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/postgres/internal/pgtest
 	@tools/deps.sh iceberg
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .

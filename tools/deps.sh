@@ -1,5 +1,5 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|browser|schemathesis|postgres|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
+# deps.sh demo|demo-iceberg|tests|browser|schemathesis|postgres|postgres-versions|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
 # outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
 # ~/.cache/penstock. Everything comes by package name; nothing is started.
 set -euo pipefail
@@ -17,6 +17,12 @@ fi
 
 if [ "$what" = opensearch ]; then
   OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" exec bash "$here/internal/testenv/parts/opensearch/start.sh" "$cache/opensearch" 0
+fi
+
+if [ "$what" = postgres-versions ]; then # beside the system's own
+  fetch=$here/internal/testenv/parts/postgres/fetch.sh
+  bash "$fetch" "$cache/postgres/17" trixie 17 postgresql-17-pgvector postgresql-17-postgis-3 postgresql-17-postgis-3-scripts
+  exec bash "$fetch" "$cache/postgres/18" sid 18
 fi
 
 if [ "$what" = minio ]; then # Debian has no MinIO

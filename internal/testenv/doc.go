@@ -1,5 +1,5 @@
-// Package testenv starts real servers for tests: MariaDB, MySQL, Elasticsearch, Apicurio, Apache Kafka and its Connect,
-// and Penstock itself. They use free ports of 127.0.0.1 and temporary folders. The package also runs Kafka's client
+// Package testenv starts real servers for tests: MariaDB, MySQL, PostgreSQL, Elasticsearch, Apicurio, Apache Kafka and its
+// Connect, and Penstock itself. They use free ports of 127.0.0.1 and temporary folders. The package also runs Kafka's client
 // programs, and reads the files of the lake connector.
 //
 // The functions whose names begin with Shared return a server that all tests of a package use; Main stops it after the
