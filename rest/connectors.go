@@ -115,6 +115,19 @@ func (s *Server) patchConfig(c *gin.Context) (response, error) {
 	return success(info), err
 }
 
+// deleteConnector answers without a body, as Kafka Connect does, unless the user has to learn that something is left.
+func (s *Server) deleteConnector(c *gin.Context) (response, error) {
+	ctx, cancel := requestContext(c)
+	defer cancel()
+
+	options := api.DeleteOptions{KeepResources: isQueryTrue(c, "keep_resources")}
+	result, err := s.worker.Delete(ctx, pathParam(c, "name"), options)
+	if len(result.Warnings) > 0 {
+		return success(result), err
+	}
+	return response{status: http.StatusNoContent}, err
+}
+
 // change returns a handler that calls do with the name of the connector in the path. If that succeeds, the answer has the
 // status and no body.
 func change(status int, do func(ctx context.Context, connector string) error) handler {

@@ -138,12 +138,12 @@ func (w *fakeWorker) mustExist(name string) error {
 	return err
 }
 
-func (w *fakeWorker) Delete(_ context.Context, name string) error {
+func (w *fakeWorker) Delete(_ context.Context, name string, _ api.DeleteOptions) (api.DeleteResult, error) {
 	if w.rebalances > 0 {
 		w.rebalances--
-		return errs.Errorf(errs.Rebalancing, "another leads")
+		return api.DeleteResult{}, errs.Errorf(errs.Rebalancing, "another leads")
 	}
-	return w.mustExist(name)
+	return api.DeleteResult{}, w.mustExist(name)
 }
 
 func (w *fakeWorker) Pause(_ context.Context, name string) error  { return w.mustExist(name) }

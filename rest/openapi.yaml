@@ -170,11 +170,21 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
     delete:
       operationId: deleteConnector
-      summary: Delete a connector. Its offsets stay
+      summary: Delete a connector. Its offsets stay. A source removes what it has made in its database, such as a replication slot
       parameters:
         - $ref: "#/components/parameters/name"
+        - {name: keep_resources, in: query, description: Leave what the source has made in its database, schema: {type: boolean}}
       responses:
         <<: *errors
+        "200":
+          description: The connector is deleted, but may have left something in its database
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [warnings]
+                properties:
+                  warnings: {type: array, items: {type: string}}
         "204":
           description: Done
 

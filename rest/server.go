@@ -227,7 +227,7 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 
 	connector := root.Group("/connectors/:name")
 	connector.GET("", respond(s.getConnector))
-	connector.DELETE("", leader(change(http.StatusNoContent, s.worker.Delete)))
+	connector.DELETE("", leader(s.deleteConnector))
 	connector.GET("/config", respond(s.getConfig))
 	connector.PUT("/config", leader(s.putConfig))
 	connector.PATCH("/config", leader(s.patchConfig))

@@ -51,7 +51,7 @@ type Worker interface {
 	Create(ctx context.Context, request api.CreateRequest) (api.ConnectorInfo, error)
 	PutConfig(ctx context.Context, name string, config api.Config) (info api.ConnectorInfo, created bool, err error)
 	PatchConfig(ctx context.Context, name string, patch api.Patch) (api.ConnectorInfo, error)
-	Delete(ctx context.Context, name string) error
+	Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error)
 	Pause(ctx context.Context, name string) error
 	Resume(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error

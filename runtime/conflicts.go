@@ -35,9 +35,22 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 
 	v.warnIfShared(cfg, others, topicPrefixKey, "write to the same topics and take each other's signals")
 	v.warnIfShared(cfg, others, historyTopicKey, "take the definitions of the other's tables for their own")
+	v.warnOfSharedSlot(cfg, others)
 
 	if id := strings.TrimSpace(cfg[serverIDKey]); id != "0" { // 0 stands for a random one
 		v.warnIfShared(cfg, onSameServer(cfg, others), serverIDKey, "end each other's connections to the server")
+	}
+}
+
+func (v *Validation) warnOfSharedSlot(cfg map[string]string, others map[string]map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if ShareSlot(cfg, others[name]) {
+			item := v.item(slotNameKey)
+			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("connector %s has the same replication slot, %s. "+
+				"Only one can read it at a time, and what one has read is lost to the other: give each its own %s, "+
+				"unless this one replaces the other", name, slotOf(cfg), slotNameKey))
+			return
+		}
 	}
 }
 

@@ -136,20 +136,29 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	return v, nil
 }
 
-// warnOfUnusedJar warns if a Java class is installed, but one of our own connectors runs in its place.
 func (r *Runtime) warnOfUnusedJar(v *Validation, cfg map[string]string) {
+	if warning := r.UnusedJarWarning(cfg, v.Class); warning != "" {
+		item := v.item(plugins.PluginKey)
+		item.Value.Warnings = append(item.Value.Warnings, warning)
+	}
+}
+
+// UnusedJarWarning returns a warning if the Java class of a configuration is installed, but one of our own connectors runs in
+// its place, and the user has not chosen that. Otherwise it returns "". class is the one that runs, and may be nil.
+func (r *Runtime) UnusedJarWarning(cfg map[string]string, class *plugins.ConnectorClass) string {
 	wanted := plugins.SelectorOf(cfg)
-	if v.Class.IsJava || wanted.Plugin != "" {
-		return
+	if class == nil || class.IsJava || wanted.Plugin != "" || wanted.Class == class.Name {
+		return ""
 	}
 
 	wanted.Plugin = plugins.JavaPlugin
-	if jar := r.plugins.Select(wanted); jar != nil {
-		item := v.item(plugins.PluginKey)
-		item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf(
-			"Penstock's own connector %s runs in place of the Java class in %s: set %s to %s for the jar, or to %s to keep it so",
-			v.Class.Name, filepath.Base(jar.Path), plugins.PluginKey, plugins.JavaPlugin, plugins.NativePlugin))
+	jar := r.plugins.Select(wanted)
+	if jar == nil {
+		return ""
 	}
+	return fmt.Sprintf(
+		"Penstock's own connector %s runs in place of the Java class in %s: set %s to %s for the jar, or to %s to keep it so",
+		class.Name, filepath.Base(jar.Path), plugins.PluginKey, plugins.JavaPlugin, plugins.NativePlugin)
 }
 
 // ClassOf returns the class that validates a configuration: the newest version, if the one that it asks for is missing.

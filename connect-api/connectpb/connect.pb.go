@@ -307,7 +307,7 @@ func (x Schema_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Schema_Type.Descriptor instead.
 func (Schema_Type) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{16, 0}
+	return file_connect_proto_rawDescGZIP(), []int{18, 0}
 }
 
 type Position_Mark int32
@@ -359,7 +359,7 @@ func (x Position_Mark) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Position_Mark.Descriptor instead.
 func (Position_Mark) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21, 0}
+	return file_connect_proto_rawDescGZIP(), []int{23, 0}
 }
 
 type Failure_Kind int32
@@ -417,7 +417,7 @@ func (x Failure_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure_Kind.Descriptor instead.
 func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25, 0}
+	return file_connect_proto_rawDescGZIP(), []int{27, 0}
 }
 
 type DescribeRequest struct {
@@ -520,6 +520,7 @@ type Description struct {
 	TransactionBoundaries bool                   `protobuf:"varint,8,opt,name=transaction_boundaries,json=transactionBoundaries,proto3" json:"transaction_boundaries,omitempty"` // tasks mark where transactions begin and end
 	Metrics               []*Metric              `protobuf:"bytes,10,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	OtherKeys             []*OtherKey            `protobuf:"bytes,11,rep,name=other_keys,json=otherKeys,proto3" json:"other_keys,omitempty"`
+	CleansUp              bool                   `protobuf:"varint,12,opt,name=cleans_up,json=cleansUp,proto3" json:"cleans_up,omitempty"` // the source wants the call Delete
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -622,6 +623,13 @@ func (x *Description) GetOtherKeys() []*OtherKey {
 		return x.OtherKeys
 	}
 	return nil
+}
+
+func (x *Description) GetCleansUp() bool {
+	if x != nil {
+		return x.CleansUp
+	}
+	return false
 }
 
 // OtherKey describes keys that the connector does not have, but that occur in configurations people bring from similar
@@ -1490,6 +1498,94 @@ func (x *LocateReply) GetPositions() []*Position {
 	return nil
 }
 
+type DeleteRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Config        *Config                `protobuf:"bytes,1,opt,name=config,proto3" json:"config,omitempty"`
+	Committed     []*Position            `protobuf:"bytes,2,rep,name=committed,proto3" json:"committed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRequest) Reset() {
+	*x = DeleteRequest{}
+	mi := &file_connect_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRequest) ProtoMessage() {}
+
+func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
+func (*DeleteRequest) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *DeleteRequest) GetConfig() *Config {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
+func (x *DeleteRequest) GetCommitted() []*Position {
+	if x != nil {
+		return x.Committed
+	}
+	return nil
+}
+
+type DeleteReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteReply) Reset() {
+	*x = DeleteReply{}
+	mi := &file_connect_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteReply) ProtoMessage() {}
+
+func (x *DeleteReply) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteReply.ProtoReflect.Descriptor instead.
+func (*DeleteReply) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{17}
+}
+
 // Schema describes a value, in Kafka Connect's terms. A schema is sent once in a stream, before the first batch that
 // refers to it. So is a Route.
 type Schema struct {
@@ -1511,7 +1607,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1619,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1632,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{16}
+	return file_connect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Schema) GetId() uint32 {
@@ -1626,7 +1722,7 @@ type Parameter struct {
 
 func (x *Parameter) Reset() {
 	*x = Parameter{}
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1734,7 @@ func (x *Parameter) String() string {
 func (*Parameter) ProtoMessage() {}
 
 func (x *Parameter) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1747,7 @@ func (x *Parameter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parameter.ProtoReflect.Descriptor instead.
 func (*Parameter) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{17}
+	return file_connect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Parameter) GetKey() string {
@@ -1678,7 +1774,7 @@ type Field struct {
 
 func (x *Field) Reset() {
 	*x = Field{}
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1786,7 @@ func (x *Field) String() string {
 func (*Field) ProtoMessage() {}
 
 func (x *Field) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1799,7 @@ func (x *Field) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Field.ProtoReflect.Descriptor instead.
 func (*Field) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18}
+	return file_connect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Field) GetName() string {
@@ -1738,7 +1834,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1846,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1859,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19}
+	return file_connect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Route) GetId() uint32 {
@@ -1845,7 +1941,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1857,7 +1953,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1870,7 +1966,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20}
+	return file_connect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Batch) GetId() uint64 {
@@ -1944,7 +2040,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1956,7 +2052,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1969,7 +2065,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21}
+	return file_connect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Position) GetRows() uint32 {
@@ -2019,7 +2115,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2127,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2140,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22}
+	return file_connect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -2073,13 +2169,14 @@ type Credit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bytes         uint64                 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Slots         []uint32               `protobuf:"varint,2,rep,packed,name=slots,proto3" json:"slots,omitempty"` // slots of Open.shared that the host may write to again
+	Batches       uint32                 `protobuf:"varint,3,opt,name=batches,proto3" json:"batches,omitempty"`    // source: so many more batches may be sent, see Open.max_batches
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2188,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2201,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23}
+	return file_connect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -2121,6 +2218,13 @@ func (x *Credit) GetSlots() []uint32 {
 	return nil
 }
 
+func (x *Credit) GetBatches() uint32 {
+	if x != nil {
+		return x.Batches
+	}
+	return 0
+}
+
 // Shared is memory in which the host writes the rows of one stream, and the plugin reads them.
 type Shared struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2133,7 +2237,7 @@ type Shared struct {
 
 func (x *Shared) Reset() {
 	*x = Shared{}
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2249,7 @@ func (x *Shared) String() string {
 func (*Shared) ProtoMessage() {}
 
 func (x *Shared) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2262,7 @@ func (x *Shared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shared.ProtoReflect.Descriptor instead.
 func (*Shared) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24}
+	return file_connect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Shared) GetPath() string {
@@ -2195,7 +2299,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2311,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2324,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25}
+	return file_connect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Failure) GetKind() Failure_Kind {
@@ -2270,7 +2374,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2282,7 +2386,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2295,7 +2399,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{26}
+	return file_connect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Report) GetWaitingFor() string {
@@ -2332,13 +2436,14 @@ type Open struct {
 	RetryMaxDelayMs int64                  `protobuf:"varint,9,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"` // the longest pause between two attempts; 0: a minute
 	ConfirmsFailed  bool                   `protobuf:"varint,10,opt,name=confirms_failed,json=confirmsFailed,proto3" json:"confirms_failed,omitempty"`       // sink: the host answers confirm_failed
 	ExactlyOnce     bool                   `protobuf:"varint,11,opt,name=exactly_once,json=exactlyOnce,proto3" json:"exactly_once,omitempty"`                // source: the host writes in transactions, so `produced` comes only after their commits
+	MaxBatches      uint32                 `protobuf:"varint,12,opt,name=max_batches,json=maxBatches,proto3" json:"max_batches,omitempty"`                   // source: batches that the host can queue; after more, it reads no reports until it has room. 0: unknown
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2455,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2468,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27}
+	return file_connect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Open) GetConnector() string {
@@ -2443,6 +2548,13 @@ func (x *Open) GetExactlyOnce() bool {
 	return false
 }
 
+func (x *Open) GetMaxBatches() uint32 {
+	if x != nil {
+		return x.MaxBatches
+	}
+	return 0
+}
+
 // ReadTopic asks the host for the records of a topic, from its start. The host answers with TopicRecords of the same id.
 type ReadTopic struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2456,7 +2568,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2580,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2593,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28}
+	return file_connect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -2524,7 +2636,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2536,7 +2648,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2549,7 +2661,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{29}
+	return file_connect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -2588,7 +2700,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2712,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2725,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 type Flush struct {
@@ -2625,7 +2737,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2749,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2762,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Flush) GetAll() bool {
@@ -2669,7 +2781,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2681,7 +2793,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2694,7 +2806,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -2718,7 +2830,7 @@ type Produced struct {
 
 func (x *Produced) Reset() {
 	*x = Produced{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2730,7 +2842,7 @@ func (x *Produced) String() string {
 func (*Produced) ProtoMessage() {}
 
 func (x *Produced) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2743,7 +2855,7 @@ func (x *Produced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Produced.ProtoReflect.Descriptor instead.
 func (*Produced) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Produced) GetTopics() []string {
@@ -2800,7 +2912,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2924,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2937,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -2980,7 +3092,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3104,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3117,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -3190,7 +3302,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3202,7 +3314,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3215,7 +3327,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3403,7 +3515,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3527,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3540,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3646,7 +3758,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3770,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3783,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -3691,7 +3803,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3703,7 +3815,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3716,7 +3828,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{39}
+	return file_connect_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -3744,7 +3856,7 @@ const file_connect_proto_rawDesc = "" +
 	"connectors\x18\x01 \x03(\v2 .penstock.connect.v1.DescriptionR\n" +
 	"connectors\x12\x1d\n" +
 	"\n" +
-	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\xcd\x03\n" +
+	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\xea\x03\n" +
 	"\vDescription\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -3757,7 +3869,8 @@ const file_connect_proto_rawDesc = "" +
 	"\ametrics\x18\n" +
 	" \x03(\v2\x1b.penstock.connect.v1.MetricR\ametrics\x12<\n" +
 	"\n" +
-	"other_keys\x18\v \x03(\v2\x1d.penstock.connect.v1.OtherKeyR\totherKeys\")\n" +
+	"other_keys\x18\v \x03(\v2\x1d.penstock.connect.v1.OtherKeyR\totherKeys\x12\x1b\n" +
+	"\tcleans_up\x18\f \x01(\bR\bcleansUp\")\n" +
 	"\x04Kind\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\n" +
 	"\n" +
@@ -3861,7 +3974,11 @@ const file_connect_proto_rawDesc = "" +
 	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\"J\n" +
 	"\vLocateReply\x12;\n" +
-	"\tpositions\x18\x01 \x03(\v2\x1d.penstock.connect.v1.PositionR\tpositions\"\xc1\x04\n" +
+	"\tpositions\x18\x01 \x03(\v2\x1d.penstock.connect.v1.PositionR\tpositions\"\x81\x01\n" +
+	"\rDeleteRequest\x123\n" +
+	"\x06config\x18\x01 \x01(\v2\x1b.penstock.connect.v1.ConfigR\x06config\x12;\n" +
+	"\tcommitted\x18\x02 \x03(\v2\x1d.penstock.connect.v1.PositionR\tcommitted\"\r\n" +
+	"\vDeleteReply\"\xc1\x04\n" +
 	"\x06Schema\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x124\n" +
 	"\x04type\x18\x02 \x01(\x0e2 .penstock.connect.v1.Schema.TypeR\x04type\x12\x1a\n" +
@@ -3942,10 +4059,11 @@ const file_connect_proto_rawDesc = "" +
 	"\x0fPartitionOffset\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x16\n" +
-	"\x06offset\x18\x03 \x01(\x03R\x06offset\"4\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"N\n" +
 	"\x06Credit\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x14\n" +
-	"\x05slots\x18\x02 \x03(\rR\x05slots\"Q\n" +
+	"\x05slots\x18\x02 \x03(\rR\x05slots\x12\x18\n" +
+	"\abatches\x18\x03 \x01(\rR\abatches\"Q\n" +
 	"\x06Shared\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05slots\x18\x02 \x01(\rR\x05slots\x12\x1d\n" +
@@ -3974,7 +4092,7 @@ const file_connect_proto_rawDesc = "" +
 	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xd6\x03\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xf7\x03\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -3987,7 +4105,9 @@ const file_connect_proto_rawDesc = "" +
 	"\x12retry_max_delay_ms\x18\t \x01(\x03R\x0fretryMaxDelayMs\x12'\n" +
 	"\x0fconfirms_failed\x18\n" +
 	" \x01(\bR\x0econfirmsFailed\x12!\n" +
-	"\fexactly_once\x18\v \x01(\bR\vexactlyOnce\"a\n" +
+	"\fexactly_once\x18\v \x01(\bR\vexactlyOnce\x12\x1f\n" +
+	"\vmax_batches\x18\f \x01(\rR\n" +
+	"maxBatches\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
@@ -4069,14 +4189,15 @@ const file_connect_proto_rawDesc = "" +
 	"partitions\"~\n" +
 	"\x06Failed\x12<\n" +
 	"\x06record\x18\x01 \x01(\v2$.penstock.connect.v1.PartitionOffsetR\x06record\x126\n" +
-	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xf0\x04\n" +
+	"\afailure\x18\x02 \x01(\v2\x1c.penstock.connect.v1.FailureR\afailure2\xc0\x05\n" +
 	"\tConnector\x12S\n" +
 	"\bDescribe\x12$.penstock.connect.v1.DescribeRequest\x1a!.penstock.connect.v1.Descriptions\x12H\n" +
 	"\bValidate\x12\x1b.penstock.connect.v1.Config\x1a\x1f.penstock.connect.v1.Validation\x12K\n" +
 	"\x05Tasks\x12!.penstock.connect.v1.TasksRequest\x1a\x1f.penstock.connect.v1.TasksReply\x12D\n" +
 	"\x05Watch\x12\x1b.penstock.connect.v1.Config\x1a\x1c.penstock.connect.v1.Changed0\x01\x12K\n" +
 	"\x05Alter\x12!.penstock.connect.v1.AlterRequest\x1a\x1f.penstock.connect.v1.AlterReply\x12N\n" +
-	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12L\n" +
+	"\x06Locate\x12\".penstock.connect.v1.LocateRequest\x1a .penstock.connect.v1.LocateReply\x12N\n" +
+	"\x06Delete\x12\".penstock.connect.v1.DeleteRequest\x1a .penstock.connect.v1.DeleteReply\x12L\n" +
 	"\x06Source\x12\x1d.penstock.connect.v1.ToSource\x1a\x1f.penstock.connect.v1.FromSource(\x010\x01\x12F\n" +
 	"\x04Sink\x12\x1b.penstock.connect.v1.ToSink\x1a\x1d.penstock.connect.v1.FromSink(\x010\x01B6Z4github.com/penstockio/penstock/connect-api/connectpbb\x06proto3"
 
@@ -4093,7 +4214,7 @@ func file_connect_proto_rawDescGZIP() []byte {
 }
 
 var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),   // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),        // 1: penstock.connect.v1.Metric.Kind
@@ -4118,33 +4239,35 @@ var file_connect_proto_goTypes = []any{
 	(*AlterReply)(nil),      // 20: penstock.connect.v1.AlterReply
 	(*LocateRequest)(nil),   // 21: penstock.connect.v1.LocateRequest
 	(*LocateReply)(nil),     // 22: penstock.connect.v1.LocateReply
-	(*Schema)(nil),          // 23: penstock.connect.v1.Schema
-	(*Parameter)(nil),       // 24: penstock.connect.v1.Parameter
-	(*Field)(nil),           // 25: penstock.connect.v1.Field
-	(*Route)(nil),           // 26: penstock.connect.v1.Route
-	(*Batch)(nil),           // 27: penstock.connect.v1.Batch
-	(*Position)(nil),        // 28: penstock.connect.v1.Position
-	(*PartitionOffset)(nil), // 29: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),          // 30: penstock.connect.v1.Credit
-	(*Shared)(nil),          // 31: penstock.connect.v1.Shared
-	(*Failure)(nil),         // 32: penstock.connect.v1.Failure
-	(*Report)(nil),          // 33: penstock.connect.v1.Report
-	(*Open)(nil),            // 34: penstock.connect.v1.Open
-	(*ReadTopic)(nil),       // 35: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),    // 36: penstock.connect.v1.TopicRecords
-	(*Done)(nil),            // 37: penstock.connect.v1.Done
-	(*Flush)(nil),           // 38: penstock.connect.v1.Flush
-	(*Ack)(nil),             // 39: penstock.connect.v1.Ack
-	(*Produced)(nil),        // 40: penstock.connect.v1.Produced
-	(*ToSource)(nil),        // 41: penstock.connect.v1.ToSource
-	(*FromSource)(nil),      // 42: penstock.connect.v1.FromSource
-	(*ToSink)(nil),          // 43: penstock.connect.v1.ToSink
-	(*FromSink)(nil),        // 44: penstock.connect.v1.FromSink
-	(*Offsets)(nil),         // 45: penstock.connect.v1.Offsets
-	(*Failed)(nil),          // 46: penstock.connect.v1.Failed
-	nil,                     // 47: penstock.connect.v1.Config.ValuesEntry
-	nil,                     // 48: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                     // 49: penstock.connect.v1.Report.MetricsEntry
+	(*DeleteRequest)(nil),   // 23: penstock.connect.v1.DeleteRequest
+	(*DeleteReply)(nil),     // 24: penstock.connect.v1.DeleteReply
+	(*Schema)(nil),          // 25: penstock.connect.v1.Schema
+	(*Parameter)(nil),       // 26: penstock.connect.v1.Parameter
+	(*Field)(nil),           // 27: penstock.connect.v1.Field
+	(*Route)(nil),           // 28: penstock.connect.v1.Route
+	(*Batch)(nil),           // 29: penstock.connect.v1.Batch
+	(*Position)(nil),        // 30: penstock.connect.v1.Position
+	(*PartitionOffset)(nil), // 31: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),          // 32: penstock.connect.v1.Credit
+	(*Shared)(nil),          // 33: penstock.connect.v1.Shared
+	(*Failure)(nil),         // 34: penstock.connect.v1.Failure
+	(*Report)(nil),          // 35: penstock.connect.v1.Report
+	(*Open)(nil),            // 36: penstock.connect.v1.Open
+	(*ReadTopic)(nil),       // 37: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),    // 38: penstock.connect.v1.TopicRecords
+	(*Done)(nil),            // 39: penstock.connect.v1.Done
+	(*Flush)(nil),           // 40: penstock.connect.v1.Flush
+	(*Ack)(nil),             // 41: penstock.connect.v1.Ack
+	(*Produced)(nil),        // 42: penstock.connect.v1.Produced
+	(*ToSource)(nil),        // 43: penstock.connect.v1.ToSource
+	(*FromSource)(nil),      // 44: penstock.connect.v1.FromSource
+	(*ToSink)(nil),          // 45: penstock.connect.v1.ToSink
+	(*FromSink)(nil),        // 46: penstock.connect.v1.FromSink
+	(*Offsets)(nil),         // 47: penstock.connect.v1.Offsets
+	(*Failed)(nil),          // 48: penstock.connect.v1.Failed
+	nil,                     // 49: penstock.connect.v1.Config.ValuesEntry
+	nil,                     // 50: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                     // 51: penstock.connect.v1.Report.MetricsEntry
 }
 var file_connect_proto_depIdxs = []int32{
 	9,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
@@ -4155,96 +4278,100 @@ var file_connect_proto_depIdxs = []int32{
 	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	47, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	49, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
 	15, // 9: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
 	13, // 10: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
 	13, // 11: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
 	13, // 12: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	28, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	30, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
 	13, // 14: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
-	28, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
-	4,  // 16: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	24, // 17: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
-	25, // 18: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
-	23, // 19: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
-	23, // 20: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
-	23, // 21: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	48, // 22: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	28, // 23: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	29, // 24: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
-	5,  // 25: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
-	6,  // 26: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	49, // 27: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	13, // 28: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	28, // 29: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	31, // 30: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	27, // 31: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	32, // 32: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	34, // 33: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	30, // 34: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	39, // 35: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	37, // 36: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	36, // 37: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	23, // 38: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	26, // 39: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	40, // 40: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	37, // 41: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	23, // 42: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	26, // 43: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	27, // 44: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	32, // 45: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	33, // 46: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	37, // 47: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	35, // 48: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	30, // 49: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	37, // 50: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	34, // 51: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	45, // 52: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	45, // 53: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	45, // 54: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	23, // 55: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	26, // 56: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	27, // 57: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	38, // 58: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	37, // 59: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	37, // 60: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	37, // 61: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	30, // 62: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	45, // 63: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	46, // 64: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	45, // 65: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	37, // 66: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	32, // 67: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	33, // 68: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	37, // 69: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	45, // 70: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	45, // 71: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	37, // 72: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	37, // 73: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	29, // 74: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	29, // 75: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	32, // 76: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	7,  // 77: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	13, // 78: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	16, // 79: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	13, // 80: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	19, // 81: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	21, // 82: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	41, // 83: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	43, // 84: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 85: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 86: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 87: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 88: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 89: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	22, // 90: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	42, // 91: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	44, // 92: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	85, // [85:93] is the sub-list for method output_type
-	77, // [77:85] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	30, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	13, // 16: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
+	30, // 17: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
+	4,  // 18: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
+	26, // 19: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
+	27, // 20: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	25, // 21: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
+	25, // 22: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
+	25, // 23: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
+	50, // 24: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	30, // 25: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	31, // 26: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	5,  // 27: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
+	6,  // 28: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
+	51, // 29: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	13, // 30: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	30, // 31: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	33, // 32: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	29, // 33: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	34, // 34: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	36, // 35: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	32, // 36: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	41, // 37: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	39, // 38: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	38, // 39: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	25, // 40: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	28, // 41: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	42, // 42: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	39, // 43: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	25, // 44: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	28, // 45: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	29, // 46: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	34, // 47: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	35, // 48: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	39, // 49: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	37, // 50: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	32, // 51: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	39, // 52: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	36, // 53: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	47, // 54: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	47, // 55: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	47, // 56: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	25, // 57: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	28, // 58: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	29, // 59: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	40, // 60: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	39, // 61: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	39, // 62: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	39, // 63: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	32, // 64: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	47, // 65: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	48, // 66: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	47, // 67: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	39, // 68: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	34, // 69: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	35, // 70: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	39, // 71: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	47, // 72: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	47, // 73: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	39, // 74: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	39, // 75: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	31, // 76: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	31, // 77: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	34, // 78: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	7,  // 79: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	13, // 80: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	16, // 81: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	13, // 82: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	19, // 83: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	21, // 84: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	23, // 85: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	43, // 86: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	45, // 87: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	8,  // 88: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	14, // 89: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	17, // 90: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	18, // 91: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	20, // 92: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	22, // 93: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	24, // 94: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	44, // 95: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	46, // 96: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	88, // [88:97] is the sub-list for method output_type
+	79, // [79:88] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -4253,10 +4380,10 @@ func file_connect_proto_init() {
 		return
 	}
 	file_connect_proto_msgTypes[5].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[16].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[18].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[21].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[34].OneofWrappers = []any{
+	file_connect_proto_msgTypes[23].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[36].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -4266,7 +4393,7 @@ func file_connect_proto_init() {
 		(*ToSource_Route)(nil),
 		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[35].OneofWrappers = []any{
+	file_connect_proto_msgTypes[37].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -4278,7 +4405,7 @@ func file_connect_proto_init() {
 		(*FromSource_Credit)(nil),
 		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[36].OneofWrappers = []any{
+	file_connect_proto_msgTypes[38].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -4290,7 +4417,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[37].OneofWrappers = []any{
+	file_connect_proto_msgTypes[39].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -4311,7 +4438,7 @@ func file_connect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   43,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,7 @@ const (
 	Connector_Watch_FullMethodName    = "/penstock.connect.v1.Connector/Watch"
 	Connector_Alter_FullMethodName    = "/penstock.connect.v1.Connector/Alter"
 	Connector_Locate_FullMethodName   = "/penstock.connect.v1.Connector/Locate"
+	Connector_Delete_FullMethodName   = "/penstock.connect.v1.Connector/Delete"
 	Connector_Source_FullMethodName   = "/penstock.connect.v1.Connector/Source"
 	Connector_Sink_FullMethodName     = "/penstock.connect.v1.Connector/Sink"
 )
@@ -35,11 +36,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
-// for each task.
+// Connector is the service of a plugin. Source and Sink are one stream for each task. The other methods concern whole
+// connectors.
 //
-// An error of Validate, Tasks, Watch, Alter and Locate is a gRPC status that has a Failure among its details. Without
-// one it counts as a Failure of kind SYSTEM with the status's message.
+// An error of Validate, Tasks, Watch, Alter, Locate and Delete is a gRPC status that has a Failure among its details.
+// Without one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorClient interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long
 	// as the binary's path, size and modification time stay the same.
@@ -55,6 +56,9 @@ type ConnectorClient interface {
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterReply, error)
 	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
 	Locate(ctx context.Context, in *LocateRequest, opts ...grpc.CallOption) (*LocateReply, error)
+	// Delete removes what a source keeps in the other system, when a user deletes the connector. It is only called if the
+	// description has `cleans_up`. The connector is deleted even after an error, which the user gets to see.
+	Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteReply, error)
 	Source(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSource, FromSource], error)
 	Sink(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSink, FromSink], error)
 }
@@ -136,6 +140,16 @@ func (c *connectorClient) Locate(ctx context.Context, in *LocateRequest, opts ..
 	return out, nil
 }
 
+func (c *connectorClient) Delete(ctx context.Context, in *DeleteRequest, opts ...grpc.CallOption) (*DeleteReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteReply)
+	err := c.cc.Invoke(ctx, Connector_Delete_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *connectorClient) Source(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ToSource, FromSource], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Connector_ServiceDesc.Streams[1], Connector_Source_FullMethodName, cOpts...)
@@ -166,11 +180,11 @@ type Connector_SinkClient = grpc.BidiStreamingClient[ToSink, FromSink]
 // All implementations must embed UnimplementedConnectorServer
 // for forward compatibility.
 //
-// Connector is the service of a plugin. The first seven methods concern whole connectors. Source and Sink are one stream
-// for each task.
+// Connector is the service of a plugin. Source and Sink are one stream for each task. The other methods concern whole
+// connectors.
 //
-// An error of Validate, Tasks, Watch, Alter and Locate is a gRPC status that has a Failure among its details. Without
-// one it counts as a Failure of kind SYSTEM with the status's message.
+// An error of Validate, Tasks, Watch, Alter, Locate and Delete is a gRPC status that has a Failure among its details.
+// Without one it counts as a Failure of kind SYSTEM with the status's message.
 type ConnectorServer interface {
 	// Describe returns the connectors that the plugin has. It has no side effects. The host caches the answer for as long
 	// as the binary's path, size and modification time stay the same.
@@ -186,6 +200,9 @@ type ConnectorServer interface {
 	Alter(context.Context, *AlterRequest) (*AlterReply, error)
 	// Locate returns the source offsets that belong to a time. A connector that can't tell returns UNIMPLEMENTED.
 	Locate(context.Context, *LocateRequest) (*LocateReply, error)
+	// Delete removes what a source keeps in the other system, when a user deletes the connector. It is only called if the
+	// description has `cleans_up`. The connector is deleted even after an error, which the user gets to see.
+	Delete(context.Context, *DeleteRequest) (*DeleteReply, error)
 	Source(grpc.BidiStreamingServer[ToSource, FromSource]) error
 	Sink(grpc.BidiStreamingServer[ToSink, FromSink]) error
 	mustEmbedUnimplementedConnectorServer()
@@ -215,6 +232,9 @@ func (UnimplementedConnectorServer) Alter(context.Context, *AlterRequest) (*Alte
 }
 func (UnimplementedConnectorServer) Locate(context.Context, *LocateRequest) (*LocateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Locate not implemented")
+}
+func (UnimplementedConnectorServer) Delete(context.Context, *DeleteRequest) (*DeleteReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
 }
 func (UnimplementedConnectorServer) Source(grpc.BidiStreamingServer[ToSource, FromSource]) error {
 	return status.Error(codes.Unimplemented, "method Source not implemented")
@@ -344,6 +364,24 @@ func _Connector_Locate_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Connector_Delete_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConnectorServer).Delete(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Connector_Delete_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConnectorServer).Delete(ctx, req.(*DeleteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Connector_Source_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(ConnectorServer).Source(&grpc.GenericServerStream[ToSource, FromSource]{ServerStream: stream})
 }
@@ -384,6 +422,10 @@ var Connector_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Locate",
 			Handler:    _Connector_Locate_Handler,
+		},
+		{
+			MethodName: "Delete",
+			Handler:    _Connector_Delete_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

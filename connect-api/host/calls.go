@@ -28,6 +28,7 @@ type Description struct {
 	Sink                  bool // otherwise it is a source
 	Config                *connectapi.ConfigDef
 	TransactionBoundaries bool // its tasks mark where transactions begin and end
+	CleansUp              bool // it has something to remove at its deletion, see [Process.Delete]
 }
 
 // Validation is what a plugin has found out about a configuration.
@@ -87,6 +88,7 @@ func (p *Process) Describe(ctx context.Context) (*Descriptions, error) {
 			Sink:                  d.Kind == connectpb.Description_SINK,
 			Config:                config,
 			TransactionBoundaries: d.TransactionBoundaries,
+			CleansUp:              d.CleansUp,
 		})
 	}
 	return descriptions, nil
@@ -224,4 +226,20 @@ func (p *Process) OffsetsAt(
 		return nil, err
 	}
 	return wire.DecodePositions(reply.Positions)
+}
+
+// Delete has a source remove what it keeps in the other system, see [connectapi.Source.Delete].
+func (p *Process) Delete(
+	ctx context.Context, connector string, config map[string]string, committed []connectapi.Position,
+) error {
+	_, err := callPlugin(ctx, p, "its cleanup", func(ctx context.Context) (*connectpb.DeleteReply, error) {
+		return p.api.Delete(ctx, &connectpb.DeleteRequest{
+			Config:    &connectpb.Config{Connector: connector, Values: config},
+			Committed: wire.EncodePositions(committed),
+		})
+	})
+	if status.Code(err) == codes.Unimplemented {
+		return nil
+	}
+	return err
 }

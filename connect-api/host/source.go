@@ -20,6 +20,10 @@ import (
 // maxQueuedBatches is how many batches may wait for Recv. Their bytes are limited by the credit (I4).
 const maxQueuedBatches = 32
 
+// batchCredit is how many batches a plugin should send ahead of Recv. More would block the receiving goroutine, and with it
+// the reports of a task that is paused or waits for the broker. One place in the queue is kept for the end of the input.
+const batchCredit = maxQueuedBatches - 1
+
 // SourceOptions configure a source task.
 type SourceOptions struct {
 	Connector string // name of the connector in the plugin
@@ -60,8 +64,9 @@ type Source struct {
 	emptyMessage  proto.Message         // left over from a frame that turned out to be a batch; for the next frame
 
 	// Only the goroutine that calls Recv uses these:
-	lastBatchID uint64
-	partitions  sourcePartitions
+	lastBatchID  uint64
+	takenBatches int // whose credit the plugin has not got back yet
+	partitions   sourcePartitions
 }
 
 // OpenSource opens a source task, and waits until the plugin has opened it.
@@ -82,6 +87,7 @@ func (p *Process) OpenSource(ctx context.Context, opts SourceOptions) (*Source, 
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 			ExactlyOnce:     opts.ExactlyOnce,
+			MaxBatches:      batchCredit,
 		}}})
 	if err != nil {
 		return nil, err
@@ -208,7 +214,19 @@ func (s *Source) Recv(ctx context.Context) (*SourceBatch, error) {
 	if err := s.decode(b); err != nil {
 		return nil, err
 	}
+	s.returnBatchCredit()
 	return b, nil
+}
+
+// returnBatchCredit is called for each batch that has left the queue. To save messages, it waits for half of the credit.
+func (s *Source) returnBatchCredit() {
+	if s.takenBatches++; s.takenBatches < batchCredit/2 {
+		return
+	}
+
+	credit := &connectpb.Credit{Batches: uint32(s.takenBatches)}
+	s.takenBatches = 0
+	_ = s.send(&connectpb.ToSource{Msg: &connectpb.ToSource_Credit{Credit: credit}}) // the next Recv returns the error
 }
 
 // receiveNext returns the next element of a channel that a stream's receiving goroutine fills. What came

@@ -18,6 +18,7 @@ const maxBatchAge = 5 * time.Millisecond
 // credit. So small reads become one batch, and the task can read on while a batch waits.
 type sendQueue struct {
 	maxBatchBytes int
+	countsBatches bool // the worker limits their number too
 
 	mu          sync.Mutex
 	batch       *connectapi.Batch // waits to be sent
@@ -25,6 +26,7 @@ type sendQueue struct {
 	schemas     []connectapi.AnnouncedSchema
 	routes      []connectapi.AnnouncedRoute
 	credit      int  // bytes of rows that may be sent; the last batch may take more than there is
+	batchCredit int  // batches that may be sent
 	hasBaseTime bool // see tryAdd
 	isFlushing  bool // the batch is sent whatever its age
 
@@ -38,10 +40,21 @@ func (q *sendQueue) init(maxBatchBytes int) {
 	q.changed, q.taken = wait.NewSignal(), wait.NewSignal()
 }
 
-// addCredit allows more bytes of rows to be sent.
-func (q *sendQueue) addCredit(bytes int) {
+// limitBatches sets how many batches may be sent before the worker grants more. It is called before any is sent.
+func (q *sendQueue) limitBatches(batches int) {
+	q.batchCredit, q.countsBatches = batches, batches > 0
+}
+
+// hasCredit reports whether a batch may be sent. The caller holds the lock.
+func (q *sendQueue) hasCredit() bool {
+	return q.credit > 0 && (q.batchCredit > 0 || !q.countsBatches)
+}
+
+// addCredit allows more bytes of rows, and more batches, to be sent.
+func (q *sendQueue) addCredit(bytes, batches int) {
 	q.mu.Lock()
 	q.credit += bytes
+	q.batchCredit += batches
 	hasBatch := !isEmpty(q.batch)
 	q.mu.Unlock()
 
@@ -81,7 +94,7 @@ func (q *sendQueue) add(stream context.Context, b *connectapi.Batch, catalog *co
 func (q *sendQueue) tryAdd(b *connectapi.Batch, catalog *connectapi.Catalog) (isAdded, isDue bool) {
 	q.mu.Lock()
 	wasEmpty := isEmpty(q.batch)
-	hasRoom := wasEmpty || q.batch.Size()+b.Size() <= q.maxBatchBytes
+	hasRoom := wasEmpty || q.batch.Size()+b.Size() <= q.maxBatchBytes && len(q.batch.Marks()) < connectpb.MaxPositions
 	if !hasRoom || !q.batch.Merge(b) {
 		q.mu.Unlock()
 		return false, false
@@ -99,7 +112,7 @@ func (q *sendQueue) tryAdd(b *connectapi.Batch, catalog *connectapi.Catalog) (is
 		q.hasBaseTime = true
 		b.SetBase(q.batch.Base())
 	}
-	isDue = q.isLarge() && q.credit > 0
+	isDue = q.isLarge() && q.hasCredit()
 	q.mu.Unlock()
 
 	if wasEmpty && !isDue {
@@ -137,7 +150,7 @@ type queuedBatch struct {
 func (q *sendQueue) take() (b *queuedBatch, delay time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if isEmpty(q.batch) || q.credit <= 0 {
+	if isEmpty(q.batch) || !q.hasCredit() {
 		return nil, 0
 	}
 	if !q.isFlushing && !q.isLarge() {
@@ -157,6 +170,7 @@ func (q *sendQueue) take() (b *queuedBatch, delay time.Duration) {
 	b.rows = q.batch.Detach(*connectpb.Buffers.Get(max(size, 1<<10))) // the next batch will probably be as large
 	q.schemas, q.routes = nil, nil
 	q.credit -= size
+	q.batchCredit--
 	q.taken.Set()
 	return b, 0
 }

@@ -22,7 +22,7 @@ func TestSmallReadsBecomeOneBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var q sendQueue
 		q.init(1 << 20)
-		q.addCredit(1 << 20)
+		q.addCredit(1<<20, 0)
 		catalog := connectapi.NewCatalog()
 		b := connectapi.NewBatch(catalog)
 
@@ -57,7 +57,7 @@ func TestBatchWaitsForCredit(t *testing.T) {
 		t.Errorf("without credit the queue returns %v, and a delay of %v", batch, delay)
 	}
 
-	q.addCredit(1)
+	q.addCredit(1, 0)
 	if batch, _ := q.take(); batch == nil {
 		t.Error("a batch may take more credit than there is, but the queue returns none")
 	}
@@ -71,7 +71,7 @@ func TestPositionsThatAreTooManyForAMessageAreDivided(t *testing.T) {
 	stream := &fakeStream{}
 	task := newSourceTask(1<<30, 1<<30)
 	task.stream, task.worker = stream, &workerLiveness{}
-	task.queue.addCredit(1 << 30)
+	task.queue.addCredit(1<<30, 0)
 	catalog := connectapi.NewCatalog()
 	b := connectapi.NewBatch(catalog)
 	for range count {
@@ -108,7 +108,7 @@ func TestBatchThatIsTooLargeForAMessageIsDivided(t *testing.T) {
 	stream := &fakeStream{}
 	task := newSourceTask(1<<20, maxMessageBytes)
 	task.stream, task.worker = stream, &workerLiveness{}
-	task.queue.addCredit(1 << 20)
+	task.queue.addCredit(1<<20, 0)
 	catalog := connectapi.NewCatalog()
 	b := connectapi.NewBatch(catalog)
 	for i := range count {

@@ -249,3 +249,28 @@ func (s *server) Locate(ctx context.Context, r *connectpb.LocateRequest) (*conne
 	})
 	return &connectpb.LocateReply{Positions: wire.EncodePositions(positions)}, wire.ToStatus(err)
 }
+
+// Delete has the connector remove what it keeps in the other system.
+func (s *server) Delete(ctx context.Context, r *connectpb.DeleteRequest) (*connectpb.DeleteReply, error) {
+	d, err := s.find(r.Config.GetConnector())
+	if err != nil {
+		return nil, err
+	}
+	if d.Delete == nil {
+		return nil, status.Error(codes.Unimplemented, "the connector has nothing to remove")
+	}
+	committed, err := wire.DecodePositions(r.Committed)
+	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+
+	// The connector has to give up before the worker does, or the user would not get its error, which says what is left.
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+
+	err = callConnector(func() error { return d.Delete(ctx, r.Config.GetValues(), committed) })
+	return &connectpb.DeleteReply{}, wire.ToStatus(err)
+}

@@ -61,6 +61,7 @@ func (s *server) Source(stream connectpb.Connector_SourceServer) error {
 		int(cmp.Or(min(options.MaxBatchBytes, maxMessageBytes), 1<<20)),
 		int(cmp.Or(min(options.MaxMessageBytes, maxMessageBytes), maxMessageBytes)),
 	)
+	t.queue.limitBatches(int(options.MaxBatches))
 	t.reports.send = func(r *connectpb.Report) {
 		_ = t.send(&connectpb.FromSource{Msg: &connectpb.FromSource_Report{Report: r}})
 	}
@@ -171,7 +172,7 @@ func (t *sourceTask) receiveLoop(stopReading context.CancelFunc) {
 
 		switch m := f.Msg.(*connectpb.ToSource).Msg.(type) {
 		case *connectpb.ToSource_Credit:
-			t.queue.addCredit(int(m.Credit.Bytes))
+			t.queue.addCredit(int(m.Credit.Bytes), int(m.Credit.Batches))
 		case *connectpb.ToSource_Ack:
 			t.acks.setDurable(m.Ack.Batch)
 		case *connectpb.ToSource_Produced:

@@ -363,6 +363,8 @@ func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
 	if a := call(t, s, "PUT", "/connector-plugins/FileStreamSink/config/validate", both); !strings.Contains(a.body, "runs in place of") {
 		t.Errorf("nothing says that the jar is not used: %s", a.body)
 	}
+	s.Create(t, "both", config{"connector.class": "FileStreamSink", "topics": "t", "file": filepath.Join(s.Dir, "both")})
+	expect(t, s, "GET /connectors/both/status", 200, "runs in place of")
 }
 
 func TestWithoutJavaOtherConnectorsRun(t *testing.T) {

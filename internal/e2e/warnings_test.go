@@ -100,7 +100,7 @@ func TestAnswersAndStatusesSayWhatAConfigurationLeavesBehind(t *testing.T) {
 		return len(status.EarlierWarnings) == 1 && strings.Contains(status.EarlierWarnings[0], "the change of key.converter")
 	})
 
-	if err := s.Client().Delete(t.Context(), "in"); err != nil {
+	if _, err := s.Client().Delete(t.Context(), "in", api.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if warnings, err = put(nil); err != nil || !strings.Contains(warnings, "penstock connector offsets reset in") {

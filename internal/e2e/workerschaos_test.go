@@ -504,7 +504,10 @@ func described(t *testing.T, adm *kadm.Client, group string) string {
 func (c *chaos) leave(t *testing.T, idle weight) {
 	t.Helper()
 	for _, name := range c.names() {
-		c.do(t, "deleting "+name, func(ctx context.Context, cl *api.Client) error { return cl.Delete(ctx, name) })
+		c.do(t, "deleting "+name, func(ctx context.Context, cl *api.Client) error {
+			_, err := cl.Delete(ctx, name, api.DeleteOptions{})
+			return err
+		})
 	}
 	const slack = 12 // connections to other workers and to the broker, some goroutines each
 	var now weight

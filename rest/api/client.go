@@ -64,9 +64,24 @@ func (c *Client) Signal(ctx context.Context, name string, signal Signal) (info S
 	return info, err
 }
 
+// DeleteOptions are the options of the deletion of a connector.
+type DeleteOptions struct {
+	KeepResources bool // a source leaves what it has made in the other system, such as a replication slot
+}
+
+// DeleteResult is the answer to the deletion of a connector.
+type DeleteResult struct {
+	Warnings []string `json:"warnings"` // about what the connector leaves behind in the other system
+}
+
 // Delete deletes a connector. Its offsets stay.
-func (c *Client) Delete(ctx context.Context, name string) error {
-	return c.do(ctx, http.MethodDelete, connectorPath(name), nil, nil)
+func (c *Client) Delete(ctx context.Context, name string, options DeleteOptions) (result DeleteResult, err error) {
+	path := connectorPath(name)
+	if options.KeepResources {
+		path += "?keep_resources=true"
+	}
+	err = c.do(ctx, http.MethodDelete, path, nil, &result)
+	return result, err
 }
 
 // Do makes any other call that concerns a connector, without a body. It ignores the body of the answer. action is what

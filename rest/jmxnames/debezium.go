@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/runtime"
 )
 
-// addDebezium sends what the MySQL connector reports.
+// addDebezium sends what our sources of database changes report.
 func (s *scrape) addDebezium(configOf func(connector string) map[string]string) {
 	reports := map[string]map[string]float64{} // by connector and metric
 	for _, sample := range s.ours["penstock_plugin_report"] {
@@ -26,15 +26,12 @@ func (s *scrape) addDebezium(configOf func(connector string) map[string]string) 
 	isTaken := map[string]bool{} // two series with the same labels would fail the whole scrape
 	for _, connector := range slices.Sorted(maps.Keys(reports)) {
 		report := reports[connector]
-		if _, isOfMySQL := report["unlogged_changes"]; !isOfMySQL {
+		if _, readsLog := report["connected"]; !readsLog {
 			continue
 		}
 		config := configOf(connector)
-		name, plugin := runtime.TopicPrefixOf(config), "mysql"
-		if strings.Contains(strings.ToLower(config["connector.class"]), "mariadb") {
-			plugin = "mariadb"
-		}
-		if name == "" || isTaken[name] {
+		name, plugin := runtime.TopicPrefixOf(config), debeziumPlugin(config["connector.class"])
+		if name == "" || plugin == "" || isTaken[name] {
 			continue
 		}
 		isTaken[name] = true
@@ -42,6 +39,16 @@ func (s *scrape) addDebezium(configOf func(connector string) map[string]string) 
 		s.addBean(series.Labels{"plugin": plugin, "name": name, "context": "streaming"}, s.streaming(report))
 		s.addBean(series.Labels{"plugin": plugin, "name": name, "context": "snapshot"}, snapshot(report))
 	}
+}
+
+// debeziumPlugin returns the name that Debezium's beans have for a connector class, or "" for any other class.
+func debeziumPlugin(class string) string {
+	for _, plugin := range []string{"mysql", "mariadb", "postgres"} {
+		if strings.Contains(strings.ToLower(class), plugin) {
+			return plugin
+		}
+	}
+	return ""
 }
 
 func (s *scrape) addBean(labels series.Labels, attributes map[string]float64) {

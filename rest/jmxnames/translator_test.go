@@ -39,12 +39,15 @@ func TestConnectorsWithOneTopicPrefixDoNotFailTheScrape(t *testing.T) {
 	ours := prometheus.NewRegistry()
 	reports := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "penstock_plugin_report"}, []string{"connector", "metric"})
 	ours.MustRegister(reports)
-	reports.WithLabelValues("a", "unlogged_changes")
-	reports.WithLabelValues("b", "unlogged_changes")
+	reports.WithLabelValues("a", "connected")
+	reports.WithLabelValues("b", "connected")
 
-	got, err := series.Gather(New(ours, func(string) map[string]string { return map[string]string{"topic.prefix": "shop"} }))
+	config := map[string]string{"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": "shop"}
 
-	if connected := got["debezium_metrics_Connected"]; err != nil || len(connected) != 1 {
+	got, err := series.Gather(New(ours, func(string) map[string]string { return config }))
+
+	if connected := got["debezium_metrics_Connected"]; err != nil || len(connected) != 1 ||
+		connected[0].Labels["plugin"] != "postgres" {
 		t.Errorf("%v, %v", connected, err)
 	}
 }

@@ -25,6 +25,11 @@ var javaClasses = []javaClass{
 		taskClass: "io.debezium.connector.mariadb.MariaDbConnectorTask",
 	},
 	{
+		class:     "io.debezium.connector.postgresql.PostgresConnector",
+		connector: "postgres",
+		taskClass: "io.debezium.connector.postgresql.PostgresConnectorTask",
+	},
+	{
 		class:     "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
 		connector: "elasticsearch",
 		taskClass: "io.confluent.connect.elasticsearch.ElasticsearchSinkTask",

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-	"time"
 
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
@@ -282,59 +281,6 @@ func validationError(err error) error {
 	var unknownClass *plugins.UnknownClassError
 	if errors.Is(err, runtime.ErrNoClass) || errors.Is(err, runtime.ErrTooLarge) || errors.As(err, &unknownClass) {
 		return errs.Errorf(errs.Invalid, "%v", err)
-	}
-	return err
-}
-
-// Delete deletes a connector. Its source offsets and its consumer group stay, as in Kafka Connect. A sink for which
-// a transit topic waits is not deleted, since that topic would keep all its records from then on.
-func (h *Herder) Delete(ctx context.Context, name string) error {
-	return h.deleteIf(ctx, name, h.requireNoTransit)
-}
-
-// transitCheckTimeout bounds how long a deletion waits for the settings of a sink's topics.
-const transitCheckTimeout = 5 * time.Second
-
-// requireNoTransit returns an error if a transit topic names the group of a connector. If that can't be found out, it returns
-// nil: it must be possible to delete a broken connector, and the topic only keeps more records than it has to.
-func (h *Herder) requireNoTransit(ctx context.Context, name string) error {
-	connector, exists := h.cfg.Configs.Get(name)
-	if !exists {
-		return nil
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, transitCheckTimeout)
-	defer cancel()
-	group, transit, err := h.cfg.Runtime.TransitTopics(ctx, name, connector.Config)
-	if err != nil {
-		h.log.Info("it is not known whether transit topics wait for a connector", "connector", name, "error", err)
-	}
-	if len(transit) == 0 {
-		return nil
-	}
-	return errs.Errorf(errs.Invalid, "Connector %s is not deleted, because transit topics keep their records until its group "+
-		"%s has them: %.500s. First take the group out of their lists with penstock topic alter --transit-groups",
-		name, group, strings.Join(transit, ", "))
-}
-
-// deleteConnector is like Delete, but does not look at transit topics.
-func (h *Herder) deleteConnector(ctx context.Context, name string) error {
-	return h.deleteIf(ctx, name, func(context.Context, string) error { return nil })
-}
-
-// deleteIf deletes a connector unless check returns an error. A worker that can't write does not wait for the check.
-func (h *Herder) deleteIf(ctx context.Context, name string, check func(ctx context.Context, name string) error) error {
-	err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
-		if _, exists := h.cfg.Configs.Get(name); !exists {
-			return notFoundError(name)
-		}
-		if err := check(ctx, name); err != nil {
-			return err
-		}
-		return w.DeleteConnector(ctx, name)
-	})
-	if err == nil {
-		h.log.Info("connector deleted", "connector", name)
 	}
 	return err
 }

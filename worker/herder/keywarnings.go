@@ -9,9 +9,16 @@ import (
 	"github.com/penstockio/penstock/runtime/providers"
 )
 
-// keyWarnings returns the warnings about the keys of a stored configuration that have no effect.
+// keyWarnings returns the warnings about the keys of a stored configuration that have no effect, or that it lacks.
 func (h *Herder) keyWarnings(name string, config map[string]string) []string {
-	return slices.Clone(h.factsOf(name, config).keyWarnings())
+	facts := h.factsOf(name, config)
+	warnings := slices.Clone(facts.keyWarnings())
+
+	// A new version of Penstock may bring a connector for a class that has run from a jar so far.
+	if warning := h.cfg.Runtime.UnusedJarWarning(config, facts.class); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return warnings
 }
 
 // unusedKeyWarnings returns a warning for each of the first keys, except that the harmless ones share the last.

@@ -46,7 +46,7 @@ func (s *session) createCommand() *cobra.Command {
 		if err := s.validatePlan(ctx, p); err != nil {
 			return err
 		}
-		return s.carryOut(ctx, p, *limit)
+		return s.carryOut(ctx, p, *limit, nil)
 	})
 }
 
@@ -63,6 +63,7 @@ then makes the changes. With --prune it deletes connectors last, and only if eve
 	prune := addPruneFlags(command)
 	limit := addWaitFlag(command)
 	s.addYesFlag(command)
+	deleter := s.newDeleter(command)
 	command.MarkFlagsMutuallyExclusive("dry-run", "wait")
 
 	return s.withDefinitions(command, func(ctx context.Context, definitions []definition) error {
@@ -86,7 +87,8 @@ then makes the changes. With --prune it deletes connectors last, and only if eve
 				return err
 			}
 		}
-		return s.carryOut(ctx, p, *limit)
+		err = s.carryOut(ctx, p, *limit, deleter)
+		return errors.Join(err, deleter.leftBehind())
 	})
 }
 
@@ -113,14 +115,15 @@ func (s *session) validatePlan(ctx context.Context, p plan) error {
 	return nil
 }
 
-// carryOut follows a plan up to the first failure, and prints what it has done.
-func (s *session) carryOut(ctx context.Context, p plan, waitLimit time.Duration) (err error) {
+// carryOut follows a plan up to the first failure, and prints what it has done. deleter may be nil if the plan
+// deletes nothing.
+func (s *session) carryOut(ctx context.Context, p plan, waitLimit time.Duration, deleter *deleter) (err error) {
 	outcomes := []outcome{}
 	defer func() { err = errors.Join(err, s.printOutcomes(outcomes...)) }()
 
 	takeSteps := func(steps plan) error {
 		for _, st := range steps {
-			result, err := s.takeStep(ctx, st)
+			result, err := s.takeStep(ctx, st, deleter)
 			if err != nil {
 				return fmt.Errorf("trying to %s %s: %w", st.Operation, st.Name, st.secrets.hideInError(err))
 			}
@@ -142,7 +145,7 @@ func (s *session) carryOut(ctx context.Context, p plan, waitLimit time.Duration)
 	return takeSteps(p.only(deleteConnector))
 }
 
-func (s *session) takeStep(ctx context.Context, st step) (result string, err error) {
+func (s *session) takeStep(ctx context.Context, st step, deleter *deleter) (result string, err error) {
 	switch st.Operation {
 	case createConnector:
 		request := api.CreateRequest{Name: st.Name, Config: st.wanted.Config}
@@ -155,7 +158,7 @@ func (s *session) takeStep(ctx context.Context, st step) (result string, err err
 		_, err = s.worker.PutConfig(ctx, st.Name, st.wanted.Config)
 		return "updated", err
 	case deleteConnector:
-		return "deleted", s.worker.Delete(ctx, st.Name)
+		return "deleted", deleter.delete(ctx, st.Name)
 	}
 
 	if len(st.Uncompared) > 0 {

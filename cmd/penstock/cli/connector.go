@@ -205,14 +205,47 @@ func (s *session) changeEach(names []string, result string, change func(name str
 
 func (s *session) deleteConnectorCommand() *cobra.Command {
 	command := s.commandForConnectors("delete CONNECTOR...", "Delete connectors; their offsets stay", cobra.MinimumNArgs(1))
+	command.Long = `Deletes connectors. Their offsets and topics stay. A source removes what it has made in its database, such as
+the replication slot of a PostgreSQL source. If it can't, it is deleted all the same, and the exit code is 1.`
 	s.addYesFlag(command)
+	deleter := s.newDeleter(command)
 
 	return s.remote(command, func(ctx context.Context, names []string) error {
 		if err := s.confirm(ctx, "delete "+strings.Join(names, ", ")+" at "+s.worker.Base); err != nil {
 			return err
 		}
-		return s.changeEach(names, "deleted", func(name string) error { return s.worker.Delete(ctx, name) })
+		err := s.changeEach(names, "deleted", func(name string) error { return deleter.delete(ctx, name) })
+		return errors.Join(err, deleter.leftBehind())
 	})
+}
+
+// deleter deletes connectors, and collects the warnings about what they leave behind.
+type deleter struct {
+	session  *session
+	options  api.DeleteOptions
+	warnings []string
+}
+
+// newDeleter returns a deleter whose options are flags of a command.
+func (s *session) newDeleter(command *cobra.Command) *deleter {
+	d := &deleter{session: s}
+	command.Flags().BoolVar(&d.options.KeepResources, "keep-resources", false,
+		"leave what a deleted source has made in its database, such as a replication slot")
+	return d
+}
+
+func (d *deleter) delete(ctx context.Context, name string) error {
+	result, err := d.session.worker.Delete(ctx, name, d.options)
+	d.warnings = append(d.warnings, result.Warnings...)
+	return err
+}
+
+// leftBehind returns the warnings as an error, so that a script notices them too.
+func (d *deleter) leftBehind() error {
+	if len(d.warnings) == 0 {
+		return nil
+	}
+	return exitErrorf(exitFinding, "%s", strings.Join(d.warnings, "\n"))
 }
 
 func (s *session) acknowledgeCommand() *cobra.Command {

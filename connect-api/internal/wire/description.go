@@ -18,6 +18,7 @@ func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 		Aliases:               d.Aliases,
 		Kind:                  connectpb.Description_SOURCE,
 		TransactionBoundaries: d.TransactionBoundaries,
+		CleansUp:              d.Delete != nil,
 	}
 	if d.OpenSink != nil {
 		m.Kind = connectpb.Description_SINK

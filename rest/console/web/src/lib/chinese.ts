@@ -26,8 +26,8 @@ export const chinese = {
   Allow: '允许',
   Allowed: '已允许',
   'An offset': '指定偏移量',
-  'As database.table, with commas between them. Regular expressions work, too.':
-    '格式为 database.table，用逗号分隔，也可以使用正则表达式。',
+  'As database.table or schema.table, with commas between them. Regular expressions work, too.':
+    '格式为 database.table 或 schema.table，用逗号分隔，也可以使用正则表达式。',
   Audit: '审计',
   'Begin at': '起点',
   'Build the target anew': '重建目标',
@@ -294,7 +294,8 @@ export const chinese = {
   'Testing…': '测试中…',
   'Text in the key, the value or a header': '键、值或消息头中的文本',
   'The beginning': '最早',
-  'The configuration is deleted. Offsets and topics stay.': '配置将被删除，偏移量和主题会保留。',
+  'The configuration is deleted, and so is the replication slot of a PostgreSQL source. Offsets and topics stay.':
+    '配置将被删除，PostgreSQL 源端的复制槽也会被删除。偏移量和主题会保留。',
   'The connector is stopped for the change, and gets its state back afterwards.':
     '修改期间连接器会停止，之后恢复原状态。',
   'The end': '最新',

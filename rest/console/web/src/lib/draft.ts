@@ -107,6 +107,9 @@ export interface Source {
   topics: string[];
 }
 
+/** changeSources are our own connectors that send the changes of a database. */
+export const changeSources = ['mysql', 'postgres'];
+
 /** sinkFor returns the first draft of a sink that reads what a source writes. */
 export function sinkFor(source: Source, plugin: string): Config {
   const draft: Config = { name: `${source.name}-to-${plugin.replace(/-sink$|.*\./, '')}`, 'connector.class': plugin };
@@ -117,7 +120,8 @@ export function sinkFor(source: Source, plugin: string): Config {
   const { config } = source;
   const steps = splitList(config.transforms).map((alias) => `transforms.${alias}.`);
   const unwraps = (step: string) => /ExtractNewRecordState$|UnwrapFromEnvelope$/.test(config[step + 'type']?.trim());
-  const sendsChanges = source.plugin === 'mysql' || /^io\.debezium\.connector\.(?!mongodb)/.test(source.plugin);
+  const sendsChanges =
+    changeSources.includes(source.plugin) || /^io\.debezium\.connector\.(?!mongodb)/.test(source.plugin);
   if (sendsChanges) {
     Object.assign(draft, copyOfChanges[plugin], plugin === 'elasticsearch' && !steps.some(unwraps) && unwrap);
   }

@@ -17,7 +17,10 @@ export const actions = {
   Pause: (name: string) => call('PUT', path`/connectors/${name}/pause`),
   Resume: (name: string) => call('PUT', path`/connectors/${name}/resume`),
   Stop: (name: string) => call('PUT', path`/connectors/${name}/stop`),
-  Delete: (name: string) => call('DELETE', path`/connectors/${name}`),
+  Delete: async (name: string) => {
+    const answer = await call<{ warnings: string[] } | undefined>('DELETE', path`/connectors/${name}`);
+    if (answer?.warnings) throw new Error(answer.warnings.join('\n')); // the dialog stays, and shows what is left
+  },
 } satisfies Partial<Record<Text, unknown>>;
 
 export const reasonOf = (c: Summary) => c.reason ?? c.warning ?? '';
@@ -171,7 +174,13 @@ function ForEach({ action, names }: { action: keyof typeof actions; names: strin
       mustType={deletes ? 'delete' : undefined}
       onSubmit={submit}
     >
-      {deletes && <p>{t('The configuration is deleted. Offsets and topics stay.')}</p>}
+      {deletes && (
+        <p>
+          {t(
+            'The configuration is deleted, and so is the replication slot of a PostgreSQL source. Offsets and topics stay.',
+          )}
+        </p>
+      )}
       <div class="preview" tabIndex={0}>
         <Table
           rows={names}

@@ -1,7 +1,7 @@
 // Loading data again: a source reads tables once more, and a sink builds its target anew.
 import { useEffect, useState } from 'preact/hooks';
 import { call, path } from '../../lib/api';
-import { splitList } from '../../lib/draft';
+import { changeSources, splitList } from '../../lib/draft';
 import { count } from '../../lib/format';
 import { t } from '../../lib/language';
 import type { Details } from '../../lib/types';
@@ -9,7 +9,7 @@ import { Action, Check, Dialog, Input, Notice, open, tell, Warnings } from '../.
 
 export function LoadAgainButton({ connector }: { connector: Details }) {
   const { name, plugin, rights } = connector;
-  if (plugin === 'mysql') {
+  if (changeSources.includes(plugin)) {
     return (
       <Action allowed={rights.includes('alter')} onClick={() => open(<SnapshotDialog connector={connector} />)}>
         {t('Load a table again')}
@@ -62,7 +62,7 @@ function SnapshotDialog({ connector }: { connector: Details }) {
       <p>{t('The source sends all rows of the tables again, and goes on sending changes meanwhile.')}</p>
       <Input
         label={t('Tables')}
-        hint={t('As database.table, with commas between them. Regular expressions work, too.')}
+        hint={t('As database.table or schema.table, with commas between them. Regular expressions work, too.')}
         required
         value={tables}
         onChange={setTables}

@@ -1,0 +1,137 @@
+package herder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
+)
+
+// These limits together are shorter than the minute for which a worker waits for the leader's answer.
+const (
+	tasksEndTimeout = 30 * time.Second
+	cleanupTimeout  = 20 * time.Second
+)
+
+// Delete deletes a connector for a user. Its source offsets and its consumer group stay, as in Kafka Connect. A sink for
+// which a transit topic waits is not deleted, since that topic would keep all its records from then on.
+//
+// A source first removes what it keeps in the other system. If that fails, it is deleted all the same, since that system
+// may be gone for good, and the result has a warning.
+func (h *Herder) Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error) {
+	connector, exists := h.cfg.Configs.Get(name)
+	if !exists || options.KeepResources || !h.cfg.Runtime.MayNeedCleanup(ctx, connector.Config) {
+		return api.DeleteResult{}, h.deleteIf(ctx, name, h.requireNoTransit)
+	}
+	return h.cleanUpAndDelete(context.WithoutCancel(ctx), name) // it is not given up halfway if the user goes away
+}
+
+// cleanUpAndDelete stops a source, has it clean up, and deletes it. The configuration goes last: if this worker dies in
+// between, the connector is still there and can be deleted again, so nothing is left behind unnoticed.
+func (h *Herder) cleanUpAndDelete(ctx context.Context, name string) (result api.DeleteResult, err error) {
+	stopped, err := h.stopForDeletion(ctx, name)
+	if err != nil {
+		return result, err
+	}
+
+	if err := h.cleanUp(ctx, name, stopped.Config); err != nil {
+		h.log.Warn("a connector that is being deleted may leave something behind in its source",
+			"connector", name, "error", err)
+		result.Warnings = []string{fmt.Sprintf("connector %s is deleted, but what it has made in its source, such as "+
+			"a replication slot, may be left there: %v", name, err)}
+	}
+
+	return result, h.deleteIf(ctx, name, func(context.Context, string) error {
+		if now, _ := h.cfg.Configs.Get(name); !isStopped(now) || now.TasksOffset != stopped.TasksOffset {
+			return errs.Errorf(errs.Failed, "Connector %s is not deleted, because another call has changed it meanwhile. "+
+				"What it had made in its source may be removed already: see its status, or delete it again", name)
+		}
+		return nil
+	})
+}
+
+// stopForDeletion stops a connector, and returns it when its tasks have ended.
+func (h *Herder) stopForDeletion(ctx context.Context, name string) (topics.Connector, error) {
+	ctx, cancel := context.WithTimeout(ctx, tasksEndTimeout)
+	defer cancel()
+
+	if err := h.Stop(ctx, name); err != nil {
+		return topics.Connector{}, err
+	}
+
+	stopped, err := h.awaitTasksEnded(ctx, name)
+	if err != nil && errs.KindOf(err) != errs.NotFound {
+		return stopped, errs.Errorf(errs.Failed, "Connector %s was stopped but is not deleted: not all workers have confirmed "+
+			"in time that its tasks have ended, or it was resumed. Delete it again. With ?keep_resources=true "+
+			"(--keep-resources) that does not wait, but what it has made in its source stays there", name)
+	}
+	return stopped, err
+}
+
+// cleanUp has a source remove what it keeps in the other system, unless another connector needs that.
+func (h *Herder) cleanUp(ctx context.Context, name string, config map[string]string) error {
+	for _, otherName := range h.cfg.Configs.Names() {
+		if other, _ := h.cfg.Configs.Get(otherName); otherName != name && runtime.ShareSlot(config, other.Config) {
+			return errors.New("nothing was removed, because another connector has the same replication slot")
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	defer context.AfterFunc(h.writeGate.workerCtx, cancel)()
+	return h.cfg.Runtime.CleanUp(ctx, name, config)
+}
+
+// transitCheckTimeout bounds how long a deletion waits for the settings of a sink's topics.
+const transitCheckTimeout = 5 * time.Second
+
+// requireNoTransit returns an error if a transit topic names the group of a connector. If that can't be found out, it returns
+// nil: it must be possible to delete a broken connector, and the topic only keeps more records than it has to.
+func (h *Herder) requireNoTransit(ctx context.Context, name string) error {
+	connector, exists := h.cfg.Configs.Get(name)
+	if !exists {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, transitCheckTimeout)
+	defer cancel()
+	group, transit, err := h.cfg.Runtime.TransitTopics(ctx, name, connector.Config)
+	if err != nil {
+		h.log.Info("it is not known whether transit topics wait for a connector", "connector", name, "error", err)
+	}
+	if len(transit) == 0 {
+		return nil
+	}
+	return errs.Errorf(errs.Invalid, "Connector %s is not deleted, because transit topics keep their records until its group "+
+		"%s has them: %.500s. First take the group out of their lists with penstock topic alter --transit-groups",
+		name, group, strings.Join(transit, ", "))
+}
+
+// deleteConnector deletes only the configuration, and does not look at transit topics. It is for the worker's own
+// connectors.
+func (h *Herder) deleteConnector(ctx context.Context, name string) error {
+	return h.deleteIf(ctx, name, func(context.Context, string) error { return nil })
+}
+
+// deleteIf deletes a connector unless check returns an error. A worker that can't write does not wait for the check.
+func (h *Herder) deleteIf(ctx context.Context, name string, check func(ctx context.Context, name string) error) error {
+	err := h.writeGate.writeAsLeader(ctx, func(ctx context.Context, w *topics.ConfigWriter) error {
+		if _, exists := h.cfg.Configs.Get(name); !exists {
+			return notFoundError(name)
+		}
+		if err := check(ctx, name); err != nil {
+			return err
+		}
+		return w.DeleteConnector(ctx, name)
+	})
+	if err == nil {
+		h.log.Info("connector deleted", "connector", name)
+	}
+	return err
+}
