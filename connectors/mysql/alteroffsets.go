@@ -36,7 +36,7 @@ func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Posi
 		return nil, err
 	}
 
-	o := offset{seconds: cmp.Or(at, time.Now()).Unix(), extension: extension{Signals: cdc.NewSignalCursor()}}
+	o := offset{seconds: cmp.Or(at, time.Now()).Unix(), extension: extension{SnapshotState: cdc.NewSnapshotState()}}
 	if err := o.placeAt(boundary, conn); err != nil {
 		return nil, err
 	}
@@ -109,13 +109,13 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 }
 
 // checkOffsetFields finds the mistakes that decodeOffset tolerates.
-func checkOffsetFields(fields offsetFields) error {
+func checkOffsetFields(fields cdc.OffsetFields) error {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		switch name {
 		case "file", "gtids", "snapshot", "snapshot_completed", "penstock", "penstock_snapshot", "penstock_incremental":
 		case "pos", "ts_sec", "server_id", "event", "row":
-			if _, err := strconv.ParseUint(fields.text(name), 10, 63); err != nil && fields[name] != nil {
-				return fmt.Errorf("%s is %q, but must be a whole number that is not negative", name, fields.text(name))
+			if _, err := strconv.ParseUint(fields.Text(name), 10, 63); err != nil && fields[name] != nil {
+				return fmt.Errorf("%s is %q, but must be a whole number that is not negative", name, fields.Text(name))
 			}
 		default:
 			isFromDebezium := strings.HasPrefix(name, "transaction_") || strings.HasPrefix(name, "incremental_snapshot_")
@@ -128,7 +128,7 @@ func checkOffsetFields(fields offsetFields) error {
 	if fields["file"] != nil && fields["pos"] == nil {
 		return errors.New("it has no pos")
 	}
-	if fields["penstock"] != nil && (fields.number("event") > 0 || fields.number("row") > 0) {
+	if fields["penstock"] != nil && (fields.Number("event") > 0 || fields.Number("row") > 0) {
 		return errors.New("event and row have no effect unless the field penstock is left out")
 	}
 	return nil
@@ -136,7 +136,7 @@ func checkOffsetFields(fields offsetFields) error {
 
 // checkUnfinishedSnapshots refuses to take a snapshot to another position. Its jobs follow the renames in the log, and
 // the rows that it has sent rely on the changes after them.
-func checkUnfinishedSnapshots(o *offset, fields offsetFields) error {
+func checkUnfinishedSnapshots(o *offset, fields cdc.OffsetFields) error {
 	hasJobs := fields["penstock_snapshot"] != nil || fields["penstock_incremental"] != nil
 	if o.hasUnfinishedSnapshot || hasJobs && o.History == "" {
 		return errors.New("the offset is in the middle of a snapshot, which cannot go on from another position. " +

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -25,24 +24,25 @@ type tablePlan struct {
 // chunk is a part of a table. The last one has no upper bound.
 type chunk struct {
 	*tablePlan
-	keys server.Range
-	err  error // why its upper bound is not known
-	rows int64 // that were passed on
+	cdc.Chunk
+	err error // why its upper bound is not known
+}
+
+func (c *chunk) keys() server.Range {
+	return server.Range{After: c.After, Last: c.Last}
 }
 
 // readChunks reads and sends the rows of the tables.
 func (t *task) readChunks(ctx context.Context, v *view, tables []*tablePlan) error {
-	progress, err := t.estimateProgress(t.offset.snapshotJobs)
+	progress, err := t.estimateProgress(t.offset.ConsistentJobs)
 	if err != nil {
 		return err
 	}
-	w := &snapshotWriter{task: t, progress: progress}
-	w.report()
-
+	w := t.newSnapshotWriter(progress)
 	plan := cdc.ChunkPlan[*chunk]{
 		Chunks: divideTables(t.conn, tables),
-		OnRow:  func(c *chunk, row *cdc.Row) error { return w.addRow(ctx, c, row) },
-		OnEnd:  w.endChunk,
+		OnRow:  func(c *chunk, row *cdc.Row) error { return w.AddRow(ctx, &c.Chunk, row) },
+		OnEnd:  func(c *chunk) error { w.EndChunk(&c.Chunk); return nil },
 	}
 	guard := newViewGuard(v, tables)
 	for _, conn := range v.readers {
@@ -52,18 +52,20 @@ func (t *task) readChunks(ctx context.Context, v *view, tables []*tablePlan) err
 		plan.Readers = append(plan.Readers, chunkReader{conn, guard}.read)
 	}
 
-	if err := cdc.ReadChunks(ctx, plan); err != nil {
-		w.sendHeldRow("true")
-		w.noteEndedChunks()
-		return err
-	}
+	return w.Finish(ctx, cdc.ReadChunks(ctx, plan))
+}
 
-	w.sendHeldRow("last")
-	w.noteEndedChunks()
-	w.report()
-	t.notifySnapshot("COMPLETED", nil)
-	t.log.Info("snapshot is done", "rows", w.progress.Rows, "seconds", time.Since(progress.Started).Seconds())
-	return t.flush(ctx)
+func (t *task) newSnapshotWriter(progress cdc.Progress) *cdc.SnapshotWriter {
+	return cdc.NewSnapshotWriter(t.out, t.status, cdc.SnapshotTask{
+		State:    &t.offset.SnapshotState,
+		Progress: progress,
+		Position: t.offset.describe(),
+		Source: func(table cdc.TableID, mark string) []byte {
+			return t.source.encode(snapshotOrigin(fromCDC(table), t.offset.position, mark))
+		},
+		Flush:     t.flush,
+		OnJobDone: t.noteSnapshotDone,
+	})
 }
 
 // divideTables yields the chunks of the tables. Any bounds are correct, so they need not come from the view.
@@ -71,15 +73,15 @@ func divideTables(conn *server.Conn, tables []*tablePlan) iter.Seq[*chunk] {
 	return func(yield func(*chunk) bool) {
 		for _, table := range tables {
 			for after := table.job.After; ; {
-				c := &chunk{tablePlan: table, keys: server.Range{After: after}}
+				c := &chunk{tablePlan: table, Chunk: cdc.Chunk{Job: &table.job, Table: table.capture.events, After: after}}
 				if table.ownSelect == "" {
-					c.keys.Last, c.err = table.chunker.NextBound(conn, c.keys, table.chunkRows)
+					c.Last, c.err = table.chunker.NextBound(conn, c.keys(), table.chunkRows)
 				}
 
 				if !yield(c) {
 					return
 				}
-				if after = c.keys.Last; after == nil {
+				if after = c.Last; after == nil {
 					break
 				}
 			}
@@ -114,7 +116,7 @@ func (r chunkReader) read(ctx context.Context, c *chunk, each func(*cdc.Row) err
 func (r chunkReader) selectRows(c *chunk, each func(*cdc.Row) error) error {
 	table := c.capture.values
 	if c.ownSelect == "" {
-		return rangeQuery{table: table, chunker: c.chunker, keys: c.keys}.run(r.conn, each)
+		return rangeQuery{table: table, chunker: c.chunker, keys: c.keys()}.run(r.conn, each)
 	}
 
 	query, err := table.AdaptQuery(r.conn.Client, r.conn.Dialect, c.ownSelect, c.capture.events.KeyNames)
@@ -171,96 +173,4 @@ func (r chunkReader) holdDefinition(ctx context.Context, c *chunk) error {
 		return errSchemaChanged
 	}
 	return r.guard.check(ctx, r.conn, planned.ID)
-}
-
-// snapshotWriter makes the events for the rows of a consistent snapshot. It holds each row back until the next one
-// comes, because the last row of a table, and of the snapshot, is marked as such.
-type snapshotWriter struct {
-	*task
-	progress cdc.Progress
-
-	held      cdc.Row
-	heldTable *tablePlan // nil if no row is held
-	heldMark  string     // unless the row turns out to be a last one
-
-	ended []*chunk // whose rows were all sent, except perhaps the held one
-
-	// The source of an event is the same as that of the one before, unless its table or its mark is another.
-	change     cdc.Change
-	changeMark string
-}
-
-func (w *snapshotWriter) addRow(ctx context.Context, c *chunk, row *cdc.Row) error {
-	mark := "true"
-	switch w.heldTable {
-	case c.tablePlan:
-		w.sendHeldRow(w.heldMark)
-	case nil:
-		if c.keys.After == nil {
-			mark = "first"
-		}
-	default:
-		if w.heldMark != "first" {
-			w.heldMark = "last_in_data_collection"
-		}
-		w.sendHeldRow(w.heldMark)
-		mark = "first_in_data_collection"
-	}
-
-	w.held.Data, w.held.Ends = append(w.held.Data[:0], row.Data...), append(w.held.Ends[:0], row.Ends...)
-	w.heldTable, w.heldMark = c.tablePlan, mark
-	c.rows++
-
-	if len(w.ended) > 0 {
-		w.noteEndedChunks()
-		w.report()
-		return w.flush(ctx)
-	}
-	if w.out.IsFull() {
-		w.report()
-	}
-	return flushIfFull(ctx, w.out)
-}
-
-func (w *snapshotWriter) sendHeldRow(mark string) {
-	if w.heldTable == nil {
-		return
-	}
-
-	if capture := w.heldTable.capture; w.change.Table != capture.events || w.changeMark != mark {
-		source := w.source.encode(snapshotOrigin(capture.definition.ID, w.offset.position, mark))
-		w.change = cdc.Change{Table: capture.events, Operation: cdc.Read, After: &w.held, Source: source}
-		w.changeMark = mark
-	}
-
-	w.out.AddChange(&w.change)
-	w.progress.Rows++
-}
-
-func (w *snapshotWriter) endChunk(c *chunk) error {
-	w.ended = append(w.ended, c)
-	return nil
-}
-
-// noteEndedChunks moves the jobs in the offset after the chunks that have ended. None of their rows may be held.
-func (w *snapshotWriter) noteEndedChunks() {
-	for _, c := range w.ended {
-		job := &w.offset.snapshotJobs[0]
-		job.UseOrder(c.job.Order)
-		job.After = c.keys.Last
-		job.Rows += c.rows
-
-		if c.keys.Last == nil {
-			w.log.Info("snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
-			w.notifySnapshot("TABLE_SCAN_COMPLETED", scanDetails(*job, "SUCCEEDED"))
-			w.noteSnapshotDone(*job)
-			w.offset.snapshotJobs = w.offset.snapshotJobs[1:]
-		}
-	}
-	w.ended = nil
-}
-
-func (w *snapshotWriter) report() {
-	metrics := map[string]float64{}
-	w.status.report("snapshot: "+w.progress.Describe(w.offset.snapshotJobs, metrics), &w.offset, metrics)
 }

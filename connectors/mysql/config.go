@@ -20,7 +20,7 @@ var Source = connectapi.Source[Config]{
 		Version:   Version,
 		Doc:       "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
 		Aliases:   []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
-		Metrics:   slices.Concat(cdc.ProgressMetrics, streamMetrics, logMetrics),
+		Metrics:   slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
 		OtherKeys: slices.Concat(cdc.OtherKeys, otherKeys),
 	},
 	Validate:              validate,

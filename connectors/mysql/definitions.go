@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -182,8 +183,8 @@ func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at bi
 }
 
 func (s *stream) effectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (server.Effect, error) {
-	s.status.setWaiting(fmt.Sprintf("a search of the log for changes of table %s", id))
-	defer s.status.setWaiting("")
+	s.status.SetWaiting(fmt.Sprintf("a search of the log for changes of table %s", id))
+	defer s.status.SetWaiting("")
 
 	return s.lookahead.EffectAfter(ctx, id, at)
 }
@@ -248,7 +249,7 @@ func (s *sender) completeLabels(table *schema.Table, m *replication.TableMapEven
 	hasFullMetadata := len(m.ColumnName) > 0
 	for _, column := range table.Columns {
 		if !hasFullMetadata && column.MayHaveLostLabels() {
-			s.status.warn(warning{text, table.ID.String() + "." + column.Name})
+			s.status.Warn(cdc.Warning{Subject: table.ID.String() + "." + column.Name, Message: text})
 		}
 	}
 

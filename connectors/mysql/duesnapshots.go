@@ -2,9 +2,7 @@ package mysql
 
 import (
 	"fmt"
-	"hash/crc32"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -15,16 +13,8 @@ import (
 // Some warnings only ask for a snapshot of a table. The offset lists those tables, so that the task can withdraw the
 // warning when the snapshot is done, even if it was restarted in between.
 
-const (
-	// maxDueSnapshots limits the tables in that list. Warnings about further ones stay until they are acknowledged.
-	maxDueSnapshots = 10
-
-	// maxListBytes limits the lists of tables and databases that an offset has as text.
-	maxListBytes = 2 << 10
-)
-
-// tableListKeys are the keys that select tables.
-var tableListKeys = []string{"database.include.list", "database.exclude.list", "table.include.list", "table.exclude.list"}
+// maxDueSnapshots limits the tables in that list. Warnings about further ones stay until they are acknowledged.
+const maxDueSnapshots = 10
 
 // askForSnapshot warns that consumers lack rows of a table, or have old ones, and that a snapshot is the whole remedy.
 func (t *task) askForSnapshot(definition *schema.Table, reason string) {
@@ -33,8 +23,8 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	isListed := slices.Contains(t.offset.DueSnapshots, table)
 	isPartlySent := func(job cdc.Job) bool { return job.Table == toCDC(id) && job.After != nil } // its end mends nothing
 	isFull := !isListed && len(t.offset.DueSnapshots) >= maxDueSnapshots
-	if isFull || slices.ContainsFunc(slices.Concat(t.offset.snapshotJobs, t.offset.incrementalJobs), isPartlySent) {
-		t.status.warnAndShow(warning{reason, table})
+	if isFull || slices.ContainsFunc(slices.Concat(t.offset.ConsistentJobs, t.offset.IncrementalJobs), isPartlySent) {
+		t.status.WarnAndShow(cdc.Warning{Subject: table, Message: reason})
 		return
 	}
 
@@ -48,7 +38,7 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	if !isListed {
 		t.offset.DueSnapshots = append(slices.Clone(t.offset.DueSnapshots), table) // copies of the offset share the old memory
 	}
-	t.status.showDueSnapshot(table, reason+". Run "+command)
+	t.status.ShowDueSnapshot(table, reason+". Run "+command)
 }
 
 // noteSnapshotDone is called when a job has sent all its rows.
@@ -61,15 +51,15 @@ func (t *task) noteSnapshotDone(job cdc.Job) {
 func (t *task) withdrawDueSnapshot(table string) {
 	if i := slices.Index(t.offset.DueSnapshots, table); i >= 0 {
 		t.offset.DueSnapshots = slices.Delete(slices.Clone(t.offset.DueSnapshots), i, i+1)
-		t.status.withdrawDueSnapshot(table)
+		t.status.WithdrawDueSnapshot(table)
 	}
 }
 
 // noteTableLists stores in the offset which tables are captured. If it was written for other lists, the user is asked for
 // a snapshot of the tables that are new.
 func (t *task) noteTableLists(conn *server.Conn) error {
-	before, now := t.offset.tableLists, t.settings.tableLists()
-	t.offset.tableLists = now
+	before, now := t.offset.TableLists, t.settings.TableLists()
+	t.offset.TableLists = now
 	if before.Checksum == 0 || before.Checksum == now.Checksum || !t.settings.ReadsRows {
 		return nil
 	}
@@ -79,8 +69,8 @@ func (t *task) noteTableLists(conn *server.Conn) error {
 		return nil
 	}
 
-	wasCaptured := t.settings.capturesWith(before.Texts)
-	added, err := conn.Tables(func(id schema.TableID) bool { return t.settings.captures(id) && !wasCaptured(id) })
+	wasListed := t.settings.ListedBy(before)
+	added, err := conn.Tables(func(id schema.TableID) bool { return t.settings.captures(id) && !wasListed(toCDC(id)) })
 	if err != nil {
 		return err
 	}
@@ -104,42 +94,5 @@ func (t *task) warnOfNewTables(what string) {
 	text := what + ". Of a table that was added only new changes are sent; for the rows that it already has, " +
 		"run penstock connector snapshot " + t.settings.name() + " with its name, and with --blocking if it has no key"
 	t.log.Warn(text)
-	t.status.showHint(tableListsChanged, connectapi.LastingPrefix+text)
-}
-
-// tableLists describes the values of tableListKeys.
-type tableLists struct {
-	Checksum uint32            `json:"lists,omitzero"`
-	Texts    map[string]string `json:"list_texts,omitzero"` // of the keys that are set; nil if they are too long
-}
-
-func (s *settings) tableLists() tableLists {
-	lists := tableLists{Texts: map[string]string{}}
-	var values []string
-	for _, key := range tableListKeys {
-		value := strings.TrimSpace(s.Raw[key])
-		values = append(values, value)
-		if value != "" {
-			lists.Texts[key] = value
-		}
-	}
-
-	all := strings.Join(values, "\n")
-	lists.Checksum = crc32.ChecksumIEEE([]byte(all))
-	if len(all) > maxListBytes {
-		lists.Texts = nil
-	}
-	return lists
-}
-
-// capturesWith returns what captures would be with other values of tableListKeys.
-func (s *settings) capturesWith(lists map[string]string) func(schema.TableID) bool {
-	other := &cdc.Settings{}
-	other.Raw = lists
-	databases := other.NewFilter("database.include.list", "database.exclude.list")
-	tables := other.NewFilter("table.include.list", "table.exclude.list")
-
-	return func(id schema.TableID) bool {
-		return !s.isIgnoredBuiltin(id.Database) && databases(id.Database) && tables(id.String())
-	}
+	t.status.ShowHint(tableListsChanged, connectapi.LastingPrefix+text)
 }

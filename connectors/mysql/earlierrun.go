@@ -26,7 +26,7 @@ func (t *task) warnOfEarlierRun(ctx context.Context) {
 	if !t.settings.ReadsRows {
 		advice = "With snapshot.mode=" + t.settings.SnapshotMode + ", no change in between is sent. " + advice
 	}
-	t.status.warnOfData("the connector begins without an offset, but topic %s shows an earlier run with topic.prefix=%s. %s",
+	t.status.WarnOfData("the connector begins without an offset, but topic %s shows an earlier run with topic.prefix=%s. %s",
 		t.settings.HistoryTopic, t.settings.Prefix, advice)
 }
 

@@ -94,7 +94,7 @@ func (h *history) beginChain(ctx context.Context, catalog *schema.Catalog) error
 	for _, table := range catalog.Tables() {
 		if columns += len(table.Columns); columns > columnsPerRecord {
 			h.add(record)
-			if err := flushIfFull(ctx, h.out); err != nil {
+			if err := h.out.FlushIfFull(ctx); err != nil {
 				return err
 			}
 			record, columns = &schema.Record{}, len(table.Columns)
@@ -195,8 +195,8 @@ func (h *history) visit(
 
 // isAfterOffset reports whether the statement of a record is read again when the log is followed from the offset.
 func (h *history) isAfterOffset(record *schema.Record, value []byte, conn *server.Conn) bool {
-	position := offsetFields(record.Position)
-	gtids, err := conn.ParseGTIDs(position.text("gtids"))
+	position := cdc.OffsetFields(record.Position)
+	gtids, err := conn.ParseGTIDs(position.Text("gtids"))
 	hasGTIDs := err == nil && !gtids.IsEmpty() && h.offset.gtids != nil && !h.ignoresGTIDs
 	isFromFirstConnector := bytes.Contains(value, []byte(`"penstockType"`))
 
@@ -205,10 +205,10 @@ func (h *history) isAfterOffset(record *schema.Record, value []byte, conn *serve
 		return !h.offset.gtids.Contain(gtids)
 	case hasGTIDs && !isFromFirstConnector:
 		// The GTIDs of a statement from the log lack its own. Those of a snapshot are complete.
-		return record.DDL != "" && position.text("snapshot") == "" && position.number("server_id") != 0
-	case position.number("event") > 0 && position.text("snapshot") == "":
+		return record.DDL != "" && position.Text("snapshot") == "" && position.Number("server_id") != 0
+	case position.Number("event") > 0 && position.Text("snapshot") == "":
 		// Debezium has noted the start of the statement's transaction.
-		return !conn.Order.IsBefore(position.position(), h.offset.position)
+		return !conn.Order.IsBefore(positionOf(position), h.offset.position)
 	}
-	return conn.Order.IsBefore(h.offset.position, position.position())
+	return conn.Order.IsBefore(h.offset.position, positionOf(position))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -55,21 +56,21 @@ func (h *history) readIndex(
 
 // add adds the anchors before and after a record.
 func (x *historyIndex) add(id, previousID string, record *schema.Record) {
-	fields := offsetFields(record.Position)
+	fields := cdc.OffsetFields(record.Position)
 	if x.firstOwn.File == "" {
-		x.firstOwn = fields.position()
+		x.firstOwn = positionOf(fields)
 	}
 
 	fingerprint := binlog.Fingerprint{
-		Start:    uint64(fields.number("penstock_event")),
-		Checksum: uint32(fields.number("penstock_crc")),
+		Start:    uint64(fields.Number("penstock_event")),
+		Checksum: uint32(fields.Number("penstock_crc")),
 	}
 	if fingerprint.Start == 0 {
 		return
 	}
-	after := anchor{id, fields.position(), fingerprint}
-	before := anchor{previousID, fields.position(), fingerprint}
-	before.position.Pos = uint64(fields.number("penstock_from"))
+	after := anchor{id, positionOf(fields), fingerprint}
+	before := anchor{previousID, positionOf(fields), fingerprint}
+	before.position.Pos = uint64(fields.Number("penstock_from"))
 
 	// There is no anchor between the records of one transaction, or between those with which a chain begins.
 	if n := len(x.anchors) - 1; n >= 0 && x.anchors[n].id == previousID && x.anchors[n].fingerprint == fingerprint {

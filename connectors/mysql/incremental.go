@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -61,7 +60,7 @@ type pendingChunk struct {
 
 // isDue reports whether step has something to do.
 func (n *incremental) isDue() bool {
-	if len(n.offset.incrementalJobs) == 0 || n.offset.IsPaused {
+	if len(n.offset.IncrementalJobs) == 0 || n.offset.IsPaused {
 		return false
 	}
 	if n.pending == nil {
@@ -72,7 +71,7 @@ func (n *incremental) isDue() bool {
 
 // step reads a chunk, or sends the one that the stream has reached.
 func (n *incremental) step(ctx context.Context) error {
-	job := &n.offset.incrementalJobs[0]
+	job := &n.offset.IncrementalJobs[0]
 	if chunk := n.pending; chunk != nil {
 		n.pending = nil
 		if chunk.correction != nil {
@@ -82,14 +81,14 @@ func (n *incremental) step(ctx context.Context) error {
 		return n.sendChunk(ctx, job, chunk)
 	}
 
-	defer n.allowInterruption()()
+	defer n.signals.AllowInterruption(n.conn.Abort)()
 	chunk := &pendingChunk{}
 	chunk.err = n.conn.UnlessLocked(func() error { return n.readChunk(ctx, job, chunk) })
 	if server.IsTransient(chunk.err) {
 		return chunk.err
 	}
 	if errors.Is(chunk.err, server.ErrLocked) {
-		n.status.warn(warning{"an incremental snapshot waits for a lock of another session", job.Table.String()})
+		n.status.Warn(cdc.Warning{Subject: job.Table.String(), Message: "an incremental snapshot waits for a lock of another session"})
 		n.lockedAt = time.Now()
 		return nil
 	}
@@ -116,7 +115,7 @@ func (n *incremental) observeChange(change *cdc.Change, commit *binlog.Transacti
 }
 
 func (n *incremental) observeStatement(statement *schema.Statement) {
-	if jobs := n.offset.incrementalJobs; len(jobs) > 0 {
+	if jobs := n.offset.IncrementalJobs; len(jobs) > 0 {
 		if id := fromCDC(jobs[0].Table); statement.MayChange(id) || slices.Contains(statement.Tables, id) {
 			n.scan, n.pending = nil, nil
 		}
@@ -146,7 +145,7 @@ func (n *incremental) applyCorrection(table *schema.Table) {
 
 func (n *incremental) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err error) {
 	if n.progress.Started.IsZero() {
-		if n.progress, err = n.estimateProgress(n.offset.incrementalJobs); err != nil {
+		if n.progress, err = n.estimateProgress(n.offset.IncrementalJobs); err != nil {
 			return nil, err
 		}
 	}
@@ -267,8 +266,8 @@ func (n *incremental) awaitVisibility() (lockClause string, err error) {
 
 func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendingChunk) error {
 	if chunk.err != nil {
-		n.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %w", job.Table, chunk.err))
-		n.finishJob("SQL_EXCEPTION")
+		n.status.SignalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %w", job.Table, chunk.err))
+		n.finishJob(cdc.JobFailed)
 		return n.flush(ctx)
 	}
 
@@ -281,41 +280,22 @@ func (n *incremental) sendChunk(ctx context.Context, job *cdc.Job, chunk *pendin
 		n.out.AddChange(&change)
 		job.Rows++
 		n.progress.Rows++
-		if err := flushIfFull(ctx, n.out); err != nil {
+		if err := n.out.FlushIfFull(ctx); err != nil {
 			return err
 		}
 	}
 
 	if job.After = chunk.last; chunk.last == nil {
 		n.log.Info("incremental snapshot of a table is done", "table", job.Table.String(), "rows", job.Rows)
-		n.offset.countForReload(reloadCount{Signal: job.SignalID, Sent: 1})
 		n.noteSnapshotDone(*job)
-		n.finishJob("SUCCEEDED")
+		n.finishJob(cdc.JobSucceeded)
 	}
 	return n.flush(ctx)
 }
 
 func (n *incremental) finishJob(result string) {
-	job := n.offset.incrementalJobs[0]
-	n.offset.incrementalJobs, n.scan = n.offset.incrementalJobs[1:], nil
-
-	n.notify(job.SignalID, "TABLE_SCAN_COMPLETED", scanDetails(job, result))
-	if len(n.offset.incrementalJobs) == 0 {
-		n.notify(job.SignalID, "COMPLETED", nil)
-	}
-}
-
-func (n *incremental) notify(signalID, kind string, details map[string]string) {
-	n.out.AddNotification(cdc.Notification{ID: signalID, Subject: "Incremental Snapshot", Type: kind, Details: details})
-}
-
-// scanDetails returns the details of the notification for a finished job.
-func scanDetails(job cdc.Job, result string) map[string]string {
-	return map[string]string{
-		"scanned_collection": job.Table.String(),
-		"total_rows_scanned": strconv.FormatInt(job.Rows, 10),
-		"status":             result,
-	}
+	n.offset.FinishIncrementalJob(n.out, result)
+	n.scan = nil
 }
 
 // describe returns the progress as a part of the task's activity, and adds it to metrics.
@@ -328,5 +308,5 @@ func (n *incremental) describe(metrics map[string]float64) string {
 	case n.progress.Started.IsZero():
 		return ""
 	}
-	return "; incremental snapshot: " + n.progress.Describe(n.offset.incrementalJobs, metrics)
+	return "; incremental snapshot: " + n.progress.Describe(n.offset.IncrementalJobs, metrics)
 }

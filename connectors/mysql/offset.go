@@ -3,8 +3,6 @@ package mysql
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-	"strconv"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -19,9 +17,6 @@ type offset struct {
 	gtids    mysql.GTIDSet   // up to there; nil if they are not known
 	seconds  int64           // of that transaction
 	serverID uint32
-
-	snapshotJobs    cdc.Jobs // of consistent snapshots: the first one, and blocking ones
-	incrementalJobs cdc.Jobs
 
 	extension
 
@@ -47,11 +42,9 @@ type extension struct {
 	Fingerprint binlog.Fingerprint `json:"event,omitzero"`  // of an event before the position, in the same file
 	History     string             `json:"history,omitzero"`
 	Partial     partialTransaction `json:"partial,omitzero"`
-	Signals     cdc.SignalCursor   `json:"signals"`
-	IsPaused    bool               `json:"paused,omitzero"` // the incremental snapshot
-	Reloads     []reloadCount      `json:"reloads,omitempty"`
 
-	tableLists
+	cdc.SnapshotState
+	cdc.TableLists
 	DueSnapshots []string `json:"due,omitempty"` // tables for whose snapshot a warning asks
 }
 
@@ -76,9 +69,12 @@ func (p partialTransaction) mayEndWithin(event, row int) bool {
 	return p.IsFromDebezium && event == p.Events && row == p.Rows-1
 }
 
-// isInFirstSnapshot reports whether the first snapshot has begun and is not finished.
-func (o *offset) isInFirstSnapshot() bool {
-	return len(o.snapshotJobs) > 0 && o.snapshotJobs[0].SignalID == ""
+// describe returns the position for the status.
+func (o *offset) describe() string {
+	if gtids := o.gtidText(); gtids != "" {
+		return o.position.String() + ", GTIDs " + gtids
+	}
+	return o.position.String()
 }
 
 func (o *offset) gtidText() string {
@@ -111,53 +107,27 @@ func (o *offset) encode() connectapi.Offset {
 	for name, value := range o.logFields() {
 		pairs = append(pairs, name, value)
 	}
-
-	if o.isInFirstSnapshot() {
-		pairs = append(pairs, "snapshot", "INITIAL")
-	}
-	if len(o.snapshotJobs) > 0 {
-		pairs = append(pairs, "penstock_snapshot", o.snapshotJobs.Encode())
-	}
-	if len(o.incrementalJobs) > 0 {
-		pairs = append(pairs, "penstock_incremental", o.incrementalJobs.Encode())
-	}
-	return connectapi.NewOffset(append(pairs, o.reloadFields()...)...)
+	return connectapi.NewOffset(append(pairs, o.OffsetFields()...)...)
 }
 
-// offsetFields are the fields of an offset, or of the position in a record of the schema history.
-type offsetFields map[string]any
-
-// text returns a field of any type as text, or "" if it is missing.
-func (f offsetFields) text(name string) string {
-	if f[name] == nil {
-		return ""
-	}
-	return fmt.Sprint(f[name])
-}
-
-func (f offsetFields) number(name string) int64 {
-	n, _ := strconv.ParseInt(f.text(name), 10, 64)
-	return n
-}
-
-func (f offsetFields) position() binlog.Position {
-	return binlog.Position{File: f.text("file"), Pos: uint64(max(f.number("pos"), binlog.FirstEvent))}
+func positionOf(f cdc.OffsetFields) binlog.Position {
+	return binlog.Position{File: f.Text("file"), Pos: uint64(max(f.Number("pos"), binlog.FirstEvent))}
 }
 
 // decodeOffset reads an offset of this connector or of Debezium.
 func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDSet, error)) (offset, error) {
-	o := offset{extension: extension{Signals: cdc.NewSignalCursor()}}
+	o := offset{extension: extension{SnapshotState: cdc.NewSnapshotState()}}
 	if stored == "" {
 		return o, nil
 	}
 
-	var fields offsetFields
+	var fields cdc.OffsetFields
 	fields, err := stored.Fields()
 	if err != nil {
 		return o, err
 	}
-	o.position, o.seconds, o.serverID = fields.position(), fields.number("ts_sec"), uint32(fields.number("server_id"))
-	if text := fields.text("gtids"); text != "" {
+	o.position, o.seconds, o.serverID = positionOf(fields), fields.Number("ts_sec"), uint32(fields.Number("server_id"))
+	if text := fields.Text("gtids"); text != "" {
 		if o.gtids, err = parseGTIDs(text); err != nil {
 			return o, err
 		}
@@ -166,7 +136,7 @@ func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDS
 		return o, errors.New("it has no file")
 	}
 
-	if fields.text("penstock") == "" {
+	if fields.Text("penstock") == "" {
 		o.decodeDebezium(fields)
 		return o, nil
 	}
@@ -174,8 +144,8 @@ func decodeOffset(stored connectapi.Offset, parseGTIDs func(string) (mysql.GTIDS
 	return o, err
 }
 
-func (o *offset) decodeExtension(fields offsetFields) (err error) {
-	if err := json.Unmarshal([]byte(fields.text("penstock")), &o.extension); err != nil {
+func (o *offset) decodeExtension(fields cdc.OffsetFields) error {
+	if err := json.Unmarshal([]byte(fields.Text("penstock")), &o.extension); err != nil {
 		return err
 	}
 	if o.Version > extensionVersion {
@@ -183,26 +153,21 @@ func (o *offset) decodeExtension(fields offsetFields) (err error) {
 	}
 	if o.At != o.position.String() {
 		o.movedFrom = anchor{o.History, binlog.ParsePosition(o.At), o.Fingerprint}
-		o.extension = extension{Signals: o.Signals, IsPaused: o.IsPaused, tableLists: o.tableLists, DueSnapshots: o.DueSnapshots}
+		o.extension = extension{SnapshotState: o.SnapshotState, TableLists: o.TableLists, DueSnapshots: o.DueSnapshots}
+		o.Reloads = nil
 	}
 
-	if o.snapshotJobs, err = cdc.DecodeJobs(fields.text("penstock_snapshot")); err != nil {
-		return err
-	}
-	o.incrementalJobs, err = cdc.DecodeJobs(fields.text("penstock_incremental"))
-	return err
+	return o.ReadJobs(fields)
 }
 
-func (o *offset) decodeDebezium(fields offsetFields) {
-	snapshot := fields.text("snapshot")
-	o.hasUnfinishedSnapshot = (snapshot == "true" || snapshot == "INITIAL") && fields.text("snapshot_completed") != "true"
-	o.hasUnfinishedIncremental = snapshot == "BLOCKING" || fields.text("incremental_snapshot_collections") != ""
+func (o *offset) decodeDebezium(fields cdc.OffsetFields) {
+	o.hasUnfinishedSnapshot, o.hasUnfinishedIncremental = fields.UnfinishedSnapshots()
 
 	o.Partial = partialTransaction{
 		File:           o.position.File,
 		Pos:            o.position.Pos,
-		Events:         int(fields.number("event")),
-		Rows:           int(fields.number("row")),
+		Events:         int(fields.Number("event")),
+		Rows:           int(fields.Number("row")),
 		IsFromDebezium: true,
 	}
 }

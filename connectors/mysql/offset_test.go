@@ -48,13 +48,13 @@ func TestOffsetThatAUserHasMovedForgetsItsOldPlace(t *testing.T) {
 func TestOffsetWithManyTablesStaysSmall(t *testing.T) {
 	o, _ := decodeOffset(goldenOffset(t), mysql.ParseMariadbGTIDSet)
 	for i := range 20_000 {
-		o.snapshotJobs = append(o.snapshotJobs, cdc.Job{Table: cdc.TableID{Namespace: "tenant_" + strconv.Itoa(i), Name: "orders"}})
+		o.ConsistentJobs = append(o.ConsistentJobs, cdc.Job{Table: cdc.TableID{Namespace: "tenant_" + strconv.Itoa(i), Name: "orders"}})
 	}
 
 	stored := o.encode()
 	decoded, err := decodeOffset(stored, mysql.ParseMariadbGTIDSet)
 
-	if err != nil || len(stored) > 100_000 || !reflect.DeepEqual(decoded.snapshotJobs, o.snapshotJobs) {
-		t.Errorf("%d bytes, %d jobs, %v", len(stored), len(decoded.snapshotJobs), err)
+	if err != nil || len(stored) > 100_000 || !reflect.DeepEqual(decoded.ConsistentJobs, o.ConsistentJobs) {
+		t.Errorf("%d bytes, %d jobs, %v", len(stored), len(decoded.ConsistentJobs), err)
 	}
 }

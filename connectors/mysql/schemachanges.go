@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
@@ -72,7 +73,7 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 		byDatabase[id.Database] = append(byDatabase[id.Database], definition)
 
 		publish(id, "DROP TABLE IF EXISTS "+server.QuoteTable(id), schema.Change{Type: schema.Drop, ID: id})
-		if err := flushIfFull(ctx, t.out); err != nil {
+		if err := t.out.FlushIfFull(ctx); err != nil {
 			return err
 		}
 	}
@@ -86,7 +87,7 @@ func (t *task) publishDefinitions(ctx context.Context, v *view) error {
 		for _, definition := range byDatabase[database] {
 			table := definition.Table
 			publish(table.ID, definition.SQL, schema.Change{Type: schema.Create, ID: table.ID, Table: table})
-			if err := flushIfFull(ctx, t.out); err != nil {
+			if err := t.out.FlushIfFull(ctx); err != nil {
 				return err
 			}
 		}
@@ -108,7 +109,7 @@ func (t *task) publishSchemaChange(from origin, sql string, changes ...schema.Ch
 	value = connectapi.AppendInt(value, time.Now().UnixMilli())
 	value = connectapi.AppendString(connectapi.AppendNotNull(value), database)
 	value = connectapi.AppendNull(value) // schemaName
-	value = appendOptionalString(value, sql)
+	value = cdc.AppendOptionalString(value, sql)
 	value = schema.AppendTableChanges(value, changes, s.SendsComments)
 	t.out.Add(t.source.schemaChanges, connectapi.AppendString(nil, database), value)
 }

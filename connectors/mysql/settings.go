@@ -29,7 +29,7 @@ type settings struct {
 
 func newSettings(cfg Config) (*settings, error) {
 	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
-	common, err := cdc.NewSettings(cfg.Config)
+	common, err := cdc.NewSettings(cfg.Config, "database")
 	if err := errors.Join(modeErr, err); err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ func (t *tables) checkColumnNames(statement *schema.Statement, origin schema.Tab
 		}
 
 		if t.settings.Hides(toCDC(origin), old) && !t.settings.Hides(toCDC(table.ID), column.Name) {
-			t.status.warnOfData("a column that was hidden or truncated has another name now, and is sent in clear: %s is now %s",
+			t.status.WarnOfData("a column that was hidden or truncated has another name now, and is sent in clear: %s is now %s",
 				before, now)
 		}
 	}
@@ -71,10 +71,10 @@ func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.
 			return
 		}
 
-		w := warning{effect + "; the log has no events for its rows", id.String()}
-		t.status.count(unloggedChanges, w)
+		w := cdc.Warning{Subject: id.String(), Message: effect + "; the log has no events for its rows"}
+		t.status.Count(unloggedChanges, w)
 		if isBeyondReload {
-			t.status.show(w)
+			t.status.Show(w)
 		}
 	}
 
@@ -128,8 +128,8 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 	}
 
 	job := cdc.Job{Table: toCDC(change.ID), SignalID: schemaChangeSignal}
-	if i := slices.IndexFunc(s.offset.incrementalJobs, job.IsSame); i >= 0 {
-		job.SignalID = s.offset.incrementalJobs[i].SignalID // it begins again, and its sender may wait for its end
+	if i := slices.IndexFunc(s.offset.IncrementalJobs, job.IsSame); i >= 0 {
+		job.SignalID = s.offset.IncrementalJobs[i].SignalID // it begins again, and its sender may wait for its end
 	}
 
 	// An incremental snapshot would send the rows that the user's SELECT leaves out. That may be under an earlier name.
@@ -141,12 +141,12 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		s.askForSnapshot(after, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:
-		s.status.warnAndShow(warning{"a table is not sent again after its schema change, since it has no key", change.ID.String()})
-	case !slices.Concat(s.offset.snapshotJobs, s.offset.incrementalJobs, cdc.Jobs{job}).FitIntoOffset():
+		s.status.WarnAndShow(cdc.Warning{Subject: change.ID.String(), Message: "a table is not sent again after its schema change, since it has no key"})
+	case !slices.Concat(s.offset.ConsistentJobs, s.offset.IncrementalJobs, cdc.Jobs{job}).FitIntoOffset():
 		s.askForSnapshot(after, "it is not sent again after its schema change, since too many wait")
 	default:
 		s.log.Info("a table is sent again, since a schema change has altered its rows", "table", change.ID.String())
-		s.offset.incrementalJobs = s.offset.incrementalJobs.Add(job)
+		s.offset.IncrementalJobs = s.offset.IncrementalJobs.Add(job)
 	}
 }
 
@@ -166,7 +166,7 @@ func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Tab
 	}
 
 	if len(change.Table.Key) == 0 { // a snapshot would add its rows to the old ones
-		s.status.show(warning{text, change.ID.String()})
+		s.status.Show(cdc.Warning{Subject: change.ID.String(), Message: text})
 	} else {
 		s.askForSnapshot(change.Table, text)
 	}
@@ -235,6 +235,6 @@ func isLongerType(old, now string) bool {
 func (t *task) warnIfMergeTable(id schema.TableID) {
 	if known := t.tables.catalog.Table(id); known != nil && (known.Engine == "merge" || known.Engine == "mrg_myisam") {
 		const text = "rows were changed through a MERGE table. The log does not say in which of its tables"
-		t.status.count(unloggedChanges, warning{text, id.String()})
+		t.status.Count(unloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
 	}
 }

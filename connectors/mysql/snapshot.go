@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -48,7 +46,7 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 		return err
 	}
 	t.offset = first
-	t.log.Info("snapshot begins", "tables", len(first.snapshotJobs), "position", v.position.String(), "gtids", first.gtidText())
+	t.log.Info("snapshot begins", "tables", len(first.ConsistentJobs), "position", v.position.String(), "gtids", first.gtidText())
 
 	if err := t.useDefinitions(ctx, v.definitions); err != nil {
 		return err
@@ -56,7 +54,7 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 	if err := t.publishDefinitions(ctx, v); err != nil {
 		return err
 	}
-	t.notifySnapshot("STARTED", map[string]string{"data_collections": first.snapshotJobs.Names()})
+	t.out.NotifyOfSnapshot("STARTED", map[string]string{"data_collections": first.ConsistentJobs.Names()})
 
 	// With this offset, rows that are deleted after they were sent get their events, even if the task is killed.
 	if err := t.flush(ctx); err != nil {
@@ -73,9 +71,9 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 
 func (t *task) pause(ctx context.Context, key string, length time.Duration) {
 	if length > 0 {
-		t.status.setWaiting("the end of " + key)
+		t.status.SetWaiting("the end of " + key)
 		wait.Sleep(ctx, length)
-		t.status.setWaiting("")
+		t.status.SetWaiting("")
 	}
 }
 
@@ -103,10 +101,10 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 		gtids:    v.gtids,
 		seconds:  time.Now().Unix(),
 		extension: extension{
-			Server:       t.conn.Identity,
-			Signals:      t.offset.Signals,
-			tableLists:   t.settings.tableLists(),
-			DueSnapshots: t.offset.DueSnapshots,
+			Server:        t.conn.Identity,
+			SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals},
+			TableLists:    t.settings.TableLists(),
+			DueSnapshots:  t.offset.DueSnapshots,
 		},
 	}
 	if t.conn.Dialect.IsMariaDB {
@@ -129,40 +127,23 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offset, err error) {
 			return o, err
 		}
 		if t.settings.ReadsRows && t.settings.IsInFirstSnapshot(toCDC(id)) {
-			o.snapshotJobs = append(o.snapshotJobs, cdc.Job{Table: toCDC(id)})
+			o.ConsistentJobs = append(o.ConsistentJobs, cdc.Job{Table: toCDC(id)})
 		}
 	}
-	return o, t.sortJobs(o.snapshotJobs)
+	return o, t.settings.SortJobs(o.ConsistentJobs, t.estimateRows)
 }
 
-// sortJobs orders tables by their sizes if the user has asked for that, and else as table.include.list names them.
-func (t *task) sortJobs(jobs cdc.Jobs) error {
-	rank := map[cdc.TableID]int64{}
-	for _, job := range jobs {
-		if t.settings.SnapshotOrder == "disabled" {
-			rank[job.Table] = int64(t.settings.RankInIncludeList(job.Table))
-			continue
-		}
-
-		size, err := t.conn.SizeOf(fromCDC(job.Table))
-		if err != nil {
-			return err
-		}
-		if rank[job.Table] = size.Rows; t.settings.SnapshotOrder == "descending" {
-			rank[job.Table] = -size.Rows
-		}
-	}
-
-	slices.SortStableFunc(jobs, func(a, b cdc.Job) int { return cmp.Compare(rank[a.Table], rank[b.Table]) })
-	return nil
+func (t *task) estimateRows(table cdc.TableID) (int64, error) {
+	size, err := t.conn.SizeOf(fromCDC(table))
+	return size.Rows, err
 }
 
 // continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
 func (t *task) continueSnapshot(ctx context.Context) error {
-	if t.offset.isInFirstSnapshot() && !t.settings.ReadsRows && !t.settings.RecoversHistory {
-		t.status.warnOfData("the snapshot is not finished, because snapshot.mode was changed. To send the missing rows, run "+
-			"penstock connector snapshot %s with these tables: %.500s", t.settings.name(), fmt.Sprint(t.offset.snapshotJobs.Names()))
-		t.offset.snapshotJobs = nil
+	if t.offset.IsInFirstSnapshot() && !t.settings.ReadsRows && !t.settings.RecoversHistory {
+		t.status.WarnOfData("the snapshot is not finished, because snapshot.mode was changed. To send the missing rows, run "+
+			"penstock connector snapshot %s with these tables: %.500s", t.settings.name(), fmt.Sprint(t.offset.ConsistentJobs.Names()))
+		t.offset.ConsistentJobs = nil
 		return nil
 	}
 
@@ -171,13 +152,13 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.followLogTo(ctx, end); err != nil || len(t.offset.snapshotJobs) == 0 {
+	if err := t.followLogTo(ctx, end); err != nil || len(t.offset.ConsistentJobs) == 0 {
 		return err
 	}
 
 	v, err := t.openView(ctx, t.snapshotThreads, t.settings.captures)
-	if err != nil && isFinal(err) && !t.offset.isInFirstSnapshot() {
-		t.abandonBlockingSnapshots(err)
+	if err != nil && isFinal(err) && !t.offset.IsInFirstSnapshot() {
+		t.signals.AbandonBlockingSnapshots(&t.offset.SnapshotState, err)
 		return t.flush(ctx)
 	}
 	if err != nil {
@@ -188,25 +169,14 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 		return err
 	}
 
-	t.log.Info("snapshot goes on", "tables", len(t.offset.snapshotJobs), "position", v.position.String())
+	t.log.Info("snapshot goes on", "tables", len(t.offset.ConsistentJobs), "position", v.position.String())
 	return t.readTables(ctx, v)
-}
-
-// abandonBlockingSnapshots fails the signals of all jobs, so that the stream goes on.
-func (t *task) abandonBlockingSnapshots(reason error) {
-	haveSameSignal := func(a, b cdc.Job) bool { return a.SignalID == b.SignalID }
-	for _, job := range slices.CompactFunc(t.offset.snapshotJobs, haveSameSignal) {
-		t.status.signalFailed(job.SignalID, reason)
-	}
-
-	t.offset.snapshotJobs = nil
-	t.notifySnapshot("ABORTED", nil)
 }
 
 // readTables does all jobs from a view at the offset's position.
 func (t *task) readTables(ctx context.Context, v *view) error {
-	if !t.offset.isInFirstSnapshot() {
-		defer t.allowInterruption()()
+	if !t.offset.IsInFirstSnapshot() {
+		defer t.signals.AllowInterruption(t.conn.Abort)()
 	}
 
 	tables, err := t.planTables(v)
@@ -216,8 +186,8 @@ func (t *task) readTables(ctx context.Context, v *view) error {
 
 	// A mistake in a signal, such as in its condition, must not stop the connector for good.
 	if failed, ok := errors.AsType[*jobError](err); ok && isFinal(failed) && failed.job.SignalID != "" {
-		t.status.signalFailed(failed.job.SignalID, err)
-		t.offset.snapshotJobs = slices.DeleteFunc(t.offset.snapshotJobs, failed.job.IsSame)
+		t.status.SignalFailed(failed.job.SignalID, err)
+		t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, failed.job.IsSame)
 		return nil
 	}
 	return err
@@ -248,10 +218,10 @@ func (t *task) planTables(v *view) ([]*tablePlan, error) {
 	for _, definition := range v.definitions.tables {
 		definitions[toCDC(definition.Table.ID)] = definition.Table
 	}
-	t.offset.snapshotJobs = slices.DeleteFunc(t.offset.snapshotJobs, func(j cdc.Job) bool { return definitions[j.Table] == nil })
+	t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, func(j cdc.Job) bool { return definitions[j.Table] == nil })
 
-	plans := make([]*tablePlan, len(t.offset.snapshotJobs))
-	for i, job := range t.offset.snapshotJobs {
+	plans := make([]*tablePlan, len(t.offset.ConsistentJobs))
+	for i, job := range t.offset.ConsistentJobs {
 		var err error
 		if plans[i], err = t.planTable(definitions[job.Table], job); server.IsMissing(err) {
 			return nil, errSchemaChanged
@@ -311,8 +281,4 @@ func (t *task) estimateProgress(jobs cdc.Jobs) (cdc.Progress, error) {
 		progress.Expect(job, size.Rows)
 	}
 	return progress, nil
-}
-
-func (t *task) notifySnapshot(kind string, details map[string]string) {
-	t.out.AddNotification(cdc.Notification{ID: uuid.NewString(), Subject: "Initial Snapshot", Type: kind, Details: details})
 }

@@ -4,12 +4,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
-
-// debeziumVersion is the release of Debezium whose events the connector writes.
-const debeziumVersion = "3.6.1.Final"
 
 // origin is where an event comes from. Zero values are sent as null where the schema allows it.
 type origin struct {
@@ -31,31 +29,15 @@ func snapshotOrigin(table schema.TableID, position binlog.Position, mark string)
 // sourceFormat encodes the field source of events, and the events of the schema change topic.
 type sourceFormat struct {
 	schema        *connectapi.Schema
-	constants     []byte // the first three fields
+	head          *cdc.SourceHead
 	schemaChanges *connectapi.Route
 }
 
 func newSourceFormat(connector, prefix string) *sourceFormat {
 	namespace := "io.debezium.connector." + connector
-	snapshot := connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Enum").Version(1).
-		Parameter("allowed", "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental").
-		Optional().Default("false").MustBuild()
+	f := &sourceFormat{head: cdc.NewSourceHead(connector, prefix)}
 
-	f := &sourceFormat{}
-	for _, text := range []string{debeziumVersion, connector, prefix} {
-		f.constants = connectapi.AppendString(f.constants, text)
-	}
-
-	f.schema = connectapi.NewStruct(namespace+".Source").Version(1).
-		Field("version", connectapi.StringSchema).
-		Field("connector", connectapi.StringSchema).
-		Field("name", connectapi.StringSchema).
-		Field("ts_ms", connectapi.Int64Schema).
-		Field("snapshot", snapshot).
-		Field("db", connectapi.StringSchema).
-		Field("sequence", connectapi.OptionalStringSchema).
-		Field("ts_us", connectapi.OptionalInt64Schema).
-		Field("ts_ns", connectapi.OptionalInt64Schema).
+	f.schema = f.head.Schema().
 		Field("table", connectapi.OptionalStringSchema).
 		Field("server_id", connectapi.Int64Schema).
 		Field("gtid", connectapi.OptionalStringSchema).
@@ -90,16 +72,10 @@ func (f *sourceFormat) encode(o origin) []byte {
 
 // appendBeforeRow appends the fields before row. They are the same for all rows of an event in the log.
 func (f *sourceFormat) appendBeforeRow(dst []byte, o *origin) []byte {
-	dst = append(dst, f.constants...)
-	dst = connectapi.AppendInt(dst, o.micros/1000)
-	dst = appendOptionalString(dst, o.snapshot)
-	dst = connectapi.AppendString(dst, o.table.Database)
-	dst = connectapi.AppendNull(dst) // sequence
-	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), o.micros)
-	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), o.micros*1000)
-	dst = appendOptionalString(dst, o.table.Name)
+	dst = f.head.Append(dst, o.micros, o.snapshot, o.table.Database, nil)
+	dst = cdc.AppendOptionalString(dst, o.table.Name)
 	dst = connectapi.AppendInt(dst, int64(o.serverID))
-	dst = appendOptionalString(dst, o.gtid)
+	dst = cdc.AppendOptionalString(dst, o.gtid)
 	dst = connectapi.AppendString(dst, o.position.File)
 	return connectapi.AppendInt(dst, int64(o.position.Pos))
 }
@@ -112,12 +88,5 @@ func (f *sourceFormat) appendFromRow(dst []byte, o *origin, row int) []byte {
 	} else {
 		dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), int64(o.thread))
 	}
-	return appendOptionalString(dst, o.query)
-}
-
-func appendOptionalString(dst []byte, text string) []byte {
-	if text == "" {
-		return connectapi.AppendNull(dst)
-	}
-	return connectapi.AppendString(connectapi.AppendNotNull(dst), text)
+	return cdc.AppendOptionalString(dst, o.query)
 }

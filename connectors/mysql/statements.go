@@ -26,7 +26,7 @@ func (s *sender) handleQuery(ctx context.Context, index int, e *binlog.Event) er
 	isAboutTemporary := s.temporary.Observe(schema.SessionID{Server: e.ServerID, Thread: query.Thread}, query.Statement)
 	if isAboutTemporary || query.Kind == schema.Other {
 		if query.Kind == schema.RowChange || query.CopiesRows {
-			s.status.count(unloggedChanges, warning{sideEffectWarning, "a temporary table"})
+			s.status.Count(unloggedChanges, cdc.Warning{Subject: "a temporary table", Message: sideEffectWarning})
 		}
 		return nil
 	}
@@ -88,7 +88,7 @@ func (s *sender) handleUnloggedRows(index int, statement *schema.Statement) erro
 		case s.settings.captures(id):
 			return refuse("table " + id.String())
 		default:
-			s.status.count(unloggedChanges, warning{sideEffectWarning, id.String()})
+			s.status.Count(unloggedChanges, cdc.Warning{Subject: id.String(), Message: sideEffectWarning})
 		}
 	}
 	return nil
@@ -105,11 +105,11 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 			continue
 		}
 		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
-			w := warning{"a table was truncated, and no event says so (skipped.operations)", id.String()}
-			s.status.count(unloggedChanges, w)
-			s.status.show(w)
+			w := cdc.Warning{Subject: id.String(), Message: "a table was truncated, and no event says so (skipped.operations)"}
+			s.status.Count(unloggedChanges, w)
+			s.status.Show(w)
 		} else {
-			s.status.show(warning{"a table was truncated, and sinks with ExtractNewRecordState drop that event", id.String()})
+			s.status.Show(cdc.Warning{Subject: id.String(), Message: "a table was truncated, and sinks with ExtractNewRecordState drop that event"})
 		}
 
 		definition := s.tables.catalog.Table(id)
@@ -137,12 +137,11 @@ func (s *sender) warnOfSideEffects(statement *schema.Statement) error {
 		}
 
 		if statement.DropsRows {
-			w := warning{
-				"a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
-					"The server does not log them, so they get no events", id.String(),
-			}
-			s.status.count(unloggedChanges, w, "position", s.origin.position.String())
-			s.status.show(w)
+			const text = "a statement such as DROP, TRUNCATE or EXCHANGE PARTITION may have removed or added rows. " +
+				"The server does not log them, so they get no events"
+			w := cdc.Warning{Subject: id.String(), Message: text}
+			s.status.Count(unloggedChanges, w, "position", s.origin.position.String())
+			s.status.Show(w)
 		}
 
 		sql := statement.Text
@@ -188,8 +187,8 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 	for _, change := range record.Changes {
 		if change.PreviousID != (schema.TableID{}) {
 			from, to := toCDC(change.PreviousID), toCDC(change.ID)
-			s.offset.snapshotJobs = s.offset.snapshotJobs.FollowRename(from, to)
-			s.offset.incrementalJobs = s.offset.incrementalJobs.FollowRename(from, to)
+			s.offset.ConsistentJobs = s.offset.ConsistentJobs.FollowRename(from, to)
+			s.offset.IncrementalJobs = s.offset.IncrementalJobs.FollowRename(from, to)
 		}
 		s.reloadIfRewritten(query.Statement, before[change.ID], change)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -41,6 +42,7 @@ type stream struct {
 	prepared    preparedTransactions
 	incremental incremental
 	sender      sender
+	target      *cdc.SignalTarget
 
 	lookahead *server.Lookahead
 	verified  map[*schema.Table]binlog.Position // where the log ended when a definition was last verified
@@ -61,7 +63,7 @@ type stream struct {
 func (t *task) followLog(ctx context.Context) error {
 	return t.withStream(ctx, func(s *stream) error {
 		for {
-			if err := s.handleTopicSignals(); err != nil || len(t.offset.snapshotJobs) > 0 {
+			if err := s.signals.HandleTopic(s.target); err != nil || len(t.offset.ConsistentJobs) > 0 {
 				return err
 			}
 
@@ -83,7 +85,7 @@ func (t *task) followLog(ctx context.Context) error {
 func (t *task) followLogTo(ctx context.Context, end binlog.Position) error {
 	return t.withStream(ctx, func(s *stream) error {
 		for !s.scanner.HasReached(end) {
-			if err := s.handleTopicSignals(); err != nil {
+			if err := s.signals.HandleTopic(s.target); err != nil {
 				return err
 			}
 			if err := s.readStep(ctx); err != nil {
@@ -128,7 +130,7 @@ func (t *task) withStream(ctx context.Context, follow func(*stream) error) error
 			verified:  map[*schema.Table]binlog.Position{},
 			temporary: schema.TemporaryTables{},
 		}
-		s.incremental.stream = s
+		s.incremental.stream, s.target = s, s.signalTarget()
 		if request.After == nil {
 			s.domains = slices.Collect(maps.Keys(domainsOf(t.offset.gtids)))
 		}
@@ -238,7 +240,7 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 	}
 
 	s.reportedAt = now
-	if err := s.handleFileSignals(); err != nil {
+	if err := s.signals.HandleFile(s.target); err != nil {
 		return err
 	}
 	if err := s.reportLag(); err != nil {
@@ -272,12 +274,12 @@ func (s *stream) sendHeartbeat() error {
 		s.heartbeatLockedAt = time.Now()
 	}
 	if err != nil && !errors.Is(err, mysql.ErrBadConn) {
-		s.status.warn(warning{"a statement has failed", "heartbeat.action.query"}, "error", err)
-		s.status.showHint(heartbeatQueryFails, fmt.Sprintf("heartbeat.action.query has failed: %.300s", err))
+		s.status.Warn(cdc.Warning{Subject: "heartbeat.action.query", Message: "a statement has failed"}, "error", err)
+		s.status.ShowHint(heartbeatQueryFails, fmt.Sprintf("heartbeat.action.query has failed: %.300s", err))
 		return nil
 	}
 
-	s.status.clearHint(heartbeatQueryFails)
+	s.status.ClearHint(heartbeatQueryFails)
 	return err
 }
 
@@ -294,7 +296,7 @@ func (s *stream) reportLag() error {
 	metrics := map[string]float64{"seconds_behind_source": float64(seconds), "bytes_behind_source": float64(bytes)}
 	activity := fmt.Sprintf("streaming, %d s and %d bytes behind", seconds, bytes) + s.incremental.describe(metrics)
 	s.addLogMetrics(metrics)
-	s.status.report(activity, &s.offset, metrics)
+	s.status.Report(activity, s.offset.describe(), metrics)
 	return nil
 }
 

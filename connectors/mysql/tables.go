@@ -16,7 +16,7 @@ type tables struct {
 	settings *settings
 	options  *values.Options
 	source   *connectapi.Schema
-	status   *status
+	status   *cdc.Status
 	captures map[schema.TableID]*capture
 	topics   map[string]schema.TableID // the table that has last begun to use each
 
@@ -30,12 +30,12 @@ type capture struct {
 	events     *cdc.Table
 }
 
-func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status *status) *tables {
+func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status *cdc.Status) *tables {
 	options := s.valueOptions(dialect)
 	options.OnNotice = func(column, what string) {
-		status.count(replacedValues, warning{what, column})
+		status.Count(replacedValues, cdc.Warning{Subject: column, Message: what})
 		if what == values.NoticeNegative { // unlike the others, such a value looks right
-			status.showHint(negativeValue, connectapi.LastingPrefix+column+": "+what)
+			status.ShowHint(negativeValue, connectapi.LastingPrefix+column+": "+what)
 		}
 	}
 	options.OnFailure = func(column string, err error) error {
@@ -44,8 +44,8 @@ func newTables(s *settings, dialect schema.Dialect, source *sourceFormat, status
 			return fmt.Errorf("%w; choose another mode for its type, or set %s=warn", err, key)
 		}
 
-		status.count(replacedValues, warning{"a value is sent as null or as the default (" + key + ")", column}, "error", err)
-		status.showText(column + ": values that do not fit the mode of their type are sent as null or as the default. The log " +
+		status.Count(replacedValues, cdc.Warning{Subject: column, Message: "a value is sent as null or as the default (" + key + ")"}, "error", err)
+		status.ShowText(column + ": values that do not fit the mode of their type are sent as null or as the default. The log " +
 			"has an example. Choose another mode for the type, and load the table again")
 		return nil
 	}
@@ -73,10 +73,10 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 		return nil, err
 	}
 	for _, text := range c.events.Warnings {
-		t.status.host.Log().Warn(text)
+		t.status.Log().Warn(text)
 	}
 	if t.settings.LacksKeyColumn(c.events) {
-		t.status.warnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
+		t.status.WarnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
 			"which has the columns %q", definition.ID, c.events.KeyNames)
 	}
 	t.noteTopicOf(definition.ID)
@@ -89,7 +89,7 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 func (t *tables) noteTopicOf(id schema.TableID) {
 	topic := t.settings.TopicOf(toCDC(id))
 	if other, isTaken := t.topics[topic]; isTaken && other != id {
-		t.status.warnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
+		t.status.WarnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
 			"Exclude one, or set topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy", other, id, topic)
 	}
 	t.topics[topic] = id

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -20,9 +19,6 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// waitingSignals is how many signals of the topic are queued while the task is busy.
-const waitingSignals = 16
-
 // task captures the changes of one server. Its state belongs to the goroutine that executes run.
 type task struct {
 	settings  *settings
@@ -31,8 +27,8 @@ type task struct {
 	replicaID uint32
 	source    *sourceFormat
 	out       *cdc.Writer
-	status    *status
-	signals   chan cdc.TopicSignal
+	status    *cdc.Status
+	signals   *cdc.SignalHandler
 
 	conn    *server.Conn // for all but the log and views; replaced after each failure
 	offset  offset
@@ -46,11 +42,6 @@ type task struct {
 
 	// snapshotThreads is snapshot.max.threads, or less while the server has too few connections for a snapshot.
 	snapshotThreads int
-
-	nextSignal     *cdc.TopicSignal            // taken from signals, and not handled yet
-	fileSignals    []cdc.Signal                // taken from signal.file, and not handled yet
-	interruptible  atomic.Pointer[server.Conn] // see allowInterruption
-	wasInterrupted atomic.Bool
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -81,10 +72,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 
 	ctx, t.stop = context.WithCancel(context.WithoutCancel(ctx))
 	t.running.Go(func() { t.out.Close(t.run(ctx)) })
-
-	fromTopic := make(chan cdc.TopicSignal, waitingSignals)
-	t.running.Go(func() { s.FollowSignals(ctx, host, fromTopic) })
-	t.running.Go(func() { t.relaySignals(ctx, fromTopic) })
+	t.running.Go(func() { t.signals.Run(ctx) })
 	return t, nil
 }
 
@@ -97,9 +85,9 @@ func newTask(s *settings, host connectapi.SourceContext, conn *server.Conn) *tas
 		replicaID: uint32(s.ServerID),
 		source:    newSourceFormat(name, s.Prefix),
 		out:       cdc.NewWriter(s.Settings, name),
-		status:    newStatus(host, s.name()),
-		signals:   make(chan cdc.TopicSignal, waitingSignals),
+		status:    cdc.NewStatus(host, s.name(), skippedEvents, replacedValues, unloggedChanges),
 	}
+	t.signals = cdc.NewSignalHandler(t.out, t.status)
 	t.tables = newTables(s, conn.Dialect, t.source, t.status)
 	t.history = newHistory(s, t.out, &t.offset)
 	t.snapshotThreads = s.SnapshotThreads
@@ -124,7 +112,7 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 	case stored == "" && t.settings.RecoversHistory && t.settings.SnapshotMode != "configuration_based":
 		return cdc.InvalidValue("snapshot.mode", t.settings.SnapshotMode, "the connector has no offset to recover from")
 	case t.offset.hasUnfinishedIncremental:
-		t.status.warnOfData("a snapshot that a signal has started in Debezium is not continued; send the signal again")
+		t.status.WarnOfData("a snapshot that a signal has started in Debezium is not continued; send the signal again")
 	}
 
 	return t.noteTableLists(conn)
@@ -132,7 +120,7 @@ func (t *task) loadOffset(conn *server.Conn) (err error) {
 
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
-	t.offset = offset{extension: extension{Signals: t.offset.Signals, DueSnapshots: t.offset.DueSnapshots}}
+	t.offset = offset{extension: extension{SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals}, DueSnapshots: t.offset.DueSnapshots}}
 }
 
 // Read implements [connectapi.SourceTask].
@@ -175,7 +163,7 @@ func (t *task) run(ctx context.Context) error {
 		pause := backoff.Next()
 		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
 			"in", pause.String())
-		t.status.reportInterruption(fmt.Sprintf("a new connection to %s: %v", t.settings.connection.Address(), err))
+		t.status.ReportInterruption(fmt.Sprintf("a new connection to %s: %v", t.settings.connection.Address(), err))
 		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
@@ -184,7 +172,7 @@ func (t *task) run(ctx context.Context) error {
 
 func (t *task) shouldRetry(err error, earlierFailures int) bool {
 	switch {
-	case t.wasInterrupted.Swap(false), errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
+	case t.signals.HasInterrupted(), errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
 		return true
 	case t.settings.Retries >= 0 && earlierFailures >= t.settings.Retries:
 		return false
@@ -210,13 +198,13 @@ func (t *task) connectAndCapture(ctx context.Context) (err error) {
 	t.measureRetention()
 
 	for {
-		t.status.setWaiting("")
+		t.status.SetWaiting("")
 		err := t.doNextPhase(ctx)
 
 		if lost, ok := errors.AsType[*lostLogError](err); ok && t.settings.SnapshotsIfLogIsLost {
 			t.log.Warn("the log no longer has the changes after the offset, so a new snapshot is taken. "+
 				"Rows that were deleted in between get no event", "reason", lost.reason)
-			t.status.showHint(logWasLost, fmt.Sprintf("%sthe log after %s was lost, so a new snapshot was taken. %s",
+			t.status.ShowHint(logWasLost, fmt.Sprintf("%sthe log after %s was lost, so a new snapshot was taken. %s",
 				connectapi.LastingPrefix, lost.position, fmt.Sprintf(deletedRowsAdvice, lost.connector)))
 			t.forgetOffset()
 		} else if err != nil {
@@ -229,11 +217,11 @@ func (t *task) doNextPhase(ctx context.Context) error {
 	switch {
 	case t.offset.position.File == "":
 		return t.runSnapshot(ctx, t.takeFirstSnapshot)
-	case len(t.offset.snapshotJobs) == 0 && !t.settings.Streams:
+	case len(t.offset.ConsistentJobs) == 0 && !t.settings.Streams:
 		return io.EOF
 	case t.tables.catalog == nil:
 		return t.loadCatalog(ctx)
-	case len(t.offset.snapshotJobs) > 0:
+	case len(t.offset.ConsistentJobs) > 0:
 		return t.runSnapshot(ctx, t.continueSnapshot)
 	}
 	return t.followLog(ctx)
@@ -242,12 +230,4 @@ func (t *task) doNextPhase(ctx context.Context) error {
 // flush hands the records that were added to the worker, together with the offset.
 func (t *task) flush(ctx context.Context) error {
 	return t.out.Flush(ctx, cdc.Checkpoint{Offset: t.offset.encode(), IsPartial: t.offset.Partial.Rows > 0})
-}
-
-// flushIfFull makes room for more records where the task could not resume.
-func flushIfFull(ctx context.Context, out *cdc.Writer) error {
-	if !out.IsFull() {
-		return nil
-	}
-	return out.Flush(ctx, cdc.Checkpoint{IsPartial: true})
 }

@@ -99,7 +99,7 @@ func (s *stream) send(ctx context.Context, commit, content *binlog.Transaction) 
 
 	if err == nil {
 		s.out.EndTransaction()
-		s.counts.transactions++
+		s.counts.Transactions++
 	}
 	return err
 }
@@ -128,8 +128,8 @@ func (s *stream) skipOrFail(at binlog.Position, problem error) error {
 		return fmt.Errorf("reading the log at %s: %w. To go on without these changes, set %s=warn. Otherwise %s",
 			at, problem, key, s.settings.newSnapshotAdvice())
 	}
-	s.status.count(skippedEvents, warning{"changes are left out (" + key + ")", problem.Error()}, "position", at.String())
-	s.status.showText("changes were left out, as " + key + " asks, so consumers may have wrong rows. " +
+	s.status.Count(skippedEvents, cdc.Warning{Subject: problem.Error(), Message: "changes are left out (" + key + ")"}, "position", at.String())
+	s.status.ShowText("changes were left out, as " + key + " asks, so consumers may have wrong rows. " +
 		"To see which: penstock connector logs " + s.settings.name())
 	return nil
 }
@@ -310,6 +310,6 @@ func (s *sender) noteSent(events, rows int) {
 
 func (s *sender) addChange(change *cdc.Change) {
 	s.out.AddChange(change)
-	s.counts.countChange(change)
+	s.counts.Count(change)
 	s.incremental.observeChange(change, s.commit)
 }

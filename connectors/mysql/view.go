@@ -104,8 +104,8 @@ func (t *task) lock(ctx context.Context, v *view) (err error) {
 	if v.locker, err = t.conn.Another(ctx); err != nil {
 		return err
 	}
-	t.status.setWaiting("a read lock for the snapshot")
-	defer t.status.setWaiting("")
+	t.status.SetWaiting("a read lock for the snapshot")
+	defer t.status.SetWaiting("")
 
 	err = v.locker.Exec(t.settings.lockTimeoutSQL(), "FLUSH TABLES WITH READ LOCK")
 	if server.IsDenied(err) && t.settings.LockingMode != "minimal_percona_no_table_locks" {

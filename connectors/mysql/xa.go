@@ -54,8 +54,8 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 		return t, nil
 	}
 
-	s.status.setWaiting("a search of the log for the rows of XA transaction " + commit.XID)
-	defer s.status.setWaiting("")
+	s.status.SetWaiting("a search of the log for the rows of XA transaction " + commit.XID)
+	defer s.status.SetWaiting("")
 	files, err := s.conn.LogFiles()
 	if err != nil {
 		return nil, err

@@ -21,6 +21,10 @@ type Change struct {
 	Before, After *Row   // nil if the operation has none
 	Source        []byte // the encoded source block
 
+	// IsBeforePartial says that Before has only the columns that identify the row in the log. LacksOldKey says that the
+	// key of events is not among them. An update may also come without Before.
+	IsBeforePartial, LacksOldKey bool
+
 	// IsRepeated marks a change that was sent before a restart in the middle of its transaction. It is only counted.
 	IsRepeated bool
 
@@ -47,16 +51,18 @@ func (w *Writer) AddChange(c *Change) {
 	case w.isSkipped[c.Operation]:
 	case c.Operation != Update:
 		w.addEvent(c, nil)
+	case c.Before == nil || c.LacksOldKey:
+		w.addEvent(c, nil)
 	case !haveEqualColumns(c.Before, c.After, t.key):
 		w.addKeyChange(c)
-	case !w.settings.SkipsUnchanged || !haveEqualColumns(c.Before, c.After, t.value):
+	case !w.settings.SkipsUnchanged || c.IsBeforePartial || !haveEqualColumns(c.Before, c.After, t.value):
 		w.addEvent(c, nil)
 	}
 }
 
 func (w *Writer) addKeyChange(c *Change) {
-	keyHeader := func(name string, row *Row) *header {
-		return &header{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}
+	keyHeader := func(name string, row *Row) []header {
+		return []header{{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}}
 	}
 
 	// As in Debezium, both count as an update for skipped.operations.
@@ -70,18 +76,23 @@ func (w *Writer) addKeyChange(c *Change) {
 	w.addEvent(&created, keyHeader("__debezium.oldkey", c.Before))
 }
 
-func (w *Writer) addEvent(c *Change, h *header) {
+func (w *Writer) addEvent(c *Change, headers []header) {
 	t, b := c.Table, w.current
-	w.countEvent(c)
+	w.countEvent(t.name, c.IsRepeated)
 	if c.IsRepeated && !c.MayBeUnfinished {
 		return
 	}
 
-	event := record{route: t.events, header: h}
+	if c.After != nil && len(c.After.Unavailable) > 0 {
+		headers = t.appendUnavailableHeader(headers, c.After)
+	}
+
+	event := record{route: t.events, headers: headers}
+	hasKey := t.HasKey() && (c.Operation != Delete || !c.LacksOldKey)
 	switch {
 	case c.Operation == Truncate:
 		event.route = t.truncates
-	case !t.HasKey():
+	case !hasKey:
 	case c.Operation == Delete:
 		event.key = b.extend(appendColumns(b.data, c.Before, t.key))
 	default:
@@ -92,14 +103,14 @@ func (w *Writer) addEvent(c *Change, h *header) {
 	data := t.appendValue(b.data, c.Before)
 	data = t.appendValue(data, c.After)
 	data = append(data, c.Source...)
-	data = w.transaction.appendBlock(data, t)
+	data = w.transaction.appendBlock(data, t.name)
 	data = connectapi.AppendBytes(data, []byte{byte(c.Operation)})
 	event.value = b.extend(append(data, b.times...))
 	if !c.IsRepeated {
 		b.records = append(b.records, event)
 	}
 
-	if c.Operation == Delete && w.settings.SendsTombstones && t.HasKey() {
-		b.records = append(b.records, record{route: t.tombstones, key: event.key, header: h})
+	if c.Operation == Delete && w.settings.SendsTombstones && hasKey {
+		b.records = append(b.records, record{route: t.tombstones, key: event.key, headers: headers})
 	}
 }

@@ -11,7 +11,7 @@ import (
 type Config struct {
 	connectapi.RawConfig
 
-	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required,affects=topics" doc:"Logical name of the server. Topics are named <prefix>.<database>.<table>. Changing it makes a new connector."`
+	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required,affects=topics" doc:"Logical name of the server. Topics are named <prefix>.<table>, with the table named as in table.include.list. Changing it makes a new connector."`
 	Delimiter        string `connect:"topic.delimiter,default=.,importance=low,affects=topics" doc:"What separates the parts of a topic's name."`
 	TopicNaming      string `connect:"topic.naming.strategy,default=io.debezium.schema.DefaultTopicNamingStrategy,importance=low,affects=topics" doc:"The default, or DefaultUnicodeTopicNamingStrategy of the same package."`
 	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,old_name=heartbeat.topics.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
@@ -20,13 +20,13 @@ type Config struct {
 	SchemaNames      string `connect:"schema.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"What becomes of characters that Avro forbids in names of schemas: _ with avro, _uXXXX with avro_unicode."`
 	FieldNames       string `connect:"field.name.adjustment.mode,default=none,suggest=none|avro|avro_unicode,importance=low,affects=values" doc:"The same for names of fields."`
 
-	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of database.table to capture."`
-	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of database.table not to capture."`
-	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column to send in values."`
-	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of database.table.column not to send in values."`
+	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of the tables to capture. A table is named database.table in MySQL, and schema.table in PostgreSQL."`
+	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of the tables not to capture."`
+	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of the columns to send in values. A column is named as its table, followed by a dot and its own name."`
+	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of the columns not to send in values."`
 	KeyColumns        string `connect:"message.key.columns,default=,selects,affects=keys" doc:"Keys in place of the primary keys, as table:column,column;table:column."`
-	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low,affects=values" doc:"Regular expressions of database.table.column whose schemas name the column's type."`
-	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low,affects=values" doc:"The same for database.table.type."`
+	PropagatedColumns string `connect:"column.propagate.source.type,default=,importance=low,affects=values" doc:"Regular expressions of the columns whose schemas name the column's type."`
+	PropagatedTypes   string `connect:"datatype.propagate.source.type,default=,importance=low,affects=values" doc:"The same, with a type in place of the column's own name."`
 
 	SkippedOperations []string      `connect:"skipped.operations,default=t,suggest=c|u|d|t|none,selects,importance=low,affects=rows" doc:"Operations that are not sent: create, update, delete, truncate."`
 	SkipsUnchanged    bool          `connect:"skip.messages.without.change,default=false,importance=low" doc:"Whether updates that change no captured column are left out."`
@@ -37,14 +37,14 @@ type Config struct {
 	HeartbeatQuery    string        `connect:"heartbeat.action.query,default=,importance=low" doc:"SQL that is run with each heartbeat."`
 
 	SnapshotTables  string        `connect:"snapshot.include.collection.list,default=,selects,importance=low" doc:"Regular expressions of the captured tables that the first snapshot reads; default: all."`
-	SnapshotSelects []string      `connect:"snapshot.select.statement.overrides,default=,selects,importance=low,affects=rows" doc:"Tables that are read with the SELECT in the key <this key>.<database>.<table>."`
+	SnapshotSelects []string      `connect:"snapshot.select.statement.overrides,default=,selects,importance=low,affects=rows" doc:"Tables that are read with the SELECT in the key <this key>.<table>."`
 	SnapshotThreads int           `connect:"snapshot.max.threads,default=1,min=1,max=64" doc:"Connections that read chunks of a snapshot at the same time."`
 	SnapshotOrder   string        `connect:"snapshot.tables.order.by.row.count,default=disabled,suggest=disabled|ascending|descending,importance=low" doc:"Whether tables are read in the order of their sizes."`
 	SnapshotDelay   time.Duration `connect:"snapshot.delay.ms,default=0,min=0,importance=low" doc:"Pause before the first snapshot."`
 	StreamingDelay  time.Duration `connect:"streaming.delay.ms,default=0,min=0,importance=low" doc:"Pause after the first snapshot."`
 	ChunkRows       int           `connect:"incremental.snapshot.chunk.size,default=1024,min=1,importance=low" doc:"Rows that an incremental snapshot reads at once."`
 
-	SignalTable          string   `connect:"signal.data.collection,default=,importance=low" doc:"database.table whose new rows (id, type, data) are signals."`
+	SignalTable          string   `connect:"signal.data.collection,default=,importance=low" doc:"Table whose new rows (id, type, data) are signals."`
 	SignalChannels       []string `connect:"signal.enabled.channels,default=source,importance=low" doc:"Where signals come from besides REST: source (the table), kafka (the topic) and file."`
 	SignalFile           string   `connect:"signal.file,default=file-signals.txt,importance=low" doc:"File on the task's worker with one signal in each line. It is emptied when it is read."`
 	SignalTopic          string   `connect:"signal.kafka.topic,default=,importance=low" doc:"Topic for signals; default: <prefix>-signal."`

@@ -32,7 +32,7 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 		}
 	}
 
-	const aTable, aColumn = "table; names are database.table", "column; names are database.table.column"
+	aTable, aColumn := "table; names are "+s.namespace+".table", "column; names are "+s.namespace+".table.column"
 	check("snapshot.include.collection.list", s.SnapshotTables, tables, aTable)
 	for _, table := range s.SnapshotSelects {
 		isNamed := func(name string) bool { return strings.EqualFold(name, withoutQuotes.Replace(table)) }
@@ -53,7 +53,8 @@ func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error
 	for _, rule := range s.keyRules {
 		if !rule.fitsAny(captured) {
 			const key = "message.key.columns"
-			text := fmt.Sprintf("%s: no captured table has the columns of %s; the form is database.table:column", key, rule.text)
+			text := fmt.Sprintf("%s: no captured table has the columns of %s; the form is %s.table:column",
+				key, rule.text, s.namespace)
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
 		}
 	}
@@ -68,7 +69,7 @@ func (s *Settings) IdleTypePatterns(types []string) (warnings []error) {
 	}
 
 	const key = "datatype.propagate.source.type"
-	text := key + " matches no type of a captured column; names are database.table.type"
+	text := key + " matches no type of a captured column; names are " + s.namespace + ".table.type"
 	return []error{&connectapi.ConfigWarning{Key: key, Text: text}}
 }
 

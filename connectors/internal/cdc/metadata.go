@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
@@ -22,6 +24,7 @@ var transactionBlockSchema = connectapi.NewStruct("event.block").Version(1).Opti
 // metadataRoutes are the routes of records that are not about rows.
 type metadataRoutes struct {
 	transactions, heartbeats, notifications *connectapi.Route
+	messages                                *connectapi.Route // nil until UseMessages is called
 }
 
 func newMetadataRoutes(s *Settings) metadataRoutes {
@@ -65,6 +68,7 @@ func newMetadataRoutes(s *Settings) metadataRoutes {
 // transaction counts the events of the transaction that is being sent.
 type transaction struct {
 	id      string // empty: there is none, or no metadata is sent
+	beginID string // in its BEGIN record
 	millis  int64
 	events  int64
 	byTable map[string]int64
@@ -73,13 +77,18 @@ type transaction struct {
 // BeginTransaction makes the following changes name a transaction. Its BEGIN record is added with its first event, so
 // transactions on tables that are not captured leave no trace.
 func (w *Writer) BeginTransaction(id string, committed time.Time) {
-	w.transaction = transaction{id: id, millis: committed.UnixMilli(), byTable: map[string]int64{}}
+	w.transaction = transaction{id: id, beginID: id, millis: committed.UnixMilli(), byTable: map[string]int64{}}
+}
+
+// RenameTransaction sets the id that the following changes, or the END record, give their transaction.
+func (w *Writer) RenameTransaction(id string) {
+	w.transaction.id = id
 }
 
 // EndTransaction adds the END record of the transaction, if it had events.
 func (w *Writer) EndTransaction() {
 	if w.transaction.events > 0 {
-		w.addTransactionRecord("END")
+		w.addTransactionRecord("END", w.transaction.id)
 	}
 	w.AbandonTransaction()
 }
@@ -89,34 +98,34 @@ func (w *Writer) AbandonTransaction() {
 	w.transaction = transaction{}
 }
 
-func (w *Writer) countEvent(c *Change) {
+func (w *Writer) countEvent(table string, isRepeated bool) {
 	t := &w.transaction
 	if t.id == "" {
 		return
 	}
 
-	if t.events == 0 && !c.IsRepeated {
-		w.addTransactionRecord("BEGIN")
+	if t.events == 0 && !isRepeated {
+		w.addTransactionRecord("BEGIN", t.beginID)
 	}
 	t.events++
-	t.byTable[c.Table.name]++
+	t.byTable[table]++
 }
 
 // appendBlock appends the field transaction of the event that was counted last.
-func (t *transaction) appendBlock(dst []byte, table *Table) []byte {
+func (t *transaction) appendBlock(dst []byte, table string) []byte {
 	if t.id == "" {
 		return connectapi.AppendNull(dst)
 	}
 
 	dst = connectapi.AppendString(connectapi.AppendNotNull(dst), t.id)
 	dst = connectapi.AppendInt(dst, t.events)
-	return connectapi.AppendInt(dst, t.byTable[table.name])
+	return connectapi.AppendInt(dst, t.byTable[table])
 }
 
-func (w *Writer) addTransactionRecord(status string) {
+func (w *Writer) addTransactionRecord(status, id string) {
 	t := &w.transaction
 	value := connectapi.AppendString(nil, status)
-	value = connectapi.AppendString(value, t.id)
+	value = connectapi.AppendString(value, id)
 
 	if t.events == 0 {
 		value = connectapi.AppendNull(connectapi.AppendNull(value))
@@ -130,7 +139,7 @@ func (w *Writer) addTransactionRecord(status string) {
 		value = connectapi.AppendEnd(value)
 	}
 
-	w.Add(w.routes.transactions, connectapi.AppendString(nil, t.id), connectapi.AppendInt(value, t.millis))
+	w.Add(w.routes.transactions, connectapi.AppendString(nil, id), connectapi.AppendInt(value, t.millis))
 }
 
 // AddHeartbeat adds a heartbeat record.
@@ -139,8 +148,8 @@ func (w *Writer) AddHeartbeat() {
 	w.Add(w.routes.heartbeats, key, connectapi.AppendInt(nil, time.Now().UnixMilli()))
 }
 
-// Notification is a message about the progress of a snapshot.
-type Notification struct {
+// notification is a message about the progress of a snapshot.
+type notification struct {
 	ID      string // of the signal that has started the snapshot
 	Subject string // "Initial Snapshot" or "Incremental Snapshot"
 	Type    string // such as STARTED, TABLE_SCAN_COMPLETED or COMPLETED
@@ -151,8 +160,17 @@ func (s *Settings) sendsNotifications() bool {
 	return slices.Contains(s.NotificationChannels, "sink")
 }
 
-// AddNotification adds a notification, if the configuration has a topic for them.
-func (w *Writer) AddNotification(n Notification) {
+// NotifyOfSnapshot adds a notification about a consistent snapshot.
+func (w *Writer) NotifyOfSnapshot(kind string, details map[string]string) {
+	w.addNotification(notification{ID: uuid.NewString(), Subject: "Initial Snapshot", Type: kind, Details: details})
+}
+
+func (w *Writer) notifyOfIncremental(signalID, kind string, details map[string]string) {
+	w.addNotification(notification{ID: signalID, Subject: "Incremental Snapshot", Type: kind, Details: details})
+}
+
+// addNotification adds a notification, if the configuration has a topic for them.
+func (w *Writer) addNotification(n notification) {
 	if !w.settings.sendsNotifications() {
 		return
 	}

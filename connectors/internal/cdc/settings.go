@@ -34,7 +34,8 @@ type Settings struct {
 	includedTables   []Matcher // one for each pattern of table.include.list
 	keyRules         []keyRule
 	maskRules        []maskRule
-	escapesTopics    bool // characters that topics can't have become _uXXXX instead of _
+	namespace        string // see NewSettings
+	escapesTopics    bool   // characters that topics can't have become _uXXXX instead of _
 
 	problem atomic.Pointer[error] // see Err
 }
@@ -52,9 +53,10 @@ type keyRule struct {
 	columns []Matcher
 }
 
-// NewSettings checks a configuration.
-func NewSettings(cfg Config) (*Settings, error) {
-	s := &Settings{Config: cfg}
+// NewSettings checks a configuration. namespace is what the database calls the first part of a table's name: database or
+// schema.
+func NewSettings(cfg Config, namespace string) (*Settings, error) {
+	s := &Settings{Config: cfg, namespace: namespace}
 	s.Tables = s.NewFilter("table.include.list", "table.exclude.list")
 	s.columns = s.NewFilter("column.include.list", "column.exclude.list")
 	s.snapshotTables = s.NewFilter("snapshot.include.collection.list", "")
@@ -192,7 +194,7 @@ func (s *Settings) readKeyRules() error {
 		}
 		colon := strings.LastIndexByte(text, ':')
 		if colon < 0 {
-			return InvalidValue(key, text, "the form is database.table:column,column")
+			return InvalidValue(key, text, "the form is "+s.namespace+".table:column,column")
 		}
 
 		rule := keyRule{text: text, table: s.NewMatcher(key, text[:colon])}

@@ -18,7 +18,7 @@ func settingsOf(keysAndValues ...string) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	return NewSettings(cfg)
+	return NewSettings(cfg, "database")
 }
 
 func mustSettings(t *testing.T, keysAndValues ...string) *Settings {

@@ -54,18 +54,18 @@ func (s *Signal) IsBlocking() bool {
 	return strings.EqualFold(s.Data.Type, "blocking")
 }
 
-// Jobs returns a job for each of the tables that the signal names.
-func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
+// jobs returns a job for each of the tables that the signal names. For namespace, see NewSettings.
+func (s *Signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 	if s.Data.Type != "" && !s.IsBlocking() && !strings.EqualFold(s.Data.Type, "incremental") {
 		return nil, fmt.Errorf("the type of a snapshot must be incremental or blocking, not %q", s.Data.Type)
 	}
 
 	if strings.TrimSpace(strings.Join(s.Data.Tables, "")) == "" {
-		return nil, errors.New(`it names no table; its data needs "data-collections": ["database.table"]`)
+		return nil, fmt.Errorf(`it names no table; its data needs "data-collections": ["%s.table"]`, namespace)
 	}
 
 	deadline := time.Now().Add(matchTimeout)
-	named, err := s.namedTables(tables, deadline)
+	named, err := s.namedTables(tables, namespace, deadline)
 	if err != nil {
 		return nil, err
 	}
@@ -99,11 +99,11 @@ func (s *Signal) Jobs(tables []TableID) (Jobs, error) {
 
 // namedTables returns the tables of data-collections. In a signal from REST each name must match one. On Debezium's
 // channels it is enough that any does.
-func (s *Signal) namedTables(tables []TableID, deadline time.Time) ([]TableID, error) {
+func (s *Signal) namedTables(tables []TableID, namespace string, deadline time.Time) ([]TableID, error) {
 	require := func(names ...string) ([]TableID, error) {
 		matched, err := matchTables(names, tables, deadline)
 		if err == nil && len(matched) == 0 {
-			err = fmt.Errorf("data-collections %q matches no captured table; names are database.table", names)
+			err = fmt.Errorf("data-collections %q matches no captured table; names are %s.table", names, namespace)
 		}
 		return matched, err
 	}
@@ -121,8 +121,8 @@ func (s *Signal) namedTables(tables []TableID, deadline time.Time) ([]TableID, e
 	return named, nil
 }
 
-// Stop returns the jobs that are left after a signal to stop. A signal that names no tables stops all.
-func (s *Signal) Stop(jobs Jobs) (Jobs, error) {
+// stop returns the jobs that are left after a signal to stop. A signal that names no tables stops all.
+func (s *Signal) stop(jobs Jobs) (Jobs, error) {
 	if len(s.Data.Tables) == 0 {
 		return nil, nil
 	}
@@ -185,9 +185,13 @@ func SignalOfRow(row *Row, schemas []*connectapi.Schema) (Signal, error) {
 			texts[i] = string(text)
 		}
 	}
+	return ParseSignal(texts[0], texts[1], texts[2])
+}
 
-	signal := Signal{ID: texts[0], Type: texts[1]}
-	if err := json.Unmarshal([]byte(cmp.Or(texts[2], "{}")), &signal.Data); err != nil {
+// ParseSignal returns the signal whose columns in the signal table have these texts.
+func ParseSignal(id, kind, data string) (Signal, error) {
+	signal := Signal{ID: id, Type: kind}
+	if err := json.Unmarshal([]byte(cmp.Or(data, "{}")), &signal.Data); err != nil {
 		return signal, fmt.Errorf("reading its data as JSON: %w", err)
 	}
 	return signal, nil

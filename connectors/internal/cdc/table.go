@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -110,6 +111,7 @@ type Table struct {
 // field is a column in the values of events.
 type field struct {
 	column     int
+	name       string
 	mask       mask // nil: none
 	isOptional bool
 }
@@ -174,12 +176,11 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", column.Name, err)
 		}
-		name, err := names.add(column.Name)
-		if err != nil {
+		if f.name, err = names.add(column.Name); err != nil {
 			return nil, err
 		}
 
-		value.Field(name, schema)
+		value.Field(f.name, schema)
 		t.fields = append(t.fields, f)
 	}
 	return value.Build()
@@ -257,6 +258,22 @@ func (t *Table) appendValue(dst []byte, row *Row) []byte {
 		dst = f.append(dst, row.Value(f.column))
 	}
 	return dst
+}
+
+// appendUnavailableHeader adds the header that lists the fields whose values the log has left out, if there are any.
+func (t *Table) appendUnavailableHeader(headers []header, row *Row) []header {
+	var names []string
+	for _, f := range t.fields {
+		if slices.Contains(row.Unavailable, f.column) {
+			names = append(names, f.name)
+		}
+	}
+	if len(names) == 0 {
+		return headers
+	}
+
+	text, _ := json.Marshal(names) // strings always can be
+	return append(headers, header{"__penstock.unavailable", connectapi.NewValue(connectapi.StringSchema, text)})
 }
 
 func (f field) append(dst, encoded []byte) []byte {

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,8 +49,8 @@ type buffer struct {
 
 type record struct {
 	route      *connectapi.Route
-	key, value []byte // nil is null
-	header     *header
+	key, value []byte   // nil is null
+	headers    []header // besides those of the context
 }
 
 type header struct {
@@ -143,6 +144,14 @@ func (w *Writer) Flush(ctx context.Context, checkpoint Checkpoint) error {
 	return nil
 }
 
+// FlushIfFull makes room for more records where the task could not resume.
+func (w *Writer) FlushIfFull(ctx context.Context) error {
+	if !w.IsFull() {
+		return nil
+	}
+	return w.Flush(ctx, Checkpoint{IsPartial: true})
+}
+
 // Close makes Read return err after all records that were flushed.
 func (w *Writer) Close(err error) {
 	w.err = err
@@ -172,10 +181,13 @@ func (w *Writer) fill(batch *connectapi.Batch, b *buffer) error {
 
 	for i := range b.records {
 		r := &b.records[i]
-		hasContext := w.context != nil && r.route != w.routes.heartbeats && r.route != w.routes.transactions
-		if r.header == nil && !hasContext {
+		if w.context != nil && w.hasContext(r.route) {
+			r.headers = slices.Concat(r.headers, w.context)
+		}
+
+		if r.headers == nil {
 			batch.AppendEncoded(r.route, b.millis, r.key, r.value, connectapi.Headers{})
-		} else if err := w.appendWithHeaders(batch, r, b.millis); err != nil {
+		} else if err := appendWithHeaders(batch, r, b.millis); err != nil {
 			return err
 		}
 	}
@@ -190,7 +202,11 @@ func (w *Writer) fill(batch *connectapi.Batch, b *buffer) error {
 	return nil
 }
 
-func (w *Writer) appendWithHeaders(batch *connectapi.Batch, r *record, millis int64) error {
+func (w *Writer) hasContext(route *connectapi.Route) bool {
+	return route != w.routes.heartbeats && route != w.routes.transactions && route != w.routes.messages
+}
+
+func appendWithHeaders(batch *connectapi.Batch, r *record, millis int64) error {
 	row := batch.Begin(r.route, time.UnixMilli(millis))
 	if r.key != nil {
 		row.Key.Encoded(r.key)
@@ -199,11 +215,7 @@ func (w *Writer) appendWithHeaders(batch *connectapi.Batch, r *record, millis in
 		row.Value.Encoded(r.value)
 	}
 
-	headers := w.context
-	if r.header != nil {
-		headers = append([]header{*r.header}, headers...)
-	}
-	for _, h := range headers {
+	for _, h := range r.headers {
 		value, err := h.value.Decode()
 		if err != nil {
 			return err

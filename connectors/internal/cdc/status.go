@@ -1,8 +1,9 @@
-package mysql
+package cdc
 
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -12,75 +13,78 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// These are the counters of problems.
-const (
-	skippedEvents   = "skipped_events"
-	replacedValues  = "replaced_values"
-	unloggedChanges = "unlogged_changes"
-)
-
-var streamMetrics = []connectapi.Metric{
-	{Name: "seconds_behind_source", Unit: "seconds", Help: "Age of the last transaction; 0 when all was read."},
-	{Name: "bytes_behind_source", Unit: "bytes", Help: "Size of the log that was not read yet."},
-	{Name: skippedEvents, Counter: true, Help: "Events that could not be read, and were left out as configured."},
-	{Name: replacedValues, Counter: true, Help: "Values that could not be sent as they are, such as zero dates."},
-	{Name: unloggedChanges, Counter: true, Help: "Statements that may have changed rows without logging them."},
-}
-
 // interrupted is the activity of a task that connects again.
 const interrupted = "interrupted"
 
-// status tells users what a task does, and what goes wrong. It is safe for concurrent use.
-type status struct {
+// Status tells users what a task does, and what goes wrong. It is safe for concurrent use.
+type Status struct {
 	host      connectapi.SourceContext
 	connector string // its name
 
 	mu              sync.Mutex
 	counters        map[string]float64
-	warnedAt        map[warning]time.Time
+	warnedAt        map[Warning]time.Time
 	shownWarnings   []string          // the last few of those that the task's status shows
-	hints           map[hint]string   // warnings that stay in the status until their cause is gone
+	hints           map[Hint]string   // warnings that stay in the status until their cause is gone
 	dueSnapshots    map[string]string // by table: the line that asks for its snapshot, or that withdraws the request
 	acceptedSignals []string          // the last few, as parts of the activity
+	waitsFor        string            // as last reported
 	activity        string            // the last one that was reported, without the warnings
 	failedSignals   []string          // likewise
 	capturedUntil   time.Time         // at first, the start of the task
 }
 
-// warning is a kind of problem with a table or a column.
-type warning struct {
-	message, subject string
+// Warning is a kind of problem with a table or a column.
+type Warning struct {
+	Subject string // the table or column
+	Message string
 }
 
-// hint is a kind of warning about the connector as a whole.
-type hint int
+// Hint is a kind of warning about the connector as a whole. Each connector numbers its own.
+type Hint int
 
-const (
-	tableListsChanged hint = iota
-	heartbeatQueryFails
-	negativeValue
-	logWasLost
-)
-
-func newStatus(host connectapi.SourceContext, connector string) *status {
-	return &status{
+// NewStatus returns the status of a task of the connector with that name. The counters are reported from the start.
+func NewStatus(host connectapi.SourceContext, connector string, counters ...string) *Status {
+	s := &Status{
 		capturedUntil: time.Now(),
 		host:          host,
-		counters:      map[string]float64{skippedEvents: 0, replacedValues: 0, unloggedChanges: 0, "disconnects": 0},
-		warnedAt:      map[warning]time.Time{},
-		hints:         map[hint]string{},
+		counters:      map[string]float64{"disconnects": 0},
+		warnedAt:      map[Warning]time.Time{},
+		hints:         map[Hint]string{},
 		connector:     connector,
 		dueSnapshots:  map[string]string{},
 	}
+	for _, name := range counters {
+		s.counters[name] = 0
+	}
+	return s
 }
 
-// setWaiting reports what the task waits for; "" if nothing.
-func (s *status) setWaiting(reason string) {
+// Log returns the logger of the task.
+func (s *Status) Log() *slog.Logger {
+	return s.host.Log()
+}
+
+// SetWaiting reports what the task waits for; "" if nothing.
+func (s *Status) SetWaiting(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.waitsFor = reason
 	s.host.Report(reason, nil)
 }
 
-// reportInterruption reports that nothing is captured. The lag grows from what it last was.
-func (s *status) reportInterruption(reason string) {
+// SetMetrics reports metrics at once, and with all later reports.
+func (s *Status) SetMetrics(metrics map[string]float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	maps.Copy(s.counters, metrics)
+	s.host.Report(s.waitsFor, metrics)
+}
+
+// ReportInterruption reports that nothing is captured. The lag grows from what it last was.
+func (s *Status) ReportInterruption(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -92,18 +96,18 @@ func (s *status) reportInterruption(reason string) {
 		"connected":             0,
 		"disconnects":           s.counters["disconnects"],
 	})
-	s.activity = interrupted
+	s.waitsFor, s.activity = reason, interrupted
 	s.reportActivity()
 }
 
 // reportActivity sends the activity with the warnings. Each change of a warning is sent at once, since the task may end
 // before its next report. The caller holds mu.
-func (s *status) reportActivity() {
+func (s *Status) reportActivity() {
 	s.host.ReportActivity(s.warningText() + s.activity)
 }
 
-// report shows what the task is doing, where in the log it stands, and its metrics.
-func (s *status) report(activity string, o *offset, metrics map[string]float64) {
+// Report shows what the task is doing, where in the log it stands, and its metrics.
+func (s *Status) Report(activity, position string, metrics map[string]float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -114,44 +118,42 @@ func (s *status) report(activity string, o *offset, metrics map[string]float64) 
 	}
 	metrics["connected"], metrics["captured_until"] = 1, float64(s.capturedUntil.Unix())
 	maps.Copy(metrics, s.counters)
+	s.waitsFor = ""
 	s.host.Report("", metrics)
 
-	s.activity = activity + strings.Join(s.acceptedSignals, "") + strings.Join(s.failedSignals, "") + fmt.Sprintf("; at %s", o.position)
-	if gtids := o.gtidText(); gtids != "" {
-		s.activity += ", GTIDs " + gtids
-	}
+	s.activity = activity + strings.Join(s.acceptedSignals, "") + strings.Join(s.failedSignals, "") + "; at " + position
 	s.reportActivity()
 }
 
-// count counts a problem, and warns of it as warn does.
-func (s *status) count(counter string, w warning, details ...any) {
+// Count counts a problem, and warns of it as Warn does.
+func (s *Status) Count(counter string, w Warning, details ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	s.counters[counter]++
 	if s.admit(w) {
-		s.host.Log().Warn(w.message, append([]any{"in", w.subject, "metric", counter}, details...)...)
+		s.host.Log().Warn(w.Message, append([]any{"in", w.Subject, "metric", counter}, details...)...)
 	}
 }
 
-// warn logs the same warning at most once in ten minutes.
-func (s *status) warn(w warning, details ...any) {
+// Warn logs the same warning at most once in ten minutes.
+func (s *Status) Warn(w Warning, details ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	if s.admit(w) {
-		s.host.Log().Warn(w.message, append([]any{"in", w.subject}, details...)...)
+		s.host.Log().Warn(w.Message, append([]any{"in", w.Subject}, details...)...)
 	}
 }
 
-// show puts a warning into the task's status, until a user acknowledges it. It is for problems that leave
+// Show puts a warning into the task's status, until a user acknowledges it. It is for problems that leave
 // consumers with wrong rows.
-func (s *status) show(w warning) {
-	s.showText(w.subject + ": " + w.message + ". " + fmt.Sprintf(staleRowsAdvice, s.connector, w.subject))
+func (s *Status) Show(w Warning) {
+	s.ShowText(w.Subject + ": " + w.Message + ". " + fmt.Sprintf(staleRowsAdvice, s.connector, w.Subject))
 }
 
-// showText is like show, for a warning that has its own advice.
-func (s *status) showText(text string) {
+// ShowText is like Show, for a warning that has its own advice.
+func (s *Status) ShowText(text string) {
 	const maxShown = 8
 
 	s.mu.Lock()
@@ -165,21 +167,21 @@ func (s *status) showText(text string) {
 	s.reportActivity()
 }
 
-// warnAndShow logs a warning as warn does, and shows it in the task's status.
-func (s *status) warnAndShow(w warning) {
-	s.warn(w)
-	s.show(w)
+// WarnAndShow logs a warning as Warn does, and shows it in the task's status.
+func (s *Status) WarnAndShow(w Warning) {
+	s.Warn(w)
+	s.Show(w)
 }
 
-// warnOfData logs that data is missing, wrong or exposed, and shows that in the task's status.
-func (s *status) warnOfData(format string, args ...any) {
+// WarnOfData logs that data is missing, wrong or exposed, and shows that in the task's status.
+func (s *Status) WarnOfData(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.host.Log().Warn(text)
-	s.showText(text)
+	s.ShowText(text)
 }
 
 // warningText returns what goes before an activity to show the warnings, or "" if there are none. The caller holds mu.
-func (s *status) warningText() string {
+func (s *Status) warningText() string {
 	var lines []string
 	for _, kind := range slices.Sorted(maps.Keys(s.hints)) {
 		lines = append(lines, s.hints[kind])
@@ -206,8 +208,8 @@ func dueSnapshotPrefix(table string) string {
 	return "table " + table + " needs a snapshot: "
 }
 
-// showDueSnapshot puts a warning into the status, until a user acknowledges it or withdrawDueSnapshot is called.
-func (s *status) showDueSnapshot(table, text string) {
+// ShowDueSnapshot puts a warning into the status, until a user acknowledges it or WithdrawDueSnapshot is called.
+func (s *Status) ShowDueSnapshot(table, text string) {
 	s.host.Log().Warn(dueSnapshotPrefix(table) + text)
 
 	s.mu.Lock()
@@ -216,20 +218,21 @@ func (s *status) showDueSnapshot(table, text string) {
 	s.reportActivity()
 }
 
-// withdrawDueSnapshot removes the warnings that ask for a snapshot of a table, including those of earlier tasks.
-func (s *status) withdrawDueSnapshot(table string) {
+// WithdrawDueSnapshot removes the warnings that ask for a snapshot of a table, including those of earlier tasks.
+func (s *Status) WithdrawDueSnapshot(table string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if len(s.dueSnapshots) >= 2*maxDueSnapshots { // the worker has long seen most of these
+	const maxLines = 20
+	if len(s.dueSnapshots) >= maxLines { // the worker has long seen most of these
 		maps.DeleteFunc(s.dueSnapshots, func(_, line string) bool { return strings.HasPrefix(line, connectapi.MendedPrefix) })
 	}
 	s.dueSnapshots[table] = connectapi.MendedPrefix + dueSnapshotPrefix(table)
 	s.reportActivity()
 }
 
-// showHint puts a warning into the task's status, until clearHint is called.
-func (s *status) showHint(kind hint, text string) {
+// ShowHint puts a warning into the task's status, until ClearHint is called.
+func (s *Status) ShowHint(kind Hint, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hints[kind] != text {
@@ -238,14 +241,18 @@ func (s *status) showHint(kind hint, text string) {
 	}
 }
 
-func (s *status) clearHint(kind hint) {
+// ClearHint removes a warning of ShowHint.
+func (s *Status) ClearHint(kind Hint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.hints, kind)
+	if _, isShown := s.hints[kind]; isShown {
+		delete(s.hints, kind)
+		s.reportActivity()
+	}
 }
 
 // admit reports whether a warning is to be logged now, and notes that it was. The caller holds mu.
-func (s *status) admit(w warning) bool {
+func (s *Status) admit(w Warning) bool {
 	const interval, maxRemembered = 10 * time.Minute, 10_000
 	if time.Since(s.warnedAt[w]) < interval {
 		return false
@@ -258,9 +265,9 @@ func (s *status) admit(w warning) bool {
 	return true
 }
 
-// signalAccepted shows that a signal is obeyed. `penstock connector snapshot` waits for these words, or for those of
-// signalFailed.
-func (s *status) signalAccepted(id string) {
+// SignalAccepted shows that a signal is obeyed. `penstock connector snapshot` waits for these words, or for those of
+// SignalFailed.
+func (s *Status) SignalAccepted(id string) {
 	const maxShown = 3
 	if id == "" {
 		return
@@ -272,8 +279,8 @@ func (s *status) signalAccepted(id string) {
 	s.acceptedSignals = s.acceptedSignals[max(len(s.acceptedSignals)-maxShown, 0):]
 }
 
-// signalFailed logs why a signal had no effect, and shows that until forgetFailedSignals is called.
-func (s *status) signalFailed(id string, err error) {
+// SignalFailed logs why a signal had no effect, and shows that until forgetFailedSignals is called.
+func (s *Status) SignalFailed(id string, err error) {
 	const maxShown = 5
 	s.host.Log().Warn("a signal has failed", "id", id, "error", err)
 
@@ -284,7 +291,7 @@ func (s *status) signalFailed(id string, err error) {
 }
 
 // forgetFailedSignals keeps only the failures of reloads. The worker may not have seen those yet, and would wait for ever.
-func (s *status) forgetFailedSignals() {
+func (s *Status) forgetFailedSignals() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failedSignals = slices.DeleteFunc(s.failedSignals, func(text string) bool {

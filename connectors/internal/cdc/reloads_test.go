@@ -1,14 +1,12 @@
-package mysql
+package cdc
 
 import (
 	"fmt"
 	"testing"
-
-	"github.com/penstockio/penstock/connectors/internal/cdc"
 )
 
 func TestOffsetTellsOfAReloadWhenItsLastJobHasEnded(t *testing.T) {
-	o := offset{incrementalJobs: cdc.Jobs{{SignalID: "reload-1"}}}
+	o := SnapshotState{IncrementalJobs: Jobs{{SignalID: "reload-1"}}}
 
 	o.countForReload(reloadCount{Signal: "of a user", Sent: 1})
 	o.countForReload(reloadCount{Signal: "reload-1", Asked: 3})
@@ -17,7 +15,7 @@ func TestOffsetTellsOfAReloadWhenItsLastJobHasEnded(t *testing.T) {
 		t.Errorf("while a job is left, the offset has %v", fields)
 	}
 
-	o.incrementalJobs = nil // the other jobs are given up or stopped
+	o.IncrementalJobs = nil // the other jobs are given up or stopped
 	if fields := fmt.Sprint(o.reloadFields()); fields != "[penstock_loaded:reload-1 1 penstock_missed:reload-1 2]" {
 		t.Errorf("the offset has %s", fields)
 	}

@@ -1,10 +1,8 @@
-package mysql
+package cdc
 
 import (
 	"slices"
 	"strings"
-
-	"github.com/penstockio/penstock/connectors/internal/cdc"
 )
 
 // A worker that reloads a sink from a snapshot must know when all rows are in their topics, and that no table was given
@@ -24,13 +22,13 @@ type reloadCount struct {
 }
 
 // countForReload adds to the counts of a signal, if it belongs to a reload.
-func (o *offset) countForReload(added reloadCount) {
+func (s *SnapshotState) countForReload(added reloadCount) {
 	if !strings.HasPrefix(added.Signal, reloadSignalPrefix) {
 		return
 	}
 
 	var others []reloadCount // new memory, because copies of the offset share the old
-	for _, count := range o.Reloads {
+	for _, count := range s.Reloads {
 		if count.Signal == added.Signal {
 			added.Asked += count.Asked
 			added.Sent += count.Sent
@@ -38,13 +36,13 @@ func (o *offset) countForReload(added reloadCount) {
 			others = append(others, count)
 		}
 	}
-	o.Reloads = append(others[max(len(others)+1-maxReloadCounts, 0):], added)
+	s.Reloads = append(others[max(len(others)+1-maxReloadCounts, 0):], added)
 }
 
 // reloadFields returns the names and values of the offset's fields for the reloads that have no job left.
-func (o *offset) reloadFields() (pairs []any) {
-	for _, count := range o.Reloads {
-		if slices.ContainsFunc(o.incrementalJobs, func(job cdc.Job) bool { return job.SignalID == count.Signal }) {
+func (s *SnapshotState) reloadFields() (pairs []any) {
+	for _, count := range s.Reloads {
+		if slices.ContainsFunc(s.IncrementalJobs, func(job Job) bool { return job.SignalID == count.Signal }) {
 			continue
 		}
 

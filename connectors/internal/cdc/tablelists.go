@@ -1,0 +1,47 @@
+package cdc
+
+import (
+	"hash/crc32"
+	"strings"
+)
+
+// maxListBytes limits the lists that an offset has as text.
+const maxListBytes = 2 << 10
+
+// TableLists describes the keys that select tables. An offset has it, so that a task can tell which tables are new.
+type TableLists struct {
+	Checksum uint32            `json:"lists,omitzero"`
+	Texts    map[string]string `json:"list_texts,omitzero"` // of the keys that are set; nil if they are too long
+}
+
+// TableLists returns the lists of the configuration.
+func (s *Settings) TableLists() TableLists {
+	keys := []string{s.namespace + ".include.list", s.namespace + ".exclude.list", "table.include.list", "table.exclude.list"}
+
+	lists := TableLists{Texts: map[string]string{}}
+	var values []string
+	for _, key := range keys {
+		value := strings.TrimSpace(s.Raw[key])
+		values = append(values, value)
+		if value != "" {
+			lists.Texts[key] = value
+		}
+	}
+
+	all := strings.Join(values, "\n")
+	lists.Checksum = crc32.ChecksumIEEE([]byte(all))
+	if len(all) > maxListBytes {
+		lists.Texts = nil
+	}
+	return lists
+}
+
+// ListedBy returns a function that reports whether a table passes the lists of another configuration.
+func (s *Settings) ListedBy(lists TableLists) func(TableID) bool {
+	other := &Settings{}
+	other.Raw = lists.Texts
+	namespaces := other.NewFilter(s.namespace+".include.list", s.namespace+".exclude.list")
+	tables := other.NewFilter("table.include.list", "table.exclude.list")
+
+	return func(id TableID) bool { return namespaces(id.Namespace) && tables(id.String()) }
+}
