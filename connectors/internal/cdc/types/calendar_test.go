@@ -12,3 +12,13 @@ func TestDaysAgreeWithPackageTime(t *testing.T) {
 		}
 	}
 }
+
+func TestDaysOfDistantYearsAgreeWithPackageTime(t *testing.T) {
+	for year := -5_900_000; year <= 5_900_000; year += 97 {
+		for _, date := range []DateTime{{Year: year, Month: 2, Day: 28}, {Year: year, Month: 3, Day: 1}} {
+			if want := date.Time().Unix() / 86400; date.days() != want {
+				t.Fatalf("%+v is day %d, want %d", date, date.days(), want)
+			}
+		}
+	}
+}

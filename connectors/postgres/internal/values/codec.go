@@ -60,7 +60,7 @@ type Codec struct {
 // Supports reports whether columns of a type are sent.
 func (o *Options) Supports(t *Type) bool {
 	_, isMapped := o.mappingOf(t, noModifier)
-	return isMapped || o.includesUnknown
+	return isMapped || o.includesUnknown && !isIgnoredArray(t)
 }
 
 // NewCodec returns the codec of a column. A type that is not supported is treated as with include.unknown.datatypes,

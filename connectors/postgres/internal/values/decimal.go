@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"math/bits"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc/types"
@@ -100,13 +101,18 @@ func (o *Options) appendSpecialNumber(dst, text []byte) ([]byte, error) {
 	}
 }
 
-// rescale rounds or pads a finite number as PostgreSQL does when it stores it. Defaults need that.
+// rescale rounds or pads a finite number as PostgreSQL does when it stores it. Defaults and money need that.
 func rescale(text []byte, scale int) []byte {
 	number, ok := new(big.Rat).SetString(string(text))
 	if !ok {
 		return text
 	}
-	return []byte(number.FloatString(scale))
+
+	rounded := number.FloatString(scale)
+	if strings.Trim(rounded, "-0.") == "" {
+		rounded = strings.TrimPrefix(rounded, "-")
+	}
+	return []byte(rounded)
 }
 
 // appendUnscaled appends all digits as one integer, in the form of a precise decimal.
@@ -178,24 +184,24 @@ func addDigitsToWords(words []uint64, digits []byte) []uint64 {
 	return words
 }
 
-func (o *Options) moneyMapping() mapping {
-	m := mapping{schema: connectapi.NewDecimal(o.moneyDigits), encode: o.appendMoney}
+func (o *Options) moneyMapping(currencyDigits int) mapping {
+	m := mapping{
+		schema: connectapi.NewDecimal(o.moneyDigits),
+		encode: func(dst, text []byte) ([]byte, error) { return o.appendMoney(dst, text, currencyDigits) },
+	}
 	if o.decimal != types.DecimalPrecise {
 		m.schema = o.decimal.Schema(0, o.moneyDigits)
 	}
-	return m.withZero("$0.00")
+	return m.withZero("0")
 }
 
-// appendMoney appends a text such as -$1,234.56. The database stores a number of the currency's smallest unit, and with
-// lc_monetary=C it prints two digits after the point whatever the currency is. So only the digits and the sign count.
-func (o *Options) appendMoney(dst, text []byte) ([]byte, error) {
+// appendMoney appends a text such as -$1,234.56 or (1.234,56 €). Symbols and separators depend on the locale, so only
+// the sign and the digits count. The last currencyDigits of them follow the point.
+func (o *Options) appendMoney(dst, text []byte, currencyDigits int) ([]byte, error) {
 	const maxSize = 32
-	digits, isNegative := make([]byte, 0, maxSize), false
+	digits, number := make([]byte, 0, maxSize), make([]byte, 0, maxSize)
 	for _, char := range text {
-		switch {
-		case char == '-' || char == '(':
-			isNegative = true
-		case char-'0' <= 9:
+		if char-'0' <= 9 && len(digits) < maxSize {
 			digits = append(digits, char)
 		}
 	}
@@ -203,17 +209,15 @@ func (o *Options) appendMoney(dst, text []byte) ([]byte, error) {
 		return nil, errMalformed
 	}
 
-	digits = bytes.TrimLeft(digits, "0")
-	number := make([]byte, 0, maxSize)
-	if isNegative {
+	if bytes.ContainsAny(text, "-(") {
 		number = append(number, '-')
 	}
-	for range o.moneyDigits + 1 - len(digits) {
+	for range currencyDigits + 1 - len(digits) {
 		number = append(number, '0')
 	}
 	number = append(number, digits...)
-	if o.moneyDigits > 0 {
-		number = slices.Insert(number, len(number)-o.moneyDigits, '.')
+	if currencyDigits > 0 {
+		number = slices.Insert(number, len(number)-currencyDigits, '.')
 	}
 	return o.appendNumeric(dst, number, o.moneyDigits)
 }

@@ -43,24 +43,30 @@ func (o *Options) mappingOf(t *Type, modifier int32) (_ mapping, isMapped bool) 
 	if t.Element.knownName() == "bit" && !o.fallsBackToText {
 		return bitArrayMapping(modifier), true
 	}
-	element, isMapped := o.elementMapping(t.Element, modifier)
+
+	element, isMapped := o.scalarMapping(t.Element, modifier)
+	if isIgnoredArray(t) {
+		element, isMapped = o.textFallbackMapping()
+	}
 	return arrayMapping(element, t.Delimiter), isMapped
 }
 
-// elementMapping returns the mapping of the elements of an array. Debezium maps some types only outside of arrays.
-func (o *Options) elementMapping(t *Type, modifier int32) (_ mapping, isMapped bool) {
-	switch t.knownName() {
-	case "bit", "varbit":
-		return o.textFallbackMapping()
-	case "interval", "money", "name", "point", "xml":
-		return o.unknownMapping(), false
+// isIgnoredArray reports whether a type is an array whose elements Debezium never sends, not even with
+// include.unknown.datatypes.
+func isIgnoredArray(t *Type) bool {
+	if t, _ = t.withoutDomains(noModifier); t.Element == nil {
+		return false
+	}
+
+	switch t.Element.knownName() {
+	case "bit", "interval", "money", "name", "point", "refcursor", "varbit", "xml":
+		return true
 	default:
-		return o.scalarMapping(t, modifier)
+		return false
 	}
 }
 
 func (o *Options) scalarMapping(t *Type, modifier int32) (_ mapping, isMapped bool) {
-	name := t.knownName()
 	switch {
 	case t.IsEnum:
 		return enumMapping(t.Labels), true
@@ -68,21 +74,26 @@ func (o *Options) scalarMapping(t *Type, modifier int32) (_ mapping, isMapped bo
 		return plain(connectapi.TypeString, appendText), true
 	}
 
-	switch name {
+	switch t.knownName() {
 	case "int4multirange", "int8multirange", "nummultirange", "datemultirange", "tsmultirange", "tstzmultirange",
 		"pg_lsn", "xid8", "tsquery", "jsonpath":
 		return o.textFallbackMapping()
 	}
 
-	if m := o.knownMapping(name, modifier); m.schema != nil {
+	if m := o.knownMapping(t, modifier); m.schema != nil {
 		return m, true
 	}
 	return o.unknownMapping(), false
 }
 
+// hasMapping reports whether Debezium has a mapping for the type of PostgreSQL or of an extension that has a name.
+func hasMapping(name string) bool {
+	return new(Options).knownMapping(&Type{Name: name}, noModifier).schema != nil
+}
+
 // knownMapping returns Debezium's mapping of a type of PostgreSQL or of an extension. It is empty if there is none.
-func (o *Options) knownMapping(name string, modifier int32) mapping {
-	switch name {
+func (o *Options) knownMapping(t *Type, modifier int32) mapping {
+	switch t.knownName() {
 	case "bool":
 		return plain(connectapi.TypeBoolean, appendBool)
 	case "int2":
@@ -98,7 +109,7 @@ func (o *Options) knownMapping(name string, modifier int32) mapping {
 	case "numeric":
 		return o.numericMapping(modifier)
 	case "money":
-		return o.moneyMapping()
+		return o.moneyMapping(t.currencyDigits)
 
 	case "text", "varchar", "bpchar", "char", "name", "citext", "isbn", "inet", "cidr", "macaddr", "macaddr8",
 		"int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange":
@@ -178,7 +189,7 @@ func bitsMapping(modifier int32) mapping {
 	return m
 }
 
-var errBitArray = errors.New("Debezium's schema for an array of bits can't hold an array; use text.fallback=true")
+var errBitArray = errors.New("the schema of an array of bits can only hold one element; use text.fallback=true")
 
 // bitArrayMapping has the schema that Debezium gives to an array of bits, which is that of one element.
 func bitArrayMapping(modifier int32) mapping {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/internal/cdc/types"
 )
@@ -18,9 +19,9 @@ type Config struct {
 	Binary          string `connect:"binary.handling.mode,default=bytes,suggest=bytes|base64|base64-url-safe|hex,importance=low,affects=values" doc:"How bytes are sent."`
 	Hstore          string `connect:"hstore.handling.mode,default=json,suggest=json|map,importance=low,affects=values" doc:"How hstore is sent."`
 	Interval        string `connect:"interval.handling.mode,default=numeric,suggest=numeric|string,importance=low,affects=values" doc:"Whether an interval is sent as microseconds, with 30.4375 days for a month, or as an exact string."`
-	MoneyDigits     int    `connect:"money.fraction.digits,default=2,importance=low,affects=values" doc:"How many digits after the point the database's currency has, by its lc_monetary. With a wrong number, amounts of the type money are wrong."`
+	MoneyDigits     int    `connect:"money.fraction.digits,default=2,importance=low,affects=values" doc:"To how many digits after the point values of the type money are rounded."`
 	IncludesUnknown bool   `connect:"include.unknown.datatypes,default=false,importance=low,affects=values" doc:"Whether columns of types that have no mapping are sent as the bytes of their text. Otherwise they are left out."`
-	FallsBackToText bool   `connect:"text.fallback,default=false,importance=low,affects=values" doc:"Whether multiranges, pg_lsn, xid8, tsquery, jsonpath and the elements of arrays of bits are sent as strings. Debezium has no mapping for them."`
+	FallsBackToText bool   `connect:"text.fallback,default=false,importance=low,affects=values" doc:"Whether some types that Debezium leaves out are sent as strings: multiranges, pg_lsn, xid8, tsquery, jsonpath, and the elements of arrays of bit, interval, money, name, point and xml."`
 	DateInfinity    string `connect:"date.infinity.mode,default=debezium,suggest=debezium|null|fail,importance=low,affects=values" doc:"Whether an infinite date or timestamp is sent as Debezium sends it, becomes null, or fails the task."`
 	Placeholder     string `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,affects=values" doc:"What stands for a large value that an update has not changed, and that is therefore not in the log. After the prefix hex: it is read as hexadecimal bytes."`
 }
@@ -73,10 +74,10 @@ func NewOptions(cfg Config) (*Options, error) {
 
 	var err error
 	if o.decimal, err = types.ParseDecimalMode(cfg.Decimal); err != nil {
-		problems = append(problems, cdc.InvalidValue("decimal.handling.mode", cfg.Decimal, err.Error()))
+		problems = append(problems, connectapi.ConfigError("decimal.handling.mode", err))
 	}
 	if o.binary, err = types.ParseBinaryMode(cfg.Binary); err != nil {
-		problems = append(problems, cdc.InvalidValue("binary.handling.mode", cfg.Binary, err.Error()))
+		problems = append(problems, connectapi.ConfigError("binary.handling.mode", err))
 	}
 	if o.time, err = parseTimeMode(cfg.TimePrecision); err != nil {
 		problems = append(problems, err)

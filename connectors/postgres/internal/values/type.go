@@ -21,12 +21,26 @@ type Type struct {
 	IsEnum bool
 	Labels []string // of an enum, in their order
 
-	isDropped bool
+	currencyDigits int // that the text of money has after the point
+	isDropped      bool
 }
 
-// DroppedType returns a type that no longer exists. Its values are sent as strings.
+// DroppedType returns a type that no longer exists, by the name that the stream has for it. For a domain, that is the
+// name of its base. If the name is not one of a type with a mapping, the values are sent as strings.
 func DroppedType(oid uint32, name string) *Type {
-	return &Type{OID: oid, Name: name, isDropped: true}
+	elementName, isArray := strings.CutPrefix(name, "_")
+	if !hasMapping(elementName) || elementName == "money" { // the digits of the currency are not known here
+		return &Type{OID: oid, Name: name, isDropped: true}
+	}
+
+	base := &Type{Name: elementName}
+	if isArray {
+		base = &Type{Name: name, Element: base, Delimiter: ','}
+		if elementName == "geometry" || elementName == "geography" {
+			base.Delimiter = ':'
+		}
+	}
+	return &Type{OID: oid, Name: name, Base: base, Modifier: noModifier}
 }
 
 // firstAssignedOID is where the OIDs end that are fixed in PostgreSQL's source code.
@@ -76,7 +90,8 @@ WITH RECURSIVE wanted(oid) AS (
 	UNION
 	SELECT pg_catalog.unnest(ARRAY[t.typbasetype, t.typelem]) FROM wanted w JOIN pg_catalog.pg_type t ON t.oid = w.oid
 )
-SELECT t.oid, t.typname, t.typtype, t.typtypmod, t.typbasetype, element.oid, element.typdelim, x.extname
+SELECT t.oid, t.typname, t.typtype, t.typtypmod, t.typbasetype, element.oid, element.typdelim, x.extname,
+	pg_catalog.scale(0::pg_catalog.money::pg_catalog.numeric)
 FROM wanted w
 JOIN pg_catalog.pg_type t ON t.oid = w.oid
 LEFT JOIN pg_catalog.pg_type element ON element.oid = t.typelem AND element.typarray = t.oid
@@ -94,6 +109,7 @@ const (
 	elementColumn
 	delimiterColumn
 	extensionColumn
+	currencyDigitsColumn
 	typeColumnCount
 )
 
@@ -101,7 +117,8 @@ const labelsQuery = `
 SELECT enumtypid, enumlabel FROM pg_catalog.pg_enum WHERE enumtypid IN (%s) ORDER BY enumtypid, enumsortorder`
 
 // ReadTypes reads types and all that they refer to from the catalog, with at most two queries. A type that no longer
-// exists is missing in the result. query returns rows of texts, with NULL as an empty text.
+// exists is missing in the result. query returns rows of texts, with NULL as an empty text. Its session must have the
+// same lc_monetary as those that print the values.
 func ReadTypes(query func(sql string) ([][]string, error), oids []uint32) (map[uint32]*Type, error) {
 	if len(oids) == 0 {
 		return map[uint32]*Type{}, nil
@@ -168,7 +185,10 @@ func parseType(row []string) (*Type, error) {
 	if delimiter := row[delimiterColumn]; delimiter != "" {
 		t.Delimiter = delimiter[0]
 	}
-	return t, nil
+	if t.knownName() == "money" {
+		t.currencyDigits, err = strconv.Atoi(row[currencyDigitsColumn])
+	}
+	return t, err
 }
 
 func readLabels(query func(sql string) ([][]string, error), byText map[string]*Type) error {
