@@ -45,9 +45,16 @@ func (h Headers) All() func(yield func(Header) bool) {
 
 // Get returns the last header with the name.
 func (h Headers) Get(name string) (v Value, ok bool) {
-	for header := range h.All() {
-		if header.Name == name {
-			v, ok = header.Value, true
+	r := NewReader(h.encoded) // All would allocate each name
+	for range h.count {
+		found, schemaID, value := r.Blob(), r.Uvarint(), r.Blob()
+		if r.err != nil || string(found) != name {
+			continue
+		}
+
+		v, ok = Value{data: value}, true
+		if h.schemas != nil {
+			v.schema, _ = h.schemas.Schema(uint32(schemaID))
 		}
 	}
 	return v, ok

@@ -32,7 +32,8 @@ type action struct {
 	version     int64
 	history     int64 // number of the record's history
 
-	changes []byte // what an update writes into an existing document, if that is less than its own
+	changes []byte   // what an update writes into an existing document, if that is less than its own
+	leftOut *leftOut // what a document needs of the one that it replaces; nil: nothing
 }
 
 // setHistory makes a document of a later history newer than all before. If its id is made of the offset, it gets an id of

@@ -2,6 +2,7 @@ package elasticsearch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +16,7 @@ import (
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 )
 
-// admin sends the requests that are about indices and not about documents. It is safe for concurrent use.
+// admin sends all requests but those that write documents. It is safe for concurrent use.
 type admin struct {
 	set    *settings
 	client *client
@@ -31,6 +32,9 @@ type admin struct {
 
 	// kept gets the notes that are written. It may be nil.
 	kept *keptNotes
+
+	// maxReply limits the size of an answer, in bytes. 0 stands for maxIndexReply.
+	maxReply int
 }
 
 // statusError is the server's refusal of a request.
@@ -92,7 +96,7 @@ func (a *admin) attempt(ctx context.Context, doing string, request esapi.Request
 		stop := a.watchAnswer(doing)
 		defer stop()
 	}
-	return a.client.do(ctx, a.set.ReadTimeout, maxIndexReply, request)
+	return a.client.do(ctx, a.set.ReadTimeout, cmp.Or(a.maxReply, maxIndexReply), request)
 }
 
 // decode reads an answer into result, or returns the error that it stands for.

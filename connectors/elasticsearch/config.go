@@ -61,6 +61,7 @@ type Config struct {
 	VersionHeader    string   `connect:"external.version.header,default=,importance=low" doc:"Header that holds the version of INSERT and of its deletes; without one it is the record's offset."`
 	VersionField     string   `connect:"external.version.field,default=,importance=low" doc:"Field of the value that holds the version, instead of a header. It cannot be combined with deletes. Penstock's own key."`
 	VersionType      string   `connect:"external.version.type,default=EXTERNAL,suggest=EXTERNAL|EXTERNAL_GTE|NONE,importance=low" doc:"EXTERNAL writes a record only if its version is higher than that of the document, EXTERNAL_GTE also if it is the same, and NONE always. Penstock's own key."`
+	Placeholder      string   `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low" doc:"What the source sends for a value that its database has not logged. The field then keeps its value. Penstock's own key."`
 
 	// Mappings.
 	SchemaIgnore      bool     `connect:"schema.ignore,default=false" doc:"Whether mappings are left to Elasticsearch instead of made from schemas."`

@@ -42,18 +42,26 @@ func (p *pause) next(isLong bool) time.Duration {
 
 // send sends a chunk until each of its items is written, dropped or failed. An error ends the task.
 func (l *lane) send(ctx context.Context, c *chunk) error {
-	pending := make([]int, len(c.items))
-	for i := range pending {
-		pending[i] = i
+	deliver := l.deliverAll
+	if c.lacksValues {
+		deliver = l.deliverFilled
 	}
-
-	err := l.deliver(ctx, c, pending)
+	err := deliver(ctx, c)
 
 	l.mu.Lock()
 	l.sending = nil
 	l.mu.Unlock()
 	l.t.waits(l.number, "")
 	return err
+}
+
+// deliverAll delivers all items of a chunk as they are.
+func (l *lane) deliverAll(ctx context.Context, c *chunk) error {
+	pending := make([]int, len(c.items))
+	for i := range pending {
+		pending[i] = i
+	}
+	return l.deliver(ctx, c, pending)
 }
 
 // deliver is send for some items of a chunk. pending has their positions, in order.
@@ -224,7 +232,7 @@ func (l *lane) judgeLostRequest(err error) outcome {
 
 // judgeReply returns the outcome of a request that the server has taken.
 func (l *lane) judgeReply(c *chunk, pending []int, reply []byte) outcome {
-	if len(pending) == len(c.items) && isAllIndexed(reply, c.items) {
+	if len(pending) == len(c.items) && !c.lacksValues && isAllIndexed(reply, c.items) {
 		return outcome{verdict: done, isAllIndexed: true}
 	}
 
@@ -333,7 +341,7 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 	case done:
 		l.t.indexCounts.addWritten(*it)
 		l.t.conflicts.noteWritten(*it)
-		if it.isPartial && r.Status == http.StatusCreated { // there was no value to keep
+		if it.isIncomplete || it.isPartial && r.Status == http.StatusCreated { // there was no value to keep
 			l.t.warnOfPlaceholder(it.index)
 		}
 	case conflict:

@@ -1,5 +1,6 @@
-// Package elasticsearch is the sink connector that writes records as documents of Elasticsearch or OpenSearch. It never
-// reads documents, and knows nothing of processes and Kafka: package serve drives it.
+// Package elasticsearch is the sink connector that writes records as documents of Elasticsearch or OpenSearch. It reads
+// documents only to keep values that the source has left out (placeholder.go, stored.go). It knows nothing of processes
+// and Kafka: package serve drives it.
 //
 // # The way of a record
 //

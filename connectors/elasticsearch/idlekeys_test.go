@@ -46,7 +46,8 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
 		connection.url connection.username connection.password connection.api.key connection.bearer.token
 		connection.compression connection.timeout.ms read.timeout.ms max.connection.idle.time.ms proxy.host proxy.username
-		proxy.password elastic.security.protocol batch.size max.in.flight.requests max.buffered.records max.buffered.bytes
+		proxy.password elastic.security.protocol batch.size unavailable.value.placeholder
+		max.in.flight.requests max.buffered.records max.buffered.bytes
 		max.retries retry.backoff.ms routing.field write.method schema.ignore field.types behavior.on.null.values
 		data.stream.type external.resource.usage topic.to.external.resource.mapping index.loss.accepted.until reload.id`
 

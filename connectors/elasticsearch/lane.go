@@ -22,6 +22,11 @@ type item struct {
 	tries     int32
 	origin    connectapi.Origin
 	batch     *batch
+
+	// These are for a document that needs values of the one which it replaces; see stored.go.
+	leftOut      *leftOut // nil: it needs none
+	routing      string
+	isIncomplete bool // the stored one did not have them all
 }
 
 // chunk is the items of one bulk request, and their lines end to end.
@@ -29,6 +34,8 @@ type chunk struct {
 	lines []byte
 	items []item
 	since time.Time // when the first came
+
+	lacksValues bool // the source has left values out of some items; see stored.go
 
 	firstOf map[string]time.Time // when the first item of each index came
 }
@@ -79,6 +86,7 @@ func (l *lane) add(it *item, lines []byte) {
 	c.lines = append(c.lines, lines...)
 	it.to = len(c.lines)
 	c.items = append(c.items, *it)
+	c.lacksValues = c.lacksValues || it.leftOut != nil
 
 	first := len(c.items) == 1
 	full := l.full(c, 1)
@@ -162,7 +170,7 @@ func (l *lane) keep(c *chunk) {
 	}
 	clear(c.items) // strings and batches they point to
 	clear(c.firstOf)
-	c.items, c.lines = c.items[:0], c.lines[:0]
+	c.items, c.lines, c.lacksValues = c.items[:0], c.lines[:0], false
 	l.mu.Lock()
 	if len(l.free) < maxFreeChunks {
 		l.free = append(l.free, c)

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidwall/gjson"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -230,47 +228,6 @@ func TestTimestampsOfFourDigitsAreNoYears(t *testing.T) {
 		if countHits(t, es, ix, query) != 1 || docs[fmt.Sprint(millis)] == nil {
 			t.Errorf("%d is not found by its time or its id: %v", millis, docs)
 		}
-	}
-}
-
-func TestStatusWarnsOfValuesThatTheSourceHasLeftOut(t *testing.T) {
-	for schema, value := range map[*connectapi.Schema]any{connectapi.StringSchema: placeholder, connectapi.BytesSchema: []byte(placeholder)} {
-		sink := newRun(t, index(t), realServer(t).URL, nil)
-
-		sink.write(t, rowWith(t, "a", "body", schema, value))
-		sink.flush(t)
-
-		sink.awaitWarning(t, "in the place of values that the source has left out")
-	}
-}
-
-func TestUpsertKeepsValuesThatTheSourceHasLeftOut(t *testing.T) {
-	es, ix := realServer(t), index(t)
-	sink := newRun(t, ix, es.URL, map[string]string{"write.method": "UPSERT"})
-	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, "long text"))
-
-	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, placeholder))
-	sink.write(t, rowWith(t, "a", "body", connectapi.StringSchema, fmt.Sprintf("%x", placeholder)))
-	sink.flush(t)
-
-	if got := fmt.Sprint(documents(t, es, ix)["a"]); !strings.Contains(got, "long text") || len(sink.warnings.bySubject) > 0 {
-		t.Errorf("the document is %s, and the warnings are %v", got, sink.warnings.bySubject)
-	}
-
-	sink.write(t, rowWith(t, "new", "body", connectapi.StringSchema, placeholder))
-	sink.flush(t)
-	sink.awaitWarning(t, "in the place of values that the source has left out")
-}
-
-func TestPlaceholdersAreRemovedFromObjectsButNotFromLongerArrays(t *testing.T) {
-	inFull := strings.NewReplacer("?", `"`+placeholder+`"`).Replace
-
-	got := appendWithoutPlaceholders(nil, gjson.Parse(inFull(`{"a":?,"b\"":{"c":?},"d":[?,1],"e":1.50,"f":?,`+
-		`"g":[?],"h":{?:?},"i":["b68a35a7-17ad-35b3-af2a-ae46edb4545a"],`+
-		`"j":[95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,95,118,97,108,117,101]}`)))
-
-	if want := inFull(`{"b\"":{},"d":[?,1],"e":1.50}`); string(got) != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

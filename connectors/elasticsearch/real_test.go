@@ -343,6 +343,15 @@ func TestSmallSecuredServer(t *testing.T) {
 			t.Errorf("want a document and one warning; the log is %s", log)
 		}
 	})
+	t.Run("no privilege to read values that the source has left out", func(t *testing.T) {
+		key := call("POST", "/_security/api_key",
+			`{"name":"u","role_descriptors":{"r":{"indices":[{"names":["unread"],"privileges":["auto_configure","write"]}]}}}`)
+		r := newRun(t, "unread", es.URL, map[string]string{"connection.api.key": key["encoded"].(string)})
+
+		r.write(t, lacking("a", `{"body":null}`, `["body"]`))
+
+		contains(t, r.flushErr(t).Error(), "privilege read", "UPSERT")
+	})
 	t.Run("bearer token", func(t *testing.T) {
 		token := call("POST", "/_security/service/elastic/fleet-server/credential/token", "")["token"].(map[string]any)["value"].(string)
 		const ix = "logs-bearer-test" // which that service account may write

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 const resourceMappingKey = "topic.to.external.resource.mapping"
@@ -29,6 +30,9 @@ type settings struct {
 	writeOp      op     // for a record with a value
 	generatesIDs bool   // Elasticsearch makes the ids
 	versionType  string // as in a bulk request; empty: documents get no external version
+
+	placeholders changeevent.Placeholders
+	scanner      *changeevent.Scanner // for the placeholders
 
 	onNull      string // fail, ignore or delete
 	onMalformed string // fail, warn or ignore
@@ -60,7 +64,9 @@ func (p *problems) choose(key, value string, choices ...string) string {
 
 // check returns the settings, or all that can be found wrong without asking a server.
 func check(cfg Config) (*settings, error) {
-	s := &settings{Config: cfg}
+	s := &settings{Config: cfg, placeholders: changeevent.PlaceholdersOf(cfg.Placeholder)}
+	s.scanner = changeevent.NewScanner(s.placeholders)
+
 	var p problems
 	s.checkURLs(&p)
 	s.checkCredentials(&p)

@@ -293,7 +293,7 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 	}
 	if need.hasDocument {
 		t.unmatched.noteRecord(r)
-		t.keepLeftOutValues(&a)
+		t.keepLeftOutValues(r, &a)
 		t.checkStaleFields(ctx, r, a.index)
 	}
 	t.checkRows(r, &a)
@@ -332,6 +332,8 @@ func (t *task) take(ctx context.Context, r *connectapi.Record, b *batch) error {
 		history:   a.history,
 		origin:    r.Original,
 		batch:     b,
+		leftOut:   a.leftOut,
+		routing:   a.routing,
 	}, t.lines)
 
 	if wasLargeRecord := cap(t.lines) > 1<<20 && len(t.lines) < 64<<10; wasLargeRecord {

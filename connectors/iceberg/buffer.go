@@ -44,9 +44,9 @@ type entry struct {
 	offset int64
 	time   int64 // of the record, in milliseconds
 
-	isPartial     bool // the row has placeholders for values of the table's row
-	wasPartial    bool // the record had placeholders
-	followsDelete bool // the table's row with this key is another one, whose values must not be taken
+	leftOut       *leftOut // the columns that need the values of the table's row
+	wasPartial    bool     // the source has left values out of the record
+	followsDelete bool     // the table's row with this key is another one, whose values must not be taken
 }
 
 // span is the offsets of a topic partition that a buffer has.
@@ -132,10 +132,9 @@ func (b *buffer) append(e *event, row rows.Row) {
 }
 
 // put makes a copy of a row the last change to its key, unless the buffer has a newer one. A nil row deletes the key.
-func (b *buffer) put(e *event, key, row rows.Row, placeholders placeholders) {
+func (b *buffer) put(e *event, key, row rows.Row, lacks *leftOut) {
 	changed := b.newEntry(e)
-	changed.row, changed.isPartial = bytes.Clone(row), placeholders.areIn(row)
-	changed.wasPartial = changed.isPartial
+	changed.row, changed.leftOut, changed.wasPartial = bytes.Clone(row), lacks, lacks != nil
 
 	i, isThere := b.byKey[string(key)]
 	if !isThere {
@@ -151,9 +150,8 @@ func (b *buffer) put(e *event, key, row rows.Row, placeholders placeholders) {
 		return
 	}
 
-	if changed.isPartial && earlier.row != nil {
-		changed.row = placeholders.fillIn(changed.row, earlier.row)
-		changed.isPartial = placeholders.areIn(changed.row)
+	if lacks != nil && earlier.row != nil {
+		changed.fillIn(earlier.row, earlier.leftOut)
 	}
 	changed.key, changed.followsDelete = earlier.key, earlier.row == nil || earlier.followsDelete
 	b.size += int64(len(changed.row) - len(earlier.row))

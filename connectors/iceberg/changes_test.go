@@ -172,6 +172,40 @@ func TestColumnsThatTheSourceLeavesOutKeepTheirValues(t *testing.T) {
 	task.wantWarning("no earlier value")
 }
 
+func TestColumnsThatTheHeaderListsKeepTheirValues(t *testing.T) {
+	l := newLake(t, nil)
+	s := newSource(1, "id", integer, "n", integer, "note", text, "size", long)
+	task := l.start()
+	task.commit(numbered(0, s.insert(1, 0, "long", 7), s.insert(2, 0, "long", 8), s.insert(3, 0, "long", 9))...)
+	changes := numbered(3,
+		s.update(1, 1, nil, 0).lacking(`["note","size"]`),
+		s.update(1, 2, "newer", 0).lacking(`["size"]`),
+		s.update(1, 3, nil, 0).lacking(`["note","size","excluded"]`),
+		s.update(2, 1, nil, 0).lacking(`["size"]`), // this null is real
+		s.update(2, 2, nil, 0).lacking(`["note","size"]`))
+
+	task.commit(changes...)
+	l.start().commit(changes...) // a replay
+
+	l.wantRows("1|3|newer|7", "2|2|NULL|8", "3|0|long|9")
+	if strings.Contains(task.worker.activity, "no earlier value") {
+		t.Errorf("got the activity %q", task.worker.activity)
+	}
+
+	task.commit(numbered(8, s.delete(3, 0, nil, 0), s.insert(4, 0, nil, 9).lacking(`["note"]`))...) // a change of the key
+	task.wantWarning("no earlier value")
+}
+
+func TestFlattenedJSONKeepsTheColumnsThatTheHeaderLists(t *testing.T) {
+	l := newLake(t, config{"iceberg.tables.write-mode": "upsert", "iceberg.tables.default-id-columns": "id"})
+	task := l.start()
+	task.commit(jsonRecord(`{"id":1,"n":0,"note":"long"}`))
+
+	task.commit(numbered(1, jsonRecord(`{"id":1,"n":1,"note":null}`).lacking(`["note"]`))...)
+
+	l.wantRows("1|1|long")
+}
+
 func TestRowThatTakesTheKeyOfADeletedOneGetsNoneOfItsValues(t *testing.T) {
 	const missing = "__debezium_unavailable_value"
 	l := newLake(t, nil)

@@ -230,7 +230,7 @@ func (c *commit) writeEqualityDeletes(ctx context.Context, t *tables.Table) (fil
 	return files, nil
 }
 
-// partialRows has the entries with placeholders, by where their older rows are.
+// partialRows has the entries that lack values, by where their older rows are.
 type partialRows map[*tables.File]map[uint32]*entry
 
 func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) (files []iceberg.DataFile, err error) {
@@ -238,7 +238,7 @@ func (c *commit) writePositionDeletes(ctx context.Context, t *tables.Table) (fil
 	err = c.findRows(ctx, t, func(key string, place keyindex.Place) {
 		byFile[place.File] = append(byFile[place.File], place.Position)
 
-		if e := &c.buffer.entries[c.buffer.byKey[key]]; e.isPartial && !e.followsDelete {
+		if e := &c.buffer.entries[c.buffer.byKey[key]]; e.leftOut != nil && !e.followsDelete {
 			if partial[place.File] == nil {
 				partial[place.File] = map[uint32]*entry{}
 			}
@@ -297,13 +297,12 @@ func (c *commit) findRows(ctx context.Context, t *tables.Table, found func(strin
 	return nil
 }
 
-// fillIn replaces the placeholders of entries by the values in the table.
+// fillIn gives entries the values in the table for those that they lack.
 func (c *commit) fillIn(ctx context.Context, t *tables.Table, partial partialRows) error {
 	for file, entries := range partial {
 		err := t.Read(ctx, file, c.buffer.layout, func(position uint32, older rows.Row) error {
-			if e := entries[position]; e != nil && e.isPartial {
-				e.row = c.task.placeholders.fillIn(e.row, older)
-				e.isPartial = c.task.placeholders.areIn(e.row)
+			if e := entries[position]; e != nil && e.leftOut != nil {
+				e.fillIn(older, c.task.placeholders.in(older))
 				c.files = nil
 			}
 			return nil

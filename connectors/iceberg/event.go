@@ -28,7 +28,8 @@ type event struct {
 	before    connectapi.Value // the row before an update, if the record has it
 	envelope  connectapi.Value // null if the record has none
 
-	sourceTable string // that the envelope names; see merged.go
+	unavailable []string // the fields of the row that the source has left out, as far as a header tells
+	sourceTable string   // that the envelope names; see merged.go
 
 	isInsert      bool // the row is known to be new, so a table without a key can take it
 	isRead        bool // the row is from a snapshot
@@ -101,7 +102,7 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	if r.last.key != key.Schema() || r.last.value != value.Schema() {
 		r.last = r.formOf(key.Schema(), value.Schema())
 	}
-	e.hasSchema = record.Value.Schema() != nil
+	e.hasSchema, e.unavailable = record.Value.Schema() != nil, changeevent.Unavailable(record.Headers)
 	e.isWholeSchema = e.hasSchema && (r.last.envelope != nil || r.last.isFlattened)
 	e.marksDeletes = r.last.envelope != nil || r.last.deleteMark == deletedField
 

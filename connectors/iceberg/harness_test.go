@@ -207,13 +207,14 @@ func (s *sinkTask) crash() {
 
 // record is a record for a task.
 type record struct {
-	topic      string // empty: the usual one
-	partition  int32
-	offset     int64
-	time       int64
-	history    string
-	key, value connectapi.Value
-	header     string // the name of one; empty: it has none
+	topic       string // empty: the usual one
+	partition   int32
+	offset      int64
+	time        int64
+	history     string
+	key, value  connectapi.Value
+	header      string // the name of one; empty: it has none
+	unavailable string // the value of the header __penstock.unavailable
 }
 
 // numbered gives records the offsets from first on.
@@ -236,6 +237,9 @@ func (s *sinkTask) tryWrite(records ...record) error {
 		var headers connectapi.Headers
 		if r.header != "" {
 			headers = headers.AppendHeader(catalog, r.header, encode(text, "u"))
+		}
+		if r.unavailable != "" {
+			headers = headers.AppendHeader(catalog, "__penstock.unavailable", encode(text, r.unavailable))
 		}
 		batch.AppendConsumed(route, r.time, r.offset, r.key.Encoded(), r.value.Encoded(), headers)
 	}
@@ -388,5 +392,10 @@ func (r record) at(partition int32, offset, time int64) record {
 
 func (r record) in(topic string) record {
 	r.topic = topic
+	return r
+}
+
+func (r record) lacking(names string) record {
+	r.unavailable = names
 	return r
 }

@@ -194,7 +194,7 @@ func (w *writer) checkKey(s *shape, e *event) error {
 	if err != nil {
 		return nil //nolint:nilerr // a delete with this key fails with that error
 	}
-	if t.ownKey = key; bytes.Equal(key, t.key) || t.placeholders.areIn(t.key) {
+	if t.ownKey = key; bytes.Equal(key, t.key) || t.placeholders.in(t.key) != nil {
 		return nil
 	}
 	if len(w.idColumns) > 0 {

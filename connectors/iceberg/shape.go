@@ -46,7 +46,8 @@ type shape struct {
 	err       error            // the records fail
 	errTime   time.Time
 
-	droppedFields []string // of earlier events, whose columns were dropped or replaced since
+	fields        []connectapi.Field // of the row that are written, with the names of their columns
+	droppedFields []string           // of earlier events, whose columns were dropped or replaced since
 
 	hasPresentColumns bool // the records have just the columns that the source's table has now, or say nothing of those
 }
@@ -148,7 +149,7 @@ func (w *writer) newShape(ctx context.Context, e *event) (*shape, error) {
 
 // shapeOfRow returns the shape of a record with a row, whose fields have these names in the table.
 func (w *writer) shapeOfRow(t *tables.Table, e *event, fields []connectapi.Field) (_ *shape, err error) {
-	s := &shape{layout: w.layout, spec: w.spec}
+	s := &shape{layout: w.layout, spec: w.spec, fields: fields}
 	s.hasPresentColumns = len(fields) == len(e.row.Schema().Fields()) &&
 		(!e.isWholeSchema || slices.Equal(namesOf(e.row.Schema().Fields()), w.source.Columns))
 	for _, f := range e.row.Schema().Fields() {

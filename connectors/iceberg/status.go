@@ -356,9 +356,9 @@ func (s *status) committed(w *writer, c *commit) {
 	s.lastSkip = ""
 	s.lastCommit = fmt.Sprintf("to table %s at %s", w.name, time.Now().UTC().Format(time.RFC3339))
 
-	if slices.ContainsFunc(w.buffer.entries, func(e entry) bool { return e.isPartial }) {
-		s.warn("table %s has the value %s in rows for which it had no earlier value to keep. Have the source load the table again",
-			w.name, s.task.settings.Placeholder)
+	if slices.ContainsFunc(w.buffer.entries, func(e entry) bool { return e.leftOut != nil }) {
+		s.warn("table %s has the value %s, null or zero in rows for which it had no earlier value to keep. "+
+			"Have the source load the table again", w.name, s.task.settings.Placeholder)
 	}
 	if w.buffer.doubt != "" {
 		s.warn("table %s may have old values or deleted rows: %s. To be sure of its rows: %s", w.name, w.buffer.doubt, startAgain)

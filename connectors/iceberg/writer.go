@@ -134,13 +134,14 @@ func (w *writer) add(s *shape, e *event) (err error) {
 		return err
 	}
 
+	var lacks *leftOut
 	if e.operation == upsertRow && s.key != nil {
 		w.noteDroppedFields(s, e)
 		t.key = s.key.Apply(t.key[:0], t.row)
 		if err := w.checkKey(s, e); err != nil {
 			return err
 		}
-		if t.settings.DeleteMode == "equality" && t.placeholders.areIn(t.row) {
+		if lacks = w.leftOutOf(s, e); lacks != nil && t.settings.DeleteMode == "equality" {
 			return errors.New("the source has left out a value, and the table's can only be kept with iceberg.tables.delete-mode=position")
 		}
 	}
@@ -158,7 +159,7 @@ func (w *writer) add(s *shape, e *event) (err error) {
 	}
 	before := w.buffer.size
 	w.buffer.noteKey(s, e)
-	w.addToBuffer(s, e)
+	w.addToBuffer(s, e, lacks)
 	t.status.noteSnapshot(w.name, e)
 	t.bufferedBytes += w.buffer.size - before
 	return nil
@@ -169,7 +170,7 @@ var errNoKey = errors.New("the record changes or deletes a row, but has no key. 
 	"so leave out the transform ExtractField$Key. To only add rows, set iceberg.tables.write-mode=append")
 
 // addToBuffer adds the row or the key that add has converted.
-func (w *writer) addToBuffer(s *shape, e *event) {
+func (w *writer) addToBuffer(s *shape, e *event, lacks *leftOut) {
 	t := w.task
 	switch {
 	case e.operation == truncateTable:
@@ -182,7 +183,7 @@ func (w *writer) addToBuffer(s *shape, e *event) {
 		if old := w.changedKey(s, e); old != nil {
 			w.buffer.put(e, old, nil, nil)
 		}
-		w.buffer.put(e, t.key, t.row, t.placeholders)
+		w.buffer.put(e, t.key, t.row, lacks)
 	}
 }
 

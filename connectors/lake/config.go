@@ -61,6 +61,7 @@ type Config struct {
 	InfersColumns    bool   `connect:"infer.columns,default=true,group=Format" doc:"Find the columns of JSON values that have no schema. false: write their text into one column."`
 	Compatibility    string `connect:"schema.compatibility,default=NONE,one_of=NONE|BACKWARD|FORWARD|FULL,group=Format" doc:"NONE: each version of a schema has files of its own. BACKWARD and FULL: records are projected to the newest version. FORWARD: to the oldest."`
 	NullValues       string `connect:"behavior.on.null.values,default=ignore,one_of=ignore|fail|write,group=Format" doc:"Records without a value: left out, an error, or rows of the folder 'tombstone' that hold the key."`
+	Placeholder      string `connect:"unavailable.value.placeholder,default=__debezium_unavailable_value,importance=low,group=Format" doc:"What the source sends for a value that its database has not logged. It is written as null, and its field is listed in __unavailable."`
 
 	StoresKeys    bool   `connect:"store.kafka.keys,default=false,group=Format" doc:"Write the keys into a side file beside each file."`
 	KeysFormat    string `connect:"keys.format.class,default=AvroFormat,class,importance=low,group=Format" doc:"Format of the files with keys."`

@@ -6,7 +6,8 @@
 //
 // A rowMaker (row.go) turns a record into a row. It asks the partitioner for the folder, finds the columns of a value
 // without a schema (inference.go), and projects a value to another version of its schema (compatibility.go). A row has
-// one value for the file, and one for each side file with keys or headers.
+// one value for the file, and one for each side file with keys or headers. Values that the source has left out become
+// nulls, and are listed (unavailable.go).
 //
 // Each topic partition has slots (partition.go). A slot stands for the records that may share a file, and has at most one
 // open file. So the files of several folders and schemas are open side by side, and records that alternate between them

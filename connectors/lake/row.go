@@ -52,6 +52,7 @@ type rowMaker struct {
 	lastSchema         *connectapi.Schema // of the last value that was not null
 	hasWarnedOfDeletes bool
 
+	unavailable  unavailableMarker
 	converter    infer.Converter
 	changedTypes topicNotes                           // where a value has first not fitted the columns
 	projections  map[[2]*connectapi.Schema]projection // by the schemas from and to; nil if there is none
@@ -69,6 +70,7 @@ func newRowMaker(c *Config, s settings, status *status) *rowMaker {
 		formats:     s.formats,
 		partitioner: s.partitioner,
 		nullValues:  c.NullValues,
+		unavailable: newUnavailableMarker(c.Placeholder),
 		arena:       []byte{}, // a value that is nil would be null
 	}
 
@@ -154,12 +156,21 @@ func (m *rowMaker) addValue(p *partition, r *connectapi.Record) (err error) {
 		return err
 	}
 
+	isMarked := false
+	if m.nextFormat().name != bytesFormat && m.unavailable.begin(r) {
+		marked := *r
+		if marked.Value, err = m.unavailable.mark(r.Value); err != nil {
+			return err
+		}
+		r, isMarked = &marked, marked.Value.Schema() != r.Value.Schema()
+	}
+
 	v := r.Value
 	switch {
 	case !m.nextFormat().hasColumns():
 	case v.Schema() == nil:
 		v, err = m.infer(p, r)
-	case m.projects(v):
+	case m.projects(v) && !isMarked: // a projection could drop the list, or put defaults in the place of its nulls
 		m.row.slot.schemaName = v.Schema().Name()
 		v, err = m.project(p, r)
 	default:

@@ -73,7 +73,8 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 	const always = `
 		location s3.bucket.name aws.secret.access.key topics.dir buffer.bytes partitioner.max.open.files partitioner.class
 		store.kafka.keys store.kafka.headers directory.delim s3.credentials.provider.sts.role.arn
-		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type`
+		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type
+		unavailable.value.placeholder`
 	var dependent idlekeys.Condition
 	for _, key := range new(Config).dependentKeys([]*format{{}}) {
 		dependent.Keys = append(dependent.Keys, key.name)

@@ -2,18 +2,7 @@
 // recognize an envelope, and a value that the source has left out.
 package changeevent
 
-import (
-	"bytes"
-	"crypto/md5" //nolint:gosec // see PlaceholderUUID
-	"encoding/base64"
-	"encoding/hex"
-	"fmt"
-	"slices"
-
-	"github.com/google/uuid"
-
-	connectapi "github.com/penstockio/penstock/connect-api"
-)
+import connectapi "github.com/penstockio/penstock/connect-api"
 
 // Envelope has the indexes of the fields of Debezium's envelope. One that is missing has -1.
 type Envelope struct{ op, before, after, source int }
@@ -70,32 +59,8 @@ func (e *Envelope) Read(value connectapi.Value) (event Event, err error) {
 	return event, in.Err()
 }
 
-// Placeholders are the values that stand for one which the source has left out. The first is the plain text.
-type Placeholders [][]byte
-
-// PlaceholdersOf returns a placeholder, and the texts that it becomes in a column of bytes: by binary.handling.mode,
-// or in JSON without a schema. The last two are what it becomes in an hstore that is sent as JSON, and its UUID.
-func PlaceholdersOf(text string) Placeholders {
-	if text == "" {
-		return nil
-	}
-
-	plain := []byte(text)
-	forms := Placeholders{plain, hex.AppendEncode(nil, plain), base64.StdEncoding.AppendEncode(nil, plain)}
-	if urlSafe := base64.URLEncoding.AppendEncode(nil, plain); !forms.Has(urlSafe) {
-		forms = append(forms, urlSafe)
-	}
-	return append(forms, fmt.Appendf(nil, "{%q:%[1]q}", text), []byte(PlaceholderUUID(text).String()))
-}
-
-// PlaceholderUUID returns what Debezium makes of a placeholder in an array of UUIDs, by Java's nameUUIDFromBytes.
-func PlaceholderUUID(text string) uuid.UUID {
-	id := uuid.UUID(md5.Sum([]byte(text)))          //nolint:gosec // it protects nothing
-	id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80 // the version and the variant
-	return id
-}
-
-// Has reports whether a value is one of the placeholders.
-func (p Placeholders) Has(value []byte) bool {
-	return slices.ContainsFunc(p, func(form []byte) bool { return bytes.Equal(value, form) })
+// IsJSONEnvelope reports whether a JSON object is an envelope with a row in its member after. has reports whether the
+// object has a member.
+func IsJSONEnvelope(has func(name string) bool) bool {
+	return has("op") && has("source") && has("after")
 }

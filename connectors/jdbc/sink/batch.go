@@ -117,13 +117,13 @@ func (t *task) encode(c *change, l *layout, e *event) error {
 	b := &t.batch
 	start := len(b.data)
 	c.shape, c.first, c.keyCells = l.shape, len(b.cells), cell{start, start}
-	if l.binaryEncoders != nil {
+	if l.binaryEncoders != nil && e.unavailable == nil {
 		if t.encodeBinary(c, l) {
 			return nil
 		}
 		b.data, b.cells, c.keyCells, c.rounded = b.data[:start], b.cells[:c.first], cell{start, start}, nil
 	}
-	return t.encodeText(c, l)
+	return t.encodeText(c, l, e.unavailable)
 }
 
 // replaceNulls puts the defaults of their fields in the place of those values of the task that are null.
@@ -135,8 +135,9 @@ func (t *task) replaceNulls(l *layout) {
 	}
 }
 
-// encodeText adds the values of the task to the batch, as the texts that the database reads.
-func (t *task) encodeText(c *change, l *layout) error {
+// encodeText adds the values of the task to the batch, as the texts that the database reads. It leaves out
+// placeholders, and the fields that are unavailable.
+func (t *task) encodeText(c *change, l *layout, unavailable []string) error {
 	b, s := &t.batch, t.settings
 	start := len(b.data)
 
@@ -144,6 +145,8 @@ func (t *task) encodeText(c *change, l *layout) error {
 	for _, encoder := range l.encoders {
 		f := &encoder.field
 		switch v := t.values[f.index]; {
+		case !f.isKey && slices.Contains(unavailable, f.name):
+			leftOut = append(leftOut, encoder.column)
 		case v.IsNull() && f.isKey:
 			return nullKeyError(f.name)
 		case v.IsNull() && encoder.column.replacesNull:
@@ -151,7 +154,7 @@ func (t *task) encodeText(c *change, l *layout) error {
 				"allow null, or leave the field out with field.exclude.list", f.name, c.table.name)
 		case v.IsNull():
 			b.cells = append(b.cells, nullCell)
-		case !f.isKey && isLeftOut(s.placeholders, v):
+		case !f.isKey && isPlaceholder(s.placeholders, v):
 			leftOut = append(leftOut, encoder.column)
 		default:
 			if err := t.encodeCell(c, encoder, v); err != nil {

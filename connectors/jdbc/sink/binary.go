@@ -129,7 +129,7 @@ func (t *task) encodeBinary(c *change, l *layout) bool {
 
 		from := len(data)
 		var fits bool
-		if data, fits = l.binaryEncoders[i](data, v); !fits || isLeftOut(t.settings.placeholders, v) {
+		if data, fits = l.binaryEncoders[i](data, v); !fits || isPlaceholder(t.settings.placeholders, v) {
 			return false
 		}
 		binary.BigEndian.PutUint32(data[from-4:], uint32(len(data)-from))

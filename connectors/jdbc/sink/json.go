@@ -226,13 +226,3 @@ func (e *encoder) appendJSONArray(dst, text []byte, dimension int) ([]byte, erro
 	}
 	return append(bytes.TrimSuffix(dst, []byte(",")), '}'), nil
 }
-
-// isLeftOutInJSON is isLeftOut for a JSON array.
-func isLeftOutInJSON(placeholders changeevent.Placeholders, text []byte) bool {
-	var texts []string
-	if json.Unmarshal(text, &texts) == nil {
-		return len(texts) == 1 && placeholders.Has([]byte(texts[0]))
-	}
-	var numbers []byte
-	return json.Unmarshal(text, &numbers) == nil && bytes.Equal(numbers, placeholders[0])
-}

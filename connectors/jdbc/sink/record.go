@@ -31,6 +31,8 @@ type event struct {
 	row    connectapi.Value // null unless the row is written
 	source connectapi.Value // null without an envelope
 
+	unavailable []string // the fields of the row that the source has left out, as far as a header tells
+
 	isKeyInferred, isRowInferred, isInEnvelope bool
 }
 
@@ -60,7 +62,7 @@ func (r *eventReader) read(record *connectapi.Record) (event, error) {
 	if schema != r.lastSchema {
 		r.lastSchema, r.envelope = schema, changeevent.EnvelopeOf(schema)
 	}
-	e.isRowInferred = record.Value.Schema() == nil
+	e.isRowInferred, e.unavailable = record.Value.Schema() == nil, changeevent.Unavailable(record.Headers)
 
 	switch {
 	case strings.HasPrefix(schema.Name(), "io.debezium.") && strings.HasSuffix(schema.Name(), ".SchemaChangeValue"):
@@ -191,33 +193,13 @@ func appendValues(dst []connectapi.Value, v connectapi.Value) ([]connectapi.Valu
 	return dst, in.Err()
 }
 
-// isLeftOut reports whether a value stands for one that the source has left out. Debezium puts the placeholder into an
-// array or a map as its only element, and into an array of integers byte by byte.
-func isLeftOut(placeholders changeevent.Placeholders, v connectapi.Value) bool {
-	size := len(v.Encoded())
-	const uuidSize = 36
-	if len(placeholders) == 0 || size < min(len(placeholders[0]), uuidSize) || size > 4*len(placeholders[0])+8+uuidSize {
+// isPlaceholder reports whether a value stands for one that the source has left out.
+func isPlaceholder(placeholders changeevent.Placeholders, v connectapi.Value) bool {
+	switch {
+	case !placeholders.MayHaveSize(len(v.Encoded())):
 		return false
+	case v.Schema() == jsonArray:
+		return placeholders.MatchJSON(string(v.Encoded()))
 	}
-	if v.Schema() == jsonArray {
-		return isLeftOutInJSON(placeholders, v.Encoded())
-	}
-
-	schema, in := v.Schema(), v.Reader()
-	switch schema.Type() {
-	case connectapi.TypeString, connectapi.TypeBytes:
-		return placeholders.Has(v.Encoded())
-	case connectapi.TypeMap:
-		return in.Block(schema) == 1 && placeholders.Has(in.Value(schema.Keys()).Encoded())
-	case connectapi.TypeArray:
-		count := in.Block(schema)
-		if count == 1 && placeholders.Has(in.Value(schema.Elem()).Encoded()) {
-			return true
-		}
-		return count == len(placeholders[0]) && !slices.ContainsFunc(placeholders[0], func(b byte) bool {
-			n, err := in.Value(schema.Elem()).Int64()
-			return err != nil || n != int64(b)
-		})
-	}
-	return false
+	return placeholders.Match(v)
 }

@@ -369,6 +369,47 @@ func TestLeftOutValuesAreKept(t *testing.T) {
 	})
 }
 
+// lacking returns a record with the header that lists the fields whose values the source has left out.
+func lacking(names string, r record) record {
+	r.headers = []connectapi.Header{{Name: "__penstock.unavailable", Value: encoded(connectapi.StringSchema, names)}}
+	return r
+}
+
+func TestFieldsThatTheHeaderListsAreKept(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		schema := structOf("id", integer, "v", optionalText, "size", integer, "n", integer)
+		changes := []record{
+			lacking(`["v","size"]`, rowOf(schema, 1, nil, int64(0), int64(2))),
+			lacking(`["size"]`, inEnvelope("u", rowOf(schema, 1, "newer", int64(0), int64(3)))),
+			lacking(`["v","size"]`, jsonRecord(`{"id":1}`, `{"id":1,"v":null,"size":0,"n":4}`)),
+			rowOf(schema, 2, "new", int64(8), int64(1)),
+			lacking(`["v"]`, rowOf(schema, 2, nil, int64(9), int64(2))),
+		}
+		r := db.start(replica)
+		r.write(rowOf(schema, 1, "long", int64(7), int64(1)))
+
+		for range 2 { // the second time is a replay
+			r.write(changes...)
+			db.expect("SELECT id, v, size, n FROM t ORDER BY id", "1,newer,7,4 2,new,9,2")
+		}
+		if r.activity != "" {
+			t.Errorf("got the activity %q", r.activity)
+		}
+	})
+}
+
+func TestRowWhoseKeyChangesGetsNoValuesOfAnotherRow(t *testing.T) {
+	onEach(t, func(t *testing.T, db *database) {
+		r := db.start(replica)
+		r.write(row(1, "first"), row(2, "second"))
+
+		r.write(tombstone(2), tombstone(1), lacking(`["v"]`, inEnvelope("c", row(2, nil))))
+
+		db.expect("SELECT id, v FROM t", "2,NULL")
+		expectText(t, r.activity, "new rows without their values of v")
+	})
+}
+
 func TestRoundedDecimalGetsALastingWarning(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v DECIMAL(10,2))")
