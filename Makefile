@@ -3,7 +3,7 @@ SHELL := /bin/bash
 GO ?= go
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null)
-PLUGINS := file mysql elasticsearch lake jdbc java datagen
+PLUGINS := file mysql postgres elasticsearch lake jdbc java datagen
 JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
 # The Iceberg plugin is a module of its own, which takes minutes to compile. With these flags, its build, its tests and
 # its lint share one compilation.
@@ -16,10 +16,10 @@ PACKAGES = $(filter-out $(SEQUENTIAL_PACKAGES),$(shell $(GO) list ./... | grep -
 # These mostly compute in one goroutine, or go through long lists of cases. The race detector makes them several times slower,
 # so only make chaos runs them with it.
 SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./connectors/datagen ./connectors/jdbc/... ./deploy ./internal/javaregexp ./runtime/transform/... \
-	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) \
+	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) ./connectors/postgres/internal/values \
 	$(addprefix ./runtime/convert/,avrorow jsonrow protorow) $(addprefix ./runtime/schemas/,avro jsonschema protobuf))
 LONG_TESTS := ^(TestReports|TestAllWorkOfAComparisonCounts|TestLargeSchemasCanBeCompared)$$
-LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
+LONG_TEST_PACKAGES := ./connectors/mysql ./connectors/postgres ./runtime/schemas
 
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
@@ -146,7 +146,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -parallel 3 -run 'TestAlertsAreProvoked|TestAHealthyPipeline' ./internal/e2e
 	@tools/deps.sh postgres
 	@tools/deps.sh postgres-versions
-	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/postgres/internal/pgtest
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 60m ./connectors/postgres/...
 	@tools/deps.sh iceberg
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .

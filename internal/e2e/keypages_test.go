@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/file"
 	"github.com/penstockio/penstock/connectors/lake"
 	"github.com/penstockio/penstock/connectors/mysql"
+	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -23,7 +24,7 @@ import (
 const updatePages = "go test ./internal/e2e -run PagesList -update"
 
 func TestPagesListTheKeysOfConnectors(t *testing.T) {
-	for _, connector := range []connectapi.Connector{mysql.Source, elasticsink.Sink, lake.Sink, file.Source, file.Sink} {
+	for _, connector := range []connectapi.Connector{mysql.Source, postgres.Source, elasticsink.Sink, lake.Sink, file.Source, file.Sink} {
 		keypage.CompareConnector(t, connector, updatePages)
 	}
 }

@@ -31,6 +31,7 @@ import (
 	jdbcsource "github.com/penstockio/penstock/connectors/jdbc/source"
 	"github.com/penstockio/penstock/connectors/lake"
 	"github.com/penstockio/penstock/connectors/mysql"
+	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest"
@@ -128,7 +129,7 @@ func TestPagesListTheMetrics(t *testing.T) {
 	}
 
 	for _, connector := range []connectapi.Connector{
-		mysql.Source, jdbcsource.Source, file.Source,
+		mysql.Source, postgres.Source, jdbcsource.Source, file.Source,
 		elasticsink.Sink, lake.Sink, jdbcsink.Sink, datagen.Blackhole,
 	} {
 		info, err := connector.Definition()

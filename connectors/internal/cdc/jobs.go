@@ -14,6 +14,7 @@ import (
 // Job is a table that a snapshot has yet to read, or to finish.
 type Job struct {
 	Table        TableID `json:"table"`
+	TableNumber  uint32  `json:"number,omitempty"` // stays when the table is renamed; 0 if it is not known
 	SignalID     string  `json:"signal,omitempty"` // empty: the job belongs to the first snapshot
 	Condition    string  `json:"condition,omitempty"`
 	SurrogateKey string  `json:"surrogate_key,omitempty"` // the column to order by, in place of the key

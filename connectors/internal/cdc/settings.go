@@ -218,7 +218,12 @@ func (s *Settings) checkTopicNames() error {
 		return InvalidValue("notification.enabled.channels", "sink", "it needs notification.sink.topic.name")
 	}
 
-	switch strings.TrimPrefix(s.TopicNaming, "io.debezium.schema.") {
+	strategy := strings.TrimPrefix(s.TopicNaming, "io.debezium.schema.")
+	if s.namespace == "schema" { // Debezium has the same two strategies under other names then
+		strategy = strings.Replace(strategy, "Schema", "Default", 1)
+	}
+
+	switch strategy {
 	case "DefaultTopicNamingStrategy":
 	case "DefaultUnicodeTopicNamingStrategy":
 		s.escapesTopics = true
@@ -227,6 +232,19 @@ func (s *Settings) checkTopicNames() error {
 			"Java classes can't run in this connector; rename topics with the transform RegexRouter")
 	}
 	return nil
+}
+
+// SplitStatements returns the statements of database.initial.statements. Two semicolons stand for one.
+func SplitStatements(text string) []string {
+	const escapedSemicolon = "\x00"
+
+	var statements []string
+	for statement := range strings.SplitSeq(strings.ReplaceAll(text, ";;", escapedSemicolon), ";") {
+		if strings.TrimSpace(statement) != "" {
+			statements = append(statements, strings.ReplaceAll(statement, escapedSemicolon, ";"))
+		}
+	}
+	return statements
 }
 
 // InvalidValue returns the error for a wrong value, in the words of Kafka Connect.

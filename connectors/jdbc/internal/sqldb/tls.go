@@ -1,10 +1,8 @@
 package sqldb
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"strings"
@@ -57,34 +55,13 @@ func postgreSQLSecurity(u *jdbcURL) (*security, error) {
 
 	key := keystore.Store{Path: u.take("sslkey"), Password: u.take("sslpassword")}
 	if certificate := u.take("sslcert"); certificate != "" && !strings.HasSuffix(key.Path, ".p12") {
-		text, err := joinAsPEM(certificate, key.Path)
+		text, err := keystore.JoinAsPEM(certificate, key.Path)
 		if err != nil {
 			return nil, err
 		}
 		key.Path, key.PEM = "", text
 	}
 	return s, s.identify(key)
-}
-
-// joinAsPEM returns the content of a file with certificates and of one with their key, which may be PEM or DER.
-func joinAsPEM(certificatePath, keyPath string) (string, error) {
-	certificates, err := keystore.ReadFile(certificatePath)
-	if err != nil {
-		return "", fmt.Errorf("reading sslcert %q: %w", certificatePath, err)
-	}
-	key, err := keystore.ReadFile(keyPath)
-	if err != nil {
-		return "", fmt.Errorf("reading sslkey %q: %w", keyPath, err)
-	}
-
-	if !bytes.Contains(key, []byte("-----BEGIN ")) {
-		block := &pem.Block{Type: "PRIVATE KEY", Bytes: key}
-		if _, err := x509.ParsePKCS8PrivateKey(key); err != nil {
-			block.Type = "ENCRYPTED PRIVATE KEY"
-		}
-		key = pem.EncodeToMemory(block)
-	}
-	return string(certificates) + "\n" + string(key), nil
 }
 
 func mySQLSecurity(u *jdbcURL) (*security, error) {

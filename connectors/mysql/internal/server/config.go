@@ -3,7 +3,6 @@ package server
 import (
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -34,16 +33,4 @@ type Config struct {
 // Address returns host:port.
 func (c *Config) Address() string {
 	return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
-}
-
-func (c *Config) initialStatements() []string {
-	const escapedSemicolon = "\x00"
-
-	var statements []string
-	for statement := range strings.SplitSeq(strings.ReplaceAll(c.InitialStatements, ";;", escapedSemicolon), ";") {
-		if strings.TrimSpace(statement) != "" {
-			statements = append(statements, strings.ReplaceAll(statement, escapedSemicolon, ";"))
-		}
-	}
-	return statements
 }

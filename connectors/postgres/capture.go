@@ -1,0 +1,330 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/values"
+)
+
+// maxRemembered limits the types and the topics that a task keeps in mind.
+const maxRemembered = 100_000
+
+// captures makes the capture for each shape of a table.
+type captures struct {
+	settings *settings
+	source   *connectapi.Schema
+	status   *cdc.Status
+
+	types     map[uint32]*values.Type
+	typeNames map[uint32]string      // as the stream has named them
+	topics    map[string]cdc.TableID // the table that has last begun to use each
+}
+
+// capture turns the rows of one shape of a table into events. It is safe for concurrent use.
+type capture struct {
+	events  *cdc.Table
+	columns []capturedColumn // one for each value of a Row
+	key     []string         // the columns that tell rows apart
+	layout  string           // is equal for two captures whose rows are encoded alike
+
+	lacksOldKey bool // the log does not have the key of events for the old row of a change
+
+	settings *settings
+	status   *cdc.Status
+}
+
+type capturedColumn struct {
+	*values.Codec
+	name         string
+	index        int // into the columns of the relation
+	isNullable   bool
+	isInIdentity bool
+}
+
+// shape is what is known of a table at one position of the log.
+type shape struct {
+	relation   *pgoutput.Relation
+	definition *server.Definition // from the catalog, so it may be newer; nil if the table is gone
+	lastKey    []string           // of the table's last capture
+	nullable   []string           // columns in which a NULL was seen
+}
+
+func newCaptures(s *settings, source *connectapi.Schema, status *cdc.Status) *captures {
+	return &captures{
+		settings:  s,
+		source:    source,
+		status:    status,
+		types:     map[uint32]*values.Type{},
+		typeNames: map[uint32]string{},
+		topics:    map[string]cdc.TableID{},
+	}
+}
+
+// forgetTypes makes later captures read their types again, such as the labels of an enum.
+func (c *captures) forgetTypes() {
+	clear(c.types)
+}
+
+func (c *captures) nameType(oid uint32, name string) {
+	if len(c.typeNames) >= maxRemembered {
+		clear(c.typeNames)
+	}
+	c.typeNames[oid] = name
+}
+
+func (c *captures) readTypes(conn *server.Conn, r *pgoutput.Relation) error {
+	if len(c.types) >= maxRemembered {
+		c.forgetTypes()
+	}
+
+	var unknown []uint32
+	for _, column := range r.Columns {
+		if c.types[column.Type] == nil {
+			unknown = append(unknown, column.Type)
+		}
+	}
+	found, err := values.ReadTypes(conn.Query, unknown)
+	maps.Copy(c.types, found)
+	return err
+}
+
+func (c *captures) typeOf(oid uint32) *values.Type {
+	if t := c.types[oid]; t != nil {
+		return t
+	}
+	return values.DroppedType(oid, c.typeNames[oid])
+}
+
+// newCapture returns the capture for a shape. It may read types over conn.
+func (c *captures) newCapture(conn *server.Conn, sh shape) (*capture, error) {
+	r, details := sh.relation, sh.details()
+	id := idOf(r)
+	if err := c.readTypes(conn, r); err != nil {
+		return nil, err
+	}
+
+	result := &capture{key: sh.key(details), settings: c.settings, status: c.status}
+	selection := c.settings.Select(id, c.sendableNames(r, result.key), result.key)
+	result.layout = fmt.Sprintf("%s %q", id, result.key)
+
+	described := make([]cdc.Column, len(selection.Columns))
+	for i, index := range selection.Columns {
+		column := c.columnOf(sh, index, details[index])
+		result.columns = append(result.columns, capturedColumn{
+			Codec:        c.settings.values.NewCodec(column),
+			name:         column.Name,
+			index:        index,
+			isNullable:   column.IsNullable,
+			isInIdentity: r.Columns[index].IsInIdentity,
+		})
+
+		described[i] = result.columns[i].Describe()
+		result.layout += fmt.Sprintf(" %q %d %d %t", column.Name, column.Type.OID, column.Modifier, column.IsNullable)
+		result.lacksOldKey = result.lacksOldKey || slices.Contains(selection.KeyNames, column.Name) && !r.Columns[index].IsInIdentity
+	}
+
+	var err error
+	if result.events, err = c.settings.NewTable(selection, described, c.source); err != nil {
+		return nil, fmt.Errorf("table %s: %w", id, err)
+	}
+	c.warnOf(result.events)
+	return result, nil
+}
+
+func idOf(r *pgoutput.Relation) cdc.TableID {
+	return cdc.TableID{Namespace: r.Schema, Name: r.Name}
+}
+
+// sendableNames returns the names of the columns, with an empty one for each whose type is not sent.
+func (c *captures) sendableNames(r *pgoutput.Relation, key []string) []string {
+	names := make([]string, len(r.Columns))
+	for i, column := range r.Columns {
+		t := c.typeOf(column.Type)
+		switch {
+		case c.settings.values.Supports(t) || slices.Contains(key, column.Name):
+			names[i] = column.Name
+		case c.settings.Sends(idOf(r), column.Name):
+			w := cdc.Warning{Subject: idOf(r).String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
+			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
+		}
+	}
+	return names
+}
+
+func (c *captures) columnOf(sh shape, index int, details *server.Column) values.Column {
+	streamed := sh.relation.Columns[index]
+	column := values.Column{Name: streamed.Name, Type: c.typeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
+
+	if details != nil {
+		column.IsNullable, column.Default = details.IsNullable, details.Default
+		if c.settings.SendsComments {
+			column.Comment = details.Comment
+		}
+	}
+	if streamed.IsInIdentity && sh.relation.Identity != pgoutput.IdentityFull {
+		column.IsNullable = false
+	}
+	column.IsNullable = column.IsNullable || slices.Contains(sh.nullable, column.Name)
+	return column
+}
+
+func (c *captures) warnOf(table *cdc.Table) {
+	for _, text := range table.Warnings {
+		c.status.Warn(cdc.Warning{Subject: table.ID.String(), Message: text})
+	}
+	if c.settings.LacksKeyColumn(table) {
+		c.status.WarnOfData("%s: a table lacks a column of message.key.columns, so different rows may get the same key, "+
+			"which has the columns %q", table.ID, table.KeyNames)
+	}
+
+	topic := c.settings.TopicOf(table.ID)
+	if other, isTaken := c.topics[topic]; isTaken && other != table.ID {
+		c.status.WarnOfData("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each other. "+
+			"Exclude one, or set topic.naming.strategy=io.debezium.schema.SchemaUnicodeTopicNamingStrategy", other, table.ID, topic)
+	}
+	if len(c.topics) >= maxRemembered {
+		clear(c.topics)
+	}
+	c.topics[topic] = table.ID
+}
+
+// details returns the catalog's column for each column of the relation, or nil where none fits any more.
+func (sh shape) details() []*server.Column {
+	streamed := sh.relation.Columns
+	details := make([]*server.Column, len(streamed))
+	if sh.definition == nil {
+		return details
+	}
+
+	present := sh.definition.Columns
+	byName := make(map[string]int, len(present))
+	for i, column := range present {
+		byName[column.Name] = i
+	}
+
+	for i, column := range streamed {
+		found, isFound := byName[column.Name]
+		if !isFound && i < len(present) { // it may have been renamed since
+			found = i
+			isFound = !slices.ContainsFunc(streamed, func(other pgoutput.Column) bool { return other.Name == present[i].Name })
+		}
+		if isFound && present[found].Type == column.Type {
+			details[i] = &present[found]
+		}
+	}
+	return details
+}
+
+// key returns the columns that tell the rows apart. Where the log has only some columns of an old row, the key must be
+// among those, or a delete would have none.
+func (sh shape) key(details []*server.Column) []string {
+	var identity []string
+	for _, column := range sh.relation.Columns {
+		if column.IsInIdentity && sh.relation.Identity != pgoutput.IdentityFull {
+			identity = append(identity, column.Name)
+		}
+	}
+
+	var key, identityKey []string
+	if d := sh.definition; d != nil {
+		key, identityKey = sh.streamedNames(details, d.Key), sh.streamedNames(details, d.IdentityKey)
+	}
+	switch {
+	case len(identity) > 0 && key != nil && sh.relation.Identity == pgoutput.IdentityIndex && isSubset(key, identity):
+		return key
+	case len(identity) > 0 && len(identityKey) == len(identity) && isSubset(identityKey, identity):
+		return identityKey // it has the order of the index
+	case len(identity) > 0:
+		return identity
+	case key == nil && !sh.fits(details) && isSubset(sh.lastKey, sh.names()):
+		return sh.lastKey
+	}
+	return key
+}
+
+// fits reports whether the catalog has all columns of the relation.
+func (sh shape) fits(details []*server.Column) bool {
+	return !slices.Contains(details, nil)
+}
+
+func (sh shape) names() []string {
+	names := make([]string, len(sh.relation.Columns))
+	for i, column := range sh.relation.Columns {
+		names[i] = column.Name
+	}
+	return names
+}
+
+// streamedNames returns what the relation calls some columns of the definition, or nil unless it has them all.
+func (sh shape) streamedNames(details []*server.Column, columns []int) (names []string) {
+	for _, column := range columns {
+		i := slices.Index(details, &sh.definition.Columns[column])
+		if i < 0 {
+			return nil
+		}
+		names = append(names, sh.relation.Columns[i].Name)
+	}
+	return names
+}
+
+func isSubset(some, all []string) bool {
+	return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+}
+
+// names returns the columns that a Row has.
+func (c *capture) names() []string {
+	names := make([]string, len(c.columns))
+	for i, column := range c.columns {
+		names[i] = column.name
+	}
+	return names
+}
+
+// readRow encodes the result of a query. places has the index of each captured column in it, or -1; nil: their own.
+func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) error {
+	row.Reset()
+	for i := range c.columns {
+		column, place := &c.columns[i], i
+		if places != nil {
+			place = places[i]
+		}
+
+		var err error
+		if place < 0 {
+			row.Data = column.AppendAbsent(row.Data)
+		} else if row.Data, err = column.Append(row.Data, texts[place]); err != nil {
+			if err := c.handleBadValue(column, err); err != nil {
+				return err
+			}
+		}
+		row.Ends = append(row.Ends, len(row.Data))
+	}
+	return nil
+}
+
+// handleBadValue applies event.converting.failure.handling.mode to the error of a codec.
+func (c *capture) handleBadValue(column *capturedColumn, err error) error {
+	const key = "event.converting.failure.handling.mode"
+	name := c.events.ID.String() + "." + column.name
+
+	switch {
+	case errors.Is(err, values.ErrUnknownLabel): // the value was appended
+		return nil
+	case errors.Is(err, values.ErrInfiniteDate):
+		return fmt.Errorf("reading column %s: %w", name, err)
+	case c.settings.OnBadValue == "fail":
+		return fmt.Errorf("reading column %s: %w; choose another mode for its type, or set %s=warn", name, err, key)
+	}
+
+	c.status.Count(replacedValues, cdc.Warning{Subject: name, Message: "a value can't be sent as it is (" + key + ")"}, "error", err)
+	c.status.ShowText(name + ": values that do not fit the mode of their type are sent as null, as zero, or with characters " +
+		"replaced. The log has the reason. Choose another mode for the type, and load the table again")
+	return nil
+}

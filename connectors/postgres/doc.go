@@ -1,0 +1,35 @@
+// Package postgres is the source connector for PostgreSQL. It reads a consistent snapshot, and then a logical replication
+// slot from exactly where the snapshot stood. Its keys and events are Debezium's; DIFFERENCES.md lists the exceptions.
+//
+// One goroutine does the work (task.go). It brings the publications in line with the captured tables (coverage.go,
+// publications.go), and queues snapshots for tables that are new (newtables.go). Before each stream it checks that slot
+// and server still are those of the offset (resume.go). It follows the stream (stream.go), whose transactions become
+// events (transaction.go, capture.go). Between two transactions it reads the next chunk of an incremental snapshot
+// (incremental.go).
+//
+// Other snapshots are read from a view, which is a snapshot of the server that belongs to an exact position in its log
+// (view.go, snapshot.go). The first view comes with the slot. A later one comes with a temporary slot, and the stream is
+// followed up to it before its rows are read. So an event never carries an older state of a row than the one before it.
+//
+// A second goroutine watches the slot over a connection of its own, also while the task is paused (monitor.go).
+//
+// The packages under internal are these:
+//
+//	server   connections, and the questions to the server
+//	pgoutput the messages of the stream
+//	values   values of columns, from their text
+//	pgtest   the harness of the tests
+//
+// What does not depend on PostgreSQL is in connectors/internal/cdc.
+//
+// # Invariants
+//
+//	I1. The slot is confirmed only up to an offset that the worker has acknowledged. The offset also moves while the
+//	    captured tables are quiet. So the slot keeps no log in vain, and a slot that is ahead of the offset is a gap.
+//	I2. The offset describes the records that were added so far. A restart from it repeats no event of the log, and at
+//	    most the unfinished chunk of a snapshot.
+//	I3. The columns of a change are those that the stream names. The catalog only adds details, where it still fits.
+//	I4. The connector never adds a table without a replica identity to a publication that has updates or deletes, since
+//	    the server would refuse those. Only publication.allow.breaking lifts that.
+//	I5. A stream names only publications that are older than all transactions that it will send.
+package postgres

@@ -1,0 +1,235 @@
+package server
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+)
+
+// Range is the part of a table after one bound, up to and including another one.
+type Range struct {
+	After, Last cdc.Bound
+}
+
+// Chunker divides a table into ranges, and reads them. It goes by a key, or else by the pages of the table's file.
+type Chunker struct {
+	table      *Table
+	definition *Definition
+	key        []int // indexes into the definition's columns
+	conditions []string
+	files      string // of the table and its partitions, in the snapshot of the transaction
+}
+
+const pageBytes = 8192
+
+// filesQuery lists the files as the snapshot has them. The function pg_relation_filenode would give the present ones.
+const filesQuery = `
+WITH RECURSIVE tree(oid) AS (
+	SELECT %d::oid
+	UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid WHERE c.relispartition
+) SELECT string_agg(oid || ':' || relfilenode, ' ' ORDER BY oid) FROM tree JOIN pg_class USING (oid)`
+
+// NewChunker returns the chunker for the rows that meet all conditions. Empty ones are ignored. The session must be in
+// the transaction that the definition was read in.
+func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...string) (_ *Chunker, err error) {
+	k := &Chunker{table: t, definition: d, key: key}
+	for _, condition := range conditions {
+		if strings.TrimSpace(condition) != "" {
+			k.conditions = append(k.conditions, "("+condition+"\n)") // it may end with a comment
+		}
+	}
+
+	if k.files, err = c.Value(fmt.Sprintf(filesQuery, t.OID)); err != nil {
+		return nil, err
+	}
+	return k, nil
+}
+
+// Order describes what bounds refer to. They are valid for as long as it stays the same.
+func (k *Chunker) Order() string {
+	if len(k.key) == 0 {
+		return "pages of " + k.files
+	}
+	return formatOID(k.table.OID) + " by " + join(k.key, func(i int) string {
+		return fmt.Sprintf("%d:%d", k.definition.Columns[i].Number, k.definition.Columns[i].Type)
+	})
+}
+
+// HasKey reports whether the table is divided by a key.
+func (k *Chunker) HasKey() bool {
+	return len(k.key) > 0
+}
+
+func (k *Chunker) keyList() string {
+	return join(k.definition.Names(k.key), QuoteName)
+}
+
+// from names the table. Tables that inherit from it have events of their own.
+func (k *Chunker) from() string {
+	if k.table.IsPartitioned {
+		return " FROM " + QuoteTable(k.table.ID)
+	}
+	return " FROM ONLY " + QuoteTable(k.table.ID)
+}
+
+// NextBound returns the end of a chunk of about so many rows at the start of a range, or nil if that is all of it.
+func (k *Chunker) NextBound(c *Conn, r Range, rows int) (cdc.Bound, error) {
+	if k.HasKey() {
+		return k.keyAt(c, fmt.Sprintf("%s ORDER BY %s OFFSET %d", where(k.keyConditions(r)), k.keyList(), rows-1))
+	}
+
+	if canScanPages := c.Version >= 14 && !k.table.IsPartitioned; !canScanPages {
+		return nil, nil
+	}
+	size, err := firstRow(c.Query(fmt.Sprintf("SELECT pg_relation_size(%d)", k.table.OID)))
+	if err != nil {
+		return nil, err
+	}
+
+	rowsPerPage := max(k.table.Rows/max(k.table.Bytes/pageBytes, 1), 1)
+	end := pageOf(r.After) + min(max(int64(rows)/rowsPerPage, 1), cdc.ChunkBytes/pageBytes)
+	if end >= size.number()/pageBytes {
+		return nil, nil
+	}
+	return cdc.Bound{strconv.FormatInt(end, 10)}, nil
+}
+
+// HighestKey returns the last key of the table, or nil if it is empty.
+func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
+	descending := join(k.definition.Names(k.key), func(name string) string { return QuoteName(name) + " DESC" })
+	return k.keyAt(c, where(k.keyConditions(Range{}))+" ORDER BY "+descending)
+}
+
+func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
+	err = c.Select("SELECT "+k.keyList()+k.from()+clauses+" LIMIT 1", nil, func(values [][]byte) error {
+		for _, value := range values {
+			bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
+		}
+		return nil
+	})
+	return bound, err
+}
+
+func pageOf(bound cdc.Bound) int64 {
+	f := fields(bound)
+	return f.number()
+}
+
+func formatBound(bound cdc.Bound) string {
+	return join(bound, func(escaped string) string {
+		text, _ := url.PathUnescape(escaped)
+		return QuoteText(text)
+	})
+}
+
+// keyConditions returns the conditions for the rows of a range that have no NULL in their key.
+func (k *Chunker) keyConditions(r Range) []string {
+	key := "(" + k.keyList() + ")"
+
+	var conditions []string
+	if k.isKeyNullable() {
+		conditions = append(conditions, key+" IS NOT NULL")
+	}
+	if r.After != nil {
+		conditions = append(conditions, key+" > ("+formatBound(r.After)+")")
+	}
+	if r.Last != nil {
+		conditions = append(conditions, key+" <= ("+formatBound(r.Last)+")")
+	}
+	return conditions
+}
+
+func (k *Chunker) isKeyNullable() bool {
+	return slices.ContainsFunc(k.key, func(i int) bool { return k.definition.Columns[i].IsNullable })
+}
+
+func where(conditions []string) string {
+	if len(conditions) == 0 {
+		return ""
+	}
+	return " WHERE " + strings.Join(conditions, " AND ")
+}
+
+// Query returns the query for some columns of the rows in a range. Rows with a NULL in their key are in the first one.
+func (k *Chunker) Query(columns []string, r Range) string {
+	head, conditions := "SELECT "+join(columns, QuoteName)+k.from(), slices.Clone(k.conditions)
+	if !k.HasKey() {
+		if r.After != nil {
+			conditions = append(conditions, fmt.Sprintf("ctid >= '(%d,0)'", pageOf(r.After)))
+		}
+		if r.Last != nil {
+			conditions = append(conditions, fmt.Sprintf("ctid < '(%d,0)'", pageOf(r.Last)))
+		}
+		return head + where(conditions)
+	}
+
+	inRange := k.keyConditions(r)
+	if k.isKeyNullable() && r.After == nil {
+		inRange = []string{"(" + strings.Join(inRange, " AND ") + " OR NOT (" + k.keyList() + ") IS NOT NULL)"}
+	}
+	return head + where(append(conditions, inRange...)) + " ORDER BY " + k.keyList()
+}
+
+// Hold keeps others from altering the table, and returns ErrTableChanged if somebody has since the transaction's
+// snapshot. A query would read the present columns and files then, in which old rows are missing.
+func (k *Chunker) Hold(c *Conn, columns []string) error {
+	var present []pgconn.FieldDescription
+	result := c.pg.ExecParams(c.ctx, "SELECT "+join(columns, QuoteName)+k.from()+" LIMIT 0", nil, nil, nil, nil)
+	present = append(present, result.FieldDescriptions()...)
+	if _, err := result.Close(); isMissing(err) {
+		return ErrTableChanged
+	} else if err != nil {
+		return err
+	}
+
+	for _, field := range present {
+		i := slices.IndexFunc(k.definition.Columns, func(c Column) bool { return c.Number == int64(field.TableAttributeNumber) })
+		if i < 0 || k.definition.Columns[i].Name != field.Name {
+			return ErrTableChanged
+		}
+		if column := k.definition.Columns[i]; column.Type != field.DataTypeOID && !column.IsDomain {
+			return ErrTableChanged
+		}
+	}
+
+	tables := "(SELECT %s::regclass) t(relid)"
+	if k.table.IsPartitioned {
+		tables = "pg_partition_tree(%s::regclass)"
+	}
+	files, err := c.Value("SELECT string_agg(relid::oid || ':' || coalesce(pg_relation_filenode(relid), 0), ' ' ORDER BY relid::oid) FROM " +
+		fmt.Sprintf(tables, QuoteText(QuoteTable(k.table.ID))))
+	if err == nil && files != k.files {
+		return ErrTableChanged
+	}
+	return err
+}
+
+// Select runs one query that reads rows, without a time limit. It passes the names of the columns to begin, which may be
+// nil, and then each row to each. A value is valid during the call, and nil is NULL.
+func (c *Conn) Select(query string, begin func(columns []string) error, each func(values [][]byte) error) (err error) {
+	result := c.pg.ExecParams(c.ctx, query, nil, nil, nil, nil)
+
+	for isFirst := true; err == nil && result.NextRow(); isFirst = false {
+		if isFirst && begin != nil {
+			var columns []string
+			for _, field := range result.FieldDescriptions() {
+				columns = append(columns, field.Name)
+			}
+			if err = begin(columns); err != nil {
+				break
+			}
+		}
+		err = each(result.Values())
+	}
+
+	if _, closeErr := result.Close(); err == nil {
+		return closeErr
+	}
+	return err
+}

@@ -1,0 +1,184 @@
+package server
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/internal/keystore"
+)
+
+// Config contains the keys for connections.
+type Config struct {
+	Host       string              `connect:"database.hostname,required,affects=connection" doc:"Host of the server. For failover, list several as host,host:port."`
+	Port       int32               `connect:"database.port,default=5432,min=1,max=65535,importance=high,affects=connection" doc:"Port of the hosts that name none."`
+	User       string              `connect:"database.user,required,affects=connection" doc:"User with the attribute REPLICATION, and with SELECT on the tables."`
+	Password   connectapi.Password `connect:"database.password,default=,importance=high,affects=connection" doc:"Password of the user."`
+	Database   string              `connect:"database.dbname,required,affects=connection" doc:"Database whose changes are captured."`
+	ServerType string              `connect:"database.targetServerType,default=auto,suggest=auto|any|primary|master|secondary|slave,importance=low,affects=connection" doc:"Which kind of server is used. With auto it is the primary if there are several hosts, and else any."`
+
+	SSLMode        string              `connect:"database.sslmode,default=prefer,selects,suggest=disable|allow|prefer|require|verify-ca|verify-full,affects=connection" doc:"Whether connections are encrypted, and what is verified."`
+	SSLRootCert    string              `connect:"database.sslrootcert,default=,importance=low,affects=connection" doc:"PEM file of the trusted authorities; default: those of the system."`
+	SSLCert        string              `connect:"database.sslcert,default=,importance=low,affects=connection" doc:"PEM file with the client's certificate."`
+	SSLKey         string              `connect:"database.sslkey,default=,importance=low,affects=connection" doc:"File with the client's key: PEM, DER, or PKCS12 together with the certificate."`
+	SSLPassword    connectapi.Password `connect:"database.sslpassword,default=,importance=low,affects=connection" doc:"Password of that key."`
+	SSLFactory     string              `connect:"database.sslfactory,default=,importance=low,affects=connection" doc:"With org.postgresql.ssl.NonValidatingFactory, the server's certificate is not verified."`
+	ChannelBinding string              `connect:"database.channelBinding,default=prefer,suggest=disable|prefer|require,importance=low,affects=connection" doc:"Whether the login is bound to the TLS connection (SCRAM-SHA-256-PLUS)."`
+
+	InitialStatements string        `connect:"database.initial.statements,default=,importance=low,affects=connection" doc:"SQL that is run on each connection, separated by semicolons. Two semicolons stand for one. Replication connections run only SET."`
+	KeepsAlive        bool          `connect:"database.tcpKeepAlive,default=true,importance=low" doc:"Whether TCP probes find broken connections."`
+	ConnectTimeout    time.Duration `connect:"connect.timeout.ms,default=30000,min=100,importance=low" doc:"How long connecting to a host may take."`
+	QueryTimeout      time.Duration `connect:"database.query.timeout.ms,default=600000,min=0,importance=low" doc:"How long a query may take, except for those that read rows; 0: no limit."`
+}
+
+// ApplicationPrefix begins the application_name of all connections.
+const ApplicationPrefix = "penstock-"
+
+// Target is a checked configuration for connections.
+type Target struct {
+	Config
+
+	// Application is the name under which the server lists the connections.
+	Application string
+
+	hosts []host
+}
+
+type host struct {
+	name string
+	port uint16
+}
+
+func (h host) String() string {
+	return net.JoinHostPort(h.name, strconv.Itoa(int(h.port)))
+}
+
+// NewTarget checks the configuration of a connector, whose modes must be in lower case.
+func NewTarget(cfg Config, connector string) (*Target, error) {
+	t := &Target{Config: cfg, Application: applicationName(connector)}
+	for text := range strings.SplitSeq(cfg.Host, ",") {
+		h, ok := parseHost(strings.TrimSpace(text), uint16(cfg.Port))
+		if !ok {
+			return nil, cdc.InvalidValue("database.hostname", cfg.Host, "the form is host or host:port, and commas separate several")
+		}
+		t.hosts = append(t.hosts, h)
+	}
+
+	switch strings.TrimPrefix(cfg.SSLFactory, "org.postgresql.ssl.") {
+	case "", "LibPQFactory", "DefaultJavaSSLFactory":
+	case "NonValidatingFactory":
+		if t.verifiesServer() {
+			t.SSLMode = "require"
+		}
+	default:
+		return nil, cdc.InvalidValue("database.sslfactory", cfg.SSLFactory,
+			"Java classes can't run in this connector; use database.sslmode and database.sslrootcert")
+	}
+	return t, nil
+}
+
+// applicationName returns a name that the server keeps as it is.
+func applicationName(connector string) string {
+	name := ApplicationPrefix + strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, connector)
+	return name[:min(len(name), MaxNameBytes)]
+}
+
+func parseHost(text string, defaultPort uint16) (h host, ok bool) {
+	h = host{strings.Trim(text, "[]"), defaultPort}
+	if name, portText, err := net.SplitHostPort(text); err == nil {
+		port, err := strconv.ParseUint(portText, 10, 16)
+		if err != nil {
+			return h, false
+		}
+		h = host{name, uint16(port)}
+	}
+	return h, h.name != "" && !strings.ContainsAny(h.name, "/ @")
+}
+
+// Address returns the hosts with their ports.
+func (t *Target) Address() string {
+	addresses := make([]string, len(t.hosts))
+	for i, h := range t.hosts {
+		addresses[i] = h.String()
+	}
+	return strings.Join(addresses, ",")
+}
+
+// accepts reports whether a server is of the kind that database.targetServerType asks for.
+func (t *Target) accepts(c *Conn) bool {
+	switch t.ServerType {
+	case "primary", "master":
+		return !c.IsStandby
+	case "secondary", "slave":
+		return c.IsStandby
+	case "auto":
+		return !c.IsStandby || len(t.hosts) == 1
+	}
+	return true
+}
+
+func (t *Target) verifiesServer() bool {
+	return strings.HasPrefix(t.SSLMode, "verify-")
+}
+
+// tlsAttempts returns the ways in which a host is tried. Nil is no encryption. The files are read each time, since
+// certificates get renewed.
+func (t *Target) tlsAttempts(h host) ([]*tls.Config, error) {
+	if t.SSLMode == "disable" {
+		return []*tls.Config{nil}, nil
+	}
+
+	cfg := &tls.Config{ServerName: h.name, InsecureSkipVerify: t.SSLMode != "verify-full"}
+	if t.verifiesServer() && t.SSLRootCert != "" {
+		cfg.RootCAs = x509.NewCertPool()
+		if err := (keystore.Store{Path: t.SSLRootCert}).AddAuthorities(cfg.RootCAs); err != nil {
+			return nil, connectapi.ConfigError("database.sslrootcert", fmt.Errorf("reading %s: %w", t.SSLRootCert, err))
+		}
+	}
+	if t.SSLMode == "verify-ca" {
+		cfg.VerifyConnection = func(state tls.ConnectionState) error {
+			if err := keystore.VerifyChain(state.PeerCertificates, cfg.RootCAs); err != nil {
+				return &tls.CertificateVerificationError{Err: err}
+			}
+			return nil
+		}
+	}
+
+	if t.SSLKey != "" || t.SSLCert != "" {
+		certificate, err := t.readClientCertificate()
+		if err != nil {
+			return nil, connectapi.ConfigError("database.sslkey", fmt.Errorf("reading the client's certificate and key: %w", err))
+		}
+		cfg.Certificates = []tls.Certificate{*certificate}
+	}
+
+	switch t.SSLMode {
+	case "allow":
+		return []*tls.Config{nil, cfg}, nil
+	case "prefer":
+		return []*tls.Config{cfg, nil}, nil
+	}
+	return []*tls.Config{cfg}, nil
+}
+
+func (t *Target) readClientCertificate() (_ *tls.Certificate, err error) {
+	store := keystore.Store{Path: t.SSLKey, Password: string(t.SSLPassword)}
+	if isPKCS12 := strings.HasSuffix(t.SSLKey, ".p12") || strings.HasSuffix(t.SSLKey, ".pfx"); t.SSLCert != "" && !isPKCS12 {
+		store.Path = ""
+		if store.PEM, err = keystore.JoinAsPEM(t.SSLCert, t.SSLKey); err != nil {
+			return nil, err
+		}
+	}
+	return store.ReadCertificate()
+}

@@ -1,0 +1,333 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+)
+
+// MaxNameBytes is the length to which the server cuts names.
+const MaxNameBytes = 63
+
+// LockTimeout is how long a statement waits for a lock by default. While it does, the task reads no changes.
+const LockTimeout = 2 * time.Second
+
+const (
+	oldestVersion   = 13
+	maxMessageBytes = 1<<30 + 1<<20 // the server can't build a larger one
+)
+
+// Conn is a session. It is not safe for concurrent use, except for Abort.
+type Conn struct {
+	Version   int // the major version
+	IsStandby bool
+
+	target     *Target
+	host       host
+	startedAt  string // of the server; it tells two servers behind one address apart
+	searchPath string // of the user
+
+	pg    *pgconn.PgConn
+	ctx   context.Context
+	abort context.CancelFunc
+}
+
+// Connect opens a session on the first host that is of the right kind. Its statements end when ctx does.
+func (t *Target) Connect(ctx context.Context) (*Conn, error) {
+	var reasons []string
+	failure := &connectError{}
+
+	for _, h := range t.hosts {
+		c, err := t.connectTo(ctx, h, nil)
+		if err == nil && t.accepts(c) {
+			return c, nil
+		}
+		if err == nil {
+			c.Close()
+			err = fmt.Errorf("%w: %s is not what database.targetServerType=%s asks for", errWrongServer, h, t.ServerType)
+		}
+		if len(t.hosts) == 1 {
+			return nil, err
+		}
+
+		reasons = append(reasons, err.Error())
+		failure.cause, failure.isTransient = errors.Join(failure.cause, err), failure.isTransient || IsTransient(err)
+	}
+
+	failure.text = strings.Join(reasons, "; ")
+	return nil, failure
+}
+
+// Sibling opens another session on the same server.
+func (c *Conn) Sibling(ctx context.Context) (*Conn, error) {
+	return c.sibling(ctx, nil)
+}
+
+func (c *Conn) sibling(ctx context.Context, parameters map[string]string) (*Conn, error) {
+	other, err := c.target.connectTo(ctx, c.host, parameters)
+	if err == nil && other.startedAt != c.startedAt {
+		other.Close()
+		return nil, fmt.Errorf("%w: two connections to %s have reached different servers. If that happens again, "+
+			"connect to the server itself, and not to a load balancer", errWrongServer, c.host)
+	}
+	return other, err
+}
+
+func (t *Target) connectTo(ctx context.Context, h host, parameters map[string]string) (*Conn, error) {
+	cfg, err := t.driverConfig(h, parameters)
+	if err != nil {
+		return nil, err
+	}
+	pg, err := pgconn.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return nil, t.newConnectError(h, err)
+	}
+
+	c := &Conn{target: t, host: h, pg: pg}
+	c.ctx, c.abort = context.WithCancel(ctx)
+	if err := c.setUp(parameters["replication"] != ""); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// driverConfig returns a configuration that takes nothing from the environment, such as a password from .pgpass.
+func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Config, error) {
+	attempts, err := t.tlsAttempts(h)
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := pgconn.ParseConfig("host=none port=5432 user=none password=none sslmode=disable sslnegotiation=postgres " +
+		"sslcertmode=allow target_session_attrs=any require_auth='' min_protocol_version=3.0 max_protocol_version=3.0")
+	if err != nil {
+		return nil, fmt.Errorf("a variable PG... in the worker's environment is wrong: %w", err)
+	}
+
+	cfg.Host, cfg.Port, cfg.TLSConfig = h.name, h.port, attempts[0]
+	for _, attempt := range attempts[1:] {
+		cfg.Fallbacks = append(cfg.Fallbacks, &pgconn.FallbackConfig{Host: h.name, Port: h.port, TLSConfig: attempt})
+	}
+	cfg.Database, cfg.User, cfg.Password = t.Database, t.User, string(t.Password)
+	cfg.ChannelBinding, cfg.ConnectTimeout, cfg.MaxProtocolMessageBodyLen = t.ChannelBinding, t.ConnectTimeout, maxMessageBytes
+
+	dialer := &net.Dialer{}
+	if !t.KeepsAlive {
+		dialer.KeepAlive = -1
+	}
+	cfg.DialFunc = dialer.DialContext
+
+	cfg.RuntimeParams = map[string]string{"application_name": t.Application, "client_encoding": "UTF8"}
+	for name, value := range parameters {
+		cfg.RuntimeParams[name] = value
+	}
+	return cfg, nil
+}
+
+// sessionSettings make the text of values the same everywhere, and undo limits that are meant for applications. With
+// row_security off, a query fails where a policy would hide rows.
+const sessionSettings = `SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres; SET TimeZone = UTC; SET bytea_output = hex;
+SET extra_float_digits = 1; SET standard_conforming_strings = on; SET client_min_messages = notice; SET row_security = off;
+SET jit = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+SET default_transaction_isolation = 'read committed';
+SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.pg_is_in_recovery(), pg_catalog.pg_postmaster_start_time(),
+	pg_catalog.current_setting('search_path')`
+
+func (c *Conn) setUp(isReplication bool) error {
+	for _, statement := range cdc.SplitStatements(c.target.InitialStatements) {
+		if isReplication && !strings.EqualFold(strings.Fields(statement)[0], "SET") {
+			continue
+		}
+		if err := c.Exec(statement); err != nil {
+			return fmt.Errorf("running database.initial.statements: %w", err)
+		}
+	}
+
+	row, err := firstRow(c.query(sessionSettings))
+	if err != nil {
+		return fmt.Errorf("setting up the session on %s: %w", c.host, err)
+	}
+	c.Version, c.IsStandby, c.startedAt, c.searchPath = int(row.number()/10000), row.flag(), row.text(), row.text()
+	if c.Version < oldestVersion {
+		return fmt.Errorf("the server at %s is PostgreSQL %d, but the connector needs %d or later", c.host, c.Version, oldestVersion)
+	}
+
+	// Text in SQL_ASCII may be any bytes. The server would refuse to send those that are not UTF-8.
+	encoding := "UTF8"
+	if c.pg.ParameterStatus("server_encoding") == "SQL_ASCII" {
+		encoding = "SQL_ASCII"
+	}
+	settings := "SET client_encoding = " + encoding + "; " + lockTimeoutSQL(LockTimeout)
+	if c.Version >= 14 {
+		settings += "; SET idle_session_timeout = 0"
+	}
+	if c.Version >= 17 {
+		settings += "; SET transaction_timeout = 0"
+	}
+	return c.Exec(settings)
+}
+
+func lockTimeoutSQL(timeout time.Duration) string {
+	return fmt.Sprintf("SET lock_timeout = %d", timeout.Milliseconds())
+}
+
+// Address returns the host and the port of the server.
+func (c *Conn) Address() string {
+	return c.host.String()
+}
+
+// Abort ends the running statement and all later ones.
+func (c *Conn) Abort() {
+	c.abort()
+}
+
+// Close ends the session. If a statement was aborted, it waits a moment until the server has been told.
+func (c *Conn) Close() {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), time.Second)
+	defer cancel()
+
+	c.abort()
+	_ = c.pg.Close(ctx)
+	select {
+	case <-c.pg.CleanupDone():
+	case <-ctx.Done():
+	}
+}
+
+// IsBroken reports whether the connection was lost or aborted.
+func (c *Conn) IsBroken() bool {
+	return c.pg.IsClosed() || c.ctx.Err() != nil
+}
+
+// Exec runs statements. Several of them form one transaction.
+func (c *Conn) Exec(sql string) error {
+	_, err := c.query(sql)
+	return err
+}
+
+// Query returns the rows of a query about the catalog, with an empty text for NULL. Names mean the server's own
+// functions and operators, whatever other users have put on the search path.
+func (c *Conn) Query(sql string) ([][]string, error) {
+	return c.query("SET search_path = pg_catalog, pg_temp; " + sql +
+		"; SELECT set_config('search_path', " + QuoteText(c.searchPath) + ", false)")
+}
+
+// Value returns the first value of a query about the catalog, or "" if it has no rows.
+func (c *Conn) Value(sql string) (string, error) {
+	rows, err := c.Query(sql)
+	if err != nil || len(rows) == 0 {
+		return "", err
+	}
+	row := fields(rows[0])
+	return row.text(), nil
+}
+
+// query returns the rows of the first statement that has a result.
+func (c *Conn) query(sql string) ([][]string, error) {
+	if c.target.QueryTimeout == 0 {
+		return c.queryWithin(c.ctx, sql)
+	}
+
+	ctx, cancel := context.WithTimeout(c.ctx, c.target.QueryTimeout)
+	defer cancel()
+	rows, err := c.queryWithin(ctx, sql)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("%s has not answered within database.query.timeout.ms: %w", c.host, err)
+	}
+	return rows, err
+}
+
+func (c *Conn) queryWithin(ctx context.Context, sql string) (rows [][]string, err error) {
+	results, hasResult := c.pg.Exec(ctx, sql), false
+	for results.NextResult() {
+		result := results.ResultReader()
+		isWanted := !hasResult && len(result.FieldDescriptions()) > 0
+		hasResult = hasResult || isWanted
+
+		for isWanted && result.NextRow() {
+			row := make([]string, len(result.Values()))
+			for i, value := range result.Values() {
+				row[i] = string(value)
+			}
+			rows = append(rows, row)
+		}
+		_, _ = result.Close() // results has the error
+	}
+	return rows, results.Close()
+}
+
+// fields are the values of a row. Each method takes the next one. After the last they return zeros.
+type fields []string
+
+func firstRow(rows [][]string, err error) (*fields, error) {
+	if err == nil && len(rows) == 0 {
+		err = errors.New("the server has returned no row")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return (*fields)(&rows[0]), nil
+}
+
+func (f *fields) text() (text string) {
+	if len(*f) > 0 {
+		text, *f = (*f)[0], (*f)[1:]
+	}
+	return text
+}
+
+func (f *fields) number() int64 {
+	n, _ := strconv.ParseInt(f.text(), 10, 64)
+	return n
+}
+
+// numbers takes a list that is separated by spaces.
+func (f *fields) numbers() (numbers []int64) {
+	for words := fields(strings.Fields(f.text())); len(words) > 0; {
+		numbers = append(numbers, words.number())
+	}
+	return numbers
+}
+
+func (f *fields) oid() uint32       { return uint32(f.number()) }
+func (f *fields) flag() bool        { return slices.Contains([]string{"t", "true"}, f.text()) }
+func (f *fields) letter() byte      { return (f.text() + " ")[0] }
+func (f *fields) lsn() pgoutput.LSN { return pgoutput.ParseLSN(f.text()) }
+
+// QuoteName returns a name as an identifier of SQL.
+func QuoteName(name string) string {
+	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+}
+
+// QuoteTable returns the name of a table with its schema.
+func QuoteTable(id cdc.TableID) string {
+	return QuoteName(id.Namespace) + "." + QuoteName(id.Name)
+}
+
+// QuoteText returns a text as a literal of SQL.
+func QuoteText(text string) string {
+	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+}
+
+// join returns the texts of items, separated by commas.
+func join[T any](items []T, text func(T) string) string {
+	texts := make([]string, len(items))
+	for i, item := range items {
+		texts[i] = text(item)
+	}
+	return strings.Join(texts, ", ")
+}
+
+func formatOID(oid uint32) string {
+	return strconv.FormatUint(uint64(oid), 10)
+}

@@ -1,0 +1,256 @@
+package server
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+)
+
+// Survey lists the tables and the publications of a database.
+type Survey struct {
+	Tables       []*Table // in the order of their names
+	Publications map[string]*Publication
+
+	byOID map[uint32]*Table
+	byID  map[cdc.TableID]*Table
+}
+
+// Table is a table that is not the server's own.
+type Table struct {
+	OID           uint32
+	ID            cdc.TableID
+	IsPartitioned bool
+	IsUnlogged    bool
+	WasAttached   bool   // it was created as a table of its own, and became a partition later
+	Identity      byte   // see [pgoutput.IdentityDefault]
+	IdentityIndex string // with [pgoutput.IdentityIndex]
+	HasPrimaryKey bool   // that can be the replica identity
+	HasKey        bool   // see [Definition.Key]
+	IsOwned       bool   // by the user, or by a role of the user
+	Rows, Bytes   int64  // estimates
+
+	Parent     *Table // if it is a partition
+	Partitions []*Table
+
+	hasOwnIdentity bool
+}
+
+// Lineage yields the table, and then those that it is a partition of.
+func (t *Table) Lineage() iter.Seq[*Table] {
+	return func(yield func(*Table) bool) {
+		for ; t != nil && yield(t); t = t.Parent {
+		}
+	}
+}
+
+// HasIdentity reports whether the server allows updates and deletes of the table while a publication has them.
+func (t *Table) HasIdentity() bool {
+	if !t.IsPartitioned || len(t.Partitions) == 0 {
+		return t.hasOwnIdentity
+	}
+	return !slices.ContainsFunc(t.Partitions, func(partition *Table) bool { return !partition.HasIdentity() })
+}
+
+// Publication is a set of tables whose changes a slot can send.
+type Publication struct {
+	OID            uint32
+	Name           string
+	Comment        string
+	IsOwned        bool
+	IsForAllTables bool
+	IsViaRoot      bool // changes of partitions are sent under the name of the partitioned table
+	HasGenerated   bool // it sends stored generated columns
+
+	HasInserts, HasUpdates, HasDeletes, HasTruncates bool
+
+	Members map[uint32]Member // the tables that were added by name
+	schemas map[string]bool
+}
+
+// Member says which parts of a table a publication has.
+type Member struct {
+	Columns   []int64 // their numbers; empty: all
+	HasFilter bool
+}
+
+func (p *Publication) includes(t *Table) bool {
+	_, isMember := p.Members[t.OID]
+	return isMember || p.IsForAllTables || p.schemas[t.ID.Namespace]
+}
+
+// Covers reports whether the publication has the changes of a table, under whatever name. It may be nil.
+func (p *Publication) Covers(t *Table) bool {
+	return p != nil && t != nil && !t.IsUnlogged && (p.includes(t) || p.Covers(t.Parent))
+}
+
+// Sends reports whether changes are sent under the name of a table. The publication may be nil.
+func (p *Publication) Sends(t *Table) bool {
+	if !p.Covers(t) {
+		return false
+	}
+	if p.IsViaRoot {
+		return !p.Covers(t.Parent)
+	}
+	return !t.IsPartitioned
+}
+
+// Table returns the table with an OID, or nil.
+func (s *Survey) Table(oid uint32) *Table {
+	return s.byOID[oid]
+}
+
+// TableNamed returns the table with a name, or nil.
+func (s *Survey) TableNamed(id cdc.TableID) *Table {
+	return s.byID[id]
+}
+
+// isUsableKey is the condition for an index i that tells all rows apart.
+const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL AND (i.indisprimary OR NOT EXISTS (
+	SELECT FROM pg_attribute a
+	WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND NOT a.attnotnull))`
+
+// Objects below the OID 16384 come with the server.
+const tablesQuery = `
+SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', NOT h.xmin = y.xmin, c.relreplident, x.identity_index,
+	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'), 
+	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192, h.inhparent
+FROM pg_class c
+JOIN pg_namespace n ON n.oid = c.relnamespace
+LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
+LEFT JOIN pg_type y ON y.oid = c.reltype AND c.relispartition
+LEFT JOIN (
+	SELECT i.indrelid, bool_or(i.indisprimary AND i.indimmediate) AS has_primary_key, true AS has_key,
+		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index
+	FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid
+	WHERE i.indrelid >= 16384 AND r.relnamespace <> 'pg_toast'::regnamespace AND ` + isUsableKey + ` GROUP BY 1
+) x ON x.indrelid = c.oid
+WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= 16384 AND n.nspname <> 'information_schema'
+ORDER BY n.nspname, c.relname`
+
+// Columns that only later versions have are taken from the row as JSON.
+const publicationsQuery = `
+SELECT p.oid, p.pubname, obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), p.puballtables, p.pubviaroot,
+	to_jsonb(p) ->> 'pubgencols' = 's', p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate
+FROM pg_publication p WHERE p.pubname IN (%s)`
+
+// Survey reads all tables, and those of the named publications that exist.
+func (c *Conn) Survey(publications ...string) (*Survey, error) {
+	s := &Survey{Publications: map[string]*Publication{}, byOID: map[uint32]*Table{}, byID: map[cdc.TableID]*Table{}}
+	if err := c.surveyTables(s); err != nil {
+		return nil, fmt.Errorf("listing the tables: %w", err)
+	}
+	if err := c.surveyPublications(s, publications); err != nil {
+		return nil, fmt.Errorf("reading the publications: %w", err)
+	}
+	return s, nil
+}
+
+func (c *Conn) surveyTables(s *Survey) error {
+	rows, err := c.Query(tablesQuery)
+	if err != nil {
+		return err
+	}
+
+	parents := make([]uint32, len(rows))
+	for i, row := range rows {
+		f := fields(row)
+		t := &Table{
+			OID:           f.oid(),
+			ID:            cdc.TableID{Namespace: f.text(), Name: f.text()},
+			IsPartitioned: f.flag(),
+			IsUnlogged:    f.flag(),
+			WasAttached:   f.flag(),
+			Identity:      f.letter(),
+			IdentityIndex: f.text(),
+			HasPrimaryKey: f.flag(),
+			HasKey:        f.flag(),
+			IsOwned:       f.flag(),
+			Rows:          f.number(),
+			Bytes:         f.number(),
+		}
+		t.hasOwnIdentity = t.Identity == 'f' || t.Identity == 'd' && t.HasPrimaryKey || t.Identity == 'i' && t.IdentityIndex != ""
+		s.Tables, s.byOID[t.OID], s.byID[t.ID], parents[i] = append(s.Tables, t), t, t, f.oid()
+	}
+
+	for i, t := range s.Tables {
+		if t.Parent = s.byOID[parents[i]]; t.Parent != nil {
+			t.Parent.Partitions = append(t.Parent.Partitions, t)
+		}
+	}
+	for _, t := range s.Tables {
+		for ancestor := range t.Parent.Lineage() {
+			if !t.IsPartitioned {
+				ancestor.Rows, ancestor.Bytes = ancestor.Rows+t.Rows, ancestor.Bytes+t.Bytes
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Conn) surveyPublications(s *Survey, names []string) error {
+	rows, err := c.Query(fmt.Sprintf(publicationsQuery, join(names, QuoteText)))
+	if err != nil {
+		return err
+	}
+
+	for _, row := range rows {
+		f := fields(row)
+		p := &Publication{
+			OID:            f.oid(),
+			Name:           f.text(),
+			Comment:        f.text(),
+			IsOwned:        f.flag(),
+			IsForAllTables: f.flag(),
+			IsViaRoot:      f.flag(),
+			HasGenerated:   f.flag(),
+			HasInserts:     f.flag(),
+			HasUpdates:     f.flag(),
+			HasDeletes:     f.flag(),
+			HasTruncates:   f.flag(),
+			Members:        map[uint32]Member{},
+			schemas:        map[string]bool{},
+		}
+		if err := c.readMembers(p); err != nil {
+			return err
+		}
+		s.Publications[p.Name] = p
+	}
+	return nil
+}
+
+func (c *Conn) readMembers(p *Publication) error {
+	query := fmt.Sprintf("SELECT '', prrelid FROM pg_publication_rel WHERE prpubid = %d", p.OID)
+	if c.Version >= 15 {
+		query = fmt.Sprintf(`SELECT '', prrelid, prattrs, prqual IS NOT NULL FROM pg_publication_rel WHERE prpubid = %d UNION ALL
+			SELECT nspname, 0, NULL, false FROM pg_publication_namespace JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
+	}
+
+	rows, err := c.Query(query)
+	for _, row := range rows {
+		f := fields(row)
+		if schema := f.text(); schema != "" {
+			p.schemas[schema] = true
+			continue
+		}
+		table := f.oid()
+		p.Members[table] = Member{Columns: f.numbers(), HasFilter: f.flag()}
+	}
+	return err
+}
+
+// RowFilter returns the condition for the rows of a table that a publication sends, or "" if it sends all. Unlike the
+// other questions, it may lock the table.
+func (c *Conn) RowFilter(p *Publication, t *Table) (string, error) {
+	if p == nil || !p.Members[t.OID].HasFilter || p.schemas[t.ID.Namespace] {
+		return "", nil
+	}
+	return c.Value(fmt.Sprintf("SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prpubid = %d AND prrelid = %d",
+		p.OID, t.OID))
+}
+
+// ListTables returns tables as CREATE and ALTER PUBLICATION name them. Tables that inherit from them are not meant.
+func ListTables(tables []*Table) string {
+	return join(tables, func(t *Table) string { return "ONLY " + QuoteTable(t.ID) })
+}

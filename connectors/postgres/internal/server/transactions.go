@@ -1,0 +1,115 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+const beginSQL = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
+
+// ExportSnapshot begins a transaction, and returns the name under which other sessions can import its snapshot.
+func (c *Conn) ExportSnapshot() (string, error) {
+	row, err := firstRow(c.query(beginSQL + "; SELECT pg_catalog.pg_export_snapshot()"))
+	if err != nil {
+		return "", fmt.Errorf("exporting a snapshot: %w", err)
+	}
+	return row.text(), nil
+}
+
+// ImportSnapshot begins a transaction that sees what the one of another session does.
+func (c *Conn) ImportSnapshot(name string, lockTimeout time.Duration) error {
+	err := c.Exec(beginSQL + "; SET TRANSACTION SNAPSHOT " + QuoteText(name) + "; " + lockTimeoutSQL(lockTimeout))
+	if code := Code(err); code == "22023" || code == CodeUndefinedObject || code == CodeWrongState {
+		return fmt.Errorf("%w: the session that has exported the snapshot is gone: %s", errWrongServer, err.Error())
+	}
+	if err != nil {
+		return fmt.Errorf("importing a snapshot: %w", err)
+	}
+	return c.KeepLocks()
+}
+
+// KeepLocks makes ReleaseLocks leave the locks that the transaction has now.
+func (c *Conn) KeepLocks() error {
+	return c.Exec("SAVEPOINT locks")
+}
+
+// ReleaseLocks releases the tables that were read since ImportSnapshot. The transaction goes on, even after an error.
+func (c *Conn) ReleaseLocks() error {
+	return c.Exec("ROLLBACK TO SAVEPOINT locks")
+}
+
+// Visibility tells which transactions a snapshot has.
+type Visibility struct {
+	next    uint32   // this one and all later ones had not ended
+	running []uint32 // earlier ones that had not
+}
+
+// Has reports whether the snapshot has the changes of a committed transaction. On a standby that can't be told.
+func (v Visibility) Has(xid uint32) bool {
+	return int32(xid-v.next) < 0 && !slices.Contains(v.running, xid) // the numbers wrap around
+}
+
+// parseVisibility reads a snapshot such as 10:20:10,14. Its numbers have 64 bits, of which the log has the lower half.
+func parseVisibility(text string) Visibility {
+	f := fields(strings.FieldsFunc(text, func(r rune) bool { return r == ':' || r == ',' }))
+	f.text() // the oldest one that is running
+
+	v := Visibility{next: f.oid()}
+	for len(f) > 0 {
+		v.running = append(v.running, f.oid())
+	}
+	return v
+}
+
+// InSnapshot calls read in a transaction whose queries all see the same rows.
+func (c *Conn) InSnapshot(read func(Visibility) error) error {
+	row, err := firstRow(c.query(beginSQL + "; SELECT pg_catalog.pg_current_snapshot()"))
+	if err == nil {
+		err = read(parseVisibility(row.text()))
+	}
+	if endErr := c.Exec("ROLLBACK"); err == nil {
+		return endErr
+	}
+	return err
+}
+
+// OpenTransactions returns the transactions that have written something and have not ended.
+func (c *Conn) OpenTransactions() ([]uint32, error) {
+	return c.transactions("true")
+}
+
+// WritersOf returns the open transactions that have written to a table or its partitions.
+func (c *Conn) WritersOf(t *Table) ([]uint32, error) {
+	return c.transactions(fmt.Sprintf(`virtualtransaction IN (SELECT virtualtransaction FROM locks
+		WHERE mode <> 'AccessShareLock' AND relation IN (%s) AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))`,
+		join(t.withPartitions(), func(t *Table) string { return formatOID(t.OID) })))
+}
+
+func (c *Conn) transactions(condition string) (xids []uint32, err error) {
+	rows, err := c.Query(`WITH locks AS MATERIALIZED (SELECT * FROM pg_locks WHERE granted)
+		SELECT transactionid FROM locks WHERE locktype = 'transactionid' AND mode = 'ExclusiveLock' AND ` + condition)
+	for _, row := range rows {
+		xids = append(xids, (*fields)(&row).oid())
+	}
+	return xids, err
+}
+
+// LockHolders describes the sessions that keep others from reading a table.
+func (c *Conn) LockHolders(t *Table) string {
+	text, _ := c.Value(fmt.Sprintf(`SELECT string_agg(DISTINCT 'process ' || pid, ', ') FROM pg_locks
+		WHERE relation = %d AND mode = 'AccessExclusiveLock'`, t.OID))
+	if text == "" {
+		return "another session"
+	}
+	return text
+}
+
+func (t *Table) withPartitions() []*Table {
+	tables := []*Table{t}
+	for _, partition := range t.Partitions {
+		tables = append(tables, partition.withPartitions()...)
+	}
+	return tables
+}

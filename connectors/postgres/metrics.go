@@ -1,0 +1,55 @@
+package postgres
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+)
+
+// These are the counters of problems.
+const (
+	replacedValues = "replaced_values"
+	skippedGaps    = "skipped_gaps"
+)
+
+// ownMetrics are the metrics that other databases do not have. The alerts know those of the slot by their names.
+var ownMetrics = []connectapi.Metric{
+	{Name: replacedValues, Counter: true, Help: "Values that could not be sent as they are, such as NaN as a decimal."},
+	{Name: skippedGaps, Counter: true, Help: "Times that the task went on from a slot that did not fit its offset."},
+	{Name: "unavailable_values", Counter: true, Help: "Large values that the log had left out, and that were not sent."},
+	{Name: "fetched_values", Counter: true, Help: "Large values that the log had left out, and that were read from the table."},
+	{Name: "definitions_read", Counter: true, Help: "Times that the stream needed the definition of a table."},
+	{Name: "chunks_read_again", Counter: true, Help: "Chunks of incremental snapshots that had to be read again."},
+
+	{Name: "slot_retained_bytes", Unit: "bytes", Help: "Size of the log that the server keeps for the slot."},
+	{Name: "slot_unconfirmed_bytes", Unit: "bytes", Help: "Size of the log after the slot's confirmed position."},
+	{Name: "slot_safe_bytes", Unit: "bytes", Help: "Log that may still be written before the slot is lost; -1 without a limit."},
+	{Name: "slot_seconds_left", Unit: "seconds", Help: "Time until then if it goes on like this; -1 if the slot keeps up."},
+	{Name: "slot_catalog_xmin_age", Help: "Transactions since the oldest one whose catalog the slot keeps from VACUUM."},
+	{Name: "slot_spilled_bytes", Unit: "bytes", Help: "Transactions that the server had to write to disk to decode them."},
+}
+
+// These are the warnings about the connector as a whole, the most urgent first.
+const (
+	slotInDanger cdc.Hint = iota
+	slotKeepsMuch
+	logWasLost
+	publicationNotChanged
+	tablesNotPublished
+	tablesRefuseUpdates
+	viewFails
+	heartbeatQueryFails
+)
+
+// streamCounts count what a task has read from the slot.
+type streamCounts struct {
+	cdc.LogCounts
+	unavailable, fetched, definitions, chunksAgain int64
+}
+
+func (c *streamCounts) addTo(metrics map[string]float64) {
+	c.AddTo(metrics)
+	metrics["unavailable_values"] = float64(c.unavailable)
+	metrics["fetched_values"] = float64(c.fetched)
+	metrics["definitions_read"] = float64(c.definitions)
+	metrics["chunks_read_again"] = float64(c.chunksAgain)
+}

@@ -1,0 +1,217 @@
+package postgres
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// The stream has the changes of a table only from the moment that it is both captured and published. So the offset
+// lists the tables for which that holds, and each one that joins them later is read by a snapshot.
+
+// newTableSignal stands for the signal in the jobs for such tables.
+const newTableSignal = "new-table"
+
+// seenTables is what a task knew of the tables when it last looked. The zero value means that it never has.
+type seenTables struct {
+	// Streamed has the sorted marks of the tables, each as a varint of its distance to the one before.
+	Streamed []byte `json:"streamed,omitempty"`
+
+	// These are the highest OIDs of any table: when the task last looked, and when the connector first did.
+	Newest      uint32 `json:"newest"`
+	NewestFirst uint32 `json:"newest_first"`
+}
+
+// tableMark is twice the OID of a table, plus one if only its inserts are published.
+type tableMark uint64
+
+func markOf(oid uint32, isInsertOnly bool) tableMark {
+	if isInsertOnly {
+		return 2*tableMark(oid) + 1
+	}
+	return 2 * tableMark(oid)
+}
+
+func (s seenTables) marks() (marks []tableMark) {
+	var mark tableMark
+	for rest := s.Streamed; ; {
+		distance, size := binary.Uvarint(rest)
+		if size <= 0 {
+			return marks
+		}
+		mark += tableMark(distance)
+		marks, rest = append(marks, mark), rest[size:]
+	}
+}
+
+func (s *seenTables) setMarks(marks []tableMark) {
+	slices.Sort(marks)
+	s.Streamed = nil // copies of the offset share the old memory
+
+	var last tableMark
+	for _, mark := range marks {
+		s.Streamed, last = binary.AppendUvarint(s.Streamed, uint64(mark-last)), mark
+	}
+}
+
+func hasMark(marks []tableMark, mark tableMark) bool {
+	_, isFound := slices.BinarySearch(marks, mark)
+	return isFound
+}
+
+// has reports whether the changes of a table are streamed.
+func (s seenTables) has(oid uint32) bool {
+	marks := s.marks()
+	return hasMark(marks, markOf(oid, false)) || hasMark(marks, markOf(oid, true))
+}
+
+// forget makes a table count as one that has earlier rows, and whose changes were not streamed.
+func (s *seenTables) forget(oid uint32) {
+	s.setMarks(slices.DeleteFunc(s.marks(), func(mark tableMark) bool { return uint32(mark/2) == oid }))
+	s.Newest = max(s.Newest, oid)
+}
+
+// syncTables surveys the tables, publishes those that are missing, and queues the snapshots of new ones.
+func (t *task) syncTables() error {
+	c, err := t.settings.survey(t.conn, t.offset.Publications)
+	if err != nil {
+		return err
+	}
+	t.monitor.noteSurvey()
+	if err := t.noteTables(c); err != nil {
+		return err
+	}
+
+	// If the task were killed right after a table was added, it must not take that table for one that it has seen.
+	durable := t.acks.durableTables()
+	durableMarks := durable.marks()
+	mayAdd := func(table *server.Table) bool {
+		return durable.Newest != 0 && !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity()))
+	}
+
+	changed, err := t.publish(c, mayAdd)
+	if t.conn.IsBroken() {
+		return err
+	}
+	t.showHint(publicationNotChanged, errorText("changes of some tables are not sent: ", err))
+	if changed != c {
+		if err := t.noteTables(changed); err != nil {
+			return err
+		}
+	}
+	t.showCoverage()
+	return nil
+}
+
+func errorText(prefix string, err error) string {
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s%.1200s", prefix, strings.ReplaceAll(err.Error(), "\n", "; "))
+}
+
+func (t *task) showCoverage() {
+	t.insertOnly = nameSome(t.coverage.insertOnly())
+	t.showHint(tablesNotPublished, t.coverage.describeUnpublished())
+	t.showHint(tablesRefuseUpdates, t.coverage.describeRefusedUpdates())
+}
+
+// showHint shows and logs a warning, or removes it if the text is empty.
+func (t *task) showHint(kind cdc.Hint, text string) {
+	if text == "" {
+		t.status.ClearHint(kind)
+		return
+	}
+	t.status.ShowHint(kind, text)
+	t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: text})
+}
+
+// noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
+func (t *task) noteTables(c *coverage) (err error) {
+	t.coverage = c
+	before := t.offset.Tables
+	marksBefore := before.marks()
+
+	var marks []tableMark
+	var added []*server.Table
+	newest := uint32(1)
+	for _, table := range c.Tables {
+		newest = max(newest, table.OID)
+		sender := c.senderOf(table, t.offset.Publications)
+		if sender == nil || !t.settings.captures(table.ID) {
+			continue
+		}
+
+		mark := markOf(table.OID, sender == c.inserts)
+		marks = append(marks, mark)
+		if before.Newest != 0 && !hasMark(marksBefore, mark) && !wasCreatedPublished(table, sender, before.Newest) {
+			added = append(added, table)
+		}
+	}
+
+	if len(added) > 0 {
+		if t.earlierWriters, err = t.conn.OpenTransactions(); err != nil {
+			return err
+		}
+		t.readNewTables(added)
+		t.newTableCount += len(added)
+	}
+
+	t.offset.Tables.setMarks(marks)
+	t.offset.Tables.Newest = newest
+	if before.Newest == 0 {
+		t.offset.Tables.NewestFirst = newest
+	}
+	return nil
+}
+
+// wasCreatedPublished reports whether a table has been in a publication from its first row on, as in one for all tables.
+func wasCreatedPublished(table *server.Table, p *server.Publication, newestSeen uint32) bool {
+	if table.OID <= newestSeen {
+		return false
+	}
+
+	for t := range table.Lineage() {
+		_, wasAdded := p.Members[t.OID]
+		if t.OID > newestSeen && (wasAdded || t.WasAttached && !p.IsForAllTables) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *task) readNewTables(tables []*server.Table) {
+	s, o := t.settings, &t.offset
+
+	var unread []*server.Table
+	for _, table := range tables {
+		job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: newTableSignal}
+		isNewer := table.OID > o.Tables.NewestFirst // all its rows are changes since the connector's start
+
+		switch {
+		case !isNewer && (!s.ReadsRows || !s.IsInFirstSnapshot(table.ID)):
+		case s.NewTables == "off":
+			unread = append(unread, table)
+		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && other.After == nil }):
+		case t.canReadIncrementally(table):
+			o.IncrementalJobs = o.IncrementalJobs.Add(job)
+		default:
+			o.ConsistentJobs = append(o.ConsistentJobs, job)
+		}
+	}
+
+	t.log.Info("more tables are captured", "tables", nameSome(tables))
+	if len(unread) > 0 {
+		t.status.WarnOfData("only new changes are sent of %s (snapshot.new.tables=off). For the earlier rows, run penstock connector "+
+			"snapshot %s with the names, and with --blocking for tables without a key", nameSome(unread), s.name())
+	}
+}
+
+// canReadIncrementally reports whether an incremental snapshot sends the same rows of a table as the first one would.
+func (t *task) canReadIncrementally(table *server.Table) bool {
+	return table.HasKey && t.settings.SelectFor(table.ID) == ""
+}

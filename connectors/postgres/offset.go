@@ -1,0 +1,178 @@
+package postgres
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+)
+
+// offset is everything that a task needs to resume. docs/formats/postgres.md describes how it is stored.
+type offset struct {
+	position pgoutput.LSN // all transactions that commit before it were sent; zero: there is no offset yet
+	micros   int64        // of the last commit
+
+	extension
+
+	// These are only set in an offset without an extension, such as one of Debezium.
+	hasUnfinishedSnapshot    bool
+	hasUnfinishedIncremental bool
+	lacksCommit              bool // the position is that of a change in the first transaction
+}
+
+// extensionVersion is raised when older versions of the connector would misread an extension.
+const extensionVersion = 1
+
+// extension is what Debezium's offsets do not have. It is stored as JSON under the key penstock.
+type extension struct {
+	Version int `json:"v"`
+
+	// At repeats the position. If they differ, a user has moved the offset, and the history does not apply.
+	At string `json:"at"`
+	history
+
+	Publications []string   `json:"publications,omitempty"` // that the stream names
+	Tables       seenTables `json:"tables,omitzero"`
+	MadeSlot     string     `json:"made_slot,omitzero"` // the name of the slot, if the connector has created it
+
+	cdc.SnapshotState
+}
+
+// history says which log the position refers to, and what was sent of it.
+type history struct {
+	System    string `json:"system,omitzero"`
+	Timeline  int64  `json:"timeline,omitzero"`
+	IsStandby bool   `json:"standby,omitzero"` // the server was one, so its timeline may have changed since
+
+	Sent       pgoutput.LSN         `json:"sent,omitzero"`        // the events so far rely on the log up to here
+	LastCommit pgoutput.LSN         `json:"last_commit,omitzero"` // where the last transaction of the stream has ended
+	Last       pgoutput.Transaction `json:"last,omitzero"`        // the last one that has changed a row
+	Partial    partialTransaction   `json:"partial,omitzero"`
+}
+
+// partialTransaction says how much of a transaction after the position was sent. Within a transaction, positions never
+// fall. But several changes may have the same one.
+type partialTransaction struct {
+	XID   uint32       `json:"xid"`
+	LSN   pgoutput.LSN `json:"lsn"`   // of the last change that was sent
+	Count int          `json:"count"` // of the changes at that position that were
+
+	// Debezium gives the same offset to a delete, its tombstone, and the create that follows if a key has changed. So
+	// only some records of its last change may have been sent.
+	IsFromDebezium bool `json:"debezium,omitzero"`
+
+	kind pgoutput.Kind
+}
+
+// covers reports whether a change was sent.
+func (p *partialTransaction) covers(change *partialTransaction) bool {
+	return change.XID == p.XID && (change.LSN < p.LSN || change.LSN == p.LSN && change.Count <= p.Count)
+}
+
+// mayEndWithin reports whether only some records of a change may have been sent.
+func (p *partialTransaction) mayEndWithin(change *partialTransaction) bool {
+	return p.IsFromDebezium && change.XID == p.XID && change.LSN == p.LSN && change.Count == p.Count
+}
+
+// messageTypes has Debezium's names for the kinds of changes.
+var messageTypes = map[pgoutput.Kind]string{
+	pgoutput.Insert:   "INSERT",
+	pgoutput.Update:   "UPDATE",
+	pgoutput.Delete:   "DELETE",
+	pgoutput.Truncate: "TRUNCATE",
+	pgoutput.Logical:  "MESSAGE",
+}
+
+func (o *offset) encode() connectapi.Offset {
+	if o.position == 0 {
+		return ""
+	}
+
+	o.Version, o.At = extensionVersion, o.position.String()
+	extension, _ := json.Marshal(o.extension) // strings and numbers always can be
+
+	last, xid, messageType := o.position, o.Last.XID, "COMMIT"
+	if p := o.Partial; p.XID != 0 {
+		last, xid, messageType = p.LSN, p.XID, messageTypes[p.kind]
+	}
+	pairs := []any{
+		"lsn", int64(last),
+		"lsn_proc", int64(last),
+		"lsn_commit", int64(o.position),
+		"messageType", messageType,
+		"ts_usec", o.micros,
+		"penstock", string(extension),
+	}
+	if xid != 0 {
+		pairs = append(pairs, "txId", int64(xid))
+	}
+	return connectapi.NewOffset(append(pairs, o.OffsetFields()...)...)
+}
+
+// decodeOffset reads an offset of this connector or of Debezium.
+func decodeOffset(stored connectapi.Offset) (offset, error) {
+	o := offset{extension: extension{SnapshotState: cdc.NewSnapshotState()}}
+	if stored == "" {
+		return o, nil
+	}
+
+	var fields cdc.OffsetFields
+	fields, err := stored.Fields()
+	if err != nil {
+		return o, err
+	}
+	o.position = pgoutput.LSN(cmp.Or(fields.Number("lsn_commit"), fields.Number("lsn_proc"), fields.Number("lsn")))
+	o.micros = fields.Number("ts_usec")
+
+	if fields.Text("penstock") == "" {
+		o.decodeDebezium(fields)
+	} else if err := o.decodeExtension(fields); err != nil {
+		return o, err
+	}
+	if o.position == 0 && !o.hasUnfinishedSnapshot {
+		return o, errors.New("it has no number in lsn")
+	}
+
+	for kind, name := range messageTypes {
+		if name == fields.Text("messageType") {
+			o.Partial.kind = kind
+		}
+	}
+	if o.Partial.XID == 0 {
+		o.Partial = partialTransaction{}
+	}
+	return o, nil
+}
+
+func (o *offset) decodeExtension(fields cdc.OffsetFields) error {
+	if err := json.Unmarshal([]byte(fields.Text("penstock")), &o.extension); err != nil {
+		return err
+	}
+	if o.Version > extensionVersion {
+		return errors.New("a newer version of the connector has written it")
+	}
+	if o.At != o.position.String() {
+		o.history, o.Reloads = history{}, nil
+	}
+	return o.ReadJobs(fields)
+}
+
+func (o *offset) decodeDebezium(fields cdc.OffsetFields) {
+	o.hasUnfinishedSnapshot, o.hasUnfinishedIncremental = fields.UnfinishedSnapshots()
+	o.LastCommit = pgoutput.LSN(fields.Number("lsn_commit"))
+
+	messageType := fields.Text("messageType")
+	o.lacksCommit = o.LastCommit == 0 && messageType != "" && messageType != "COMMIT"
+	if !slices.Contains([]string{"", "BEGIN", "COMMIT", "NOOP"}, messageType) {
+		o.Partial = partialTransaction{
+			XID:            uint32(fields.Number("txId")),
+			LSN:            pgoutput.LSN(cmp.Or(fields.Number("lsn_proc"), fields.Number("lsn"))),
+			Count:          int(max(fields.Number("lsn_events_processed"), 1)),
+			IsFromDebezium: true,
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/internal/cdc/types"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/connectors/postgres/internal/values"
+)
+
+// settings is a checked configuration.
+type settings struct {
+	*cdc.Settings
+	Options
+
+	target     *server.Target
+	values     *values.Options
+	binary     types.BinaryMode // for the content of logical messages
+	schemas    cdc.Filter
+	prefixes   cdc.Filter
+	identities []identityRule
+
+	// These come from slot.stream.params.
+	sendsMessages bool
+	origin        string
+}
+
+// identityRule is a part of replica.identity.autoset.values.
+type identityRule struct {
+	tables   cdc.Matcher
+	identity byte
+	index    string
+	clause   string // of ALTER TABLE
+}
+
+func newSettings(cfg Config) (*settings, error) {
+	cfg, modeErr := cdc.NormalizeModes[Config](cfg.Raw)
+	common, err := cdc.NewSettings(cfg.Config, "schema")
+	if err := errors.Join(modeErr, err); err != nil {
+		return nil, err
+	}
+
+	s := &settings{
+		Settings: common,
+		Options:  cfg.Options,
+		schemas:  common.NewFilter("schema.include.list", "schema.exclude.list"),
+		prefixes: common.NewFilter("message.prefix.include.list", "message.prefix.exclude.list"),
+	}
+	s.FlushesLSN = s.FlushesLSN && s.FlushMode != "manual"
+	s.expandSnapshotMode()
+
+	var targetErr, valuesErr error
+	s.target, targetErr = server.NewTarget(cfg.ConnectionConfig, cmp.Or(s.Raw["name"], s.Prefix))
+	s.values, valuesErr = values.NewOptions(cfg.ValueConfig)
+	s.binary, _ = types.ParseBinaryMode(cfg.Binary) // valuesErr has the same error
+
+	err = errors.Join(targetErr, valuesErr, s.readNames(), s.readStreamParams(), s.readIdentities())
+	return s, errors.Join(err, s.Err())
+}
+
+// expandSnapshotMode sets the flags of the mode configuration_based to what the chosen mode means.
+func (s *settings) expandSnapshotMode() {
+	isMode := func(modes ...string) bool { return slices.Contains(modes, s.SnapshotMode) }
+	if isMode("configuration_based") {
+		return
+	}
+
+	s.ReadsRows = !isMode("no_data", "never")
+	s.Streams = !isMode("initial_only")
+	s.SnapshotsIfLogIsLost = isMode("when_needed", "always")
+}
+
+var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
+
+func (s *settings) readNames() error {
+	s.Slot = cmp.Or(s.Slot, notInSlotName.ReplaceAllString(strings.ToLower(s.Prefix), "_"))
+	if len(s.Slot) > server.MaxNameBytes || notInSlotName.MatchString(s.Slot) {
+		return cdc.InvalidValue("slot.name", s.Slot, "a slot's name has at most 63 lower-case letters, digits and underscores")
+	}
+
+	// Debezium does not quote the name, so the server takes it in lower case.
+	if name, isQuoted := strings.CutPrefix(s.Publication, `"`); isQuoted {
+		s.Publication = strings.TrimSuffix(name, `"`)
+	} else {
+		s.Publication = strings.ToLower(name)
+	}
+	if s.Publication == "" || len(s.Publication) > server.MaxNameBytes || strings.Contains(s.Publication, ",") {
+		return cdc.InvalidValue("publication.name", s.Publication, "name one publication, with at most 63 bytes")
+	}
+	return nil
+}
+
+func (s *settings) readStreamParams() error {
+	s.sendsMessages = true
+	for param := range strings.SplitSeq(strings.ReplaceAll(strings.ToLower(s.StreamParams), " ", ""), ";") {
+		switch param {
+		case "", "messages=true", "origin=any", "binary=false", "streaming=false", "streaming=off":
+		case "messages=false":
+			s.sendsMessages = false
+		case "origin=none":
+			s.origin = "none"
+		default:
+			return cdc.InvalidValue("slot.stream.params", param, "the connector supports origin=none and messages=false")
+		}
+	}
+	return nil
+}
+
+func (s *settings) readIdentities() error {
+	const key = "replica.identity.autoset.values"
+	identities := map[string]byte{
+		"DEFAULT": pgoutput.IdentityDefault,
+		"FULL":    pgoutput.IdentityFull,
+		"NOTHING": pgoutput.IdentityNothing,
+	}
+
+	for _, text := range cdc.SplitPatterns(s.Identities) {
+		colon := strings.LastIndexByte(text, ':')
+		words := strings.Fields(text[colon+1:])
+
+		var rule identityRule
+		switch {
+		case len(words) == 1:
+			rule.clause = strings.ToUpper(words[0])
+			rule.identity = identities[rule.clause]
+		case len(words) == 2 && strings.EqualFold(words[0], "INDEX"):
+			rule = identityRule{identity: pgoutput.IdentityIndex, index: words[1], clause: "USING INDEX " + server.QuoteName(words[1])}
+		}
+		if colon <= 0 || rule.identity == 0 {
+			return cdc.InvalidValue(key, text, "the form is schema.table:FULL, or DEFAULT, NOTHING or INDEX name in place of FULL")
+		}
+
+		rule.tables = s.NewMatcher(key, text[:colon])
+		s.identities = append(s.identities, rule)
+	}
+	return nil
+}
+
+// captures reports whether the changes of a table are sent.
+func (s *settings) captures(id cdc.TableID) bool {
+	isBuiltin := s.IgnoresBuiltin && id.Name == "spatial_ref_sys"
+	return !isBuiltin && s.schemas(id.Namespace) && s.Tables(id.String())
+}
+
+// insertPublication returns the name of the publication for tables without a replica identity.
+func (s *settings) insertPublication() string {
+	const suffix = "_insert"
+	return strings.ToValidUTF8(s.Publication[:min(len(s.Publication), server.MaxNameBytes-len(suffix))], "") + suffix
+}
+
+func (s *settings) isSet(key string) bool {
+	return strings.TrimSpace(s.Raw[key]) != ""
+}
+
+// name returns the name of the connector, for the commands that messages suggest.
+func (s *settings) name() string {
+	return cmp.Or(s.Raw["name"], "CONNECTOR")
+}
+
+// newSnapshotAdvice returns the end of the errors after which the slot cannot be read on.
+func (s *settings) newSnapshotAdvice() string {
+	return "take a new snapshot with `penstock connector offsets reset " + s.name() + "` " +
+		"(and snapshot.mode=initial). Rows that were deleted in between get no event"
+}

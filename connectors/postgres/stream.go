@@ -1,0 +1,443 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+const (
+	// idleWait is how long the task waits for a message before it looks at signals and timers.
+	idleWait = 200 * time.Millisecond
+
+	// flushInterval is the shortest time between two flushes of buffers that are not full. A change after a quiet time
+	// is flushed at once.
+	flushInterval = 5 * time.Millisecond
+
+	// reportInterval is how often the status is updated.
+	reportInterval = time.Second
+
+	// firstMaxSilence is how long a server may at least be silent. See explainStreamError.
+	firstMaxSilence = time.Minute
+)
+
+// stream is a task while it reads the slot over one connection.
+type stream struct {
+	*task
+	in     *pgoutput.Stream
+	end    pgoutput.LSN // where it stops; zero if it does not
+	target *cdc.SignalTarget
+
+	tables      map[uint32]*streamedTable
+	sender      sender
+	incremental incremental
+	viewWait    *viewWait // nil unless a view is wanted
+
+	// expected is a transaction that was sent before, and that the server has to send first. See startOf.
+	expected pgoutput.Transaction
+	resumed  partialTransaction // what an earlier stream has sent of a transaction
+	startEnd pgoutput.LSN       // of the log, when the stream began
+
+	isIdle        bool // the server had nothing more to send
+	capturedUntil time.Time
+	flushedAt     time.Time
+	movedAt       time.Time
+	movedOffset   string // as of then
+	reportedAt    time.Time
+	heartbeatAt   time.Time
+	surveyedAt    time.Time
+	surveyedEnd   pgoutput.LSN // of the log, before the last survey
+}
+
+// followLog follows the log until it is time for a view.
+func (t *task) followLog(ctx context.Context) error {
+	return t.withStream(ctx, 0, func(s *stream) error {
+		if err := s.surveyTables(); err != nil {
+			return err
+		}
+		if t.isSnapshotDue {
+			t.planFirstSnapshot()
+		}
+
+		for {
+			if err := s.signals.HandleTopic(s.target); err != nil {
+				return err
+			}
+			if isReady, err := s.isReadyForView(); isReady || err != nil {
+				return err
+			}
+
+			step := s.readStep
+			if s.incremental.isDue() {
+				step = s.incremental.step
+			}
+			if err := step(ctx); err != nil {
+				return err
+			}
+			if err := s.doPeriodicWork(ctx); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+// followLogTo follows the log exactly up to a position.
+func (t *task) followLogTo(ctx context.Context, end pgoutput.LSN) error {
+	return t.withStream(ctx, end, func(s *stream) error {
+		for t.offset.position < end {
+			if err := s.readStep(ctx); err != nil {
+				return err
+			}
+			if err := s.doPeriodicWork(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withStream calls follow with a stream that begins at the offset.
+func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*stream) error) error {
+	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.micros)}
+	s.sender.stream, s.incremental.stream, s.target = s, s, s.signalTarget()
+
+	// The stream outlives ctx for a moment, to tell the server what was acknowledged last.
+	streamCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
+	defer abort()
+	stopAborting := context.AfterFunc(ctx, abort)
+	err := s.start(streamCtx)
+	stopAborting()
+	if err != nil {
+		return t.explainStreamError(err)
+	}
+
+	t.acks.attach(s.in)
+	defer t.acks.attach(nil)
+	defer s.in.Close()
+
+	if err = s.checkSlotAgain(); err == nil {
+		err = follow(s)
+	}
+	t.out.AbandonTransaction()
+	if err != nil {
+		return t.explainStreamError(err)
+	}
+	return t.flush(ctx)
+}
+
+func (s *stream) start(ctx context.Context) error {
+	r, err := s.conn.Replication(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+
+	slot, err := s.checkOffset(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := s.prepareStream(r, slot); err != nil {
+		return err
+	}
+
+	s.log.Info("reading the slot", "slot", s.settings.Slot, "position", s.offset.position.String(), "server", r.Address(),
+		"publications", strings.Join(s.offset.Publications, ","))
+	s.resumed, s.startEnd = s.offset.Partial, slot.LogEnd
+	s.in, err = r.Stream(ctx, server.StreamRequest{
+		Slot:         s.settings.Slot,
+		Publications: s.offset.Publications,
+		Start:        s.startOf(slot),
+		HasMessages:  s.settings.sendsMessages,
+		Origin:       s.settings.origin,
+		Options: pgoutput.Options{
+			StatusInterval:  s.settings.StatusInterval,
+			MaxSilence:      firstMaxSilence << s.silences,
+			ConfirmsNothing: !s.settings.FlushesLSN,
+		},
+	})
+	return err
+}
+
+func (s *stream) prepareStream(r *server.Replication, slot *server.Slot) (err error) {
+	if s.offset.Publications == nil { // the offset is Debezium's
+		s.offset.Publications = []string{s.settings.Publication}
+	}
+	if s.settings.IsFailoverSlot && !slot.IsFailover {
+		if err := r.EnableFailover(s.settings.Slot); err != nil {
+			return fmt.Errorf("applying slot.failover to slot %s: %w", s.settings.Slot, err)
+		}
+	}
+
+	s.earlierWriters, err = s.conn.OpenTransactions()
+	return err
+}
+
+// startOf returns where the stream starts. A slot falls behind when its server crashes, but also when that is restored
+// from a copy of its disk, and then has another log at the same positions. So the last transaction is read again if the
+// slot still has it.
+func (s *stream) startOf(slot *server.Slot) pgoutput.LSN {
+	last := s.offset.Last
+	if last.Commit == 0 || last.Commit < slot.Confirmed || s.settings.origin != "" {
+		return s.offset.position
+	}
+
+	s.expected = last
+	return last.Commit
+}
+
+// checkSlotAgain makes sure that nobody has moved the slot between its check and the start of the stream.
+func (s *stream) checkSlotAgain() error {
+	slot, err := s.conn.Slot(s.settings.Slot)
+	if slot == nil {
+		return err
+	}
+	if err := s.checkGap(slot); err != nil {
+		return err
+	}
+
+	s.in.Confirm(slot.Confirmed) // older servers would move the slot back to an earlier position
+	if s.expected.Commit == 0 {
+		s.acks.allow(s.offset.history)
+	}
+	return nil
+}
+
+// checkExpected compares the expected transaction with a message that is not part of one.
+func (s *stream) checkExpected(m *pgoutput.Message) error {
+	switch {
+	case m.Kind == pgoutput.Begin && m.Transaction == s.expected:
+		s.expected = pgoutput.Transaction{}
+		s.acks.allow(s.offset.history)
+	case m.Kind == pgoutput.Begin, m.Kind != pgoutput.Nothing && m.LSN > s.expected.Commit:
+		return s.settings.lostLog("the log of the server at %s does not have the last transaction that was sent (%d at %s). "+
+			"The server was restored from a backup, so consumers have changes that it lacks",
+			s.conn.Address(), s.expected.XID, s.expected.Commit)
+	}
+	return nil
+}
+
+func (t *task) explainStreamError(err error) error {
+	const maxDoublings = 6
+	o, inserts := &t.offset, t.settings.insertPublication()
+
+	switch {
+	case errors.Is(err, pgoutput.ErrSilent):
+		// A server may also be busy with a very large transaction, and would begin it again each time.
+		t.silences = min(t.silences+1, maxDoublings)
+
+	case pgoutput.IsPublicationMissing(err) && strings.Contains(err.Error(), inserts) && slices.Contains(o.Publications, inserts):
+		t.usePublications(slices.DeleteFunc(slices.Clone(o.Publications), func(name string) bool { return name == inserts }))
+		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, errNotYet)
+
+	case pgoutput.IsPublicationMissing(err):
+		return t.settings.lostLog("publication %s did not exist when a change after %s was made, so slot %s can't send that. "+
+			"It was dropped, or is newer than the slot, or publication.name is wrong (%s)",
+			o.Publications[0], o.position, t.settings.Slot, err.Error())
+	}
+	return err
+}
+
+// usePublications sets the publications that later streams name.
+func (t *task) usePublications(names []string) {
+	if !slices.Equal(names, t.offset.Publications) {
+		t.offset.Publications = names
+		t.offset.Last = pgoutput.Transaction{} // it can't be read again with these
+	}
+}
+
+// readStep reads and sends the next transaction. Records are not held back while it waits for that.
+func (s *stream) readStep(ctx context.Context) error {
+	patience := min(idleWait, s.settings.ConfirmInterval)
+	if s.out.Size() > 0 {
+		if left := flushInterval - time.Since(s.flushedAt); left > 0 && !s.out.IsNearlyFull() {
+			patience = left
+		} else if err := s.flushNow(ctx); err != nil {
+			return err
+		}
+	}
+
+	m, err := s.next(ctx, patience)
+	if err != nil {
+		return err
+	}
+	if s.expected.Commit != 0 {
+		if err := s.checkExpected(m); err != nil {
+			return err
+		}
+	}
+
+	s.isIdle = m.Kind == pgoutput.Nothing || m.Kind == pgoutput.Keepalive
+	switch {
+	case m.Kind == pgoutput.Nothing:
+	case m.Kind == pgoutput.Begin && s.end != 0 && m.Transaction.Commit >= s.end:
+		s.advance(s.end)
+	case m.Kind == pgoutput.Begin:
+		return s.sender.sendTransaction(ctx, m)
+	case m.Kind == pgoutput.Keepalive:
+		s.advance(m.LSN)
+	case m.Kind == pgoutput.Logical:
+		s.sender.sendLoneMessage(m)
+	default:
+		return fmt.Errorf("%w of kind %q outside a transaction", pgoutput.ErrMalformed, byte(m.Kind))
+	}
+	return nil
+}
+
+func (s *stream) next(ctx context.Context, patience time.Duration) (*pgoutput.Message, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return s.in.Next(patience)
+}
+
+// advance moves the offset to a position before which all transactions were sent.
+func (s *stream) advance(position pgoutput.LSN) {
+	if s.end != 0 {
+		position = min(position, s.end)
+	}
+	s.offset.position = max(s.offset.position, position)
+
+	if s.offset.position >= s.startEnd { // a transaction that an earlier stream has begun would have come by now
+		s.offset.Partial = partialTransaction{}
+	}
+}
+
+func (s *stream) flushNow(ctx context.Context) error {
+	err := s.flush(ctx)
+	s.flushedAt = time.Now()
+	return err
+}
+
+func (s *stream) doPeriodicWork(ctx context.Context) error {
+	now := time.Now()
+	isDue := func(last *time.Time, interval time.Duration) bool {
+		if now.Sub(*last) < interval {
+			return false
+		}
+		*last = now
+		return true
+	}
+
+	if s.settings.HeartbeatInterval > 0 && isDue(&s.heartbeatAt, s.settings.HeartbeatInterval) {
+		if err := s.sendHeartbeat(); err != nil {
+			return err
+		}
+	}
+	if now.Sub(s.surveyedAt) >= s.settings.CheckInterval {
+		if err := s.surveyTables(); err != nil {
+			return err
+		}
+	}
+	if isDue(&s.reportedAt, min(reportInterval, s.settings.ConfirmInterval)) {
+		if err := s.signals.HandleFile(s.target); err != nil {
+			return err
+		}
+		s.report()
+	}
+
+	// The offset also moves while the captured tables are quiet, so that the server can remove its log.
+	if isDue(&s.movedAt, s.settings.ConfirmInterval) {
+		if current := string(s.offset.encode()); current != s.movedOffset {
+			s.movedOffset = current
+			return s.flush(ctx)
+		}
+	}
+	return nil
+}
+
+// surveyTables looks for new tables. It does not on the way to a view, which would lack them.
+func (s *stream) surveyTables() (err error) {
+	if s.end != 0 {
+		return nil
+	}
+	if s.surveyedEnd, err = s.conn.LogEnd(); err != nil {
+		return err
+	}
+	changes := s.newTableCount
+	if err := s.syncTables(); err != nil {
+		return err
+	}
+	if s.newTableCount != changes { // the job that is running may have to start again
+		s.incremental.reset()
+	}
+
+	s.surveyedAt = time.Now()
+	s.forgetDroppedTables()
+	return nil
+}
+
+func (s *stream) sendHeartbeat() error {
+	s.out.AddHeartbeat()
+	if s.settings.HeartbeatQuery == "" {
+		return nil
+	}
+
+	err := s.conn.Exec(s.settings.HeartbeatQuery)
+	if s.conn.IsBroken() {
+		return err
+	}
+	if server.Code(err) == server.CodeLockTimeout {
+		s.heartbeatAt = time.Now().Add(lockedPause)
+	}
+	s.showHint(heartbeatQueryFails, errorText("heartbeat.action.query has failed: ", err))
+	return nil
+}
+
+func (s *stream) report() {
+	bytes := s.monitor.bytesAfter(s.offset.position)
+	if committed := time.UnixMicro(s.offset.micros); s.isIdle && bytes == 0 {
+		s.capturedUntil = time.Now()
+	} else if committed.After(s.capturedUntil) {
+		s.capturedUntil = committed
+	}
+	seconds := max(int64(time.Since(s.capturedUntil).Seconds()), 0)
+
+	metrics := map[string]float64{"seconds_behind_source": float64(seconds), "bytes_behind_source": float64(bytes)}
+	s.counts.addTo(metrics)
+
+	activity := fmt.Sprintf("streaming, %d s and %d bytes behind", seconds, bytes) + s.incremental.describe(metrics) +
+		s.viewWait.describe() + s.describeInsertOnly() + s.monitor.describeSlot()
+	s.status.Report(activity, s.offset.position.String(), metrics)
+}
+
+func (t *task) describeInsertOnly() string {
+	if t.insertOnly == "" {
+		return ""
+	}
+	return "; only inserts of " + t.insertOnly + " (no replica identity)"
+}
+
+// signalTarget returns what the signals act on.
+func (s *stream) signalTarget() *cdc.SignalTarget {
+	return &cdc.SignalTarget{
+		State:       &s.offset.SnapshotState,
+		Tables:      s.capturedTables,
+		IsTransient: server.IsTransient,
+		OnChange:    s.incremental.reset,
+	}
+}
+
+func (t *task) capturedTables() (ids []cdc.TableID, err error) {
+	if err := t.refreshCoverage(); err != nil {
+		return nil, err
+	}
+	for _, table := range t.coverage.readable() {
+		ids = append(ids, table.ID)
+	}
+	return ids, nil
+}
+
+func (t *task) refreshCoverage() error {
+	c, err := t.settings.survey(t.conn, t.offset.Publications)
+	if err == nil {
+		t.coverage = c
+	}
+	return err
+}

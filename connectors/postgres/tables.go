@@ -1,0 +1,141 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/wait"
+)
+
+// streamedTable is a table as the stream has last described it.
+type streamedTable struct {
+	shape
+	id                   cdc.TableID
+	isCaptured, isSignal bool
+
+	capture *capture     // nil until the next change needs it
+	readEnd pgoutput.LSN // where the log ended when the labels of its enums were last read again
+	retryAt time.Time    // when the catalog is read again; zero unless it was older than the change
+
+	goneAt pgoutput.LSN // where the log ended when a survey first lacked the table
+}
+
+// describeTable notes the shape that the following changes of a table have.
+func (s *stream) describeTable(r *pgoutput.Relation) {
+	id := idOf(r)
+	table := &streamedTable{shape: shape{relation: r}, id: id, isCaptured: s.settings.captures(id), isSignal: s.settings.IsSignalTable(id)}
+
+	before := s.tables[r.OID]
+	s.tables[r.OID] = table
+	if before == nil {
+		return
+	}
+
+	if table.lastKey = before.lastKey; before.id != id && table.isCaptured {
+		s.log.Info("a table was renamed, so its changes go to another topic", "before", before.id.String(), "now", id.String())
+	}
+	if table.isCaptured && !before.isCaptured {
+		s.offset.Tables.forget(r.OID)
+		s.surveyedEnd = 0
+	}
+}
+
+// tableOf returns the table of a change.
+func (s *stream) tableOf(oid uint32) (*streamedTable, error) {
+	table := s.tables[oid]
+	if table == nil {
+		return nil, fmt.Errorf("the server has sent a change of table %d without describing it, so %w", oid, errNotYet)
+	}
+	return table, nil
+}
+
+// forgetDroppedTables keeps the map of tables from growing where tables come and go.
+func (s *stream) forgetDroppedTables() {
+	maps.DeleteFunc(s.tables, func(oid uint32, table *streamedTable) bool {
+		switch {
+		case s.coverage.Table(oid) != nil:
+			table.goneAt = 0
+		case table.goneAt == 0:
+			table.goneAt = s.surveyedEnd
+		default:
+			return s.offset.position > table.goneAt && !s.sender.isBusy
+		}
+		return false
+	})
+}
+
+// captureOf returns the capture for the changes of a table in a transaction.
+func (s *stream) captureOf(ctx context.Context, table *streamedTable, tx pgoutput.Transaction) (*capture, error) {
+	if table.capture != nil && (table.retryAt.IsZero() || time.Now().Before(table.retryAt)) {
+		return table.capture, nil
+	}
+
+	// If a snapshot will read the table, that must be known before its first change is sent.
+	if table.capture == nil && tx.Commit >= s.surveyedEnd && !s.offset.Tables.has(table.relation.OID) {
+		if err := s.surveyTables(); err != nil {
+			return nil, err
+		}
+	}
+
+	if err := s.readDefinition(ctx, table, tx.XID); err != nil {
+		return nil, err
+	}
+	return s.buildCapture(table)
+}
+
+func (s *stream) buildCapture(table *streamedTable) (*capture, error) {
+	c, err := s.captures.newCapture(s.conn, table.shape)
+	if err != nil {
+		return nil, err
+	}
+
+	table.capture, table.lastKey = c, c.key
+	return c, nil
+}
+
+// readDefinition reads what the catalog says of a table now. A commit is logged a moment before queries see it, so the
+// catalog may be older than the transaction, too.
+func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid uint32) (err error) {
+	const attempts, pause = 20, 5 * time.Millisecond
+
+	isVisible := false
+	for i := 0; !isVisible && i < attempts && (i == 0 || wait.Sleep(ctx, pause)); i++ {
+		err = s.conn.InSnapshot(func(v server.Visibility) error {
+			if isVisible = v.Has(xid); !isVisible && i < attempts-1 {
+				return nil
+			}
+			definitions, err := s.conn.Definitions(table.relation.OID)
+			table.definition = definitions[table.relation.OID]
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.counts.definitions++
+
+	if table.retryAt = (time.Time{}); !isVisible {
+		table.retryAt = time.Now().Add(s.settings.CheckInterval)
+	}
+	return ctx.Err()
+}
+
+// readLabelsAgain gives a table a new capture after a value of an enum was not among its labels. It does not if the
+// catalog was read after the transaction, since the label was renamed then.
+func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) (isNew bool, err error) {
+	if tx.Commit < table.readEnd {
+		return false, nil
+	}
+	if table.readEnd, err = s.conn.LogEnd(); err != nil {
+		return false, err
+	}
+
+	s.captures.forgetTypes()
+	_, err = s.buildCapture(table)
+	return true, err
+}

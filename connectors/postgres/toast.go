@@ -1,0 +1,87 @@
+package postgres
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// The server stores large values out of line (TOAST). If an update keeps such a value, the log leaves it out.
+
+// completeRow fills in the values that the new row of an update lacks, where the old row or toast.mode allows that.
+func (s *sender) completeRow(table *streamedTable, m *pgoutput.Message) error {
+	isKeyChange, lacksValues := false, false
+	for i := range m.New {
+		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && table.relation.Columns[i].IsInIdentity
+		if hasOld && value.IsUnchanged {
+			*value = m.Old[i]
+		}
+		lacksValues = lacksValues || value.IsUnchanged
+		isKeyChange = isKeyChange || hasOld && !m.IsOldFull && !bytes.Equal(value.Text, m.Old[i].Text)
+	}
+
+	// A row that gets another key during a snapshot may escape it, and then no event would ever have the value.
+	if lacksValues && (s.settings.ToastMode == "fetch" || isKeyChange && s.isBeingRead(table)) {
+		return s.fetchValues(table, m.New)
+	}
+	return nil
+}
+
+func (s *sender) isBeingRead(table *streamedTable) bool {
+	isForTable := func(job cdc.Job) bool { return job.Table == table.id }
+	return slices.ContainsFunc(s.offset.ConsistentJobs, isForTable) || slices.ContainsFunc(s.offset.IncrementalJobs, isForTable)
+}
+
+// fetchValues reads the missing values of a row from its table. They stay missing if the row is gone by now.
+func (s *sender) fetchValues(table *streamedTable, row pgoutput.Tuple) error {
+	var missing []int
+	var names []string
+	for _, column := range table.capture.columns {
+		if row[column.index].IsUnchanged {
+			missing, names = append(missing, column.index), append(names, server.QuoteName(column.name))
+		}
+	}
+
+	var conditions []string
+	for i, column := range table.relation.Columns {
+		if column.IsInIdentity {
+			conditions = append(conditions, server.QuoteName(column.Name)+" = "+server.QuoteText(string(row[i].Text)))
+		}
+	}
+	if len(missing) == 0 || len(conditions) == 0 {
+		return nil
+	}
+
+	from := " FROM ONLY "
+	if present := s.coverage.Table(table.relation.OID); present != nil && present.IsPartitioned {
+		from = " FROM "
+	}
+	query := "SELECT " + strings.Join(names, ", ") + from + server.QuoteTable(table.id) + " WHERE " + strings.Join(conditions, " AND ")
+
+	err := s.conn.Select(query+" LIMIT 1", nil, func(texts [][]byte) error {
+		for i, index := range missing {
+			if texts[i] != nil { // else a later update has removed it
+				row[index] = pgoutput.Value{Text: bytes.Clone(texts[i])}
+				s.counts.fetched++
+			}
+		}
+		return nil
+	})
+	if err != nil && !s.conn.IsBroken() { // the server's text may quote the key, which may be masked
+		s.status.Warn(cdc.Warning{Subject: table.id.String(), Message: "a large value could not be fetched"}, "code", server.Code(err))
+		return nil
+	}
+	return err
+}
+
+func (s *sender) appendUnavailable(dst []byte, column *capturedColumn) []byte {
+	if s.settings.ToastMode == "omit" {
+		return column.AppendAbsent(dst)
+	}
+	dst, _ = column.AppendUnavailable(dst) // a header names the column in any case
+	return dst
+}

@@ -1,0 +1,338 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/values"
+)
+
+// sender turns the messages of a transaction into events.
+type sender struct {
+	*stream
+	isBusy bool // a transaction has begun and not ended
+
+	tx         pgoutput.Transaction
+	origin     origin
+	current    partialTransaction // the change that is being sent
+	hasChanges bool               // of rows
+
+	// These keep their memory from one change to the next.
+	before, after cdc.Row
+	encodedSource []byte
+}
+
+// sendTransaction sends a transaction up to its commit.
+func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) error {
+	s.begin(begin)
+	wasSent := s.tx.Commit < s.offset.position
+
+	for {
+		m, err := s.next(ctx, idleWait)
+		if err != nil {
+			return err
+		}
+
+		switch m.Kind {
+		case pgoutput.Commit:
+			return s.commit(m, wasSent)
+		case pgoutput.Describe:
+			s.describeTable(m.Relation)
+		case pgoutput.TypeName:
+			s.captures.nameType(m.OID, m.Name)
+		case pgoutput.Origin:
+			s.origin.name, s.origin.remoteLSN = m.Name, m.OriginLSN
+		case pgoutput.Begin:
+			return fmt.Errorf("%w: a transaction begins within another one", pgoutput.ErrMalformed)
+		case pgoutput.Nothing, pgoutput.Keepalive:
+			s.report()
+		default:
+			if !wasSent {
+				err = s.sendChange(ctx, m)
+			}
+		}
+
+		if err == nil && (s.out.IsFull() || m.Kind == pgoutput.Nothing && s.out.Size() > 0) {
+			s.report()
+			err = s.flushNow(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *sender) begin(m *pgoutput.Message) {
+	s.isBusy, s.hasChanges = true, false
+	s.tx, s.current = m.Transaction, partialTransaction{XID: m.Transaction.XID}
+	s.origin = origin{micros: s.tx.Micros, snapshot: "false", lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.xmin()}
+
+	if s.settings.SendsTransactions {
+		s.out.BeginTransaction(s.transactionID(m.LSN), time.UnixMicro(s.tx.Micros))
+	}
+}
+
+func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
+	s.isBusy = false
+	if s.settings.SendsTransactions {
+		s.out.RenameTransaction(s.transactionID(m.LSN))
+		s.out.EndTransaction()
+	}
+	if wasSent {
+		return nil
+	}
+
+	o := &s.offset
+	o.micros, o.LastCommit, o.Partial = s.tx.Micros, m.LSN, partialTransaction{}
+	if s.hasChanges {
+		o.Last = s.tx
+	}
+	s.advance(m.LSN)
+	s.counts.Transactions++
+	return s.incremental.observeCommit(s.tx.XID)
+}
+
+// transactionID returns what an event at a position calls its transaction.
+func (s *sender) transactionID(lsn pgoutput.LSN) string {
+	if s.settings.TransactionIDs == "commit" {
+		lsn = s.tx.Commit
+	}
+	return strconv.FormatUint(uint64(s.tx.XID), 10) + ":" + strconv.FormatInt(int64(lsn), 10)
+}
+
+// sendChange adds all records for a message, or with an error none.
+func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error) {
+	if m.LSN != s.current.LSN {
+		s.current.LSN, s.current.Count = m.LSN, 0
+	}
+	s.current.Count++
+	s.current.kind, s.origin.lsn = m.Kind, m.LSN
+	isRepeated := s.resumed.covers(&s.current)
+
+	if s.settings.SendsTransactions {
+		s.out.RenameTransaction(s.transactionID(m.LSN))
+	}
+	switch m.Kind {
+	case pgoutput.Logical:
+		s.addMessage(m, isRepeated, s.tx.Commit+1)
+	case pgoutput.Truncate:
+		err = s.sendTruncate(ctx, m, isRepeated && !s.resumed.mayEndWithin(&s.current))
+	default:
+		s.hasChanges = true
+		err = s.sendRow(ctx, m, isRepeated)
+	}
+
+	if err == nil && !isRepeated {
+		s.offset.Partial = s.current
+	}
+	return err
+}
+
+func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bool) error {
+	table, err := s.tableOf(m.OID)
+	if err != nil {
+		return err
+	}
+	if columns := len(table.relation.Columns); m.HasOld && len(m.Old) != columns || m.Kind != pgoutput.Delete && len(m.New) != columns {
+		return fmt.Errorf("%w: a row of %s at %s does not have %d columns", pgoutput.ErrMalformed, table.id, m.LSN, columns)
+	}
+
+	if table.isSignal && m.Kind == pgoutput.Insert && !isRepeated {
+		signal, problem := signalOf(m.New)
+		if err := s.signals.Handle(s.target, signal, problem); err != nil {
+			return err
+		}
+	}
+	if !table.isCaptured {
+		return nil
+	}
+
+	change, err := s.readChange(ctx, table, m)
+	if err != nil {
+		return err
+	}
+	change.IsRepeated, change.MayBeUnfinished = isRepeated, isRepeated && s.resumed.mayEndWithin(&s.current)
+	s.addChange(table, &change)
+	return nil
+}
+
+func signalOf(row pgoutput.Tuple) (cdc.Signal, error) {
+	if len(row) < 3 {
+		return cdc.Signal{}, errors.New("the signal table must have three columns: id, type and data")
+	}
+	return cdc.ParseSignal(string(row[0].Text), string(row[1].Text), string(row[2].Text))
+}
+
+func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
+	if len(s.offset.ConsistentJobs) > 0 && s.isLeftToSnapshot(table) {
+		return
+	}
+
+	s.origin.table = table.id
+	s.encodedSource = s.source.append(s.encodedSource[:0], &s.origin)
+	change.Source = s.encodedSource
+
+	s.out.AddChange(change)
+	s.counts.Count(change)
+	s.offset.Sent = s.tx.Commit + 1
+	s.incremental.observeChange(table, change, s.tx.XID)
+}
+
+// isLeftToSnapshot reports whether a table without a key has yet to be read as a whole. Its changes until then are part of
+// what the snapshot sends, and nobody could tell that they came twice.
+func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
+	if table.capture.events.HasKey() || s.settings.SelectFor(table.id) != "" {
+		return false
+	}
+	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
+		return job.TableNumber == table.relation.OID && job.After == nil && (job.SignalID == "" || job.SignalID == newTableSignal)
+	})
+}
+
+// errOutdated means that a row does not fit the table's capture, which has been replaced.
+var errOutdated = errors.New("the capture is out of date")
+
+func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutput.Message) (change cdc.Change, err error) {
+	if _, err := s.captureOf(ctx, table, s.tx); err != nil {
+		return change, err
+	}
+	if m.Kind == pgoutput.Update {
+		if err := s.completeRow(table, m); err != nil {
+			return change, err
+		}
+	}
+
+	for {
+		c := table.capture
+		change = cdc.Change{Table: c.events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.lacksOldKey && !m.IsOldFull}
+		if m.HasOld {
+			change.Before, err = &s.before, s.readTuple(table, &s.before, m.Old, !m.IsOldFull)
+		}
+		if m.Kind != pgoutput.Delete && err == nil {
+			change.After, err = &s.after, s.readTuple(table, &s.after, m.New, false)
+		}
+		if !errors.Is(err, errOutdated) {
+			break
+		}
+		err = nil
+	}
+
+	switch m.Kind {
+	case pgoutput.Insert:
+		change.Operation = cdc.Create
+	case pgoutput.Update:
+		change.Operation = cdc.Update
+		s.counts.unavailable += int64(len(s.after.Unavailable))
+	default:
+		change.Operation = cdc.Delete
+		s.warnIfKeyless(table, &change)
+	}
+	return change, err
+}
+
+func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
+	if deleted.LacksOldKey {
+		s.status.WarnAndShow(cdc.Warning{
+			Subject: table.id.String(),
+			Message: "a delete is sent without a key, since the log lacks the columns of message.key.columns; " +
+				"give the table REPLICA IDENTITY FULL",
+		})
+	}
+}
+
+// readTuple encodes a row of the stream. A partial one has only the columns of the replica identity.
+func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
+	c := table.capture
+	row.Reset()
+
+	for i := range c.columns {
+		column := &c.columns[i]
+		switch value := &tuple[column.index]; {
+		case isPartial && !column.isInIdentity:
+			row.Data = column.AppendAbsent(row.Data)
+		case value.IsUnchanged:
+			row.Data, row.Unavailable = s.appendUnavailable(row.Data, column), append(row.Unavailable, i)
+		case value.Text == nil && !column.isNullable: // it was made NOT NULL after this change
+			table.nullable = append(table.nullable, column.name)
+			if _, err := s.buildCapture(table); err != nil {
+				return err
+			}
+			return errOutdated
+		default:
+			if row.Data, err = column.Append(row.Data, value.Text); err != nil {
+				if err := s.handleBadValue(table, column, err); err != nil {
+					return err
+				}
+			}
+		}
+		row.Ends = append(row.Ends, len(row.Data))
+	}
+	return nil
+}
+
+func (s *sender) handleBadValue(table *streamedTable, column *capturedColumn, err error) error {
+	if !errors.Is(err, values.ErrUnknownLabel) {
+		return table.capture.handleBadValue(column, err)
+	}
+
+	isNew, err := s.readLabelsAgain(table, s.tx)
+	if isNew && err == nil {
+		return errOutdated
+	}
+	return err
+}
+
+func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeated bool) error {
+	var tables []*streamedTable
+	for _, oid := range m.OIDs {
+		table, err := s.tableOf(oid)
+		if err == nil && table.isCaptured {
+			tables = append(tables, table)
+			_, err = s.captureOf(ctx, table, s.tx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	for _, table := range tables {
+		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) && !isRepeated {
+			const text = "a table was truncated, and no event says so (skipped.operations)"
+			s.status.WarnAndShow(cdc.Warning{Subject: table.id.String(), Message: text})
+		}
+		s.addChange(table, &cdc.Change{Table: table.capture.events, Operation: cdc.Truncate, IsRepeated: isRepeated})
+	}
+	return nil
+}
+
+// sendLoneMessage sends a logical message that belongs to no transaction.
+func (s *sender) sendLoneMessage(m *pgoutput.Message) {
+	if m.LSN > s.offset.position && (s.end == 0 || m.LSN <= s.end) {
+		s.origin = origin{micros: time.Now().UnixMicro(), snapshot: "false", lastCommit: s.offset.LastCommit, lsn: m.LSN}
+		s.addMessage(m, false, m.LSN)
+	}
+	s.advance(m.LSN)
+}
+
+// addMessage adds a logical message. It relies on the log up to sent.
+func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) {
+	prefix := strings.ToValidUTF8(m.Name, "\uFFFD")
+	if !s.settings.prefixes(prefix) {
+		return
+	}
+
+	s.origin.table, s.offset.Sent = cdc.TableID{}, sent
+	s.out.AddMessage(cdc.Message{
+		Prefix:     prefix,
+		Content:    s.settings.binary.Append(nil, m.Content),
+		Source:     s.source.append(nil, &s.origin),
+		IsRepeated: isRepeated,
+	})
+}
