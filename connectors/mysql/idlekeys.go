@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -16,24 +15,9 @@ import (
 func (s *settings) keyConditions() []idlekeys.Condition {
 	const based, only = "snapshot.mode.configuration.based.", "schema.history.internal.store.only.captured."
 	when := idlekeys.When
-	skips := func(operation string) bool { return slices.Contains(s.SkippedOperations, operation) }
 	mode, tls := "with snapshot.mode="+s.SnapshotMode, &s.connection
 
-	return []idlekeys.Condition{
-		idlekeys.RetryTimeout(s.Raw, "while the server is away: errors.max.retries limits how often the task connects again"),
-
-		when(s.HeartbeatInterval == 0, "without heartbeat.interval.ms",
-			"heartbeat.action.query", "topic.heartbeat.prefix", "topic.heartbeat.name"),
-		when(s.HeartbeatInterval > 0 && s.HeartbeatTopic != "", "beside topic.heartbeat.name", "topic.heartbeat.prefix"),
-		when(!s.SendsTransactions, "without provide.transaction.metadata=true", "topic.transaction"),
-		when(!slices.Contains(s.NotificationChannels, "sink"), "without sink in notification.enabled.channels",
-			"notification.sink.topic.name"),
-		when(!slices.Contains(s.SignalChannels, "file"), "without file in signal.enabled.channels", "signal.file"),
-		when(!slices.Contains(s.SignalChannels, "kafka"), "on signals that you produce, without kafka in signal.enabled.channels",
-			"signal.kafka.topic"),
-		when(!slices.Contains(s.SignalChannels, "source"), "on signals without source in signal.enabled.channels",
-			"signal.data.collection"),
-
+	return append([]idlekeys.Condition{
 		when(s.SnapshotMode != "configuration_based", "without snapshot.mode=configuration_based",
 			based+"snapshot.data", based+"start.stream", based+"snapshot.on.schema.error", based+"snapshot.on.data.error"),
 		when(!s.ReadsRows, mode+", whose first snapshot reads no rows",
@@ -43,8 +27,6 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 			"reload.after.schema.change", "incremental.snapshot.chunk.size", "read.only", "connect.keep.alive.interval.ms",
 			"gtid.source.filter.dml.events", "inconsistent.schema.handling.mode", "unavailable.value.placeholder",
 			"event.processing.failure.handling.mode", "event.deserialization.failure.handling.mode", "skipped.operations"),
-		when(skips("u"), "with u in skipped.operations", "skip.messages.without.change"),
-		when(skips("u") && skips("d"), "with u and d in skipped.operations", "tombstones.on.delete"),
 		when(s.SignalTable == "", "without signal.data.collection, since nothing else is ever written", "read.only"),
 
 		when(s.GTIDSourceInclude == "" && s.GTIDSourceExclude == "", "without gtid.source.includes or gtid.source.excludes",
@@ -56,12 +38,12 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		when(tls.Truststore == "", "without database.ssl.truststore", "database.ssl.truststore.password"),
 		when(tls.Keystore == "", "without database.ssl.keystore", "database.ssl.keystore.password"),
 		when(tls.IsTLSDisabled(), "with database.ssl.mode="+tls.SSLMode, "database.ssl.keystore", "database.ssl.keystore.password"),
-	}
+	}, s.KeyConditions()...)
 }
 
 // warnOfIdleKeys returns a warning for each key that has no effect because of another one. It needs no server.
 func (s *settings) warnOfIdleKeys() error {
-	warnings := []error{idlekeys.Warnings[Config](s.Raw, s.keyConditions())}
+	warnings := []error{idlekeys.Warnings[Config](s.Raw, s.keyConditions()), s.WarnOfIdleValues()}
 	warn := func(key, format string, args ...any) {
 		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: fmt.Sprintf(format, args...)})
 	}
@@ -74,22 +56,8 @@ func (s *settings) warnOfIdleKeys() error {
 		}
 	}
 
-	if tasks, _ := strconv.Atoi(strings.TrimSpace(s.Raw["tasks.max"])); tasks > 1 {
-		warn("tasks.max", "tasks.max=%d has no effect: one task reads the log, and snapshot.max.threads speeds up snapshots", tasks)
-	}
 	if s.SendsQueries && slices.ContainsFunc(slices.Collect(maps.Keys(s.Raw)), hidesColumns) {
 		warn("include.query", "statements are sent as they are, with the values of masked and excluded columns")
-	}
-
-	for _, channel := range s.SignalChannels {
-		if channel != "source" && channel != "kafka" && channel != "file" {
-			warn("signal.enabled.channels", "the channel %s is not read; use POST /connectors/%s/signals", channel, s.name())
-		}
-	}
-	for _, channel := range s.NotificationChannels {
-		if channel != "sink" && channel != "log" {
-			warn("notification.enabled.channels", "nothing is sent to the channel %s; there are sink and log", channel)
-		}
 	}
 	return errors.Join(warnings...)
 }

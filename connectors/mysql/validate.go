@@ -373,16 +373,10 @@ func (c *checker) checkDatabaseList(captured []schema.TableID) {
 
 // checkDecimals warns, for the first column of decimals, if no reader of the topic could tell them from text.
 func (c *checker) checkDecimals(id schema.TableID, column string) {
-	has := func(key, value string) bool { return strings.EqualFold(strings.TrimSpace(c.Raw[key]), value) }
-	isPrecise := has("decimal.handling.mode", "") || has("decimal.handling.mode", "precise")
-	isBase64 := has("value.converter.schemas.enable", "false") && !has("value.converter.decimal.format", "numeric")
-	if c.hasDecimals || !isPrecise || !isBase64 || !strings.HasSuffix(c.Raw["value.converter"], "JsonConverter") {
-		return
+	if !c.hasDecimals && c.SendsDecimalsAsBase64() {
+		c.hasDecimals = true
+		c.findings = append(c.findings, cdc.DecimalsWarning(toCDC(id), column))
 	}
-
-	c.hasDecimals = true
-	c.warn("decimal.handling.mode", "in JSON without schemas, decimals such as column %s of table %s become base64, "+
-		"and sinks store that as text. Set decimal.handling.mode=string, or value.converter.schemas.enable=true", column, id)
 }
 
 // checkTable checks a captured table, and returns its CREATE TABLE.

@@ -134,6 +134,23 @@ func (c *captures) newCapture(conn *server.Conn, sh shape) (*capture, error) {
 	if result.events, err = c.settings.NewTable(selection, described, c.source); err != nil {
 		return nil, fmt.Errorf("table %s: %w", id, err)
 	}
+	return result, nil
+}
+
+// captureFor is like newCapture, and tells the user what is wrong with the table.
+func (c *captures) captureFor(conn *server.Conn, sh shape) (*capture, error) {
+	result, err := c.newCapture(conn, sh)
+	if err != nil {
+		return nil, err
+	}
+
+	id, sent := result.events.ID, result.names()
+	for _, column := range sh.relation.Columns {
+		if t := c.typeOf(column.Type); !c.settings.values.Supports(t) && !slices.Contains(sent, column.Name) && c.settings.Sends(id, column.Name) {
+			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
+			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
+		}
+	}
 	c.warnOf(result.events)
 	return result, nil
 }
@@ -146,13 +163,8 @@ func idOf(r *pgoutput.Relation) cdc.TableID {
 func (c *captures) sendableNames(r *pgoutput.Relation, key []string) []string {
 	names := make([]string, len(r.Columns))
 	for i, column := range r.Columns {
-		t := c.typeOf(column.Type)
-		switch {
-		case c.settings.values.Supports(t) || slices.Contains(key, column.Name):
+		if c.settings.values.Supports(c.typeOf(column.Type)) || slices.Contains(key, column.Name) {
 			names[i] = column.Name
-		case c.settings.Sends(idOf(r), column.Name):
-			w := cdc.Warning{Subject: idOf(r).String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
-			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
 		}
 	}
 	return names

@@ -122,9 +122,8 @@ func (c *coverage) insertOnly() []*server.Table {
 // silentRoots returns the captured partitioned tables whose changes come under names that are not captured.
 func (c *coverage) silentRoots() []*server.Table {
 	return c.tablesWhere(func(t *server.Table) bool {
-		isLeftOut := func(partition *server.Table) bool { return !c.settings.captures(partition.ID) }
-		hasOnlyOthers := len(t.Partitions) > 0 && !slices.ContainsFunc(t.Partitions, func(p *server.Table) bool { return !isLeftOut(p) })
-		return !c.isViaRoot() && hasOnlyOthers && c.settings.captures(t.ID)
+		isCaptured := func(table *server.Table) bool { return c.settings.captures(table.ID) }
+		return len(t.Partitions) > 0 && !c.isViaRoot() && isCaptured(t) && !slices.ContainsFunc(t.Partitions, isCaptured)
 	})
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -135,11 +136,11 @@ func (t *Target) driverConfig(h host, parameters map[string]string) (*pgconn.Con
 }
 
 // sessionSettings make the text of values the same everywhere, and undo limits that are meant for applications. With
-// row_security off, a query fails where a policy would hide rows.
+// row_security off, a query fails where a policy would hide rows. And no statement waits for a standby that is away.
 const sessionSettings = `SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres; SET TimeZone = UTC; SET bytea_output = hex;
 SET extra_float_digits = 1; SET standard_conforming_strings = on; SET client_min_messages = notice; SET row_security = off;
 SET jit = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
-SET default_transaction_isolation = 'read committed';
+SET default_transaction_isolation = 'read committed'; SET synchronous_commit = local;
 SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.pg_is_in_recovery(), pg_catalog.pg_postmaster_start_time(),
 	pg_catalog.current_setting('search_path')`
 
@@ -184,6 +185,19 @@ func lockTimeoutSQL(timeout time.Duration) string {
 // Address returns the host and the port of the server.
 func (c *Conn) Address() string {
 	return c.host.String()
+}
+
+// IsEncrypted reports whether the connection uses TLS.
+func (c *Conn) IsEncrypted() bool {
+	_, isTLS := c.pg.Conn().(*tls.Conn)
+	return isTLS
+}
+
+// IsPooled reports whether a pooler stands between the connection and the server. It gives the client a process id of its
+// own making.
+func (c *Conn) IsPooled() (bool, error) {
+	pid, err := c.Value("SELECT pg_backend_pid()")
+	return err == nil && pid != strconv.FormatUint(uint64(c.pg.PID()), 10), err
 }
 
 // Abort ends the running statement and all later ones.

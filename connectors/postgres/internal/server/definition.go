@@ -25,7 +25,6 @@ type Column struct {
 	Modifier   int32
 	IsNullable bool
 	IsDomain   bool
-	MayBeLarge bool // its values may be stored out of line (TOAST)
 	Generated  byte // s for stored, v for virtual, and else a space
 	Default    string
 	Comment    string
@@ -36,7 +35,7 @@ const columnsQuery = `
 SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, NOT (a.attnotnull OR t.typnotnull) OR EXISTS (
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum
 	), t.typtype = 'd',
-	a.attstorage IN ('x', 'e'), a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description
+	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description
 FROM pg_attribute a
 JOIN pg_type t ON t.oid = a.atttypid
 LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
@@ -82,7 +81,6 @@ func (c *Conn) readColumns(definitions map[uint32]*Definition, oids string) erro
 			Modifier:   int32(f.number()),
 			IsNullable: f.flag(),
 			IsDomain:   f.flag(),
-			MayBeLarge: f.flag(),
 			Generated:  f.letter(),
 			Default:    f.text(),
 			Comment:    f.text(),
