@@ -24,6 +24,10 @@ type seenTables struct {
 	// These are the highest OIDs of any table: when the task last looked, and when the connector first did.
 	Newest      uint32 `json:"newest"`
 	NewestFirst uint32 `json:"newest_first"`
+
+	// NewestMember is the highest OID with which a streamed table was added to its publication. A table with a higher one
+	// has been out of the publication since, or has got another row filter or column list.
+	NewestMember uint32 `json:"newest_member,omitempty"`
 }
 
 // tableMark is twice the OID of a table, plus one if only its inserts are published.
@@ -138,7 +142,7 @@ func (t *task) noteTables(c *coverage) (err error) {
 
 	var marks []tableMark
 	var added []*server.Table
-	newest := uint32(1)
+	newest, newestMember := uint32(1), uint32(0)
 	for _, table := range c.Tables {
 		newest = max(newest, table.OID)
 		sender := c.senderOf(table, t.offset.Publications)
@@ -148,7 +152,11 @@ func (t *task) noteTables(c *coverage) (err error) {
 
 		mark := markOf(table.OID, sender == c.inserts)
 		marks = append(marks, mark)
-		if before.Newest != 0 && !hasMark(marksBefore, mark) && !wasCreatedPublished(table, sender, before.Newest) {
+		member := sender.AddedAs(table)
+		newestMember = max(newestMember, member)
+
+		wasStreamed := hasMark(marksBefore, mark) && member <= before.NewestMember
+		if before.Newest != 0 && !wasStreamed && !wasCreatedPublished(table, sender, before.Newest) {
 			added = append(added, table)
 		}
 	}
@@ -162,7 +170,7 @@ func (t *task) noteTables(c *coverage) (err error) {
 	}
 
 	t.offset.Tables.setMarks(marks)
-	t.offset.Tables.Newest = newest
+	t.offset.Tables.Newest, t.offset.Tables.NewestMember = newest, newestMember
 	if before.Newest == 0 {
 		t.offset.Tables.NewestFirst = newest
 	}

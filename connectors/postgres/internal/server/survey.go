@@ -71,6 +71,7 @@ type Publication struct {
 
 // Member says which parts of a table a publication has.
 type Member struct {
+	OID       uint32  // of the membership; a table that is removed and added again gets a higher one
 	Columns   []int64 // their numbers; empty: all
 	HasFilter bool
 }
@@ -94,6 +95,19 @@ func (p *Publication) Sends(t *Table) bool {
 		return !p.Covers(t.Parent)
 	}
 	return !t.IsPartitioned
+}
+
+// AddedAs returns the OID of the membership through which the publication has a table, or zero if it needs none.
+func (p *Publication) AddedAs(t *Table) (oid uint32) {
+	for t := range t.Lineage() {
+		if p.schemas[t.ID.Namespace] {
+			return 0
+		}
+		if member, isMember := p.Members[t.OID]; isMember && (oid == 0 || member.OID < oid) {
+			oid = member.OID
+		}
+	}
+	return oid
 }
 
 // Table returns the table with an OID, or nil.
@@ -221,10 +235,11 @@ func (c *Conn) surveyPublications(s *Survey, names []string) error {
 }
 
 func (c *Conn) readMembers(p *Publication) error {
-	query := fmt.Sprintf("SELECT '', prrelid FROM pg_publication_rel WHERE prpubid = %d", p.OID)
+	query := fmt.Sprintf("SELECT '', prrelid, oid FROM pg_publication_rel WHERE prpubid = %d", p.OID)
 	if c.Version >= 15 {
-		query = fmt.Sprintf(`SELECT '', prrelid, prattrs, prqual IS NOT NULL FROM pg_publication_rel WHERE prpubid = %d UNION ALL
-			SELECT nspname, 0, NULL, false FROM pg_publication_namespace JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
+		query = fmt.Sprintf(`SELECT '', prrelid, oid, prattrs, prqual IS NOT NULL FROM pg_publication_rel WHERE prpubid = %d
+			UNION ALL SELECT nspname, 0, 0, NULL, false
+			FROM pg_publication_namespace JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
 	}
 
 	rows, err := c.Query(query)
@@ -235,7 +250,7 @@ func (c *Conn) readMembers(p *Publication) error {
 			continue
 		}
 		table := f.oid()
-		p.Members[table] = Member{Columns: f.numbers(), HasFilter: f.flag()}
+		p.Members[table] = Member{OID: f.oid(), Columns: f.numbers(), HasFilter: f.flag()}
 	}
 	return err
 }
