@@ -136,6 +136,7 @@ func (t *task) showHint(kind cdc.Hint, text string) {
 
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
 func (t *task) noteTables(c *coverage) (err error) {
+	t.warnOfDroppedTables(c)
 	t.coverage = c
 	before := t.offset.Tables
 	marksBefore := before.marks()
@@ -175,6 +176,24 @@ func (t *task) noteTables(c *coverage) (err error) {
 		t.offset.Tables.NewestFirst = newest
 	}
 	return nil
+}
+
+// warnOfDroppedTables names the streamed tables that a new survey lacks. The log has nothing of their end.
+func (t *task) warnOfDroppedTables(c *coverage) {
+	var names []string
+	for _, mark := range t.offset.Tables.marks() {
+		switch oid := uint32(mark / 2); {
+		case c.Table(oid) != nil:
+		case t.coverage != nil && t.coverage.Table(oid) != nil:
+			names = append(names, t.coverage.Table(oid).ID.String())
+		default: // it was dropped before the task started
+			names = append(names, fmt.Sprintf("the one with the OID %d", oid))
+		}
+	}
+
+	if len(names) > 0 {
+		t.status.WarnOfData("the rows of dropped tables get no delete events, and stay in the targets: %.500s", strings.Join(names, ", "))
+	}
 }
 
 // wasCreatedPublished reports whether a table has been in a publication from its first row on, as in one for all tables.
