@@ -17,7 +17,9 @@ func (s *sender) completeRow(table *streamedTable, m *pgoutput.Message) error {
 	isKeyChange, lacksValues := false, false
 	for i := range m.New {
 		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && table.relation.Columns[i].IsInIdentity
-		if hasOld && value.IsUnchanged {
+
+		// An old row that is called full has only the key if it comes from a partition without REPLICA IDENTITY FULL.
+		if hasOld && value.IsUnchanged && m.Old[i].Text != nil {
 			*value = m.Old[i]
 		}
 		lacksValues = lacksValues || value.IsUnchanged

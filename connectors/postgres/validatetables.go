@@ -252,15 +252,22 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 
 func (t *tableChecker) checkIdentity(table *server.Table, c *capture, d *server.Definition, facts server.Facts) {
 	const key = "replica.identity.autoset.values"
-	makeFull := "ALTER TABLE " + server.QuoteTable(table.ID) + " REPLICA IDENTITY FULL"
+	makeFull := fullIdentitySQL(table)
 	if slices.ContainsFunc(t.identities, func(r identityRule) bool { return r.tables(table.ID.String()) }) {
 		return
 	}
 
+	// It is the replica identity of a partition that counts, even if its changes are sent under the name of the root.
+	withoutIdentity := table.FirstLeaf(func(leaf *server.Table) bool { return !leaf.HasIdentity() })
+	notFull := table.FirstLeaf(func(leaf *server.Table) bool { return leaf.Identity != pgoutput.IdentityFull })
+
 	switch {
-	case !table.HasIdentity():
+	case withoutIdentity != nil:
 		t.warn(key, "table %s has no replica identity, so only its inserts can be sent. For updates and deletes, give it a primary key "+
-			"and REPLICA IDENTITY DEFAULT, or run %s", table.ID, makeFull)
+			"and REPLICA IDENTITY DEFAULT, or run %s", withoutIdentity.ID, fullIdentitySQL(withoutIdentity))
+	case table.Identity == pgoutput.IdentityFull && notFull != nil:
+		t.warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
+			table.ID, notFull.ID, fullIdentitySQL(notFull))
 	case !c.events.HasKey():
 		t.warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
 	case table.Identity == pgoutput.IdentityFull:
@@ -273,6 +280,10 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *capture, d *server.
 		t.warn("toast.mode", "table %s has large values, and an update that keeps one has a placeholder for it. Penstock's sinks know "+
 			"that. For other consumers set toast.mode=fetch, or run %s, which makes the server log each old row", table.ID, makeFull)
 	}
+}
+
+func fullIdentitySQL(table *server.Table) string {
+	return "ALTER TABLE " + server.QuoteTable(table.ID) + " REPLICA IDENTITY FULL"
 }
 
 func (t *tableChecker) checkMember(table *server.Table, member server.Member, d *server.Definition) {

@@ -53,6 +53,20 @@ func (t *Table) HasIdentity() bool {
 	return !slices.ContainsFunc(t.Partitions, func(partition *Table) bool { return !partition.HasIdentity() })
 }
 
+// FirstLeaf returns the first of the table's lowest partitions that matches, or nil. A table without partitions is its own.
+func (t *Table) FirstLeaf(matches func(*Table) bool) *Table {
+	if len(t.Partitions) == 0 && matches(t) {
+		return t
+	}
+
+	for _, partition := range t.Partitions {
+		if leaf := partition.FirstLeaf(matches); leaf != nil {
+			return leaf
+		}
+	}
+	return nil
+}
+
 // Publication is a set of tables whose changes a slot can send.
 type Publication struct {
 	OID            uint32
