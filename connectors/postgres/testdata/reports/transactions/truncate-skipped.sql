@@ -1,0 +1,9 @@
+-- A TRUNCATE failed the reader at each start, with "message not supported".
+-- Report: https://github.com/supabase/etl/issues/99
+
+-- @no-replica truncations are skipped by default
+CREATE TABLE t (id int PRIMARY KEY);
+-- @start
+TRUNCATE t;
+INSERT INTO t VALUES (1);
+-- @expect c t id=1
