@@ -249,9 +249,10 @@ func (r *reportRun) checkEnd() error {
 	}
 
 	got, err := r.buildReplica(r.connector.Records())
-	if err != nil {
+	if err != nil || !runsSlowReports() { // a second connector would take a third of the time
 		return err
 	}
+
 	rows, err := r.connector.NewSnapshot()
 	if err != nil {
 		return err

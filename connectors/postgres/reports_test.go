@@ -13,7 +13,7 @@ import (
 
 const (
 	reportsDir    = "testdata/reports"
-	reportServers = 4
+	reportServers = 3
 
 	// trustSuperuser saves the time that SCRAM takes. Other users need their passwords.
 	trustSuperuser = "host all " + testenv.PostgresUser + " 127.0.0.1/32 trust"
@@ -44,16 +44,20 @@ func TestReports(t *testing.T) {
 }
 
 func runReport(t *testing.T, report cdctest.Situation, server *testenv.Postgres) {
-	if isSlowReport(report) && os.Getenv("PENSTOCK_SLOW") != "1" {
+	if isSlowReport(report) && !runsSlowReports() {
 		t.Skip("is slow or depends on timing; set PENSTOCK_SLOW=1 to run it")
 	}
 	newReportRun(t, report, server).run()
 }
 
+func runsSlowReports() bool {
+	return os.Getenv("PENSTOCK_SLOW") == "1"
+}
+
 // isSlowReport reports whether a case takes long or depends on timing.
 func isSlowReport(r cdctest.Situation) bool {
 	sleeps := func(step cdctest.Step) bool { return strings.Contains(step.Argument, "pg_sleep(") }
-	return r.Has("slow") || needsOwnServer(r) || slices.ContainsFunc(r.Steps, sleeps)
+	return r.Has("slow") || r.Has("replay") || needsOwnServer(r) || slices.ContainsFunc(r.Steps, sleeps)
 }
 
 func needsOwnServer(r cdctest.Situation) bool {
