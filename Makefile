@@ -115,6 +115,8 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut|WaitingFetches|TestShareGroupSurvivesKills' ./broker
 	$(GO) test -timeout 15m -count 1 -v -run 'TestChangesKilled|TestBursts|TestManySchemas|TestMetricsAreDocumented' ./internal/e2e
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
+	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestReplicaSurvivesKills ./connectors/postgres
+	PENSTOCK_SLOW=1 PENSTOCK_STALL=10m $(GO) test -timeout 20m -count 1 -run TestPausedConnectorKeeps ./connectors/postgres
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
 	PENSTOCK_KILLS=200 $(GO) test -timeout 30m -count 1 -v -run 'TestExactlyOnceSurvivesKills|TestBatchesEndLike' ./connectors/jdbc/sink

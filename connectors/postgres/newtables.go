@@ -94,7 +94,8 @@ func (t *task) syncTables() error {
 	durable := t.acks.durableTables()
 	durableMarks := durable.marks()
 	mayAdd := func(table *server.Table) bool {
-		return durable.Newest != 0 && !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity()))
+		isReplacing := !slices.Contains(t.offset.Publications, t.settings.Publication) // the old one still has the table
+		return durable.Newest != 0 && (isReplacing || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
 	}
 
 	changed, err := t.publish(c, mayAdd)
@@ -151,7 +152,7 @@ func (t *task) noteTables(c *coverage) (err error) {
 			continue
 		}
 
-		mark := markOf(table.OID, sender == c.inserts)
+		mark := markOf(table.OID, !sender.HasUpdates && !sender.HasDeletes)
 		marks = append(marks, mark)
 		member := sender.AddedAs(table)
 		newestMember = max(newestMember, member)

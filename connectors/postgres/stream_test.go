@@ -1,8 +1,13 @@
 package postgres_test
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -77,4 +82,152 @@ func awaitEvents(t *testing.T, c *pgtest.Connector, count int) {
 	if err := c.Await(func() bool { return len(c.Events()) >= count }); err != nil {
 		t.Fatalf("waiting for %d events: %v; there are %q", count, err, c.Events())
 	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantError fails the test unless there is an error that has each of the words.
+func wantError(t *testing.T, err error, words string) {
+	t.Helper()
+	if err == nil || !cdctest.ContainsWords(err.Error(), words) {
+		t.Fatalf("got %v, want an error with the words %q", err, words)
+	}
+}
+
+// awaitActivity waits until the task's status has each of the words.
+func awaitActivity(t *testing.T, c *pgtest.Connector, words string) {
+	t.Helper()
+	if err := c.Await(func() bool { return cdctest.ContainsWords(c.Activity(), words) }); err != nil {
+		t.Fatalf("waiting for a status with %q: %v; it is %q", words, err, c.Activity())
+	}
+}
+
+// connectorOnOwnServer is like connectorFor, for a test that disturbs the whole server.
+func connectorOnOwnServer(t *testing.T, options testenv.PostgresOptions, config settings, statements ...string) *pgtest.Connector {
+	t.Helper()
+	t.Parallel()
+
+	db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, options))
+	db.Exec(statements...)
+	return pgtest.NewConnector(t, postgres.Source, db, config)
+}
+
+// moveTo points a stopped connector at another server.
+func moveTo(c *pgtest.Connector, server *testenv.Postgres) {
+	c.Database.Server, c.Config["database.port"] = server, strconv.Itoa(server.Port)
+}
+
+func TestRestartAtEachOffsetRepeatsAndLosesNothing(t *testing.T) {
+	c := runningConnector(t, settings{"lsn.flush.mode": "manual", "provide.transaction.metadata": "true"},
+		"CREATE TABLE t (id int PRIMARY KEY, pad text)", "ALTER TABLE t ALTER pad SET STORAGE PLAIN")
+	first := len(c.Positions())
+
+	// Each statement fills several buffers, and COPY gives many rows the same position.
+	c.Database.Exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 600) i",
+		`COPY t FROM PROGRAM 'seq -f "%g,y" 1001 5000' (FORMAT csv)`,
+		"UPDATE t SET id = -id WHERE id < 400; SELECT pg_logical_emit_message(true, 'p', 'm')")
+	c.MustCatchUp()
+	want, positions := describeRecords(c), slices.Clone(c.Positions())
+
+	partial := 0
+	for n := len(positions); n > first; n-- {
+		if !strings.Contains(string(positions[n-1].Offset), "partial") {
+			continue
+		}
+		partial++
+		c.Crash(n)
+		c.Start()
+		c.MustCatchUp()
+		if got := describeRecords(c); !slices.Equal(got, want) {
+			t.Fatalf("after a restart at %s: got %d records, want %d, or other ones", positions[n-1].Offset, len(got), len(want))
+		}
+	}
+	if partial < 3 {
+		t.Errorf("only %d offsets were within a transaction", partial)
+	}
+}
+
+// describeRecords returns what does not depend on the time of each record.
+func describeRecords(c *pgtest.Connector) (lines []string) {
+	for _, r := range c.Records() {
+		lines = append(lines, fmt.Sprint(r.Topic, r.Op(), cdctest.FormatRow(r.Key), cdctest.Field(r.Value, "source", "sequence"),
+			cdctest.FormatRow(cdctest.Field(r.Value, "transaction")), cdctest.Field(r.Value, "event_count")))
+	}
+	return lines
+}
+
+func TestToastModes(t *testing.T) {
+	large := strings.Repeat("x", 3000)
+	for mode, want := range map[string]string{"placeholder": "'__debezium_unavailable_value'", "omit": "null", "fetch": "'" + large + "'"} {
+		t.Run(mode, func(t *testing.T) {
+			c := runningConnector(t, settings{"toast.mode": mode, "snapshot.mode": "no_data"},
+				"CREATE TABLE t (id int PRIMARY KEY, body text)", "ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+				"INSERT INTO t VALUES (1, '"+large+"')")
+
+			c.Database.Exec("UPDATE t SET id = id")
+			c.MustCatchUp()
+
+			update := c.Records()[0]
+			if got := cdctest.FormatRow(update.After()); got != "id=1 body="+want {
+				t.Errorf("got %.100s, want the body %.100s", got, want)
+			}
+			if hasHeader := len(update.Headers) > 0; hasHeader != (mode != "fetch") {
+				t.Errorf("got the headers %v", update.Headers)
+			}
+		})
+	}
+}
+
+func TestTableRenamedIntoTheFilterIsRead(t *testing.T) {
+	c := runningConnector(t, settings{"table.include.list": "public.t", "publication.autocreate.mode": "all_tables"})
+
+	c.Database.Exec("CREATE TABLE staging (id int PRIMARY KEY)", "INSERT INTO staging VALUES (1)", "ALTER TABLE staging RENAME TO t",
+		"INSERT INTO t VALUES (2)")
+
+	c.MustCatchUp()
+	must(t, c.Await(func() bool { return slices.Contains(c.Events(), "r t id=1") }))
+	c.WantTables("public.t")
+}
+
+func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
+	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables"})
+
+	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	c.MustCatchUp()
+	c.Restart()
+
+	c.WantEvents("c t id=1")
+}
+
+func TestTableIsPublishedOnlyAfterTheOffsetKnowsThatItWasNot(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	c.WithholdAcks(true)
+	acknowledged := len(c.Positions())
+
+	c.Database.Exec("ALTER PUBLICATION dbz_publication DROP TABLE t", "INSERT INTO t VALUES (1)")
+	must(t, c.Await(func() bool { return !strings.Contains(string(c.Offset()), "streamed") }))
+	c.Crash(acknowledged)
+	c.WithholdAcks(false)
+	c.Start()
+
+	awaitEvents(t, c, 1)
+	c.WantEvents("r t id=1")
+}
+
+func TestAnotherPublicationIsUsedFromAViewOn(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	c.Stop()
+	c.Database.Exec("INSERT INTO t VALUES (1)")
+
+	c.Config["publication.name"] = "other"
+	c.Start()
+	must(t, c.Await(func() bool { return strings.Contains(string(c.Offset()), "other") }))
+	c.Database.Exec("DROP PUBLICATION dbz_publication", "INSERT INTO t VALUES (2)")
+
+	c.WantTables("public.t")
 }

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -129,6 +130,47 @@ func (s *Postgres) StartStandby(t testing.TB, settings ...string) *Postgres {
 
 	t.Cleanup(standby.remove)
 	return standby
+}
+
+// Copy returns a stopped server with a copy of the files of s, which must be stopped too. It is what a backup of the disk
+// would bring back.
+func (s *Postgres) Copy(t testing.TB) *Postgres {
+	t.Helper()
+	copied := newPostgres(s.programs)
+	if err := runAsPostgres(copied.Dir, "cp", "-a", filepath.Join(s.Dir, "data"), "data"); err != nil {
+		t.Fatal(err)
+	}
+
+	copied.process = s.process // which has ended
+	t.Cleanup(copied.remove)
+	return copied
+}
+
+// Upgrade stops s, and returns the running server of a later version that pg_upgrade makes of it.
+func (s *Postgres) Upgrade(t testing.TB, version int) *Postgres {
+	t.Helper()
+	later := StartPostgresWith(t, PostgresOptions{Version: version})
+	later.Stop()
+	s.Stop()
+	if err := errors.Join(s.SetHBA("local all all trust"), later.SetHBA("local all all trust")); err != nil {
+		t.Fatal(err)
+	}
+
+	// Since version 18, a new cluster has checksums by default, and pg_upgrade needs both to be alike.
+	err := runAsPostgres(later.Dir, later.Program("pg_checksums"), "--disable", "--no-sync", "data")
+	if err == nil {
+		err = runAsPostgres(later.Dir, later.Program("pg_upgrade"), "--no-sync",
+			"--username="+PostgresUser, "--old-port="+strconv.Itoa(s.Port), "--new-port="+strconv.Itoa(later.Port),
+			"--old-bindir="+s.programs.dir, "--new-bindir="+later.programs.dir,
+			"--old-datadir="+filepath.Join(s.Dir, "data"), "--new-datadir=data")
+	}
+	if err == nil {
+		err = later.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return later
 }
 
 // Promote makes a standby a primary, and waits until it accepts writes.

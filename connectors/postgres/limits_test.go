@@ -1,0 +1,207 @@
+package postgres_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+func skipUnlessSlow(t *testing.T) {
+	t.Helper()
+	if os.Getenv("PENSTOCK_SLOW") != "1" {
+		t.Skip("set PENSTOCK_SLOW=1 to run it")
+	}
+}
+
+func ownDatabase(t *testing.T, serverSettings ...string) *pgtest.Database {
+	return pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{Settings: serverSettings}))
+}
+
+// awaitRecords waits until a topic has so many records.
+func awaitRecords(t *testing.T, penstock *testenv.Penstock, topic string, count int64) {
+	t.Helper()
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(penstock.Broker), kgo.MetadataMinAge(50*time.Millisecond))
+	must(t, err)
+	defer admin.Close()
+
+	testenv.Eventually(t, 10*time.Minute, fmt.Sprintf("%s has %d records", topic, count), func() bool {
+		ends, _ := admin.ListEndOffsets(t.Context(), topic)
+		var sum int64
+		ends.Each(func(end kadm.ListedOffset) { sum += max(end.Offset, 0) })
+		return sum >= count
+	})
+}
+
+// pluginMegabytes returns a field of /proc/PID/status for the process of the connector's task.
+func pluginMegabytes(t *testing.T, penstock *testenv.Penstock, field string) (most float64) {
+	t.Helper()
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", penstock.PID()))
+	for _, list := range lists {
+		children, _ := os.ReadFile(list)
+		for pid := range strings.FieldsSeq(string(children)) {
+			status, _ := os.ReadFile("/proc/" + pid + "/status")
+			if _, rest, ok := strings.Cut(string(status), field+":"); ok {
+				kilobytes, _ := strconv.ParseFloat(strings.Fields(rest)[0], 64)
+				most = max(most, kilobytes/1024)
+			}
+		}
+	}
+
+	if most == 0 {
+		t.Fatal("the plugin has no process")
+	}
+	return most
+}
+
+func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t, "log_statement=all", "log_line_prefix=%m %a ")
+	db.Exec(keyedTable)
+	penstock := startPenstockFor(t, db, "", nil)
+	other := pgtest.NewDatabase(t, db.Server)
+
+	other.Exec("CREATE TABLE busy AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)")
+	end := db.FlushLog()
+
+	testenv.Eventually(t, 10*time.Second, "the slot is confirmed with the default intervals", func() bool { return isConfirmed(db, end) })
+	testenv.Eventually(t, time.Minute, "the slot keeps at most one segment", func() bool {
+		return db.Value("SELECT pg_current_wal_lsn() - restart_lsn < 16 << 20 FROM pg_replication_slots") == "t"
+	})
+
+	countSurveys := func() int {
+		log, err := os.ReadFile(filepath.Join(db.Server.Dir, "log"))
+		must(t, err)
+		return strings.Count(string(log), "penstock-shop LOG:  statement")
+	}
+	before := countSurveys()
+	time.Sleep(30 * time.Second)
+	queries, megabytes := countSurveys()-before, pluginMegabytes(t, penstock, "RssAnon")
+	t.Logf("%d queries in 30 s, %.1f MB", queries, megabytes)
+	if queries > 4*5 || megabytes > 15 { // each check has five
+		t.Errorf("the idle connector has made %d queries in 30 s, and has %.1f MB", queries, megabytes)
+	}
+}
+
+func TestTransactionOfAGigabyteNeedsLittleMemory(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t, "max_wal_size=4GB")
+	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
+	penstock := startPenstockFor(t, db, "", nil)
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication")
+
+	writer := db.Session()
+	writer.Exec("BEGIN")
+	for part := range 10 {
+		writer.Exec(fmt.Sprintf("INSERT INTO t SELECT %d * 107400 + i, repeat('x', 1000) FROM generate_series(1, 107400) i", part))
+	}
+	writer.Exec("COMMIT")
+
+	awaitRecords(t, penstock, "test.public.t", 1_074_000)
+	megabytes := pluginMegabytes(t, penstock, "VmHWM")
+	t.Logf("the plugin had at most %.0f MB", megabytes)
+	if megabytes > 200 {
+		t.Errorf("the plugin had %.0f MB", megabytes)
+	}
+}
+
+// PENSTOCK_STALL sets the length of the pause, such as 10m.
+func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
+	skipUnlessSlow(t)
+	stall, err := time.ParseDuration(os.Getenv("PENSTOCK_STALL"))
+	if err != nil {
+		stall = 25 * time.Second
+	}
+	db := ownDatabase(t, "wal_sender_timeout=10s", "max_slot_wal_keep_size=200MB")
+	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
+	penstock := startPenstockFor(t, db, "", settings{"slot.check.interval.ms": "1000"})
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	sender := db.Value("SELECT active_pid FROM pg_replication_slots")
+
+	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/pause"))
+	awaitStatus(t, penstock, "PAUSED")
+	db.Exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 120000) i")
+	awaitStatus(t, penstock, "slot test keeps")
+	time.Sleep(stall)
+	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/resume"))
+
+	awaitRecords(t, penstock, "test.public.t", 120_000)
+	if got := db.Value("SELECT active_pid FROM pg_replication_slots"); got != sender {
+		t.Errorf("the stream of process %s was replaced by %q", sender, got)
+	}
+}
+
+func TestPausedConnectorLetsTheServerShutDown(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t)
+	db.Exec(keyedTable)
+	penstock := startPenstockFor(t, db, "", settings{"slot.check.interval.ms": "1000"})
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/pause"))
+	awaitStatus(t, penstock, "PAUSED")
+	db.Exec("INSERT INTO t VALUES (1)")
+
+	started := time.Now()
+	db.Server.Stop()
+
+	if took := time.Since(started); took > 30*time.Second {
+		t.Errorf("the server took %s to stop", took)
+	}
+}
+
+func awaitStatus(t *testing.T, penstock *testenv.Penstock, text string) {
+	t.Helper()
+	testenv.Eventually(t, time.Minute, "the task's status has "+text, func() bool {
+		status, err := penstock.Client().Status(t.Context(), "shop")
+		return err == nil && strings.Contains(fmt.Sprint(status.Tasks), text)
+	})
+}
+
+func TestRowThatIsTooLargeIsNamed(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t)
+	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
+	penstock := startPenstockFor(t, db, "", nil)
+
+	db.Exec("INSERT INTO t VALUES (4711, repeat('x', 200 << 20))")
+
+	awaitStatus(t, penstock, "FAILED")
+	status, err := penstock.Client().Status(t.Context(), "shop")
+	must(t, err)
+	wantError(t, fmt.Errorf("%v", status.Tasks), "test.public.t bytes")
+	t.Log(status.Tasks)
+}
+
+func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
+	skipUnlessSlow(t)
+	var columns []string
+	for i := range 1599 {
+		columns = append(columns, fmt.Sprintf("c%d smallint DEFAULT %[1]d", i))
+	}
+	c := connectorFor(t, settings{"slot.check.interval.ms": "2000"},
+		"CREATE TABLE wide (id int PRIMARY KEY, "+strings.Join(columns, ", ")+"); INSERT INTO wide VALUES (1)",
+		"CREATE TABLE large (id int PRIMARY KEY, body text); INSERT INTO large VALUES (1, repeat('x', 64 << 20))",
+		`DO $$ BEGIN FOR i IN 1..2000 LOOP
+			EXECUTE format('CREATE TABLE t%s (id int PRIMARY KEY); INSERT INTO t%1$s VALUES (1)', i); COMMIT; END LOOP; END $$`)
+	c.Timeout = 5 * time.Minute
+
+	c.Start()
+	c.MustCatchUp()
+	c.Database.Exec("INSERT INTO wide VALUES (2)", "INSERT INTO large SELECT 2, body FROM large",
+		"DO $$ BEGIN FOR i IN 1..2000 LOOP EXECUTE format('INSERT INTO t%s VALUES (2)', i); COMMIT; END LOOP; END $$")
+
+	c.WantTables("public.wide", "public.large", "public.t1", "public.t2000")
+	if got := len(c.Records()); got != 2*2002 {
+		t.Errorf("got %d records, want %d", got, 2*2002)
+	}
+}

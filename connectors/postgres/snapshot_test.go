@@ -1,0 +1,255 @@
+package postgres_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/testenv"
+)
+
+// startWriter changes random rows of the table t, which has the columns id and n, until the result is called.
+func startWriter(t *testing.T, db *pgtest.Database, rows int) (stop func()) {
+	session, done := db.Session(), make(chan struct{})
+	var running sync.WaitGroup
+
+	running.Go(func() {
+		for i := 0; ; i++ {
+			id := i * 7919 % rows
+			statement := []string{
+				"UPDATE t SET n = n + 1 WHERE id = %d",
+				"DELETE FROM t WHERE id = %d",
+				"INSERT INTO t VALUES (%d / 2, 0) ON CONFLICT DO NOTHING",
+				"UPDATE t SET id = -id WHERE id = %d AND NOT EXISTS (SELECT FROM t u WHERE u.id = -t.id)",
+			}[i%4]
+			if err := session.Try(fmt.Sprintf(statement, id) + "; SELECT pg_sleep(0.001)"); err != nil {
+				t.Error(err)
+				return
+			}
+
+			select {
+			case <-done:
+				return
+			default:
+			}
+		}
+	})
+	return func() { close(done); running.Wait() }
+}
+
+const numberedRows = "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 2000) i"
+
+func TestSnapshotUnderLoadFitsTheStream(t *testing.T) {
+	for name, config := range map[string]settings{
+		"one reader":   {},
+		"four readers": {"snapshot.max.threads": "4", "snapshot.locking.mode": "shared"},
+		"concurrent":   {"snapshot.concurrent": "true", "incremental.snapshot.chunk.size": "100"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			config["snapshot.chunk.size"] = "50"
+			c := connectorFor(t, config, numberedRows)
+			stop := startWriter(t, c.Database, 2000)
+
+			c.Start()
+			c.MustCatchUp()
+			stop()
+
+			if name == "concurrent" { // changes come before the rows that they belong to
+				wantSameRows(t, c, "public.t")
+			} else {
+				c.WantTables("public.t")
+			}
+		})
+	}
+}
+
+func TestSnapshotGoesOnAfterACrashAtEachChunk(t *testing.T) {
+	for name, key := range map[string]string{"by key": "PRIMARY KEY", "by pages": ""} {
+		t.Run(name, func(t *testing.T) {
+			c := connectorFor(t, settings{"snapshot.chunk.size": "500", "snapshot.max.threads": "2", "lsn.flush.mode": "manual"},
+				"CREATE TABLE t (id int "+key+"); INSERT INTO t SELECT generate_series(1, 2000); ANALYZE t")
+			c.Start()
+			c.MustCatchUp()
+
+			resumed := 0
+			for n := len(c.Positions()); n > 0; n-- {
+				position := c.Positions()[n-1]
+				if !strings.Contains(string(position.Offset), "after") {
+					continue
+				}
+				resumed++
+				c.Crash(n)
+				c.Start()
+				c.MustCatchUp()
+
+				if got := len(c.Records()); got != 2000 {
+					t.Fatalf("after a crash at row %d there are %d rows, want 2000", position.RecordsBefore, got)
+				}
+			}
+			if resumed < 3 {
+				t.Errorf("the snapshot has only %d offsets", resumed)
+			}
+		})
+	}
+}
+
+func TestRowsOfUnreadTableWithoutKeyComeOnce(t *testing.T) {
+	c := connectorFor(t, settings{"lsn.flush.mode": "manual"}, "CREATE TABLE log AS SELECT 1 AS n")
+	c.Start()
+	c.MustCatchUp()
+	c.Crash(1)
+
+	c.Database.Exec("INSERT INTO log VALUES (2)")
+	c.Start()
+
+	c.WantEvents("r log n=1", "r log n=2")
+}
+
+func TestSnapshotOnlyNeedsNoSlot(t *testing.T) {
+	c := connectorFor(t, settings{"snapshot.mode": "initial_only"}, "CREATE TABLE t AS SELECT 1 AS n")
+
+	c.Start()
+	awaitEvents(t, c, 1)
+
+	left := c.Database.Value("SELECT (SELECT count(*) FROM pg_publication) + count(*) FROM pg_replication_slots WHERE database = current_database()")
+	if left != "0" {
+		t.Errorf("there are %s slots and publications", left)
+	}
+}
+
+func TestModeAlwaysAlsoSendsWhatWasDeletedMeanwhile(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "always"}, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2)")
+	c.Stop()
+	c.Database.Exec("DELETE FROM t WHERE id = 1")
+
+	c.Start()
+
+	awaitEvents(t, c, 4)
+	c.WantEvents("r t id=1", "r t id=2", "d t id=1", "r t id=2")
+}
+
+func TestStreamGoesOnWhileASnapshotWaitsForAnOpenTransaction(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, "CREATE TABLE t (id int PRIMARY KEY)")
+	c.Start()
+	c.MustCatchUp()
+	open := c.Database.Session()
+	open.Exec("BEGIN", "SELECT pg_current_xact_id()")
+
+	c.Signal("execute-snapshot", `{"type": "blocking", "data-collections": ["public.t"]}`)
+	awaitActivity(t, c, "waits open transactions process "+open.Value("SELECT pg_backend_pid()"))
+	c.Database.Exec("INSERT INTO t VALUES (1)")
+	awaitEvents(t, c, 1)
+	open.Exec("COMMIT")
+
+	awaitEvents(t, c, 2)
+	c.WantEvents("c t id=1", "r t id=1")
+}
+
+// While a synchronous standby is away, a commit is in the stream, but queries still see the old row.
+func TestChunkIsNeverOlderThanAStreamedChange(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		t.Run("restarts="+strconv.FormatBool(restarts), func(t *testing.T) {
+			options := testenv.PostgresOptions{Settings: []string{"synchronous_standby_names=away", "synchronous_commit=local"}}
+			c := connectorOnOwnServer(t, options, settings{"snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "1"},
+				"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0)")
+			c.Start()
+			c.MustCatchUp()
+
+			writer := c.Database.Session()
+			pid, ended := writer.Value("SELECT pg_backend_pid()"), make(chan error)
+			go func() { ended <- writer.Try("SET synchronous_commit = on; UPDATE t SET n = 1 WHERE id = 2") }()
+			awaitEvents(t, c, 1)
+			if restarts {
+				c.MustCatchUp()
+				c.Restart()
+			}
+			if got := c.Database.Value("SELECT n FROM t WHERE id = 2"); got != "0" {
+				t.Fatalf("queries see n=%s already", got)
+			}
+
+			c.Signal("execute-snapshot", `{"data-collections": ["public.t"]}`)
+			awaitActivity(t, c, "incremental snapshot: waits transaction")
+			c.Database.Exec("SELECT pg_cancel_backend(" + pid + ")") // the commit stays
+			must(t, <-ended)
+
+			awaitEvents(t, c, 3)
+			c.WantEvents("u t id=2 n=1", "r t id=1 n=0", "r t id=2 n=1")
+		})
+	}
+}
+
+func TestNewTableIsReadAfterItsEarlierWriters(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, settings{"table.include.list": "public.none"}, "CREATE TABLE t (id int PRIMARY KEY)")
+	c.Start()
+	c.MustCatchUp()
+	c.Stop()
+	writer := c.Database.Session()
+	writer.Exec("BEGIN", "INSERT INTO t VALUES (1)") // before the table is published, so the stream never has it
+
+	c.Config["table.include.list"] = "public.t"
+	c.Start()
+	awaitActivity(t, c, "waits end of transaction public.t")
+	writer.Exec("COMMIT")
+
+	awaitEvents(t, c, 1)
+	c.WantEvents("r t id=1")
+}
+
+func TestIncrementalSnapshotOnAStandby(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, settings{"snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "100"},
+		numberedRows, "CREATE PUBLICATION dbz_publication FOR TABLE t")
+	standby := c.Database.Server.StartStandby(t, "hot_standby_feedback=on")
+	c.Config["database.port"] = strconv.Itoa(standby.Port)
+
+	c.Start()
+	testenv.Eventually(t, c.Timeout, "the slot exists", func() bool {
+		c.Database.Exec("SELECT pg_log_standby_snapshot()")
+		return c.Offset() != ""
+	})
+	stop := startWriter(t, c.Database, 2000)
+	c.Signal("execute-snapshot", `{"data-collections": ["public.t"]}`)
+	awaitActivity(t, c, "incremental snapshot: finished")
+	stop()
+
+	wantSameRows(t, c, "public.t")
+}
+
+func TestIncrementalSnapshotCanBePausedAndResumed(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "500"}, numberedRows)
+	lock := c.Database.Session()
+	lock.Exec("BEGIN", "LOCK t")
+
+	c.Signal("execute-snapshot", `{"data-collections": ["public.t"]}`)
+	c.Signal("pause-snapshot", `{}`)
+	awaitActivity(t, c, "incremental snapshot: paused")
+	lock.Exec("ROLLBACK")
+	c.Restart()
+	c.Signal("resume-snapshot", `{}`)
+
+	awaitEvents(t, c, 2000)
+	c.WantTables("public.t")
+}
+
+func TestIncrementalSnapshotHasTheRowsWithoutASurrogateKey(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "1"},
+		"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 5), (2, NULL), (3, 5), (4, 1)")
+
+	c.Signal("execute-snapshot", `{"data-collections": ["public.t"], "surrogate-key": "n"}`)
+
+	awaitEvents(t, c, 4)
+	c.WantTables("public.t")
+}
+
+// wantSameRows is like WantTables, for events in which a change may come before its row.
+func wantSameRows(t *testing.T, c *pgtest.Connector, table string) {
+	t.Helper()
+	c.MustCatchUp()
+
+	replica := &cdctest.Replica{HasPartialImages: true, AllowRepeats: true}
+	must(t, replica.Apply(c.Records()...))
+	must(t, c.Database.Compare(replica, table))
+}
