@@ -113,8 +113,9 @@ func startLoad(t *testing.T, db *pgtest.Database, tables []string) (stop func())
 	address := fmt.Sprintf("postgres://%s:%s@%s/%s", testenv.PostgresUser, testenv.PostgresPassword, db.Server.Addr(), db.Name)
 
 	var writers sync.WaitGroup
+	seed := testenv.Seed(t)
 	for writer := range uint64(8) {
-		random := rand.New(rand.NewPCG(testenv.Seed(t), writer))
+		random := rand.New(rand.NewPCG(seed, writer))
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				conn, err := pgconn.Connect(ctx, address)
