@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// DebeziumJars returns the folder with Debezium's connector for a flavor, which is mysql or mariadb, and all libraries
+// DebeziumJars returns the folder with Debezium's connector for a flavor, such as mysql or postgres, and all libraries
 // that it needs. The folder works as a class path and as a plugin of Kafka Connect. If make deps has not fetched the
 // jars yet, the first call does.
 func DebeziumJars(flavor string) (dir string, err error) {

@@ -1,7 +1,7 @@
 // Package oracle contains the tests that run the real Debezium beside the connector.
 //
 // TestAgainstDebezium lets both read generated scripts (script_test.go, columns_test.go), and compares their records
-// (compare_test.go). It accepts only the differences that a rule in rules_test.go describes. Each rule has an entry in
+// with debeziumtest. It accepts only the differences that a rule in rules_test.go describes. Each rule has an entry in
 // the connector's DIFFERENCES.md. takeover_test.go starts the connector from Debezium's offsets and history.
 //
 // make test runs 20 scripts. make oracle sets PENSTOCK_SLOW=1, which runs 300 and the take-over from every offset.

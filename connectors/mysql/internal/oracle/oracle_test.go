@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -29,7 +30,7 @@ func TestAgainstDebezium(t *testing.T) {
 	for f, flavor := range mysqltest.Flavors {
 		t.Run(string(flavor), func(t *testing.T) {
 			t.Parallel()
-			debezium, server := startDebezium(t, flavor), startServer(t, flavor)
+			debezium, server := debeziumtest.Start(t, string(flavor)), startServer(t, flavor)
 
 			records := 0
 			for i := range scriptsPerFlavor {
@@ -46,18 +47,18 @@ func TestAgainstDebezium(t *testing.T) {
 }
 
 // compareScript lets both connectors read a script, and returns how many records it has compared.
-func compareScript(s *script, debezium *debezium, ours *mysqltest.Connector) int {
+func compareScript(s *script, debezium *debeziumtest.Process, ours *mysqltest.Connector) int {
 	s.fill()
-	theirs := debezium.startTask(s.t, ours.Config)
-	theirs.readUntil(record.endsSnapshot)
+	theirs := startTask(s.t, debezium, ours.Config)
+	theirs.ReadUntil(record.EndsSnapshot)
 	ours.Start()
 	awaitEndRow(s.t, ours, 1)
 
 	s.change(25)
-	theirs.readUntil(record.endsScript)
-	records := awaitEndRow(s.t, ours, 2)
+	theirs.ReadUntil(endsScript)
+	records := debeziumtest.Describe(s.t, awaitEndRow(s.t, ours, 2))
 
-	return compare(s.t, ours.Config, withoutExtraRecords(theirs.records, 0), describeRecords(s.t, records))
+	return debeziumtest.Compare(s.t, rules, ours.Config, withoutExtraRecords(theirs.Records, 0), records)
 }
 
 // startServer starts a server that logs the statements for include.query.

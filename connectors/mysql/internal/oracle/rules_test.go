@@ -1,9 +1,7 @@
 package oracle
 
 import (
-	"cmp"
 	"encoding/json"
-	"fmt"
 	"math"
 	"reflect"
 	"regexp"
@@ -11,18 +9,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 )
 
-// rule allows one kind of difference.
-type rule struct {
-	name    string // of its entry in DIFFERENCES.md
-	path    *regexp.Regexp
-	applies func(difference) bool
-}
-
-func allow(name, path string, applies func(difference) bool) rule {
-	return rule{name, regexp.MustCompile("^(" + path + ")$"), applies}
-}
+// These are short names for the list of rules.
+var (
+	allow          = debeziumtest.Allow
+	pairs          = debeziumtest.Pairs
+	haveSameLength = debeziumtest.HaveSameLength
+)
 
 // These patterns match kinds of columns.
 const (
@@ -30,93 +26,93 @@ const (
 	integers = "(id|u?(tiny|small|big)?int|u?medium|bool|computed|(zero)?year)"
 )
 
-var rules = []rule{
+var rules = []debeziumtest.Rule{
 	allow("Clocks", "value/ts_.s", func(d difference) bool {
-		return d.ourRecord.at("value/status") == nil && haveSameLength(d)
+		return d.OurRecord.At("value/status") == nil && haveSameLength(d)
 	}),
-	allow("Clocks", "value/source/ts_.s", func(d difference) bool { return d.isInSnapshot() && haveSameLength(d) }),
+	allow("Clocks", "value/source/ts_.s", func(d difference) bool { return isInSnapshot(d) && haveSameLength(d) }),
 	allow("Clocks", "headers/__debezium.context.runId/value", haveSameLength),
 	allow("Commit times", "value/(source/)?ts_.s", func(d difference) bool {
-		return d.ourRecord.isStatement() && d.isEarlierBy(time.Millisecond)
+		return isStatement(d.OurRecord) && isEarlierBy(d, time.Millisecond)
 	}),
 	allow("Commit times", "value/(source/)?ts_.s", func(d difference) bool {
-		hasGTID := d.ourRecord.at("value/source/gtid") != nil || strings.Contains(d.ourRecord.text("value/id"), "-")
-		return !hasGTID && d.isEarlierBy(time.Minute)
+		hasGTID := d.OurRecord.At("value/source/gtid") != nil || strings.Contains(d.OurRecord.Text("value/id"), "-")
+		return !hasGTID && isEarlierBy(d, time.Minute)
 	}),
 	allow("Commit times", "value/ts_ms", func(d difference) bool {
-		return d.isMariaDB() && d.ourRecord.at("value/status") != nil && d.isEarlierBy(time.Minute)
+		return isMariaDB(d) && d.OurRecord.At("value/status") != nil && isEarlierBy(d, time.Minute)
 	}),
 	allow("Version", "value/source/version", pairs("3.5.0.Final/3.6.1.Final")),
 
 	allow("BOOL", "row/bool|field/bool/(type|default)", pairs("boolean/int16", "false/0", "true/1", "true/2")),
 	allow("REAL", "field/real/type", pairs("float32/float64")),
-	allow("REAL", "row/real", func(d difference) bool { return d.isWithin(1e-7) }),
-	allow("FLOAT", "row/(float|scaled)", func(d difference) bool { return d.isInSnapshot() && d.isWithin(1e-5) }),
+	allow("REAL", "row/real", func(d difference) bool { return isWithin(d, 1e-7) }),
+	allow("FLOAT", "row/(float|scaled)", func(d difference) bool { return isInSnapshot(d) && isWithin(d, 1e-5) }),
 	allow("JSON text", "row/json", isSameJSON),
 	allow("JSON in MariaDB", "field/json/(name|version)", func(d difference) bool {
-		return d.isMariaDB() && pairs("/io.debezium.data.Json", "0/1")(d)
+		return isMariaDB(d) && pairs("/io.debezium.data.Json", "0/1")(d)
 	}),
 	allow("Empty JSON", "row/json", pairs("{}/null")),
 	allow("UUID", "row/uuid", func(d difference) bool {
-		return strings.ReplaceAll(d.theirText()+"00", "-", "") == strings.ReplaceAll("00"+d.ourText(), "-", "")
+		return strings.ReplaceAll(d.TheirText()+"00", "-", "") == strings.ReplaceAll("00"+d.OurText(), "-", "")
 	}),
 	allow("Commas in ENUM", "row/enum", pairs(`p\,q/p,q`)),
 	allow("The year 0000", "row/(zero)?year", pairs("1900/0", "2000/0")),
 	allow("Digits of TIMESTAMP", "row/timestamp", isSameInstant),
 	allow("Zero TIMESTAMP", "row/(timestamp|now)", func(d difference) bool {
-		isReplaced := d.ours == nil || strings.HasPrefix(d.ourText(), "2020-01-02T03:04:05") // the default
-		return strings.HasPrefix(d.theirText(), "1970-01-01T00:00:00") && isReplaced
+		isReplaced := d.Ours == nil || strings.HasPrefix(d.OurText(), "2020-01-02T03:04:05") // the default
+		return strings.HasPrefix(d.TheirText(), "1970-01-01T00:00:00") && isReplaced
 	}),
 
 	allow("DEFAULT CURRENT_TIMESTAMP", "field/now/default", func(d difference) bool {
-		return d.ours == nil && d.ourSibling("optional") == true
+		return d.Ours == nil && d.OurSibling("optional") == true
 	}),
 	allow("Escapes in defaults", "(field|column)/varchar/default(ValueExpression)?", pairs("it''s/it's")),
 	allow("Defaults of BINARY", "field/binary/default|column/binary/defaultValueExpression", func(d difference) bool {
-		isPadded := regexp.MustCompile(`(\x00|00|AA==)$`).MatchString(d.ourText())
-		return d.theirs != nil && isPadded
+		isPadded := regexp.MustCompile(`(\x00|00|AA==)$`).MatchString(d.OurText())
+		return d.Theirs != nil && isPadded
 	}),
 	allow("Hexadecimal defaults", "field/varbinary/default", func(d difference) bool {
-		return slices.Contains([]string{"0x4142", "4142", "QUI="}, d.ourText())
+		return slices.Contains([]string{"0x4142", "4142", "QUI="}, d.OurText())
 	}),
 	allow("Hexadecimal defaults", "column/varbinary/defaultValueExpression",
 		pairs("414/<nil>", "null/<nil>", "/<nil>")),
 	allow("SET DEFAULT with bits", "field/bits?/default|column/bits?/defaultValueExpression", func(d difference) bool {
-		return !d.isInSnapshot() && (d.theirs == nil || d.theirs == "null")
+		return !isInSnapshot(d) && (d.Theirs == nil || d.Theirs == "null")
 	}),
 	allow("NULL in a primary key", "(field|column)/"+keys+"/optional", func(d difference) bool {
-		return d.isMariaDB() && !d.isInSnapshot() && d.ours == false
+		return isMariaDB(d) && !isInSnapshot(d) && d.Ours == false
 	}),
 	allow("NULL in a primary key", "row/(date|datetime)", func(d difference) bool {
-		column := d.path[strings.LastIndex(d.path, "/"):]
+		column := d.Path[strings.LastIndex(d.Path, "/"):]
 		optional := "valueSchema/fields/after/fields" + column + "/optional"
-		isOnlyTheirsOptional := d.theirRecord.at(optional) != d.ourRecord.at(optional)
-		isTombstone := d.ourRecord.at("value") == nil
-		return d.isMariaDB() && d.theirs == nil && (isOnlyTheirsOptional || isTombstone)
+		isOnlyTheirsOptional := d.TheirRecord.At(optional) != d.OurRecord.At(optional)
+		isTombstone := d.OurRecord.At("value") == nil
+		return isMariaDB(d) && d.Theirs == nil && (isOnlyTheirsOptional || isTombstone)
 	}),
 
 	allow("Truncation", "row/varchar", pairs("abcd?/abcd")),
-	allow("Masks", "row/json", func(d difference) bool { return d.ours == "****" }),
+	allow("Masks", "row/json", func(d difference) bool { return d.Ours == "****" }),
 	allow("Negative booleans", "row/flag", func(d difference) bool {
-		return strings.Contains(d.config["converters"], "flags") && pairs("false/true")(d)
+		return strings.Contains(d.Config["converters"], "flags") && pairs("false/true")(d)
 	}),
 	allow("JdbcSinkDataTypesConverter", "row/latin", func(d difference) bool {
-		garbled := strings.NewReplacer("é", "\ufffd", "€", "\ufffd").Replace(d.ourText())
-		return d.config["converters"] != "" && d.theirs == garbled
+		garbled := strings.NewReplacer("é", "\ufffd", "€", "\ufffd").Replace(d.OurText())
+		return d.Config["converters"] != "" && d.Theirs == garbled
 	}),
 	allow("ZeroDateFallbackConverter", "row/(date|datetime|timestamp|now)", func(d difference) bool {
-		isFallback := d.theirs == nil || d.theirs == "10957" // 2000-01-01
-		return isFallback && strings.Contains(d.config["converters"], "zero")
+		isFallback := d.Theirs == nil || d.Theirs == "10957" // 2000-01-01
+		return isFallback && strings.Contains(d.Config["converters"], "zero")
 	}),
 	allow("Comments", "field/[a-z]+/doc|.*/comment", func(d difference) bool {
-		isUnasked := d.isMariaDB() && d.config["include.schema.comments"] == ""
+		isUnasked := isMariaDB(d) && d.Config["include.schema.comments"] == ""
 		return isUnasked && pairs("a column/", "a column/<nil>", "a table/<nil>")(d)
 	}),
 	allow("Comments", "value/tableChanges/0/table/comment", func(d difference) bool {
-		return !d.isInSnapshot() && d.config["include.schema.comments"] != "" && d.theirs == nil
+		return !isInSnapshot(d) && d.Config["include.schema.comments"] != "" && d.Theirs == nil
 	}),
 	allow("Comments", "(field|column)/[a-z]+/(doc|comment|source.comment)", func(d difference) bool {
-		return !d.isInSnapshot() && pairs("a column/", "a column/<nil>")(d)
+		return !isInSnapshot(d) && pairs("a column/", "a column/<nil>")(d)
 	}),
 
 	allow("Synonyms", "column/[a-z]+/type(Name|Expression)|field/[a-z]+/source.type", pairs(
@@ -128,18 +124,18 @@ var rules = []rule{
 	allow("Synonyms", "column/(bool|flag)/defaultValueExpression", pairs("TRUE/1")),
 	allow("Synonyms", "(column|field)/(float|double)/(source.)?length", pairs("10/<nil>", "40/<nil>")),
 	allow("Display widths", "(column|field)/"+integers+"/(source.)?length", func(d difference) bool {
-		return !d.isInSnapshot() && (d.theirs == nil || d.ours == nil)
+		return !isInSnapshot(d) && (d.Theirs == nil || d.Ours == nil)
 	}),
 	allow("ON UPDATE", "column/now/(autoIncremented|generated)", pairs("true/false")),
 	allow("CREATE INDEX", "value/tableChanges|value/source/table", func(d difference) bool {
-		isEmpty := d.theirs == "" || d.theirText() == "[]"
-		return isEmpty && strings.HasPrefix(d.ourRecord.text("value/ddl"), "CREATE INDEX")
+		isEmpty := d.Theirs == "" || d.TheirText() == "[]"
+		return isEmpty && strings.HasPrefix(d.OurRecord.Text("value/ddl"), "CREATE INDEX")
 	}),
 	allow("Source of statements", "value/source/row", func(d difference) bool {
-		return d.ourRecord.isStatement() && d.ours == "0"
+		return isStatement(d.OurRecord) && d.Ours == "0"
 	}),
 	allow("Source of statements", "value/source/table", func(d difference) bool {
-		return d.ourRecord.isStatement() && slices.Contains(strings.Split(d.theirText(), ","), d.ourText())
+		return isStatement(d.OurRecord) && slices.Contains(strings.Split(d.TheirText(), ","), d.OurText())
 	}),
 }
 
@@ -148,90 +144,51 @@ var rules = []rule{
 func withoutExtraRecords(records []record, from int) []record {
 	hasRows := map[string]bool{}
 	for _, r := range records {
-		hasRows[r.text("value/transaction/id")] = true
+		hasRows[r.Text("value/transaction/id")] = true
 	}
 
 	return slices.DeleteFunc(slices.Clone(records[from:]), func(r record) bool {
-		isOfEmptyTransaction := r.at("value/status") != nil && !hasRows[r.text("value/id")]
-		isTombstoneWithoutKey := r.at("key") == nil && r.at("value") == nil
+		isOfEmptyTransaction := r.At("value/status") != nil && !hasRows[r.Text("value/id")]
+		isTombstoneWithoutKey := r.At("key") == nil && r.At("value") == nil
 		return isOfEmptyTransaction || isTombstoneWithoutKey
 	})
 }
 
-// sortDataCollections applies the entry "Order of data_collections" to a record of Debezium.
-func sortDataCollections(r record) {
-	tables, _ := r.at("value/data_collections").([]any)
-	slices.SortFunc(tables, func(a, b any) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
-}
-
 func TestEveryRuleIsExplained(t *testing.T) {
-	document := readFile(t, "../../DIFFERENCES.md")
-
-	for _, r := range rules {
-		if !strings.Contains(document, "**"+r.name+".**") {
-			t.Errorf("DIFFERENCES.md has no entry %q", r.name)
-		}
-	}
-}
-
-func (d difference) isAllowed() bool {
-	path := shortenPath(d.path)
-	return slices.ContainsFunc(rules, func(r rule) bool { return r.path.MatchString(path) && r.applies(d) })
-}
-
-// pairs returns a condition that holds for certain values. Each pair is Debezium's value, a slash, and ours.
-func pairs(allowed ...string) func(difference) bool {
-	return func(d difference) bool { return slices.Contains(allowed, d.theirText()+"/"+d.ourText()) }
-}
-
-func haveSameLength(d difference) bool {
-	return len(d.theirText()) == len(d.ourText())
+	debeziumtest.WantExplained(t, rules, "../../DIFFERENCES.md")
 }
 
 func isSameJSON(d difference) bool {
 	var theirs, ours any
-	theirErr, ourErr := json.Unmarshal([]byte(d.theirText()), &theirs), json.Unmarshal([]byte(d.ourText()), &ours)
+	theirErr, ourErr := json.Unmarshal([]byte(d.TheirText()), &theirs), json.Unmarshal([]byte(d.OurText()), &ours)
 	return theirErr == nil && ourErr == nil && reflect.DeepEqual(theirs, ours)
 }
 
 func isSameInstant(d difference) bool {
-	theirs, theirErr := time.Parse(time.RFC3339, d.theirText())
-	ours, ourErr := time.Parse(time.RFC3339, d.ourText())
+	theirs, theirErr := time.Parse(time.RFC3339, d.TheirText())
+	ours, ourErr := time.Parse(time.RFC3339, d.OurText())
 	return theirErr == nil && ourErr == nil && theirs.Equal(ours)
 }
 
 // isWithin reports whether two numbers differ by at most a fraction of ours.
-func (d difference) isWithin(fraction float64) bool {
-	theirs, _ := d.theirs.(float64)
-	ours, _ := d.ours.(float64)
+func isWithin(d difference, fraction float64) bool {
+	theirs, _ := d.Theirs.(float64)
+	ours, _ := d.Ours.(float64)
 	return math.Abs(theirs-ours) < fraction*math.Abs(ours)
 }
 
 // isEarlierBy reports whether Debezium's time in a field such as ts_ms is before ours, by less than a limit.
-func (d difference) isEarlierBy(limit time.Duration) bool {
-	unit := d.path[len(d.path)-2:]
-	theirs, _ := time.ParseDuration(d.theirText() + unit)
-	ours, _ := time.ParseDuration(d.ourText() + unit)
+func isEarlierBy(d difference, limit time.Duration) bool {
+	unit := d.Path[len(d.Path)-2:]
+	theirs, _ := time.ParseDuration(d.TheirText() + unit)
+	ours, _ := time.ParseDuration(d.OurText() + unit)
 	return theirs < ours && ours-theirs < limit
 }
 
-func (d difference) theirText() string {
-	return fmt.Sprint(d.theirs)
+func isInSnapshot(d difference) bool {
+	return d.OurRecord.Text("value/source/server_id") == "0"
 }
 
-func (d difference) ourText() string {
-	return fmt.Sprint(d.ours)
-}
-
-// ourSibling returns a part of our record that stands beside the one that differs.
-func (d difference) ourSibling(name string) any {
-	return d.ourRecord.at(d.path[:strings.LastIndex(d.path, "/")+1] + name)
-}
-
-func (d difference) isInSnapshot() bool {
-	return d.ourRecord.text("value/source/server_id") == "0"
-}
-
-func (d difference) isMariaDB() bool {
-	return strings.Contains(d.config["connector.class"], "mariadb")
+func isMariaDB(d difference) bool {
+	return strings.Contains(d.Config["connector.class"], "mariadb")
 }

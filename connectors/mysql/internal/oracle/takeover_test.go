@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
@@ -46,7 +47,7 @@ func TestTakesOverAtEveryOffset(t *testing.T) {
 	for name, s := range servers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			debezium := startDebezium(t, s.flavor)
+			debezium := debeziumtest.Start(t, string(s.flavor))
 			server := startServer(t, s.flavor, append(s.args, "--binlog-row-event-max-size=512")...)
 
 			for i, v := range variants {
@@ -59,37 +60,37 @@ func TestTakesOverAtEveryOffset(t *testing.T) {
 	}
 }
 
-func checkTakeOvers(s *script, debezium *debezium, server *mysqltest.Server, config map[string]string) {
+func checkTakeOvers(s *script, debezium *debeziumtest.Process, server *mysqltest.Server, config map[string]string) {
 	s.fill()
-	theirs := debezium.startTask(s.t, newConnector(s.t, server, config).Config)
-	theirs.readUntil(record.endsSnapshot)
-	endOfSnapshot := len(theirs.records) - 1
+	theirs := startTask(s.t, debezium, newConnector(s.t, server, config).Config)
+	theirs.ReadUntil(record.EndsSnapshot)
+	endOfSnapshot := len(theirs.Records) - 1
 
 	s.transaction()
 	s.session.Exec("FLUSH BINARY LOGS")
 	s.change(15)
-	theirs.readUntil(record.endsScript)
+	theirs.ReadUntil(endsScript)
 
 	// This history is ahead of most offsets so far, and lacks the statements that follow.
-	history, stop := theirs.history(), len(theirs.records)
+	history, stop := readFile(s.t, theirs.historyFile), len(theirs.Records)
 	s.change(8)
-	theirs.readUntil(record.endsScript)
+	theirs.ReadUntil(endsScript)
 
 	for i := endOfSnapshot; i < stop; i++ {
-		offset := theirs.records[i].offset
-		if i > endOfSnapshot && placeOf(offset) == placeOf(theirs.records[i-1].offset) {
+		offset := theirs.Records[i].Offset
+		if i > endOfSnapshot && placeOf(offset) == placeOf(theirs.Records[i-1].Offset) {
 			continue // only the first record from a place was sent for certain
 		}
 
 		s.t.Run(fmt.Sprint(i), func(t *testing.T) {
-			t.Logf("after %.60q at %s", theirs.records[i], offset)
+			t.Logf("after %.60q at %s", theirs.Records[i], offset)
 			ours := newConnector(t, server, config)
 
 			takeOver(ours, offset, history)
-			records := describeRecords(t, awaitEndRow(t, ours, 3))
+			records := debeziumtest.Describe(t, awaitEndRow(t, ours, 3))
 
-			want := withoutExtraRecords(theirs.records, nextAfter(theirs.records, i))
-			compare(t, ours.Config, withoutMetadata(want), withoutMetadata(records))
+			want := withoutExtraRecords(theirs.Records, nextAfter(theirs.Records, i))
+			debeziumtest.Compare(t, rules, ours.Config, withoutMetadata(want), withoutMetadata(records))
 		})
 	}
 }
@@ -97,17 +98,17 @@ func checkTakeOvers(s *script, debezium *debezium, server *mysqltest.Server, con
 // nextAfter returns the index of the first record that the offset of a record does not cover. That is the next one,
 // except after a heartbeat or an END inside a transaction: their offsets point at the start of the current event.
 func nextAfter(records []record, i int) int {
-	place := placeOf(records[i].offset)
-	if records[i].isStatement() || !strings.Contains(place, `"event"`) || strings.Contains(place, `"row"`) {
+	place := placeOf(records[i].Offset)
+	if isStatement(records[i]) || !strings.Contains(place, `"event"`) || strings.Contains(place, `"row"`) {
 		return i + 1
 	}
-	return slices.IndexFunc(records, func(r record) bool { return strings.HasPrefix(placeOf(r.offset), place) })
+	return slices.IndexFunc(records, func(r record) bool { return strings.HasPrefix(placeOf(r.Offset), place) })
 }
 
 // withoutMetadata drops heartbeats, which depend on a clock, and a BEGIN at the start, which may be repeated.
 func withoutMetadata(records []record) []record {
-	records = slices.DeleteFunc(slices.Clone(records), record.isHeartbeat)
-	for records[0].text("value/status") == "BEGIN" {
+	records = slices.DeleteFunc(slices.Clone(records), record.IsHeartbeat)
+	for records[0].Text("value/status") == "BEGIN" {
 		records = records[1:]
 	}
 	return records
@@ -146,18 +147,18 @@ func TestTakesOverFromRecordedOffset(t *testing.T) {
 
 	var theirs *debeziumTask
 	if *recordsAgain {
-		theirs = startDebezium(t, mysqltest.MySQL).startTask(t, ours.Config)
-		theirs.readUntil(record.endsSnapshot)
+		theirs = startTask(t, debeziumtest.Start(t, string(mysqltest.MySQL)), ours.Config)
+		theirs.ReadUntil(record.EndsSnapshot)
 	}
 
 	session.Exec("ALTER TABLE t RENAME COLUMN a TO b",
 		"BEGIN", "INSERT INTO t VALUES (2, 'b')", "INSERT INTO t VALUES (3, 'c'), (4, 'd')", "COMMIT",
 		"ALTER TABLE t RENAME COLUMN b TO c", "INSERT INTO t VALUES (5, 'e')")
 	if *recordsAgain {
-		theirs.readUntil(func(r record) bool { return r.text("key/id") == "5" })
-		third := slices.IndexFunc(theirs.records, func(r record) bool { return r.text("key/id") == "3" })
-		must(t, os.WriteFile(offsetFile, []byte(theirs.records[third].offset), 0o644))
-		must(t, os.WriteFile(historyFile, []byte(theirs.history()), 0o644))
+		theirs.ReadUntil(func(r record) bool { return r.Text("key/id") == "5" })
+		third := slices.IndexFunc(theirs.Records, func(r record) bool { return r.Text("key/id") == "3" })
+		must(t, os.WriteFile(offsetFile, []byte(theirs.Records[third].Offset), 0o644))
+		must(t, os.WriteFile(historyFile, []byte(readFile(t, theirs.historyFile)), 0o644))
 	}
 	session.Exec("ALTER TABLE t DROP COLUMN c", "INSERT INTO t VALUES (6)")
 

@@ -1,36 +1,28 @@
-package oracle
+package debeziumtest
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// difference is a place where a record of Debezium and one of ours differ.
-type difference struct {
-	path         string // such as value/after/int_3
-	theirs, ours any
-
-	theirRecord, ourRecord record
-	config                 map[string]string
-}
-
 // comparison compares the records of one run.
 type comparison struct {
 	t        *testing.T
+	rules    []Rule
 	config   map[string]string
 	reported map[string]bool     // paths
 	seen     map[[2]uintptr]bool // pairs of schemas
 
-	theirs, ours record // that are being compared
+	theirs, ours Record // that are being compared
 }
 
-// compare fails the test for each difference that no rule allows. It returns the number of records that it compared.
-func compare(t *testing.T, config map[string]string, theirs, ours []record) int {
-	c := &comparison{t: t, config: config, reported: map[string]bool{}, seen: map[[2]uintptr]bool{}}
+// Compare fails the test for each difference that no rule allows. It returns the number of records that it compared.
+func Compare(t *testing.T, rules []Rule, config map[string]string, theirs, ours []Record) int {
+	c := &comparison{t: t, rules: rules, config: config, reported: map[string]bool{}, seen: map[[2]uintptr]bool{}}
 	theirs, ours = withOneHeartbeat(theirs), withOneHeartbeat(ours)
 
 	for i := range min(len(theirs), len(ours)) {
@@ -49,24 +41,24 @@ func compare(t *testing.T, config map[string]string, theirs, ours []record) int 
 }
 
 // withOneHeartbeat moves the first heartbeat to the front and drops the others, since a clock decides when they come.
-func withOneHeartbeat(records []record) []record {
-	first := slices.IndexFunc(records, record.isHeartbeat)
+func withOneHeartbeat(records []Record) []Record {
+	first := slices.IndexFunc(records, Record.IsHeartbeat)
 	if first < 0 {
 		return records
 	}
-	return append([]record{records[first]}, slices.DeleteFunc(slices.Clone(records), record.isHeartbeat)...)
+	return append([]Record{records[first]}, slices.DeleteFunc(slices.Clone(records), Record.IsHeartbeat)...)
 }
 
-func (c *comparison) compareRecords(theirs, ours record) {
+func (c *comparison) compareRecords(theirs, ours Record) {
 	c.theirs, c.ours = theirs, ours
-	for name := range ours.content {
-		c.compareParts(name, theirs.content[name], ours.content[name])
+	for name := range ours.Content {
+		c.compareParts(name, theirs.Content[name], ours.Content[name])
 	}
 }
 
 func (c *comparison) compareParts(path string, theirs, ours any) {
-	theirObject, _ := theirs.(object)
-	ourObject, _ := ours.(object)
+	theirObject, _ := theirs.(Object)
+	ourObject, _ := ours.(Object)
 	theirList, _ := theirs.([]any)
 	ourList, _ := ours.([]any)
 
@@ -93,7 +85,7 @@ func (c *comparison) compareOrders(path string, theirs, ours []string) {
 	}
 }
 
-func (c *comparison) compareObjects(path string, theirs, ours object) {
+func (c *comparison) compareObjects(path string, theirs, ours Object) {
 	// Many records share their schemas.
 	pair := [2]uintptr{reflect.ValueOf(theirs).Pointer(), reflect.ValueOf(ours).Pointer()}
 	if c.seen[pair] {
@@ -115,43 +107,31 @@ func (c *comparison) compareObjects(path string, theirs, ours object) {
 
 // itemName returns the name of an item in a path. That is its index, unless it describes a column.
 func itemName(list []any, index int) string {
-	if item, _ := list[index].(object); item["name"] != nil {
+	if item, _ := list[index].(Object); item["name"] != nil {
 		return fmt.Sprint(item["name"])
 	}
 	return fmt.Sprint(index)
 }
 
-var pathPrefixes = map[string]*regexp.Regexp{
-	"row":    regexp.MustCompile(`^(value/before|value/after|key|headers/[^/]*key/value)/`),
-	"field":  regexp.MustCompile(`^(valueSchema/fields/(before|after)|keySchema|headers/[^/]*key/schema)/fields/`),
-	"column": regexp.MustCompile(`^value/tableChanges/0/table/columns/`),
-}
-
-var columnNumber = regexp.MustCompile(`_(u005f)?\d[^/]*`)
-
-// shortenPath returns a path as rules name it. For a column such as int_3, that is row/int for its values, field/int
-// for their schema, and column/int for its description in a schema change.
-func shortenPath(path string) string {
-	for name, prefix := range pathPrefixes {
-		path = prefix.ReplaceAllString(path, name+"/")
-	}
-	path = strings.Replace(path, "parameters/__debezium.source.column.", "source.", 1)
-	return columnNumber.ReplaceAllString(path, "")
-}
-
 func (c *comparison) report(path string, theirs, ours any) {
-	d := difference{
-		path:        path,
-		theirs:      theirs,
-		ours:        ours,
-		theirRecord: c.theirs,
-		ourRecord:   c.ours,
-		config:      c.config,
+	d := Difference{
+		Path:        path,
+		Theirs:      theirs,
+		Ours:        ours,
+		TheirRecord: c.theirs,
+		OurRecord:   c.ours,
+		Config:      c.config,
 	}
-	if c.reported[path] || d.isAllowed() {
+	if c.reported[path] || d.isAllowedBy(c.rules) {
 		return
 	}
 
 	c.reported[path] = true
 	c.t.Errorf("%s: Debezium has %.200q, we have %.200q, in %.200q", path, fmt.Sprint(theirs), fmt.Sprint(ours), c.ours)
+}
+
+// sortDataCollections applies the entry "Order of data_collections" to a record of Debezium.
+func sortDataCollections(r Record) {
+	tables, _ := r.At("value/data_collections").([]any)
+	slices.SortFunc(tables, func(a, b any) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 }

@@ -1,7 +1,8 @@
-package oracle
+package debeziumtest
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -9,52 +10,48 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 )
 
-type object = map[string]any
+// Object is an object of JSON.
+type Object = map[string]any
 
-// record is a record of either connector in a form that can be compared.
-type record struct {
-	content object // topic, key, keySchema, value, valueSchema and headers
-	offset  string // only of Debezium
+// Record is a record of either connector in a form that can be compared.
+type Record struct {
+	Content Object // topic, key, keySchema, value, valueSchema and headers
+	Offset  string // only of Debezium
 }
 
-// at returns the part of the content at a path such as value/source/db, or nil.
-func (r record) at(path string) any {
-	var part any = r.content
+// At returns the part of the content at a path such as value/source/db, or nil.
+func (r Record) At(path string) any {
+	var part any = r.Content
 	for name := range strings.SplitSeq(path, "/") {
-		parent, _ := part.(object)
+		parent, _ := part.(Object)
 		part = parent[name]
 	}
 	return part
 }
 
-func (r record) text(path string) string {
-	text, _ := r.at(path).(string)
+// Text is like At for a string or an integer. It is empty if there is none.
+func (r Record) Text(path string) string {
+	text, _ := r.At(path).(string)
 	return text
 }
 
-func (r record) isStatement() bool {
-	return r.at("value/ddl") != nil || r.text("value/op") == "t"
+// IsHeartbeat reports whether the record is a heartbeat.
+func (r Record) IsHeartbeat() bool {
+	return r.At("key/serverName") != nil
 }
 
-func (r record) isHeartbeat() bool {
-	return r.at("key/serverName") != nil
-}
-
-func (r record) endsSnapshot() bool {
-	return r.text("value/source/snapshot") == "last"
-}
-
-func (r record) endsScript() bool {
-	return r.text("value/source/table") == endTable && r.text("value/op") == "c"
+// EndsSnapshot reports whether the record is the last of a snapshot.
+func (r Record) EndsSnapshot() bool {
+	return r.Text("value/source/snapshot") == "last"
 }
 
 // String returns the kind of the record. Two records are only compared if that is the same.
-func (r record) String() string {
-	return r.text("topic") + " " + r.text("value/op") + r.text("value/status") + r.text("value/ddl")
+func (r Record) String() string {
+	return r.Text("topic") + " " + r.Text("value/op") + r.Text("value/status") + r.Text("value/ddl")
 }
 
-// describeRecords converts records of our connector.
-func describeRecords(t *testing.T, records []cdctest.Record) (described []record) {
+// Describe converts records of our connector.
+func Describe(t *testing.T, records []cdctest.Record) (described []Record) {
 	schemas := map[*connectapi.Schema]any{}
 	for _, r := range records {
 		for _, schema := range []*connectapi.Schema{r.KeySchema, r.ValueSchema} {
@@ -63,17 +60,17 @@ func describeRecords(t *testing.T, records []cdctest.Record) (described []record
 			}
 		}
 
-		headers := object{}
+		headers := Object{}
 		for _, header := range r.Headers {
 			value, err := header.Value.Decode()
 			must(t, err)
-			headers[header.Name] = object{
+			headers[header.Name] = Object{
 				"schema": describeSchema(header.Value.Schema()),
 				"value":  describeValue(value),
 			}
 		}
 
-		described = append(described, record{content: object{
+		described = append(described, Record{Content: Object{
 			"topic":       r.Topic,
 			"key":         describeValue(r.Key),
 			"keySchema":   schemas[r.KeySchema],
@@ -85,14 +82,14 @@ func describeRecords(t *testing.T, records []cdctest.Record) (described []record
 	return described
 }
 
-func describeSchema(schema *connectapi.Schema) object {
-	parameters, keys := object{}, []string{}
+func describeSchema(schema *connectapi.Schema) Object {
+	parameters, keys := Object{}, []string{}
 	for _, parameter := range schema.Parameters() {
 		parameters[parameter.Key] = parameter.Value
 		keys = append(keys, parameter.Key)
 	}
 
-	described := object{
+	described := Object{
 		"type":       strings.ToLower(schema.Type().String()),
 		"optional":   schema.Optional(),
 		"name":       schema.Name(),
@@ -107,8 +104,11 @@ func describeSchema(schema *connectapi.Schema) object {
 	if schema.Type() == connectapi.TypeArray {
 		described["items"] = describeSchema(schema.Elem())
 	}
+	if schema.Type() == connectapi.TypeMap {
+		described["keys"], described["items"] = describeSchema(schema.Keys()), describeSchema(schema.Elem())
+	}
 	if schema.Type() == connectapi.TypeStruct {
-		fields, names := object{}, []string{}
+		fields, names := Object{}, []string{}
 		for _, field := range schema.Fields() {
 			fields[field.Name] = describeSchema(field.Schema)
 			names = append(names, field.Name)
@@ -123,7 +123,7 @@ func describeSchema(schema *connectapi.Schema) object {
 func describeValue(value any) any {
 	switch value := value.(type) {
 	case *connectapi.Struct:
-		fields := object{}
+		fields := Object{}
 		for _, field := range value.Schema().Fields() {
 			fields[field.Name] = describeValue(value.At(field.Index))
 		}
@@ -136,12 +136,28 @@ func describeValue(value any) any {
 		}
 		return items
 
+	case map[string]any:
+		return describeMap(value)
+	case map[any]any:
+		return describeMap(value)
 	case []byte:
 		return fmt.Sprintf("0x%x", value)
 	case int8, int16, int32, int64:
 		return fmt.Sprint(value)
 	case float32:
-		return float64(value)
+		return describeValue(float64(value))
+	case float64:
+		if math.IsNaN(value) || math.IsInf(value, 0) {
+			return strings.NewReplacer("+", "", "Inf", "Infinity").Replace(fmt.Sprint(value))
+		}
 	}
 	return value
+}
+
+func describeMap[K comparable](entries map[K]any) Object {
+	described := Object{}
+	for key, value := range entries {
+		described[fmt.Sprint(key)] = describeValue(value)
+	}
+	return described
 }

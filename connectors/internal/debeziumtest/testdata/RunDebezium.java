@@ -1,4 +1,4 @@
-import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.*;
 import java.io.*;
 import java.lang.reflect.Proxy;
 import java.math.BigDecimal;
@@ -10,11 +10,11 @@ import org.apache.kafka.connect.source.*;
 import org.apache.kafka.connect.storage.OffsetStorageReader;
 
 /**
- * Runs tasks of Debezium, one after the other. A line of input with a configuration in JSON starts a task, and the next
- * line stops it. Each line of output is a message as debezium_test.go declares it.
+ * Runs tasks of Debezium, one after the other. A line of input with a configuration and an offset in JSON starts a task,
+ * and the next line stops it. Each line of output is a message as process.go declares it.
  */
 public class RunDebezium {
-    static final ObjectMapper json = new ObjectMapper();
+    static final ObjectMapper json = new ObjectMapper().enable(DeserializationFeature.USE_LONG_FOR_INTS);
     static final BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     static final PrintStream out = new PrintStream(System.out, false, StandardCharsets.UTF_8);
     static final Map<Schema, Integer> schemaNumbers = new IdentityHashMap<>();
@@ -26,7 +26,8 @@ public class RunDebezium {
 
         for (String line; (line = in.readLine()) != null; ) {
             try {
-                run(json.readValue(line, Map.class));
+                var command = json.readValue(line, Map.class);
+                run((Map<String, String>) command.get("config"), (Map<String, Object>) command.get("offset"));
             } catch (Exception e) {
                 var trace = new StringWriter();
                 e.printStackTrace(new PrintWriter(trace));
@@ -40,10 +41,11 @@ public class RunDebezium {
         System.exit(0);
     }
 
-    static void run(Map<String, String> config) throws Exception {
+    static void run(Map<String, String> config, Map<String, Object> offset) throws Exception {
         var task = (SourceTask) Class.forName(config.get("connector.class") + "Task").getConstructor().newInstance();
-        var noOffsets = stub(OffsetStorageReader.class, Map.of("offsets", Map.of()));
-        task.initialize(stub(SourceTaskContext.class, Map.of("offsetStorageReader", noOffsets, "configs", config)));
+        var offsets = offset == null ? Map.of() : Map.of(Map.of("server", config.get("topic.prefix")), offset);
+        var reader = stub(OffsetStorageReader.class, Map.of("offsets", offsets));
+        task.initialize(stub(SourceTaskContext.class, Map.of("offsetStorageReader", reader, "configs", config)));
 
         try {
             task.start(config);
@@ -97,7 +99,7 @@ public class RunDebezium {
         return schemaNumbers.getOrDefault(schema, 0);
     }
 
-    /** Does the same as describeSchema in record_test.go. */
+    /** Does the same as describeSchema in record.go. */
     static Object describeSchema(Schema schema) {
         var described = new HashMap<String, Object>();
         described.put("type", schema.type().getName());
@@ -110,7 +112,10 @@ public class RunDebezium {
         described.put("parameters", parameters);
         described.put("parameterOrder", String.join(",", parameters.keySet()));
 
-        if (schema.type() == Schema.Type.ARRAY) {
+        if (schema.type() == Schema.Type.MAP) {
+            described.put("keys", describeSchema(schema.keySchema()));
+        }
+        if (schema.type() == Schema.Type.ARRAY || schema.type() == Schema.Type.MAP) {
             described.put("items", describeSchema(schema.valueSchema()));
         }
         if (schema.type() == Schema.Type.STRUCT) {
@@ -122,7 +127,7 @@ public class RunDebezium {
         return described;
     }
 
-    /** Does the same as describeValue in record_test.go. */
+    /** Does the same as describeValue in record.go. */
     static Object describeValue(Schema schema, Object value) {
         if (value instanceof Struct struct) {
             var fields = new HashMap<String, Object>();
@@ -133,6 +138,11 @@ public class RunDebezium {
         }
         if (value instanceof List<?> list) {
             return list.stream().map(item -> describeValue(schema.valueSchema(), item)).toList();
+        }
+        if (value instanceof Map<?, ?> map) {
+            var entries = new HashMap<String, Object>();
+            map.forEach((key, item) -> entries.put(key.toString(), describeValue(schema.valueSchema(), item)));
+            return entries;
         }
 
         if (value instanceof BigDecimal decimal) {
