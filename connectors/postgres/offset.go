@@ -65,7 +65,8 @@ type partialTransaction struct {
 	// only some records of its last change may have been sent.
 	IsFromDebezium bool `json:"debezium,omitzero"`
 
-	kind pgoutput.Kind
+	kind     pgoutput.Kind
+	complete pgoutput.LSN // the last position whose changes were all sent; zero if there is none
 }
 
 // covers reports whether a change was sent.
@@ -101,11 +102,17 @@ func (o *offset) encode() connectapi.Offset {
 	}
 	pairs := []any{
 		"lsn", int64(last),
-		"lsn_proc", int64(last),
 		"lsn_commit", int64(o.position),
 		"messageType", messageType,
 		"ts_usec", o.micros,
 		"penstock", string(extension),
+	}
+
+	// Debezium skips a transaction up to and including its changes at lsn_proc. That would lose changes if more follow at
+	// the last position, as with COPY, or if an open transaction has one where the last commit has ended. Without lsn_proc
+	// it skips nothing.
+	if o.Partial.complete != 0 {
+		pairs = append(pairs, "lsn_proc", int64(o.Partial.complete))
 	}
 	if xid != 0 {
 		pairs = append(pairs, "txId", int64(xid))
@@ -155,6 +162,7 @@ func (o *offset) decodeExtension(fields cdc.OffsetFields) error {
 	if o.Version > extensionVersion {
 		return errors.New("a newer version of the connector has written it")
 	}
+	o.Partial.complete = pgoutput.LSN(fields.Number("lsn_proc"))
 	if o.At != o.position.String() {
 		o.history, o.Reloads = history{}, nil
 	}
@@ -170,9 +178,12 @@ func (o *offset) decodeDebezium(fields cdc.OffsetFields) {
 	if !slices.Contains([]string{"", "BEGIN", "COMMIT", "NOOP"}, messageType) {
 		o.Partial = partialTransaction{
 			XID:            uint32(fields.Number("txId")),
-			LSN:            pgoutput.LSN(cmp.Or(fields.Number("lsn_proc"), fields.Number("lsn"))),
-			Count:          int(max(fields.Number("lsn_events_processed"), 1)),
+			LSN:            pgoutput.LSN(cmp.Or(fields.Number("lsn"), fields.Number("lsn_proc"))),
+			Count:          1,
 			IsFromDebezium: true,
+		}
+		if int64(o.Partial.LSN) == fields.Number("lsn_proc") {
+			o.Partial.Count = int(max(fields.Number("lsn_events_processed"), 1))
 		}
 	}
 }

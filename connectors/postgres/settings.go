@@ -53,6 +53,7 @@ func newSettings(cfg Config) (*settings, error) {
 		prefixes: common.NewFilter("message.prefix.include.list", "message.prefix.exclude.list"),
 	}
 	s.FlushesLSN = s.FlushesLSN && s.FlushMode != "manual"
+	s.SplitsBeforeSkipping = true
 	s.expandSnapshotMode()
 
 	var targetErr, valuesErr error

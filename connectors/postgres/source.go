@@ -16,7 +16,7 @@ const connectorName = "postgresql"
 type origin struct {
 	table      cdc.TableID
 	micros     int64  // when its transaction has committed
-	snapshot   string // such as first, true or incremental
+	snapshot   string // such as first, true or incremental; empty in the stream
 	lastCommit pgoutput.LSN
 	lsn        pgoutput.LSN
 	xid        uint32

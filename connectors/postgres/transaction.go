@@ -72,7 +72,7 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 func (s *sender) begin(m *pgoutput.Message) {
 	s.isBusy, s.hasChanges = true, false
 	s.tx, s.current = m.Transaction, partialTransaction{XID: m.Transaction.XID}
-	s.origin = origin{micros: s.tx.Micros, snapshot: "false", lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.xmin()}
+	s.origin = origin{micros: s.tx.Micros, lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.xmin()}
 
 	if s.settings.SendsTransactions {
 		s.out.BeginTransaction(s.transactionID(m.LSN), time.UnixMicro(s.tx.Micros))
@@ -110,7 +110,7 @@ func (s *sender) transactionID(lsn pgoutput.LSN) string {
 // sendChange adds all records for a message, or with an error none.
 func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error) {
 	if m.LSN != s.current.LSN {
-		s.current.LSN, s.current.Count = m.LSN, 0
+		s.current.complete, s.current.LSN, s.current.Count = s.current.LSN, m.LSN, 0
 	}
 	s.current.Count++
 	s.current.kind, s.origin.lsn = m.Kind, m.LSN
@@ -315,7 +315,8 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 // sendLoneMessage sends a logical message that belongs to no transaction.
 func (s *sender) sendLoneMessage(m *pgoutput.Message) {
 	if m.LSN > s.offset.position && (s.end == 0 || m.LSN <= s.end) {
-		s.origin = origin{micros: time.Now().UnixMicro(), snapshot: "false", lastCommit: s.offset.LastCommit, lsn: m.LSN}
+		s.offset.LastCommit = m.LSN // as in Debezium, it counts as a commit
+		s.origin = origin{micros: time.Now().UnixMicro(), lastCommit: m.LSN, lsn: m.LSN}
 		s.addMessage(m, false, m.LSN)
 	}
 	s.advance(m.LSN)

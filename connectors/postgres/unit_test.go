@@ -22,7 +22,7 @@ func TestOffsetHasItsStoredForm(t *testing.T) {
 			Sent:       0x1_0000_3001,
 			LastCommit: 0x1_0000_1030,
 			Last:       pgoutput.Transaction{XID: 4_000_000_000, Commit: 0x1_0000_1000, Micros: 1_700_000_000_000_000},
-			Partial:    partialTransaction{XID: 7, LSN: 0x1_0000_0800, Count: 3, kind: pgoutput.Update},
+			Partial:    partialTransaction{XID: 7, LSN: 0x1_0000_0800, Count: 3, kind: pgoutput.Update, complete: 0x1_0000_0700},
 		},
 		Publications: []string{"dbz_publication"},
 		Tables:       seenTables{Newest: 16400, NewestFirst: 16390},

@@ -64,16 +64,20 @@ func (w *Writer) addKeyChange(c *Change) {
 	keyHeader := func(name string, row *Row) []header {
 		return []header{{name, connectapi.NewValue(c.Table.events.Key, appendColumns(nil, row, c.Table.key))}}
 	}
+	addUnlessSkipped := func(part *Change, headers []header) {
+		if !w.settings.SplitsBeforeSkipping || !w.isSkipped[part.Operation] {
+			w.addEvent(part, headers)
+		}
+	}
 
-	// As in Debezium, both count as an update for skipped.operations.
 	deleted := *c
 	deleted.Operation, deleted.After = Delete, nil
-	w.addEvent(&deleted, keyHeader("__debezium.newkey", c.After))
+	addUnlessSkipped(&deleted, keyHeader("__debezium.newkey", c.After))
 
 	created := *c
 	created.Operation, created.Before = Create, nil
 	created.IsRepeated = c.IsRepeated && !c.MayBeUnfinished
-	w.addEvent(&created, keyHeader("__debezium.oldkey", c.Before))
+	addUnlessSkipped(&created, keyHeader("__debezium.oldkey", c.Before))
 }
 
 func (w *Writer) addEvent(c *Change, headers []header) {

@@ -26,6 +26,10 @@ func (id TableID) String() string {
 type Settings struct {
 	Config
 
+	// SplitsBeforeSkipping makes skipped.operations also apply to the delete and the create that stand for a change of a
+	// key. Debezium does that for PostgreSQL, but not for MySQL.
+	SplitsBeforeSkipping bool
+
 	Tables           Filter
 	columns          Filter
 	snapshotTables   Filter
