@@ -69,7 +69,7 @@ func slotOf(cfg map[string]string) string {
 	if valueOf(cfg, databaseNameKey) == "" {
 		return ""
 	}
-	if plugins.SelectorOf(cfg).Plugin == plugins.JavaPlugin {
+	if strings.HasSuffix(valueOf(cfg, "connector.class"), "PostgresConnector") {
 		return cmp.Or(valueOf(cfg, slotNameKey), "debezium")
 	}
 	return cmp.Or(valueOf(cfg, slotNameKey), notInSlotName.ReplaceAllString(strings.ToLower(TopicPrefixOf(cfg)), "_"))

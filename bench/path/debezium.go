@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -29,7 +30,7 @@ const (
 // contestant is a worker that runs a source. All write JSON without schemas into a new Penstock broker.
 type contestant struct {
 	name       string
-	mysql      *testenv.MySQL
+	database   database
 	broker     string
 	rest       *api.Client
 	serverPID  int
@@ -50,31 +51,77 @@ type captureResult struct {
 	residentMB          float64
 }
 
-func debeziumSection(mysql *testenv.MySQL, rows int, only string) error {
-	fmt.Printf("\n%d rows from MySQL into a topic, JSON without schemas; CPU and memory of all processes but MySQL\n", rows)
-	fmt.Printf("  %-14s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
+// database is a server with the table shop.orders.
+type database struct {
+	name, plugin string
+	config       func(broker string) map[string]string // of a connector for shop.orders and shop.changes
+	connect      func() (exec func(statement string) error, closeSession func(), err error)
+	createLike   string // the statement that creates shop.changes
+}
 
-	ours, err := measureCapture(mysql, rows, native)
-	if err != nil || only == "capture" {
-		return err
-	}
-	if _, err := measureCapture(mysql, rows, javaHost); err != nil {
-		return err
-	}
-	theirs, err := measureCapture(mysql, rows, kafkaConnect)
+func (d database) exec(statements ...string) error {
+	exec, closeSession, err := d.connect()
 	if err != nil {
 		return err
 	}
+	defer closeSession()
 
-	fmt.Printf("  ours divided by theirs: snapshot %.1f, streaming %.1f, p99 %.3f, memory %.3f\n",
-		ours.snapshot.rowsPerSecond/theirs.snapshot.rowsPerSecond, ours.streaming.rowsPerSecond/theirs.streaming.rowsPerSecond,
+	for _, statement := range statements {
+		if err := exec(statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func mysqlDatabase(mysql *testenv.MySQL) database {
+	d := database{name: "MySQL", plugin: "mysql", createLike: "create table shop.changes like shop.orders"}
+	d.config = func(broker string) map[string]string {
+		config := sourceConfig(mysql, "(orders|changes)")
+		config["connector.class"] = "io.debezium.connector.mysql.MySqlConnector"
+		config["database.server.id"] = strconv.Itoa(testenv.FreePort())
+		config["database.ssl.mode"] = "disabled"
+		config["driver.allowPublicKeyRetrieval"] = "true"
+		config["schema.history.internal.kafka.topic"] = "history"
+		config["schema.history.internal.kafka.bootstrap.servers"] = broker
+		return config
+	}
+	d.connect = func() (func(string) error, func(), error) {
+		conn, err := client.Connect(fmt.Sprintf("127.0.0.1:%d", mysql.Port), "root", "", "shop")
+		exec := func(statement string) error {
+			_, err := conn.Execute(statement)
+			return err
+		}
+		return exec, func() { _ = conn.Close() }, err
+	}
+	return d
+}
+
+// debeziumSection measures our connector, and then the peers. The last of those is the one that it is compared with.
+func debeziumSection(db database, rows int, peers ...string) error {
+	fmt.Printf("\n%d rows from %s into a topic, JSON without schemas; CPU and memory of all processes but %[2]s\n", rows, db.name)
+	fmt.Printf("  %-14s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
+
+	ours, err := measureCapture(db, rows, native)
+	if err != nil || len(peers) == 0 {
+		return err
+	}
+	var theirs captureResult
+	for _, peer := range peers {
+		if theirs, err = measureCapture(db, rows, peer); err != nil {
+			return err
+		}
+	}
+
+	fmt.Printf("  ours divided by theirs: snapshot %s, streaming %s, p99 %.3f, memory %.3f\n",
+		ours.snapshot.dividedBy(theirs.snapshot), ours.streaming.dividedBy(theirs.streaming),
 		ours.p99.Seconds()/theirs.p99.Seconds(), ours.residentMB/theirs.residentMB)
 	return nil
 }
 
 // startContestant starts a server, and for Kafka Connect a worker beside it. jars is the folder with the Java connector.
 func startContestant(name, jars string) (c *contestant, stop func(), err error) {
-	s, err := startServer("mysql", "java")
+	s, err := startServer("mysql", "postgres", "java")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -110,8 +157,8 @@ func startContestant(name, jars string) (c *contestant, stop func(), err error) 
 	return c, stop, nil
 }
 
-func measureCapture(mysql *testenv.MySQL, rows int, name string) (captureResult, error) {
-	jars, err := testenv.DebeziumJars("mysql")
+func measureCapture(db database, rows int, name string) (captureResult, error) {
+	jars, err := testenv.DebeziumJars(db.plugin)
 	if err != nil {
 		return captureResult{}, err
 	}
@@ -121,7 +168,7 @@ func measureCapture(mysql *testenv.MySQL, rows int, name string) (captureResult,
 	}
 	defer stop()
 
-	c.mysql = mysql
+	c.database = db
 	r, err := c.run(rows)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
@@ -129,6 +176,10 @@ func measureCapture(mysql *testenv.MySQL, rows int, name string) (captureResult,
 	fmt.Printf("  %-14s %s %s %7.1f ms %6.1f ms %6.0f MB\n", name, r.snapshot, r.streaming,
 		r.p50.Seconds()*1000, r.p99.Seconds()*1000, r.residentMB)
 	return r, nil
+}
+
+func (p phase) dividedBy(other phase) string {
+	return fmt.Sprintf("%.1f (CPU %.3f)", p.rowsPerSecond/other.rowsPerSecond, p.cpuPerRow.Seconds()/other.cpuPerRow.Seconds())
 }
 
 func (p phase) String() string {
@@ -154,7 +205,7 @@ const changesTopic = "shop.shop.changes"
 
 func (c *contestant) run(rows int) (r captureResult, err error) {
 	ctx := context.Background()
-	if err := c.mysql.Exec("drop table if exists shop.changes", "create table shop.changes like shop.orders"); err != nil {
+	if err := c.database.exec("drop table if exists shop.changes", c.database.createLike); err != nil {
 		return r, err
 	}
 	if _, err := c.admin.CreateTopics(ctx, 1, 1, nil, "shop.shop.orders", changesTopic); err != nil {
@@ -168,7 +219,7 @@ func (c *contestant) run(rows int) (r captureResult, err error) {
 		return r, err
 	}
 
-	// The changes are made while the connector is paused, because MySQL makes them more slowly than we read them.
+	// The changes are made while the connector is paused, because the server makes them more slowly than we read them.
 	if err := c.rest.Do(ctx, http.MethodPut, "source", "/pause"); err != nil {
 		return r, err
 	}
@@ -190,14 +241,8 @@ func (c *contestant) run(rows int) (r captureResult, err error) {
 }
 
 func (c *contestant) createConnector() error {
-	config := sourceConfig(c.mysql, "(orders|changes)")
-	config["connector.class"] = "io.debezium.connector.mysql.MySqlConnector"
-	config["database.server.id"] = strconv.Itoa(testenv.FreePort())
-	config["database.ssl.mode"] = "disabled"
-	config["driver.allowPublicKeyRetrieval"] = "true"
+	config := c.database.config(c.broker)
 	config["extended.headers.enabled"] = "false"
-	config["schema.history.internal.kafka.topic"] = "history"
-	config["schema.history.internal.kafka.bootstrap.servers"] = c.broker
 	return c.create(config)
 }
 
@@ -232,7 +277,7 @@ func (c *contestant) makeChanges(rows int) (int, error) {
 			"update shop.changes set quantity = quantity + 1"+where, "commit")
 		changes += 2 * batch
 	}
-	return changes, c.mysql.Exec(statements...)
+	return changes, c.database.exec(statements...)
 }
 
 // awaitRows measures from when a topic has its first rows until it has all. So the start of a task does not count.

@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 )
@@ -35,17 +33,17 @@ func (c *contestant) measureDelay(firstOffset int64) (p50, p99 time.Duration, er
 }
 
 func (c *contestant) commitRows(times []time.Time) error {
-	conn, err := client.Connect(fmt.Sprintf("127.0.0.1:%d", c.mysql.Port), "root", "", "shop")
+	exec, closeSession, err := c.database.connect()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }()
+	defer closeSession()
 
 	start := time.Now()
 	for i := range times {
 		time.Sleep(time.Until(start.Add(time.Duration(i) * time.Millisecond)))
 		times[i] = time.Now()
-		if _, err := conn.Execute("update changes set customer = customer + 1 where id = 1"); err != nil {
+		if err := exec("update shop.changes set customer = customer + 1 where id = 1"); err != nil {
 			return err
 		}
 	}

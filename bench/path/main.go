@@ -8,7 +8,7 @@
 // Two sections measure the Iceberg sink: its speed, and how fast a table can be queried while it is updated for an hour.
 //
 // The section debezium compares the MySQL connector with Debezium, in the Java host and on Kafka Connect. The section java
-// compares those two with simple connectors.
+// compares those two with simple connectors. The section postgres compares the PostgreSQL connector with Debezium.
 package main
 
 import (
@@ -25,8 +25,8 @@ var minutes = flag.Int("minutes", 60, "how long the section upkeep runs")
 
 func main() {
 	rows := flag.Int("rows", 1_000_000, "rows of the table")
-	only := flag.String("only", "", "only this section: lake, search, iceberg, debezium or java; "+
-		"capture is debezium without Debezium, and upkeep runs only if it is named")
+	only := flag.String("only", "", "only this section: lake, search, iceberg, debezium, postgres or java; "+
+		"capture and postgres-capture leave Debezium out, and upkeep runs only if it is named")
 	converter := flag.String("converter", "", "only the lines whose name contains this, such as Avro")
 	rounds := flag.Int("rounds", 5, "rounds (at most 3 for search), of which the median by CPU is shown")
 	flag.Parse()
@@ -45,6 +45,15 @@ func main() {
 func run(rows, rounds int, only string) error {
 	if only == "" || only == "java" {
 		if err := javaSection(3 * rows); err != nil || only == "java" {
+			return err
+		}
+	}
+
+	if only == "postgres-capture" {
+		return postgresSection(rows)
+	}
+	if only == "" || only == "postgres" {
+		if err := postgresSection(rows, kafkaConnect); err != nil || only == "postgres" {
 			return err
 		}
 	}
@@ -76,8 +85,11 @@ func run(rows, rounds int, only string) error {
 	if only == "upkeep" {
 		return upkeepSection(mysql, rows, *minutes)
 	}
-	if only == "" || only == "debezium" || only == "capture" {
-		if err := debeziumSection(mysql, rows, only); err != nil {
+	if only == "capture" {
+		return debeziumSection(mysqlDatabase(mysql), rows)
+	}
+	if only == "" || only == "debezium" {
+		if err := debeziumSection(mysqlDatabase(mysql), rows, javaHost, kafkaConnect); err != nil {
 			return fmt.Errorf("beside Debezium: %w", err)
 		}
 	}

@@ -58,7 +58,7 @@ type Options struct {
 	PrefixExclude  string `connect:"message.prefix.exclude.list,default=,selects,importance=low" doc:"The same for those that are not."`
 
 	Plugin          string        `connect:"plugin.name,default=pgoutput,suggest=pgoutput|decoderbufs,importance=low" doc:"Output plugin of the slot. It is always pgoutput."`
-	Slot            string        `connect:"slot.name,default=,importance=high,affects=connection" doc:"Replication slot. Each connector needs its own. Default: topic.prefix in lower case, with _ for other characters than letters and digits."`
+	Slot            string        `connect:"slot.name,default=,importance=high,affects=connection" doc:"Replication slot. Each connector needs its own. Default: topic.prefix in lower case, with _ for other characters than letters and digits; under Debezium's class name, debezium."`
 	DropsOnDelete   bool          `connect:"slot.drop.on.delete,default=true" doc:"Whether the slot and the publications that the connector has made are dropped when it is deleted."`
 	DropsOnStop     bool          `connect:"slot.drop.on.stop,default=false,importance=low" doc:"Whether the slot is dropped whenever the task stops. Changes until its next start are lost, so use it only in tests."`
 	IsFailoverSlot  bool          `connect:"slot.failover,default=false" doc:"Whether standbys keep a copy of the slot, so that the connector can go on after a promotion. Needs PostgreSQL 17."`
@@ -89,7 +89,7 @@ type Options struct {
 	Streams              bool `connect:"snapshot.mode.configuration.based.start.stream,default=false,importance=low" doc:"With configuration_based: whether the slot is read."`
 	SnapshotsIfLogIsLost bool `connect:"snapshot.mode.configuration.based.snapshot.on.data.error,default=false,importance=low" doc:"With configuration_based: whether a lost slot leads to a new snapshot."`
 
-	ToastMode      string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for a large value that an update has not changed: the placeholder, the value that the table has now, or null."`
+	ToastMode      string `connect:"toast.mode,default=placeholder,suggest=placeholder|fetch|omit,affects=values" doc:"What is sent for a large value that an update has not changed: the placeholder, the value that the table has now, or null. If the key has changed, it is always the table's value."`
 	OnBadValue     string `connect:"event.converting.failure.handling.mode,default=warn,suggest=fail|warn|skip,importance=low" doc:"Whether a value that its mode can't hold fails the task, or becomes null."`
 	SendsComments  bool   `connect:"include.schema.comments,default=false,importance=low" doc:"Whether comments of columns are sent."`
 	TransactionIDs string `connect:"transaction.id.style,default=event,suggest=event|commit,importance=low" doc:"Whether the id of a transaction has the position of each event, as in Debezium, or that of its commit, which is the same for all its events."`

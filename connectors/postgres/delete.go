@@ -57,7 +57,7 @@ func (s *settings) hasMadeSlot(c *coverage, committed []connectapi.Position) boo
 			return true
 		}
 	}
-	return !s.isSet("slot.name") || c.main != nil && c.main.Comment == s.commentWithSlot()
+	return s.isSlotOfPrefix || c.main != nil && c.main.Comment == s.commentWithSlot()
 }
 
 func (s *settings) dropSlot(ctx context.Context, conn *server.Conn) error {

@@ -116,8 +116,8 @@ func (t *task) checkOffset(ctx context.Context, r *server.Replication) (*server.
 	}
 	if slot == nil {
 		lost := s.lostLog("slot %s does not exist on %s, so the changes after %s are gone. It was dropped, perhaps together with "+
-			"an earlier connector of this name, or the server is another one. If the offset is Debezium's, set slot.name to "+
-			"Debezium's slot, by default debezium", s.Slot, t.conn.Address(), o.position)
+			"an earlier connector of this name, or the server is another one. If the offset is Debezium's, slot.name must be "+
+			"that of Debezium's slot", s.Slot, t.conn.Address(), o.position)
 		lost.isSlotMissing = true
 		return nil, lost
 	}

@@ -26,6 +26,8 @@ type settings struct {
 	prefixes   cdc.Filter
 	identities []identityRule
 
+	isSlotOfPrefix bool // the slot has its name from topic.prefix
+
 	// These come from slot.stream.params.
 	sendsMessages bool
 	origin        string
@@ -80,7 +82,13 @@ func (s *settings) expandSnapshotMode() {
 var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
 func (s *settings) readNames() error {
-	s.Slot = cmp.Or(s.Slot, notInSlotName.ReplaceAllString(strings.ToLower(s.Prefix), "_"))
+	switch {
+	case s.Slot != "":
+	case strings.HasSuffix(strings.TrimSpace(s.Raw["connector.class"]), "PostgresConnector"): // it may take over from Debezium
+		s.Slot = "debezium"
+	default:
+		s.Slot, s.isSlotOfPrefix = notInSlotName.ReplaceAllString(strings.ToLower(s.Prefix), "_"), true
+	}
 	if len(s.Slot) > server.MaxNameBytes || notInSlotName.MatchString(s.Slot) {
 		return cdc.InvalidValue("slot.name", s.Slot, "a slot's name has at most 63 lower-case letters, digits and underscores")
 	}

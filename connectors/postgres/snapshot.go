@@ -51,7 +51,7 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// startAtSlot makes a task that reads no rows begin at a slot that the user has prepared, with its publication.
+// startAtSlot makes a task that reads no rows begin where its slot stands, unless the publication is known to be newer.
 func (t *task) startAtSlot(ctx context.Context) (isDone bool, err error) {
 	s := t.settings
 	if s.ReadsRows || !s.Streams || len(t.lossTimes) > 0 {
@@ -62,11 +62,15 @@ func (t *task) startAtSlot(ctx context.Context) (isDone bool, err error) {
 	if slot == nil || slot.IsLost {
 		return false, err
 	}
-	if err := t.refreshCoverage(); err != nil || t.coverage.main == nil || isOurs(t.coverage.main) {
+	if err := t.refreshCoverage(); err != nil {
 		return false, err
 	}
+	if p := t.coverage.main; p == nil || isOurs(p) && p.Comment != s.commentWithSlot() {
+		return false, nil
+	}
 
-	t.offset.position, t.offset.micros = slot.Confirmed, time.Now().UnixMicro()
+	o := &t.offset
+	o.position, o.micros, o.Publications = slot.Confirmed, time.Now().UnixMicro(), t.coverage.publicationNames()
 	return true, nil
 }
 

@@ -183,6 +183,27 @@ func TestToastModes(t *testing.T) {
 	}
 }
 
+func TestLargeValueFollowsItsRowToANewKey(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, body text)", "ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+		"INSERT INTO t VALUES (1, repeat('x', 3000))")
+
+	c.Database.Exec("UPDATE t SET id = 2")
+
+	c.WantEvents("r t id=1 body='xxx...", "d t id=1 body=null", "c t id=2 body='xxx...")
+}
+
+func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
+	for class, want := range map[string]string{"io.debezium.connector.postgresql.PostgresConnector": "debezium", "postgres": "my_shop"} {
+		t.Run(want, func(t *testing.T) {
+			c := runningConnector(t, settings{"connector.class": class, "slot.name": "", "topic.prefix": "My-Shop"})
+
+			if got := c.Database.Value("SELECT slot_name FROM pg_replication_slots WHERE database = current_database()"); got != want {
+				t.Errorf("the slot is called %s", got)
+			}
+		})
+	}
+}
+
 func TestTableRenamedIntoTheFilterIsRead(t *testing.T) {
 	c := runningConnector(t, settings{"table.include.list": "public.t", "publication.autocreate.mode": "all_tables"})
 

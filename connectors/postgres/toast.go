@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -26,16 +25,11 @@ func (s *sender) completeRow(table *streamedTable, m *pgoutput.Message) error {
 		isKeyChange = isKeyChange || hasOld && !m.IsOldFull && !bytes.Equal(value.Text, m.Old[i].Text)
 	}
 
-	// A row that gets another key during a snapshot may escape it, and then no event would ever have the value.
-	if lacksValues && (s.settings.ToastMode == "fetch" || isKeyChange && s.isBeingRead(table)) {
+	// Under a new key, no consumer has a value that it could keep.
+	if lacksValues && (s.settings.ToastMode == "fetch" || isKeyChange) {
 		return s.fetchValues(table, m.New)
 	}
 	return nil
-}
-
-func (s *sender) isBeingRead(table *streamedTable) bool {
-	isForTable := func(job cdc.Job) bool { return job.Table == table.id }
-	return slices.ContainsFunc(s.offset.ConsistentJobs, isForTable) || slices.ContainsFunc(s.offset.IncrementalJobs, isForTable)
 }
 
 // fetchValues reads the missing values of a row from its table. They stay missing if the row is gone by now.

@@ -118,6 +118,7 @@ var dashboards = []dashboard{
 		graphs: []panel{
 			show("Time behind the database", "s", byConnector, reported("seconds_behind_source")),
 			show("Log that was not read", "bytes", byConnector, reported("bytes_behind_source")),
+			show("Log that the slot keeps", "bytes", byConnector, reported("slot_retained_bytes")),
 			show("Changes", "cps", byConnector+" created", rate(reported("creates")),
 				query{byConnector + " updated", rate(reported("updates"))},
 				query{byConnector + " deleted", rate(reported("deletes"))}),

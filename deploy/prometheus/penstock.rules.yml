@@ -173,6 +173,15 @@ groups:
           summary: "A source is behind by three quarters of the time for which its database keeps the log"
           description: "The database may soon delete a part of its log that connector {{ $labels.connector }} has not read."
           advice: "Let the database keep its log for longer, now. Then find out why the connector is behind."
+      - alert: PenstockSlotInDanger
+        expr: '(penstock_plugin_report{metric="slot_seconds_left",target=""} > -1) < 3600'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replication slot will be lost within an hour"
+          description: "PostgreSQL will soon remove a part of its log that connector {{ $labels.connector }} has not read."
+          advice: "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back."
       - alert: PenstockWebhookFails
         expr: 'penstock_alerts_webhook_failing == 1'
         for: 5m

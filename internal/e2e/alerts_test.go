@@ -122,17 +122,18 @@ var provocations = map[string]struct {
 	"bad records": {provokeBadRecords, []string{
 		"TaskFailed strict", "DeadLetters queue", "RecordsDropped lax", "DataMissingOrWrong lax", "DataMissingOrWrong queue",
 	}},
-	"a message that fails":   {provokeRejection, []string{"ShareGroupDeadLetters"}},
-	"a plugin that is gone":  {provokeMissingPlugin, []string{"ConnectorFailed out", "TaskFailed out", "WebhookFails"}},
-	"a plugin that crashes":  {provokeCrashes, []string{"TaskFlapping out"}},
-	"a target that hangs":    {provokeHangingTarget, []string{"TaskStalled out", "LagGrowing out"}},
-	"a database that is off": {provokeLostDatabase, []string{"SourceDisconnected shop", "SourceLogExpiring shop"}},
-	"a disk that fills":      {provokeFillingDisk, []string{"DiskWillFill"}},
-	"a disk that is slow":    {provokeSlowDisk, []string{"SlowDisk"}},
-	"a disk that fails":      {provokeFailingDisk, []string{"StorageFails", "OffsetCommitsFail out"}},
-	"endless changes":        {provokeRebalances, []string{"RebalanceStorm"}},
-	"a worker that crashes":  {provokeLostWorker, []string{"Down", "TasksUnassigned out"}},
-	"a broker that crashes":  {provokeLostBroker, []string{"WorkerOutOfGroup"}},
+	"a message that fails":     {provokeRejection, []string{"ShareGroupDeadLetters"}},
+	"a plugin that is gone":    {provokeMissingPlugin, []string{"ConnectorFailed out", "TaskFailed out", "WebhookFails"}},
+	"a plugin that crashes":    {provokeCrashes, []string{"TaskFlapping out"}},
+	"a target that hangs":      {provokeHangingTarget, []string{"TaskStalled out", "LagGrowing out"}},
+	"a database that is off":   {provokeLostDatabase, []string{"SourceDisconnected shop", "SourceLogExpiring shop"}},
+	"a slot that stands still": {provokeStuckSlot, []string{"SlotInDanger shop"}},
+	"a disk that fills":        {provokeFillingDisk, []string{"DiskWillFill"}},
+	"a disk that is slow":      {provokeSlowDisk, []string{"SlowDisk"}},
+	"a disk that fails":        {provokeFailingDisk, []string{"StorageFails", "OffsetCommitsFail out"}},
+	"endless changes":          {provokeRebalances, []string{"RebalanceStorm"}},
+	"a worker that crashes":    {provokeLostWorker, []string{"Down", "TasksUnassigned out"}},
+	"a broker that crashes":    {provokeLostBroker, []string{"WorkerOutOfGroup"}},
 }
 
 func TestEveryAlertHasAProvocation(t *testing.T) {
@@ -159,6 +160,32 @@ func TestAlertsAreProvoked(t *testing.T) {
 			p.provoke(t).await(t, p.fires)
 		})
 	}
+}
+
+func provokeStuckSlot(t *testing.T) watched {
+	postgres := testenv.StartPostgresWith(t, testenv.PostgresOptions{Settings: []string{"max_slot_wal_keep_size=1MB"}})
+	w := watch(t, newServer(t, "postgres"))
+	w.Create(t, "shop", config{
+		"connector.class":        "postgres",
+		"database.hostname":      postgres.Addr(),
+		"database.user":          testenv.PostgresUser,
+		"database.password":      testenv.PostgresPassword,
+		"database.dbname":        "postgres",
+		"topic.prefix":           "shop",
+		"lsn.flush.mode":         "manual",
+		"slot.check.interval.ms": "100",
+	})
+	testenv.Eventually(t, time.Minute, "the slot is read", func() bool {
+		status, err := w.Client().Status(t.Context(), "shop")
+		return err == nil && strings.Contains(fmt.Sprint(status.Tasks), "streaming")
+	})
+
+	address := fmt.Sprintf("postgres://%s:%s@%s/postgres", testenv.PostgresUser, testenv.PostgresPassword, postgres.Addr())
+	const statement = "CREATE TABLE busy AS SELECT repeat('x', 1000) FROM generate_series(1, 40000)"
+	if out, err := exec.Command(postgres.Program("psql"), address, "--command", statement).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return w
 }
 
 func provokeRejection(t *testing.T) watched {

@@ -80,6 +80,19 @@ func StartPostgresWith(t testing.TB, options PostgresOptions) *Postgres {
 	return s
 }
 
+// StartDefaultPostgres starts a server of the default version outside a test. Each setting is name=value.
+func StartDefaultPostgres(settings ...string) (*Postgres, error) {
+	version, err := defaultPostgresVersion()
+	if err != nil {
+		return nil, err
+	}
+	programs, err := programsOfPostgres(version)
+	if err != nil {
+		return nil, err
+	}
+	return startPostgres(programs, PostgresOptions{Settings: settings})
+}
+
 func startPostgres(programs *postgresPrograms, options PostgresOptions) (*Postgres, error) {
 	template, err := programs.template()
 	if err != nil {

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,20 +31,28 @@ var knownPostgres sync.Map
 func DefaultPostgresVersion(t testing.TB) int {
 	t.Helper()
 	NeedServers(t)
+	version, err := defaultPostgresVersion()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return version
+}
+
+func defaultPostgresVersion() (int, error) {
 	text := os.Getenv("PENSTOCK_POSTGRES")
 	if text == "" {
 		installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 		if len(installed) == 0 {
-			t.Fatal("PostgreSQL is not installed: run make deps")
+			return 0, errors.New("PostgreSQL is not installed: run make deps")
 		}
 		text = filepath.Base(filepath.Dir(filepath.Dir(installed[len(installed)-1])))
 	}
 
 	version, err := strconv.Atoi(text)
 	if err != nil {
-		t.Fatalf("%q is no major version of PostgreSQL: set PENSTOCK_POSTGRES to a number such as 17", text)
+		return 0, fmt.Errorf("%q is no major version of PostgreSQL: set PENSTOCK_POSTGRES to a number such as 17", text)
 	}
-	return version
+	return version, nil
 }
 
 // findPostgres returns the programs of a version, see [SharedPostgresVersion].
@@ -55,12 +64,20 @@ func findPostgres(t testing.TB, version int) *postgresPrograms {
 		t.Skipf("needs PostgreSQL %d; set PENSTOCK_SLOW=1 to run it", version)
 	}
 
+	programs, err := programsOfPostgres(version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return programs
+}
+
+func programsOfPostgres(version int) (*postgresPrograms, error) {
 	dir := fmt.Sprintf("/usr/lib/postgresql/%d/bin", version)
 	if fetched := filepath.Join(Cache(), "postgres", strconv.Itoa(version)); fileExists(filepath.Join(fetched, ".ok")) {
 		dir = filepath.Join(fetched, dir)
 	}
 	if !fileExists(filepath.Join(dir, "initdb")) {
-		t.Fatalf("PostgreSQL %d is not installed: run tools/deps.sh postgres-versions", version)
+		return nil, fmt.Errorf("PostgreSQL %d is not installed: run tools/deps.sh postgres-versions", version)
 	}
 
 	programs, _ := knownPostgres.LoadOrStore(version, &postgresPrograms{
@@ -68,7 +85,7 @@ func findPostgres(t testing.TB, version int) *postgresPrograms {
 		dir:      dir,
 		template: sync.OnceValues(func() (string, error) { return initPostgres(dir) }),
 	})
-	return programs.(*postgresPrograms)
+	return programs.(*postgresPrograms), nil
 }
 
 // initPostgres creates a data directory and returns its path.

@@ -224,6 +224,15 @@ var rules = []*rule{
 		advice:  "Let the database keep its log for longer, now. Then find out why the connector is behind.",
 	},
 	{
+		name:     "PenstockSlotInDanger",
+		severity: api.Critical,
+		when:     reported("slot_seconds_left").above(-1).below(time.Hour.Seconds()),
+		lasting:  time.Minute,
+		summary:  "A replication slot will be lost within an hour",
+		message:  "PostgreSQL will soon remove a part of its log that connector {connector} has not read.",
+		advice:   "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back.",
+	},
+	{
 		name:     "PenstockWebhookFails",
 		severity: api.Warning,
 		when:     metric("penstock_alerts_webhook_failing").equals(1),

@@ -58,6 +58,7 @@ var (
 	dropped   = ofTask("penstock_task_last_skip_timestamp_seconds", `outcome="dropped"`)
 	connected = ofTask("penstock_plugin_report", `metric="connected"`)
 	captured  = ofTask("penstock_plugin_report", `metric="captured_until"`)
+	slotLeft  = ofTask("penstock_plugin_report", `metric="slot_seconds_left"`)
 	retention = ofTask("penstock_plugin_report", `metric="log_retention_seconds"`)
 )
 
@@ -126,6 +127,7 @@ var cases = map[string][]history{
 		{captured: line(0, 60), retention: always(10 * 60)},
 		{captured: always(0), retention: always(0)},
 	},
+	"PenstockSlotInDanger": {{slotLeft: always(0)}, {slotLeft: always(-1)}, {slotLeft: always(2 * 60 * 60)}},
 	"PenstockShareGroupDeadLetters": {
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 0, 1)},
 		{`penstock_broker_group_dead_letters{group="g"}`: change(39, 1, 0)},
