@@ -14,9 +14,7 @@ type acks struct {
 	durable offset
 	stream  *pgoutput.Stream // nil while there is none
 
-	// An offset is confirmed only if it refers to the same log as the stream does.
-	system   string
-	timeline int64
+	log history // An offset is confirmed only if it refers to the same log as the stream does.
 }
 
 // Ack implements [connectapi.Acker].
@@ -44,7 +42,7 @@ func (a *acks) attach(stream *pgoutput.Stream) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	a.stream, a.system = stream, ""
+	a.stream, a.log = stream, history{}
 }
 
 // allow lets the stream confirm the offsets that refer to a log.
@@ -52,13 +50,14 @@ func (a *acks) allow(log history) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	a.system, a.timeline = log.System, log.Timeline
+	a.log = log
 	a.confirm()
 }
 
 // The caller holds mu.
 func (a *acks) confirm() {
-	if a.stream != nil && a.system != "" && a.durable.System == a.system && a.durable.Timeline == a.timeline {
+	isSameLog := a.durable.System == a.log.System && a.durable.Timeline == a.log.Timeline && a.durable.Start == a.log.Start
+	if a.stream != nil && a.log.System != "" && isSameLog {
 		a.stream.Confirm(a.durable.position)
 	}
 }

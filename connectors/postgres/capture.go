@@ -138,21 +138,28 @@ func (c *captures) newCapture(conn *server.Conn, sh shape) (*capture, error) {
 }
 
 // captureFor is like newCapture, and tells the user what is wrong with the table.
-func (c *captures) captureFor(conn *server.Conn, sh shape) (*capture, error) {
-	result, err := c.newCapture(conn, sh)
+func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
+	if err := t.checkHiddenColumns(sh); err != nil {
+		return nil, err
+	}
+	result, err := t.captures.newCapture(conn, sh)
 	if err != nil {
 		return nil, err
 	}
 
+	t.captures.warnOfTypes(result, sh.relation)
+	t.captures.warnOf(result.events)
+	return result, nil
+}
+
+func (c *captures) warnOfTypes(result *capture, r *pgoutput.Relation) {
 	id, sent := result.events.ID, result.names()
-	for _, column := range sh.relation.Columns {
-		if t := c.typeOf(column.Type); !c.settings.values.Supports(t) && !slices.Contains(sent, column.Name) && c.settings.Sends(id, column.Name) {
+	for _, column := range r.Columns {
+		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && c.settings.Sends(id, column.Name) {
 			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
 			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
 		}
 	}
-	c.warnOf(result.events)
-	return result, nil
 }
 
 func idOf(r *pgoutput.Relation) cdc.TableID {

@@ -171,7 +171,7 @@ func storedOffset(t *testing.T, penstock *testenv.Penstock) string {
 func startPenstockFor(t *testing.T, db *pgtest.Database, properties string, config settings) *testenv.Penstock {
 	file := filepath.Join(t.TempDir(), "penstock.properties")
 	must(t, os.WriteFile(file, []byte(properties), 0o644))
-	penstock := testenv.NewPenstock(t, []string{"postgres"}, "--config", file)
+	penstock := testenv.NewPenstock(t, []string{"postgres", "jdbc"}, "--config", file)
 	penstock.Start(t)
 
 	complete := settings{

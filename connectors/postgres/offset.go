@@ -35,9 +35,10 @@ type extension struct {
 	At string `json:"at"`
 	history
 
-	Publications []string   `json:"publications,omitempty"` // that the stream names
-	Tables       seenTables `json:"tables,omitzero"`
-	MadeSlot     string     `json:"made_slot,omitzero"` // the name of the slot, if the connector has created it
+	Publications []string      `json:"publications,omitempty"` // that the stream names
+	Tables       seenTables    `json:"tables,omitzero"`
+	Hidden       hiddenColumns `json:"hidden,omitempty"`
+	MadeSlot     string        `json:"made_slot,omitzero"` // the name of the slot, if the connector has created it
 
 	cdc.SnapshotState
 }
@@ -47,6 +48,10 @@ type history struct {
 	System    string `json:"system,omitzero"`
 	Timeline  int64  `json:"timeline,omitzero"`
 	IsStandby bool   `json:"standby,omitzero"` // the server was one, so its timeline may have changed since
+
+	// Start is the position of the first view. A server that was restored has other changes at the same positions, and only
+	// this tells the offsets before the new snapshot from those after it.
+	Start pgoutput.LSN `json:"start,omitzero"`
 
 	Sent       pgoutput.LSN         `json:"sent,omitzero"`        // the events so far rely on the log up to here
 	LastCommit pgoutput.LSN         `json:"last_commit,omitzero"` // where the last transaction of the stream has ended

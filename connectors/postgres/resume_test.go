@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,6 +149,24 @@ func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
 	c.Start()
 
 	wantError(t, c.CatchUp(), "does not have the last transaction restored")
+}
+
+func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "when_needed"}, keyedTable)
+	c.Stop()
+	fields, err := c.Offset().Fields()
+	must(t, err)
+	at := regexp.MustCompile(`"at":"[^"]*"`).ReplaceAllString(fields["penstock"].(string), `"at":"100/0"`)
+	c.Commit(testPartition, connectapi.NewOffset("lsn_commit", int64(1)<<40, "penstock", at)) // as after a restore
+	c.WithholdAcks(true)
+
+	c.Start()
+	awaitActivity(t, c, "lost streaming")
+	c.Stop()
+
+	if got := c.Database.Value("SELECT confirmed_flush_lsn < '100/0' FROM pg_replication_slots WHERE slot_name = '" + c.Slot() + "'"); got != "t" {
+		t.Error("the slot was confirmed beyond the end of the log")
+	}
 }
 
 func TestSlotThatACrashHasMovedBackRepeatsNothing(t *testing.T) {

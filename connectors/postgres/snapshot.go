@@ -258,7 +258,7 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
 
 	plan := &tablePlan{job: job, table: table}
-	if plan.capture, err = t.captures.captureFor(conn, shape{relation: d.Relation(table, sender), definition: d}); err != nil {
+	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, sender), definition: d}); err != nil {
 		return nil, err
 	}
 

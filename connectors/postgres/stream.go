@@ -370,6 +370,10 @@ func (s *stream) surveyTables() (err error) {
 
 	s.surveyedAt = time.Now()
 	s.forgetDroppedTables()
+	s.offset.Hidden = s.offset.Hidden.within(s.coverage)
+	if len(s.offset.ConsistentJobs) == 0 {
+		s.status.ClearHint(viewFails)
+	}
 	return nil
 }
 

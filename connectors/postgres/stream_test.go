@@ -192,6 +192,27 @@ func TestLargeValueFollowsItsRowToANewKey(t *testing.T) {
 	c.WantEvents("r t id=1 body='xxx...", "d t id=1 body=null", "c t id=2 body='xxx...")
 }
 
+func TestRenameDoesNotUncoverAMaskedColumn(t *testing.T) {
+	for rename, newName := range map[string]string{"RENAME secret TO code": "public.t.code", "RENAME TO u": "public.u.secret"} {
+		t.Run(rename, func(t *testing.T) {
+			const key = "column.mask.with.3.chars"
+			c := runningConnector(t, settings{key: "public.t.secret"}, "CREATE TABLE t (id int PRIMARY KEY, secret text)")
+			c.Stop()
+			c.Database.Exec("ALTER TABLE t "+rename, "INSERT INTO "+strings.Split(newName, ".")[1]+" VALUES (1, 'hush')")
+
+			c.Start()
+			wantError(t, c.CatchUp(), "public.t.secret "+newName+" "+key)
+			c.Config[key] += "," + newName
+			c.Restart()
+			c.MustCatchUp()
+
+			if got := c.Events(); len(got) != 1 || !strings.HasSuffix(got[0], "='***'") {
+				t.Errorf("got %q", got)
+			}
+		})
+	}
+}
+
 func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
 	for class, want := range map[string]string{"io.debezium.connector.postgresql.PostgresConnector": "debezium", "postgres": "my_shop"} {
 		t.Run(want, func(t *testing.T) {

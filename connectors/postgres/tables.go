@@ -89,7 +89,7 @@ func (s *stream) captureOf(ctx context.Context, table *streamedTable, tx pgoutpu
 }
 
 func (s *stream) buildCapture(table *streamedTable) (*capture, error) {
-	c, err := s.captures.captureFor(s.conn, table.shape)
+	c, err := s.captureFor(s.conn, table.shape)
 	if err != nil {
 		return nil, err
 	}

@@ -117,6 +117,7 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 // forgetOffset makes the task begin with a first snapshot.
 func (t *task) forgetOffset() {
 	t.offset = offset{extension: extension{
+		Hidden:        t.offset.Hidden,
 		MadeSlot:      t.offset.MadeSlot,
 		SnapshotState: cdc.SnapshotState{Signals: t.offset.Signals},
 	}}

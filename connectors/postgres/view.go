@@ -84,7 +84,7 @@ func (t *task) openView(ctx context.Context, slot server.NewSlot, readers int) (
 	}
 	v := &view{
 		position:     position,
-		history:      history{System: r.System, Timeline: r.Timeline, IsStandby: r.IsStandby, Sent: position},
+		history:      history{System: r.System, Timeline: r.Timeline, IsStandby: r.IsStandby, Start: position, Sent: position},
 		publications: t.coverage.publicationNames(),
 	}
 	return v, t.addReaders(ctx, v, snapshot, readers)

@@ -1,7 +1,6 @@
 -- The old key of an update has nulls for the other columns. Taking unchanged values from it would erase them.
 -- Report: https://github.com/xtdb/xtdb/issues/5542
 
--- @no-replica the new key has only the placeholder
 CREATE TABLE t (id int PRIMARY KEY, big text);
 ALTER TABLE t ALTER big SET STORAGE EXTERNAL;
 INSERT INTO t VALUES (1, repeat('x', 9000));
