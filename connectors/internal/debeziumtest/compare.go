@@ -27,7 +27,7 @@ func Compare(t *testing.T, rules []Rule, config map[string]string, theirs, ours 
 
 	for i := range min(len(theirs), len(ours)) {
 		if theirs[i].String() != ours[i].String() {
-			t.Fatalf("record %d: Debezium has %q, we have %q", i, theirs[i], ours[i])
+			t.Fatalf("record %d: Debezium has %q, we have %q. Its value is %.2000s", i, theirs[i], ours[i], fmt.Sprint(theirs[i].At("value")))
 		}
 
 		sortDataCollections(theirs[i])
