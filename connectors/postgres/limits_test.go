@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 func skipUnlessSlow(t *testing.T) {
@@ -203,5 +204,39 @@ func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
 	c.WantTables("public.wide", "public.large", "public.t1", "public.t2000")
 	if got := len(c.Records()); got != 2*2002 {
 		t.Errorf("got %d records, want %d", got, 2*2002)
+	}
+}
+
+func TestRowsReachASinkAndDeletionCleansUp(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t)
+	target := pgtest.NewDatabase(t, db.Server)
+	db.Exec(creationOf("t", 30))
+	penstock := startPenstockFor(t, db, "", settings{"value.converter.schemas.enable": "true"})
+	penstock.Create(t, "copy", settings{
+		"connector.class":     "jdbc-sink",
+		"topics":              "test.public.t",
+		"value.converter":     "JsonConverter",
+		"connection.url":      "jdbc:postgresql://" + db.Server.Addr() + "/" + target.Name,
+		"connection.user":     testenv.PostgresUser,
+		"connection.password": testenv.PostgresPassword,
+		"table.name.format":   "${source.table}",
+		"insert.mode":         "upsert",
+		"pk.mode":             "record_key",
+		"delete.enabled":      "true",
+		"auto.create":         "true",
+	})
+	awaitRecords(t, penstock, "test.public.t", 30)
+
+	db.Exec("UPDATE t SET n = 1", "UPDATE t SET id = -id WHERE id = 20", "DELETE FROM t WHERE id = 3")
+
+	const checksum = "SELECT md5(string_agg(concat(id, n, body), ' ' ORDER BY id)) FROM t"
+	target.Await("SELECT to_regclass('t') IS NOT NULL")
+	target.Await("SELECT (" + checksum + ") = '" + db.Value(checksum) + "'")
+
+	result, err := penstock.Client().Delete(t.Context(), "shop", api.DeleteOptions{})
+	must(t, err)
+	if left := db.Value("SELECT (SELECT count(*) FROM pg_publication) + count(*) FROM pg_replication_slots"); left != "0" {
+		t.Errorf("%s slots and publications are left: %+v", left, result)
 	}
 }
