@@ -46,6 +46,7 @@ type capturedColumn struct {
 	index        int // into the columns of the relation
 	isNullable   bool
 	isInIdentity bool
+	isHidden     bool // it is masked or truncated
 }
 
 // shape is what is known of a table at one position of the log.
@@ -123,6 +124,7 @@ func (c *captures) newCapture(conn *server.Conn, sh shape) (*capture, error) {
 			index:        index,
 			isNullable:   column.IsNullable,
 			isInIdentity: r.Columns[index].IsInIdentity,
+			isHidden:     c.settings.Hides(id, column.Name),
 		})
 
 		described[i] = result.columns[i].Describe()
@@ -306,6 +308,23 @@ func (c *capture) names() []string {
 	return names
 }
 
+// maxEventBytes is what the rows of an event may take, so that it fits into a message to the worker.
+const maxEventBytes = 63 << 20
+
+var errTooLarge = errors.New("the value is too large, since an event can have 63 MiB; use column.truncate.to.N.chars or " +
+	"column.exclude.list")
+
+// append appends a value to a row, unless that would have more than limit bytes then.
+func (c *capturedColumn) append(row, text []byte, limit int) ([]byte, error) {
+	const smallValue = 256 // those of a whole row stay within the margin of the limit
+
+	extended, err := c.Append(row, text)
+	if len(extended) > limit && len(text) > smallValue && !c.isHidden {
+		return c.AppendAbsent(row), errTooLarge
+	}
+	return extended, err
+}
+
 // readRow encodes the result of a query. places has the index of each captured column in it, or -1; nil: their own.
 func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) error {
 	row.Reset()
@@ -318,7 +337,7 @@ func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) error {
 		var err error
 		if place < 0 {
 			row.Data = column.AppendAbsent(row.Data)
-		} else if row.Data, err = column.Append(row.Data, texts[place]); err != nil {
+		} else if row.Data, err = column.append(row.Data, texts[place], maxEventBytes); err != nil {
 			if err := c.handleBadValue(column, err); err != nil {
 				return err
 			}
@@ -336,13 +355,17 @@ func (c *capture) handleBadValue(column *capturedColumn, err error) error {
 	switch {
 	case errors.Is(err, values.ErrUnknownLabel): // the value was appended
 		return nil
-	case errors.Is(err, values.ErrInfiniteDate):
+	case errors.Is(err, values.ErrInfiniteDate), errors.Is(err, errTooLarge) && c.settings.OnBadValue == "fail":
 		return fmt.Errorf("reading column %s: %w", name, err)
 	case c.settings.OnBadValue == "fail":
 		return fmt.Errorf("reading column %s: %w; choose another mode for its type, or set %s=warn", name, err, key)
 	}
 
 	c.status.Count(replacedValues, cdc.Warning{Subject: name, Message: "a value can't be sent as it is (" + key + ")"}, "error", err)
+	if errors.Is(err, errTooLarge) {
+		c.status.ShowText(name + ": a value is sent as null or as the default: " + err.Error())
+		return nil
+	}
 	c.status.ShowText(name + ": values that do not fit the mode of their type are sent as null, as zero, or with characters " +
 		"replaced. The log has the reason. Choose another mode for the type, and load the table again")
 	return nil

@@ -67,7 +67,7 @@ func pluginMegabytes(t *testing.T, penstock *testenv.Penstock, field string) (mo
 
 func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
 	skipUnlessSlow(t)
-	db := ownDatabase(t, "log_statement=all", "log_line_prefix=%m %a ")
+	db := ownDatabase(t, "log_statement=all", "log_line_prefix=[%p] ")
 	db.Exec(keyedTable)
 	penstock := startPenstockFor(t, db, "", nil)
 	other := pgtest.NewDatabase(t, db.Server)
@@ -80,14 +80,18 @@ func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
 		return db.Value("SELECT pg_current_wal_lsn() - restart_lsn < 16 << 20 FROM pg_replication_slots") == "t"
 	})
 
-	countSurveys := func() int {
+	pids := db.Query("SELECT pid FROM pg_stat_activity WHERE application_name = 'penstock-shop'")
+	countQueries := func() (count int) {
 		log, err := os.ReadFile(filepath.Join(db.Server.Dir, "log"))
 		must(t, err)
-		return strings.Count(string(log), "penstock-shop LOG:  statement")
+		for _, pid := range pids {
+			count += strings.Count(string(log), "["+pid[0]+"] LOG:  statement")
+		}
+		return count
 	}
-	before := countSurveys()
+	before := countQueries()
 	time.Sleep(30 * time.Second)
-	queries, megabytes := countSurveys()-before, pluginMegabytes(t, penstock, "RssAnon")
+	queries, megabytes := countQueries()-before, pluginMegabytes(t, penstock, "RssAnon")
 	t.Logf("%d queries in 30 s, %.1f MB", queries, megabytes)
 	if queries > 4*5 || megabytes > 15 { // each check has five
 		t.Errorf("the idle connector has made %d queries in 30 s, and has %.1f MB", queries, megabytes)
@@ -168,19 +172,22 @@ func awaitStatus(t *testing.T, penstock *testenv.Penstock, text string) {
 	})
 }
 
-func TestRowThatIsTooLargeIsNamed(t *testing.T) {
+func TestValueAndRowThatAreTooLargeAreNamed(t *testing.T) {
 	skipUnlessSlow(t)
 	db := ownDatabase(t)
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
 	penstock := startPenstockFor(t, db, "", nil)
 
-	db.Exec("INSERT INTO t VALUES (4711, repeat('x', 200 << 20))")
+	db.Exec("INSERT INTO t VALUES (1, repeat('x', 64 << 20))")
+	awaitRecords(t, penstock, "test.public.t", 1)
+	awaitStatus(t, penstock, "public.t.body: a value is sent as null")
 
+	db.Exec("INSERT INTO t SELECT 4711, string_agg(md5(i::text), '') FROM generate_series(1, 1000000) i")
 	awaitStatus(t, penstock, "FAILED")
+
 	status, err := penstock.Client().Status(t.Context(), "shop")
 	must(t, err)
-	wantError(t, fmt.Errorf("%v", status.Tasks), "test.public.t bytes")
-	t.Log(status.Tasks)
+	wantError(t, fmt.Errorf("%v", status.Tasks), "test.public.t 4711 bytes max.message.bytes")
 }
 
 func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
@@ -191,7 +198,7 @@ func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
 	}
 	c := connectorFor(t, settings{"slot.check.interval.ms": "2000"},
 		"CREATE TABLE wide (id int PRIMARY KEY, "+strings.Join(columns, ", ")+"); INSERT INTO wide VALUES (1)",
-		"CREATE TABLE large (id int PRIMARY KEY, body text); INSERT INTO large VALUES (1, repeat('x', 64 << 20))",
+		"CREATE TABLE large (id int PRIMARY KEY, body text); INSERT INTO large VALUES (1, repeat('x', 60 << 20))",
 		`DO $$ BEGIN FOR i IN 1..2000 LOOP
 			EXECUTE format('CREATE TABLE t%s (id int PRIMARY KEY); INSERT INTO t%1$s VALUES (1)', i); COMMIT; END LOOP; END $$`)
 	c.Timeout = 5 * time.Minute

@@ -212,11 +212,12 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 	for {
 		c := table.capture
 		change = cdc.Change{Table: c.events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.lacksOldKey && !m.IsOldFull}
-		if m.HasOld {
-			change.Before, err = &s.before, s.readTuple(table, &s.before, m.Old, !m.IsOldFull)
-		}
-		if m.Kind != pgoutput.Delete && err == nil {
+		s.after.Reset()
+		if m.Kind != pgoutput.Delete {
 			change.After, err = &s.after, s.readTuple(table, &s.after, m.New, false)
+		}
+		if m.HasOld && err == nil {
+			change.Before, err = &s.before, s.readTuple(table, &s.before, m.Old, !m.IsOldFull)
 		}
 		if !errors.Is(err, errOutdated) {
 			break
@@ -251,6 +252,7 @@ func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
 func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
 	c := table.capture
 	row.Reset()
+	limit := maxEventBytes - len(s.after.Data) // the old row gets what the new one has left
 
 	for i := range c.columns {
 		column := &c.columns[i]
@@ -266,7 +268,7 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 			}
 			return errOutdated
 		default:
-			if row.Data, err = column.Append(row.Data, value.Text); err != nil {
+			if row.Data, err = column.append(row.Data, value.Text, limit); err != nil {
 				if err := s.handleBadValue(table, column, err); err != nil {
 					return err
 				}
