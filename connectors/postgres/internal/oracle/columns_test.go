@@ -96,7 +96,7 @@ var columnKinds = map[string]columnKind{
 	},
 	"interval": {types: "interval | interval(3)", values: "'# years # mons # days 04:05:06.##' | '-1 mon # days' | '0'"},
 
-	"ints":     {types: "int2[] | int4[] | int8[] | float8[] | oid[]", values: "'{}' | '{#,NULL,###}'", defaults: "'{}'"},
+	"ints":     {types: "int2[] | int4[] | int8[] | float8[] | oid[]", values: "'{}' | '{#,NULL,1###}'", defaults: "'{}'"},
 	"texts":    {types: "text[] | varchar(9)[] | char(5)[]", values: `'{}' | '{a#,NULL,"b, c","\"",""}'`},
 	"bools":    {types: "boolean[]", values: "'{t,f,NULL}'"},
 	"decimals": {types: "numeric(6,2)[] | numeric[]", values: "'{##.##,NULL,-1}'"},
