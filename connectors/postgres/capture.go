@@ -151,6 +151,9 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 
 	t.captures.warnOfTypes(result, sh.relation)
 	t.captures.warnOf(result.events)
+	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
+		t.status.WarnOfData("%s", problem)
+	}
 	return result, nil
 }
 
@@ -268,6 +271,26 @@ func (sh shape) key(details []*server.Column) []string {
 		return sh.lastKey
 	}
 	return key
+}
+
+// describeWeakKey says why the key of events may be the same for two rows, or is empty.
+func (sh shape) describeWeakKey(c *capture) string {
+	d := sh.definition
+	if d == nil || !slices.Equal(c.events.KeyNames, c.key) || len(c.key) == 0 {
+		return ""
+	}
+
+	for _, i := range d.IdentityKey {
+		if column := d.Columns[i]; column.Generated != ' ' && !slices.Contains(c.key, column.Name) {
+			return fmt.Sprintf("the key of table %s has the generated column %s, which the log lacks, so different rows may get the "+
+				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.events.ID, column.Name)
+		}
+	}
+	if d.IsKeyDeferrable && slices.Equal(c.key, d.Names(d.Key)) {
+		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+
+			"consumers lose one of them. Choose other columns with message.key.columns", c.events.ID)
+	}
+	return ""
 }
 
 // fits reports whether the catalog has all columns of the relation.

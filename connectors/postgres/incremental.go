@@ -75,7 +75,7 @@ func (n *incremental) reset() {
 
 // isDue reports whether step has something to do.
 func (n *incremental) isDue() bool {
-	if len(n.offset.IncrementalJobs) == 0 || n.offset.IsPaused || n.expected.Commit != 0 {
+	if len(n.offset.IncrementalJobs) == 0 || n.offset.IsPaused || n.replay.isRunning {
 		return false
 	}
 	if n.pending == nil {
@@ -125,10 +125,12 @@ func (n *incremental) observeCommit(xid uint32) error {
 	if n.streamed = append(n.streamed, xid); len(n.streamed)%maxStreamed != 0 {
 		return nil
 	}
-	return n.conn.InSnapshot(func(v server.Visibility) error {
-		n.streamed = slices.DeleteFunc(n.streamed, v.Has)
-		return nil
-	})
+
+	seen, err := n.conn.Visibility()
+	if err == nil {
+		n.streamed = slices.DeleteFunc(n.streamed, seen.Has)
+	}
+	return err
 }
 
 // observeChange applies a change to the window, unless the chunk is known to contain it.

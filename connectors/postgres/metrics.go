@@ -35,6 +35,7 @@ const (
 	logWasLost
 	publicationNotChanged
 	tablesNotPublished
+	operationsNotPublished
 	tablesRefuseUpdates
 	viewFails
 	heartbeatQueryFails

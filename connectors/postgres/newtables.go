@@ -1,8 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +23,7 @@ const newTableSignal = "new-table"
 type seenTables struct {
 	// Streamed has the sorted marks of the tables, each as a varint of its distance to the one before.
 	Streamed []byte `json:"streamed,omitempty"`
+	Names    []byte `json:"names,omitempty"` // two bytes of a checksum for each
 
 	// These are the highest OIDs of any table: when the task last looked, and when the connector first did.
 	Newest      uint32 `json:"newest"`
@@ -40,6 +44,10 @@ func markOf(oid uint32, isInsertOnly bool) tableMark {
 	return 2 * tableMark(oid)
 }
 
+func markIn(p *server.Publication, t *server.Table) tableMark {
+	return markOf(t.OID, !p.HasUpdates && !p.HasDeletes)
+}
+
 func (s seenTables) marks() (marks []tableMark) {
 	var mark tableMark
 	for rest := s.Streamed; ; {
@@ -52,14 +60,29 @@ func (s seenTables) marks() (marks []tableMark) {
 	}
 }
 
-func (s *seenTables) setMarks(marks []tableMark) {
-	slices.Sort(marks)
-	s.Streamed = nil // copies of the offset share the old memory
+// names returns the checksum of each table's name.
+func (s seenTables) names() map[tableMark]uint16 {
+	names := map[tableMark]uint16{}
+	for i, mark := range s.marks() {
+		if 2*i+2 <= len(s.Names) {
+			names[mark] = binary.BigEndian.Uint16(s.Names[2*i:])
+		}
+	}
+	return names
+}
+
+func (s *seenTables) setNames(names map[tableMark]uint16) {
+	s.Streamed, s.Names = nil, nil // copies of the offset share the old memory
 
 	var last tableMark
-	for _, mark := range marks {
+	for _, mark := range slices.Sorted(maps.Keys(names)) {
 		s.Streamed, last = binary.AppendUvarint(s.Streamed, uint64(mark-last)), mark
+		s.Names = binary.BigEndian.AppendUint16(s.Names, names[mark])
 	}
+}
+
+func checksumOf(id cdc.TableID) uint16 {
+	return uint16(crc32.ChecksumIEEE([]byte(id.String())))
 }
 
 func hasMark(marks []tableMark, mark tableMark) bool {
@@ -75,7 +98,10 @@ func (s seenTables) has(oid uint32) bool {
 
 // forget makes a table count as one that has earlier rows, and whose changes were not streamed.
 func (s *seenTables) forget(oid uint32) {
-	s.setMarks(slices.DeleteFunc(s.marks(), func(mark tableMark) bool { return uint32(mark/2) == oid }))
+	names := s.names()
+	delete(names, markOf(oid, false))
+	delete(names, markOf(oid, true))
+	s.setNames(names)
 	s.Newest = max(s.Newest, oid)
 }
 
@@ -122,6 +148,7 @@ func errorText(prefix string, err error) string {
 func (t *task) showCoverage() {
 	t.insertOnly = nameSome(t.coverage.insertOnly())
 	t.showHint(tablesNotPublished, t.coverage.describeUnpublished())
+	t.showHint(operationsNotPublished, t.coverage.describeMissingOperations())
 	t.showHint(tablesRefuseUpdates, t.coverage.describeRefusedUpdates())
 }
 
@@ -140,25 +167,27 @@ func (t *task) noteTables(c *coverage) (err error) {
 	t.warnOfDroppedTables(c)
 	t.coverage = c
 	before := t.offset.Tables
-	marksBefore := before.marks()
+	namesBefore := before.names()
 
-	var marks []tableMark
+	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst}
+	names := map[tableMark]uint16{}
 	var added []*server.Table
-	newest, newestMember := uint32(1), uint32(0)
 	for _, table := range c.Tables {
-		newest = max(newest, table.OID)
+		now.Newest = max(now.Newest, table.OID)
 		sender := c.senderOf(table, t.offset.Publications)
-		if sender == nil || !t.settings.captures(table.ID) {
+		if !t.settings.captures(table.ID) {
+			continue
+		}
+		if sender == nil {
+			if _, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed {
+				t.warnOfTable(table, leftPublication)
+			}
 			continue
 		}
 
-		mark := markOf(table.OID, !sender.HasUpdates && !sender.HasDeletes)
-		marks = append(marks, mark)
-		member := sender.AddedAs(table)
-		newestMember = max(newestMember, member)
-
-		wasStreamed := hasMark(marksBefore, mark) && member <= before.NewestMember
-		if before.Newest != 0 && !wasStreamed && !wasCreatedPublished(table, sender, before.Newest) {
+		names[markIn(sender, table)] = checksumOf(table.ID)
+		now.NewestMember = max(now.NewestMember, sender.AddedAs(table))
+		if before.Newest != 0 && t.needsSnapshot(table, sender, namesBefore) {
 			added = append(added, table)
 		}
 	}
@@ -171,12 +200,38 @@ func (t *task) noteTables(c *coverage) (err error) {
 		t.newTableCount += len(added)
 	}
 
-	t.offset.Tables.setMarks(marks)
-	t.offset.Tables.Newest, t.offset.Tables.NewestMember = newest, newestMember
-	if before.Newest == 0 {
-		t.offset.Tables.NewestFirst = newest
-	}
+	now.setNames(names)
+	now.NewestFirst = cmp.Or(now.NewestFirst, now.Newest)
+	t.offset.Tables = now
 	return nil
+}
+
+const leftPublication = "a table has been out of its publication, and rows that were deleted meanwhile get no event"
+
+func (t *task) warnOfTable(table *server.Table, text string) {
+	t.status.WarnAndShow(cdc.Warning{Subject: table.ID.String(), Message: text})
+}
+
+// needsSnapshot reports whether a streamed table has rows that were not sent. It warns of what no snapshot mends.
+func (t *task) needsSnapshot(table *server.Table, sender *server.Publication, namesBefore map[tableMark]uint16) bool {
+	before := t.offset.Tables
+
+	if name, wasStreamed := namesBefore[markIn(sender, table)]; wasStreamed {
+		if name != checksumOf(table.ID) {
+			t.warnOfTable(table, "a table was renamed to this, so its earlier rows are in another topic")
+		}
+		wasAddedAgain := sender.AddedAs(table) > before.NewestMember
+		if wasAddedAgain {
+			t.warnOfTable(table, leftPublication)
+		}
+		return wasAddedAgain
+	}
+
+	if _, hadOnlyInserts := namesBefore[markOf(table.OID, true)]; hadOnlyInserts {
+		t.warnOfTable(table, "the updates and deletes of a table are sent from now on, but earlier ones were not")
+		return table.HasKey // nobody could tell that rows without a key come a second time
+	}
+	return !t.wasCreatedPublished(table, sender)
 }
 
 // warnOfDroppedTables names the streamed tables that a new survey lacks. The log has nothing of their end.
@@ -197,19 +252,21 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 	}
 }
 
-// wasCreatedPublished reports whether a table has been in a publication from its first row on, as in one for all tables.
-func wasCreatedPublished(table *server.Table, p *server.Publication, newestSeen uint32) bool {
+// wasCreatedPublished reports whether a table has been streamed from its first row on, as in a publication for all tables.
+func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication) bool {
+	newestSeen := t.offset.Tables.Newest
 	if table.OID <= newestSeen {
 		return false
 	}
-
-	for t := range table.Lineage() {
-		_, wasAdded := p.Members[t.OID]
-		if t.OID > newestSeen && (wasAdded || t.WasAttached && !p.IsForAllTables) {
+	for ancestor := range table.Lineage() {
+		if _, wasAdded := p.Members[ancestor.OID]; wasAdded && ancestor.OID > newestSeen {
 			return false
 		}
 	}
-	return true
+
+	// It may have been filled first, and then attached, renamed, moved or made logged. If that can't be told, it is read.
+	hasEarlyRows, err := t.conn.HasEarlyRows(table)
+	return err == nil && !hasEarlyRows
 }
 
 func (t *task) readNewTables(tables []*server.Table) {

@@ -56,7 +56,13 @@ type history struct {
 	Sent       pgoutput.LSN         `json:"sent,omitzero"`        // the events so far rely on the log up to here
 	LastCommit pgoutput.LSN         `json:"last_commit,omitzero"` // where the last transaction of the stream has ended
 	Last       pgoutput.Transaction `json:"last,omitzero"`        // the last one that has changed a row
+	QuietFrom  pgoutput.LSN         `json:"quiet_from,omitzero"`  // no row was changed between here and the position
 	Partial    partialTransaction   `json:"partial,omitzero"`
+}
+
+// forgetLast keeps later streams from reading anything before the position again.
+func (o *offset) forgetLast() {
+	o.Last, o.QuietFrom = pgoutput.Transaction{}, o.position
 }
 
 // partialTransaction says how much of a transaction after the position was sent. Within a transaction, positions never

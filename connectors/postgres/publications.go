@@ -290,3 +290,14 @@ func (c *coverage) describeRefusedUpdates() string {
 		"identity. Give each a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL",
 		nameSome(tables), c.main.Name, server.QuoteTable(tables[0].ID))
 }
+
+// describeMissingOperations says that the publication leaves out changes that are not to be skipped, or is empty.
+func (c *coverage) describeMissingOperations() string {
+	p := c.main
+	isWanted := func(op cdc.Operation) bool { return !slices.Contains(c.settings.SkippedOperations, string(op)) }
+	if p == nil || (p.HasInserts || !isWanted(cdc.Create)) && (p.HasUpdates || !isWanted(cdc.Update)) && (p.HasDeletes || !isWanted(cdc.Delete)) {
+		return ""
+	}
+	return fmt.Sprintf("publication %s leaves out inserts, updates or deletes. If that is meant, list them in skipped.operations. "+
+		"Otherwise run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, server.QuoteName(p.Name))
+}

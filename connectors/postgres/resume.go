@@ -185,7 +185,8 @@ func (t *task) checkTimeline(r *server.Replication, slot *server.Slot) error {
 	t.log.Info("the server is on a new timeline", "before", o.Timeline, "now", r.Timeline, "since", fork.String())
 	o.position = min(o.position, fork)
 	if o.Last.Commit >= fork {
-		o.Last, o.Partial, o.LastCommit = pgoutput.Transaction{}, partialTransaction{}, min(o.LastCommit, fork)
+		o.Partial, o.LastCommit = partialTransaction{}, min(o.LastCommit, fork)
+		o.forgetLast()
 	}
 	return nil
 }
@@ -232,6 +233,7 @@ func (t *task) skipTo(position pgoutput.LSN, reason string) {
 	t.status.Count(skippedGaps, cdc.Warning{Subject: t.settings.Slot, Message: text})
 	t.status.ShowText(text)
 	t.offset.position = position
+	t.offset.forgetLast()
 }
 
 // replaceDroppedSlot goes on from a new slot after slot.drop.on.stop has dropped the last one.

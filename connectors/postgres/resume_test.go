@@ -130,6 +130,15 @@ func TestUserCanMoveTheOffsetForwardOnly(t *testing.T) {
 
 // A copy of the disk has the same system identifier, the same timeline and the slot. Only its log differs.
 func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
+	t.Run("it lacks a change", func(t *testing.T) {
+		restoreAfter(t, "INSERT INTO t VALUES (1)", "does not have the last transaction restored")
+	})
+	t.Run("the captured tables were quiet", func(t *testing.T) {
+		restoreAfter(t, "SELECT pg_logical_emit_message(false, 'other', repeat('x', 100000))", "never sent restored")
+	})
+}
+
+func restoreAfter(t *testing.T, statement, wantWords string) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable)
 	original := c.Database.Server
 	c.Start()
@@ -138,17 +147,17 @@ func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
 	original.Stop()
 	restored := original.Copy(t)
 	must(t, original.Start())
-	c.Database.Exec("INSERT INTO t VALUES (1)")
+	c.Database.Exec(statement)
 	c.Start()
-	c.WantEvents("c t id=1")
+	c.MustCatchUp()
 	c.Stop()
 
 	must(t, restored.Start())
 	moveTo(c, restored)
-	c.Database.Exec("INSERT INTO t SELECT generate_series(2, 5000)")
+	c.Database.Exec("INSERT INTO t VALUES (-1), (-2)", "INSERT INTO t SELECT generate_series(2, 5000)")
 	c.Start()
 
-	wantError(t, c.CatchUp(), "does not have the last transaction restored")
+	wantError(t, c.CatchUp(), wantWords)
 }
 
 func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -123,6 +124,9 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 		}
 		t.offset.Sent = v.position
 		if slices.Contains(v.publications, t.settings.Publication) {
+			if !slices.Contains(t.offset.Publications, t.settings.Publication) { // no table has left the old one
+				t.offset.Tables.NewestMember = math.MaxUint32
+			}
 			t.usePublications(v.publications)
 		}
 	}
@@ -242,8 +246,8 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 			plans[i].ownSelect = t.settings.SelectFor(job.Table)
 		}
 		if job.After != nil && !plans[i].chunker.HasKey() {
-			const text = "the snapshot of a table without a key was interrupted, so rows that were written meanwhile may be " +
-				"sent twice, and updated ones may be missing"
+			const text = "the snapshot of a table without a key was interrupted, so some rows may be sent twice, " +
+				"and ones that were updated meanwhile may be missing"
 			t.status.WarnAndShow(cdc.Warning{Subject: job.Table.String(), Message: text})
 		}
 	}

@@ -40,8 +40,7 @@ type stream struct {
 	incremental incremental
 	viewWait    *viewWait // nil unless a view is wanted
 
-	// expected is a transaction that was sent before, and that the server has to send first. See startOf.
-	expected pgoutput.Transaction
+	replay   replay
 	resumed  partialTransaction // what an earlier stream has sent of a transaction
 	startEnd pgoutput.LSN       // of the log, when the stream began
 
@@ -153,7 +152,7 @@ func (s *stream) start(ctx context.Context) error {
 	s.in, err = r.Stream(ctx, server.StreamRequest{
 		Slot:         s.settings.Slot,
 		Publications: s.offset.Publications,
-		Start:        s.startOf(slot),
+		Start:        s.planReplay(slot),
 		HasMessages:  s.settings.sendsMessages,
 		Origin:       s.settings.origin,
 		Options: pgoutput.Options{
@@ -179,19 +178,6 @@ func (s *stream) prepareStream(r *server.Replication, slot *server.Slot) (err er
 	return err
 }
 
-// startOf returns where the stream starts. A slot falls behind when its server crashes, but also when that is restored
-// from a copy of its disk, and then has another log at the same positions. So the last transaction is read again if the
-// slot still has it.
-func (s *stream) startOf(slot *server.Slot) pgoutput.LSN {
-	last := s.offset.Last
-	if last.Commit == 0 || last.Commit < slot.Confirmed || s.settings.origin != "" {
-		return s.offset.position
-	}
-
-	s.expected = last
-	return last.Commit
-}
-
 // checkSlotAgain makes sure that nobody has moved the slot between its check and the start of the stream.
 func (s *stream) checkSlotAgain() error {
 	slot, err := s.conn.Slot(s.settings.Slot)
@@ -203,22 +189,8 @@ func (s *stream) checkSlotAgain() error {
 	}
 
 	s.in.Confirm(slot.Confirmed) // older servers would move the slot back to an earlier position
-	if s.expected.Commit == 0 {
+	if !s.replay.isRunning {
 		s.acks.allow(s.offset.history)
-	}
-	return nil
-}
-
-// checkExpected compares the expected transaction with a message that is not part of one.
-func (s *stream) checkExpected(m *pgoutput.Message) error {
-	switch {
-	case m.Kind == pgoutput.Begin && m.Transaction == s.expected:
-		s.expected = pgoutput.Transaction{}
-		s.acks.allow(s.offset.history)
-	case m.Kind == pgoutput.Begin, m.Kind != pgoutput.Nothing && m.LSN > s.expected.Commit:
-		return s.settings.lostLog("the log of the server at %s does not have the last transaction that was sent (%d at %s). "+
-			"The server was restored from a backup, so consumers have changes that it lacks",
-			s.conn.Address(), s.expected.XID, s.expected.Commit)
 	}
 	return nil
 }
@@ -248,7 +220,7 @@ func (t *task) explainStreamError(err error) error {
 func (t *task) usePublications(names []string) {
 	if !slices.Equal(names, t.offset.Publications) {
 		t.offset.Publications = names
-		t.offset.Last = pgoutput.Transaction{} // it can't be read again with these
+		t.offset.forgetLast() // it can't be read again with these
 	}
 }
 
@@ -267,8 +239,8 @@ func (s *stream) readStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.expected.Commit != 0 {
-		if err := s.checkExpected(m); err != nil {
+	if s.replay.isRunning {
+		if err := s.checkReplay(m); err != nil {
 			return err
 		}
 	}

@@ -225,15 +225,70 @@ func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
 	}
 }
 
-func TestTableRenamedIntoTheFilterIsRead(t *testing.T) {
-	c := runningConnector(t, settings{"table.include.list": "public.t", "publication.autocreate.mode": "all_tables"})
+func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
+	const filled = "CREATE %s (id int PRIMARY KEY); INSERT INTO %s VALUES (1); "
+	for name, test := range map[string]struct{ publication, statements string }{
+		"renamed":     {"ALL TABLES", fmt.Sprintf(filled, "TABLE staging", "staging") + "ALTER TABLE staging RENAME TO t"},
+		"made logged": {"ALL TABLES", fmt.Sprintf(filled, "UNLOGGED TABLE t", "t") + "COMMIT; ALTER TABLE t SET LOGGED"},
+		"moved":       {"TABLES IN SCHEMA public", fmt.Sprintf(filled, "TABLE other.t", "other.t") + "ALTER TABLE other.t SET SCHEMA public"},
+		"attached":    {"TABLE root", fmt.Sprintf(filled, "TABLE t", "t") + "ALTER TABLE root ATTACH PARTITION t DEFAULT"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := runningConnector(t, settings{"table.include.list": "public.t"},
+				"CREATE SCHEMA other; CREATE TABLE root (id int PRIMARY KEY) PARTITION BY LIST (id)",
+				"CREATE PUBLICATION dbz_publication FOR "+test.publication)
+			c.Stop()
 
-	c.Database.Exec("CREATE TABLE staging (id int PRIMARY KEY)", "INSERT INTO staging VALUES (1)", "ALTER TABLE staging RENAME TO t",
-		"INSERT INTO t VALUES (2)")
+			c.Database.Exec(test.statements)
+			c.Start()
 
+			c.WantEvents("r t id=1")
+		})
+	}
+}
+
+func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
+	for statements, words := range map[string]string{
+		"ALTER TABLE t RENAME TO old; ALTER TABLE u RENAME TO t":             "public.t renamed earlier rows",
+		"ALTER PUBLICATION dbz_publication DROP TABLE t":                     "public.t out of its publication deleted",
+		"ALTER TABLE log REPLICA IDENTITY FULL":                              "public.log from now on earlier ones",
+		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')": "leaves out skipped.operations",
+
+		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE",
+	} {
+		t.Run(words, func(t *testing.T) {
+			c := runningConnector(t, nil, keyedTable, "CREATE TABLE u (LIKE t INCLUDING ALL); CREATE TABLE log AS SELECT 1 AS n")
+			c.Stop()
+
+			c.Database.Exec(statements)
+			c.Start()
+
+			awaitActivity(t, c, words)
+			c.WantEvents("r log n=1")
+		})
+	}
+}
+
+func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
+	options := testenv.PostgresOptions{Settings: []string{"synchronous_standby_names=away", "synchronous_commit=local"}}
+	c := connectorOnOwnServer(t, options, settings{"snapshot.mode": "no_data", "toast.mode": "fetch"},
+		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+		"INSERT INTO t VALUES (1, repeat('old', 1000))")
+	c.Start()
 	c.MustCatchUp()
-	must(t, c.Await(func() bool { return slices.Contains(c.Events(), "r t id=1") }))
-	c.WantTables("public.t")
+
+	writer := c.Database.Session()
+	pid, ended := writer.Value("SELECT pg_backend_pid()"), make(chan error)
+	go func() {
+		ended <- writer.Try("SET synchronous_commit = on; UPDATE t SET body = repeat('new', 1000); UPDATE t SET id = id")
+	}()
+	must(t, c.Await(func() bool {
+		return slices.ContainsFunc(c.Reports(), func(r cdctest.Report) bool { return strings.Contains(r.WaitingFor, "not yet visible") })
+	}))
+	c.Database.Exec("SELECT pg_cancel_backend(" + pid + ")")
+	must(t, <-ended)
+
+	c.WantEvents("u t id=1 body='newnew...", "u t id=1 body='newnew...")
 }
 
 func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
@@ -271,5 +326,5 @@ func TestAnotherPublicationIsUsedFromAViewOn(t *testing.T) {
 	must(t, c.Await(func() bool { return strings.Contains(string(c.Offset()), "other") }))
 	c.Database.Exec("DROP PUBLICATION dbz_publication", "INSERT INTO t VALUES (2)")
 
-	c.WantTables("public.t")
+	c.WantEvents("c t id=1", "c t id=2")
 }

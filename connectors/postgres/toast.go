@@ -2,17 +2,21 @@ package postgres
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/wait"
 )
 
 // The server stores large values out of line (TOAST). If an update keeps such a value, the log leaves it out.
 
 // completeRow fills in the values that the new row of an update lacks, where the old row or toast.mode allows that.
-func (s *sender) completeRow(table *streamedTable, m *pgoutput.Message) error {
+func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgoutput.Message) error {
 	isKeyChange, lacksValues := false, false
 	for i := range m.New {
 		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && table.relation.Columns[i].IsInIdentity
@@ -27,13 +31,13 @@ func (s *sender) completeRow(table *streamedTable, m *pgoutput.Message) error {
 
 	// Under a new key, no consumer has a value that it could keep.
 	if lacksValues && (s.settings.ToastMode == "fetch" || isKeyChange) {
-		return s.fetchValues(table, m.New)
+		return s.fetchValues(ctx, table, m.New)
 	}
 	return nil
 }
 
 // fetchValues reads the missing values of a row from its table. They stay missing if the row is gone by now.
-func (s *sender) fetchValues(table *streamedTable, row pgoutput.Tuple) error {
+func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgoutput.Tuple) error {
 	var missing []int
 	var names []string
 	for _, column := range table.capture.columns {
@@ -49,6 +53,14 @@ func (s *sender) fetchValues(table *streamedTable, row pgoutput.Tuple) error {
 		}
 	}
 	if len(missing) == 0 || len(conditions) == 0 {
+		return nil
+	}
+
+	if err := s.awaitVisibility(ctx); err != nil {
+		return err
+	}
+	if s.visibility != visible {
+		s.warnOfFetch(table, "its transaction is not visible to queries")
 		return nil
 	}
 
@@ -68,10 +80,47 @@ func (s *sender) fetchValues(table *streamedTable, row pgoutput.Tuple) error {
 		return nil
 	})
 	if err != nil && !s.conn.IsBroken() { // the server's text may quote the key, which may be masked
-		s.status.Warn(cdc.Warning{Subject: table.id.String(), Message: "a large value could not be fetched"}, "code", server.Code(err))
+		s.warnOfFetch(table, "the server has answered with the code "+server.Code(err))
 		return nil
 	}
 	return err
+}
+
+func (s *sender) warnOfFetch(table *streamedTable, reason string) {
+	s.status.WarnAndShow(cdc.Warning{Subject: table.id.String(), Message: "a large value could not be fetched, since " + reason})
+}
+
+// visibility says whether queries see the transaction that is being sent.
+type visibility int
+
+const (
+	notAsked visibility = iota
+	visible
+	invisible
+)
+
+// awaitVisibility waits until queries see the transaction. Before that, they would return older values than it has
+// written. The wait is limited, since the commit may be waiting for the connector as its synchronous standby.
+func (s *sender) awaitVisibility(ctx context.Context) error {
+	const patience = time.Minute
+	backoff := wait.Backoff{First: 200 * time.Microsecond, Max: idleWait}
+
+	for started := time.Now(); s.visibility == notAsked; {
+		seen, err := s.conn.Visibility()
+		switch waited := time.Since(started); {
+		case err != nil:
+			return err
+		case seen.Has(s.tx.XID):
+			s.visibility = visible
+		case waited > patience:
+			s.visibility = invisible
+		case !wait.Sleep(ctx, backoff.Next()):
+			return ctx.Err()
+		case waited > time.Second:
+			s.status.SetWaiting(fmt.Sprintf("transaction %d, which is logged but not yet visible", s.tx.XID))
+		}
+	}
+	return nil
 }
 
 func (s *sender) appendUnavailable(dst []byte, column *capturedColumn) []byte {

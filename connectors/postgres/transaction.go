@@ -22,7 +22,8 @@ type sender struct {
 	tx         pgoutput.Transaction
 	origin     origin
 	current    partialTransaction // the change that is being sent
-	hasChanges bool               // of rows
+	visibility visibility
+	hasChanges bool // of rows
 
 	// These keep their memory from one change to the next.
 	before, after cdc.Row
@@ -56,6 +57,8 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 		default:
 			if !wasSent {
 				err = s.sendChange(ctx, m)
+			} else if m.Kind != pgoutput.Logical && s.tx != s.offset.Last {
+				err = s.logDiffers("has a transaction before the offset that was never sent", s.tx)
 			}
 		}
 
@@ -70,7 +73,7 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 }
 
 func (s *sender) begin(m *pgoutput.Message) {
-	s.isBusy, s.hasChanges = true, false
+	s.isBusy, s.hasChanges, s.visibility = true, false, notAsked
 	s.tx, s.current = m.Transaction, partialTransaction{XID: m.Transaction.XID}
 	s.origin = origin{micros: s.tx.Micros, lastCommit: s.offset.LastCommit, xid: s.tx.XID, xmin: s.monitor.xmin()}
 
@@ -92,7 +95,7 @@ func (s *sender) commit(m *pgoutput.Message, wasSent bool) error {
 	o := &s.offset
 	o.micros, o.LastCommit, o.Partial = s.tx.Micros, m.LSN, partialTransaction{}
 	if s.hasChanges {
-		o.Last = s.tx
+		o.Last, o.QuietFrom = s.tx, m.LSN
 	}
 	s.advance(m.LSN)
 	s.counts.Transactions++
@@ -114,6 +117,7 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 	}
 	s.current.Count++
 	s.current.kind, s.origin.lsn = m.Kind, m.LSN
+	s.hasChanges = s.hasChanges || m.Kind != pgoutput.Logical
 	isRepeated := s.resumed.covers(&s.current)
 
 	if s.settings.SendsTransactions {
@@ -125,7 +129,6 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 	case pgoutput.Truncate:
 		err = s.sendTruncate(ctx, m, isRepeated && !s.resumed.mayEndWithin(&s.current))
 	default:
-		s.hasChanges = true
 		err = s.sendRow(ctx, m, isRepeated)
 	}
 
@@ -204,7 +207,7 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 		return change, err
 	}
 	if m.Kind == pgoutput.Update {
-		if err := s.completeRow(table, m); err != nil {
+		if err := s.completeRow(ctx, table, m); err != nil {
 			return change, err
 		}
 	}

@@ -20,15 +20,18 @@ func TestOffsetHasItsStoredForm(t *testing.T) {
 			System:     "7400000000000000001",
 			Timeline:   2,
 			Sent:       0x1_0000_3001,
+			Start:      0x1_0000_0010,
+			QuietFrom:  0x1_0000_1030,
 			LastCommit: 0x1_0000_1030,
 			Last:       pgoutput.Transaction{XID: 4_000_000_000, Commit: 0x1_0000_1000, Micros: 1_700_000_000_000_000},
 			Partial:    partialTransaction{XID: 7, LSN: 0x1_0000_0800, Count: 3, kind: pgoutput.Update, complete: 0x1_0000_0700},
 		},
 		Publications: []string{"dbz_publication"},
 		Tables:       seenTables{Newest: 16400, NewestFirst: 16390},
+		Hidden:       hiddenColumns{{16390, 2, [3]string{"public", "t", "secret"}}},
 		MadeSlot:     "shop",
 	}}
-	o.Tables.setMarks([]tableMark{markOf(16400, true), markOf(16390, false)})
+	o.Tables.setNames(map[tableMark]uint16{markOf(16400, true): 1, markOf(16390, false): 2})
 	o.IncrementalJobs = cdc.Jobs{{Table: cdc.TableID{Namespace: "public", Name: "t"}, TableNumber: 16390, After: cdc.Bound{"5"}}}
 	golden, err := os.ReadFile("testdata/offset-v1.json")
 	if err != nil {

@@ -293,9 +293,8 @@ func (c *checker) checkPublication(slot *server.Slot) {
 	if text := cov.describeRefusedUpdates(); text != "" {
 		c.warn(key, "%s", text)
 	}
-	if !p.HasInserts || !p.HasUpdates || !p.HasDeletes {
-		c.warn(key, "publication %s leaves out inserts, updates or deletes. Unless that is meant, run ALTER PUBLICATION %s SET "+
-			"(publish = 'insert, update, delete, truncate')", p.Name, server.QuoteName(p.Name))
+	if text := cov.describeMissingOperations(); text != "" {
+		c.warn(key, "%s", text)
 	}
 	if p.IsViaRoot != c.IsViaRoot && c.isSet("publish.via.partition.root") {
 		c.warn("publish.via.partition.root", "the key has no effect, since publication %s exists. Run ALTER PUBLICATION %s SET "+

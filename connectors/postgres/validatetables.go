@@ -195,8 +195,12 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	}
 
 	t.checkNames(c.events)
+	weakKey := shape{relation: relation, definition: d}.describeWeakKey(c)
+	if weakKey != "" && t.Streams && t.admit("weak key") {
+		t.checker.warn("message.key.columns", "%s", weakKey)
+	}
 	t.checkTypes(c, relation, d)
-	if t.Streams && !table.IsUnlogged {
+	if t.Streams && !table.IsUnlogged && weakKey == "" {
 		t.checkIdentity(table, c, d, facts)
 		t.checkMember(table, sender.Members[table.OID], d)
 	}

@@ -84,7 +84,7 @@ func (t *task) openView(ctx context.Context, slot server.NewSlot, readers int) (
 	}
 	v := &view{
 		position:     position,
-		history:      history{System: r.System, Timeline: r.Timeline, IsStandby: r.IsStandby, Start: position, Sent: position},
+		history:      history{System: r.System, Timeline: r.Timeline, IsStandby: r.IsStandby, Start: position, QuietFrom: position, Sent: position},
 		publications: t.coverage.publicationNames(),
 	}
 	return v, t.addReaders(ctx, v, snapshot, readers)
@@ -209,7 +209,7 @@ func (s *stream) isReadyForView() (_ bool, err error) {
 	if len(w.open) > 0 && time.Since(w.since) > time.Second {
 		w.blockers, _, err = s.conn.OldestTransactions()
 	}
-	return len(w.open) == 0 && s.offset.position >= w.logEnd && s.expected.Commit == 0, err
+	return len(w.open) == 0 && s.offset.position >= w.logEnd && !s.replay.isRunning, err
 }
 
 // describe returns a part of the task's activity. The wait may be nil.

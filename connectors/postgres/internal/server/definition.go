@@ -12,9 +12,10 @@ type Definition struct {
 	Columns []Column
 
 	// Key is the primary key, or else the first unique index whose columns are all NOT NULL. These are indexes into Columns.
-	Key           []int
-	IdentityKey   []int // the primary key or the index that is the replica identity
-	HasPrimaryKey bool
+	Key             []int
+	IdentityKey     []int // the primary key or the index that is the replica identity
+	HasPrimaryKey   bool
+	IsKeyDeferrable bool
 }
 
 // Column is a column of a table.
@@ -45,7 +46,7 @@ ORDER BY a.attrelid, a.attnum`
 
 const keysQuery = `
 SELECT i.indrelid, array_to_string((i.indkey::int2[])[0:i.indnkeyatts - 1], ' '), i.indisprimary,
-	CASE t.relreplident WHEN 'd' THEN i.indisprimary AND i.indimmediate WHEN 'i' THEN i.indisreplident END
+	CASE t.relreplident WHEN 'd' THEN i.indisprimary AND i.indimmediate WHEN 'i' THEN i.indisreplident END, NOT i.indimmediate
 FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid JOIN pg_class t ON t.oid = i.indrelid
 WHERE i.indrelid IN (%s) AND ` + isUsableKey + `
 ORDER BY i.indrelid, i.indisprimary DESC, r.relname`
@@ -107,7 +108,7 @@ func (c *Conn) readKeys(definitions map[uint32]*Definition, oids string) error {
 		}
 
 		if d.Key == nil {
-			d.Key, d.HasPrimaryKey = key, isPrimary
+			d.Key, d.HasPrimaryKey, d.IsKeyDeferrable = key, isPrimary, f.flag()
 		}
 		if isIdentity {
 			d.IdentityKey = key

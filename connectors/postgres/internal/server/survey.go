@@ -23,7 +23,6 @@ type Table struct {
 	ID            cdc.TableID
 	IsPartitioned bool
 	IsUnlogged    bool
-	WasAttached   bool   // it was created as a table of its own, and became a partition later
 	Identity      byte   // see [pgoutput.IdentityDefault]
 	IdentityIndex string // with [pgoutput.IdentityIndex]
 	HasPrimaryKey bool   // that can be the replica identity
@@ -141,13 +140,12 @@ const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.
 
 // Objects below the OID 16384 come with the server.
 const tablesQuery = `
-SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', NOT h.xmin = y.xmin, c.relreplident, x.identity_index,
+SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
 	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'), 
 	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192, h.inhparent
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
-LEFT JOIN pg_type y ON y.oid = c.reltype AND c.relispartition
 LEFT JOIN (
 	SELECT i.indrelid, bool_or(i.indisprimary AND i.indimmediate) AS has_primary_key, true AS has_key,
 		min(r.relname::text) FILTER (WHERE i.indisreplident) AS identity_index
@@ -189,7 +187,6 @@ func (c *Conn) surveyTables(s *Survey) error {
 			ID:            cdc.TableID{Namespace: f.text(), Name: f.text()},
 			IsPartitioned: f.flag(),
 			IsUnlogged:    f.flag(),
-			WasAttached:   f.flag(),
 			Identity:      f.letter(),
 			IdentityIndex: f.text(),
 			HasPrimaryKey: f.flag(),

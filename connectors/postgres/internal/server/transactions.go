@@ -63,6 +63,23 @@ func parseVisibility(text string) Visibility {
 	return v
 }
 
+// Visibility tells which transactions the next query will see at least.
+func (c *Conn) Visibility() (Visibility, error) {
+	row, err := firstRow(c.query("SELECT pg_catalog.pg_current_snapshot()"))
+	if err != nil {
+		return Visibility{}, err
+	}
+	return parseVisibility(row.text()), nil
+}
+
+// HasEarlyRows reports whether a table has rows that are not newer than the last change of its definition. It only looks
+// at the first pages, where the oldest rows are.
+func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
+	text, err := c.Value(fmt.Sprintf(`SELECT EXISTS (SELECT FROM ONLY %s t WHERE t.ctid < '(100,0)'
+		AND age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID))
+	return text == "t", err
+}
+
 // InSnapshot calls read in a transaction whose queries all see the same rows.
 func (c *Conn) InSnapshot(read func(Visibility) error) error {
 	row, err := firstRow(c.query(beginSQL + "; SELECT pg_catalog.pg_current_snapshot()"))
