@@ -42,7 +42,7 @@ var variants = []variant{
 		"include.schema.comments":        "true",
 		"time.precision.mode":            "adaptive_time_microseconds",
 	}},
-	{name: "filters", needsFullIdentity: true, config: map[string]string{
+	{name: "filters", avoids: []string{"name"}, needsFullIdentity: true, config: map[string]string{
 		"schema.exclude.list":          `s\d\d4`,
 		"table.exclude.list":           `.*\.t_\d*[05]`,
 		"column.exclude.list":          `.*\.[fhijlmnprx]\w*_\d*[1-6]`,
