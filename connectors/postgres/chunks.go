@@ -69,7 +69,11 @@ func (t *task) boundAfter(table *tablePlan, after cdc.Bound) cdc.Bound {
 	}
 
 	for range attempts {
-		bound, err := table.chunker.NextBound(t.conn, server.Range{After: after}, table.chunkRows)
+		var bound cdc.Bound
+		err := t.conn.ReadBriefly(func() (err error) {
+			bound, err = table.chunker.NextBound(t.conn, server.Range{After: after}, table.chunkRows)
+			return err
+		})
 		if server.Code(err) != server.CodeLockTimeout {
 			return bound
 		}

@@ -51,11 +51,12 @@ type Options struct {
 	Retries   int           `connect:"errors.max.retries,default=-1,min=-1,importance=low" doc:"How often in a row the task connects again before it fails; -1: without end."`
 	RetryWait time.Duration `connect:"retriable.restart.connector.wait.ms,default=10000,min=1,importance=low" doc:"Longest pause before it connects again."`
 
-	SchemaInclude  string `connect:"schema.include.list,old_name=schema.whitelist,default=,selects,affects=rows" doc:"Regular expressions of schemas to capture."`
-	SchemaExclude  string `connect:"schema.exclude.list,old_name=schema.blacklist,default=,selects,affects=rows" doc:"Regular expressions of schemas not to capture."`
-	IgnoresBuiltin bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether PostGIS's table spatial_ref_sys is left out. The server's own tables always are."`
-	PrefixInclude  string `connect:"message.prefix.include.list,default=,selects,importance=low" doc:"Regular expressions of the prefixes of logical messages that are sent to the topic <prefix>.message."`
-	PrefixExclude  string `connect:"message.prefix.exclude.list,default=,selects,importance=low" doc:"The same for those that are not."`
+	SchemaInclude   string `connect:"schema.include.list,old_name=schema.whitelist,default=,selects,affects=rows" doc:"Regular expressions of schemas to capture."`
+	SchemaExclude   string `connect:"schema.exclude.list,old_name=schema.blacklist,default=,selects,affects=rows" doc:"Regular expressions of schemas not to capture."`
+	IgnoresBuiltin  bool   `connect:"table.ignore.builtin,default=true,importance=low,affects=rows" doc:"Whether PostGIS's table spatial_ref_sys is left out. The server's own tables always are."`
+	PrefixInclude   string `connect:"message.prefix.include.list,default=,selects,importance=low" doc:"Regular expressions of the prefixes of logical messages that are sent to the topic <prefix>.message."`
+	PrefixExclude   string `connect:"message.prefix.exclude.list,default=,selects,importance=low" doc:"The same for those that are not."`
+	MaxMessageBytes int    `connect:"logical.message.max.bytes,default=700000,min=0,importance=low" doc:"Size above which a logical message is left out, with a warning. One that the broker refuses would stop the task."`
 
 	Plugin          string        `connect:"plugin.name,default=pgoutput,suggest=pgoutput|decoderbufs,importance=low" doc:"Output plugin of the slot. It is always pgoutput."`
 	Slot            string        `connect:"slot.name,default=,importance=high,affects=connection" doc:"Replication slot. Each connector needs its own. Default: topic.prefix in lower case, with _ for other characters than letters and digits; under Debezium's class name, debezium."`

@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 // Patterns go by names, so a rename can uncover a column that is excluded or masked. The offset remembers such columns
@@ -19,6 +20,10 @@ type hiddenColumn struct {
 	Table  uint32    `json:"table"`
 	Number int64     `json:"number"`
 	Name   [3]string `json:"name"` // of its schema, its table and itself
+
+	// These find it in a table whose column is no longer in the catalog.
+	Place int    `json:"place"`
+	Type  uint32 `json:"type"`
 }
 
 type hiddenColumns []hiddenColumn
@@ -28,6 +33,21 @@ func (h hiddenColumns) within(c *coverage) hiddenColumns {
 	return slices.DeleteFunc(slices.Clone(h), func(column hiddenColumn) bool { return c.Table(column.Table) == nil })
 }
 
+// find returns the index of a column of the stream, or -1. details are those of all columns of its table.
+func (h hiddenColumns) find(column hiddenColumn, details []*server.Column) int {
+	return slices.IndexFunc(h, func(known hiddenColumn) bool {
+		switch own := details[column.Place]; {
+		case known.Table != column.Table:
+			return false
+		case own != nil && known.Number != 0:
+			return own.Number == known.Number
+		}
+
+		isAnother := slices.ContainsFunc(details, func(other *server.Column) bool { return other != nil && other.Number == known.Number })
+		return known.Place == column.Place && known.Type == column.Type && !isAnother
+	})
+}
+
 func (s *settings) keyThatHides(name [3]string) string {
 	return s.ProtectingKey(cdc.TableID{Namespace: name[0], Name: name[1]}, name[2])
 }
@@ -35,13 +55,17 @@ func (s *settings) keyThatHides(name [3]string) string {
 // checkHiddenColumns returns an error if a table has a column that only a rename has uncovered.
 func (t *task) checkHiddenColumns(sh shape) error {
 	r, hidden := sh.relation, slices.Clone(t.offset.Hidden)
+	details := sh.details()
 
-	for i, details := range sh.details() {
-		if details == nil {
-			continue
+	for i, streamed := range r.Columns {
+		column := hiddenColumn{Table: r.OID, Name: [3]string{r.Schema, r.Name, streamed.Name}, Place: i, Type: streamed.Type}
+		known := hidden.find(column, details)
+		switch {
+		case details[i] != nil:
+			column.Number = details[i].Number
+		case known >= 0:
+			column.Number = hidden[known].Number
 		}
-		column := hiddenColumn{r.OID, details.Number, [3]string{r.Schema, r.Name, r.Columns[i].Name}}
-		known := slices.IndexFunc(hidden, func(other hiddenColumn) bool { return other.Table == r.OID && other.Number == column.Number })
 
 		switch isHidden := t.settings.keyThatHides(column.Name) != ""; {
 		case isHidden && known >= 0:

@@ -21,7 +21,7 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		when(!s.Streams, mode+", which reads no slot",
 			"streaming.delay.ms", "skip.messages.without.change", "tombstones.on.delete", "skipped.operations",
 			"incremental.snapshot.chunk.size", "snapshot.concurrent", "snapshot.new.tables", "toast.mode",
-			"unavailable.value.placeholder", "message.prefix.include.list", "message.prefix.exclude.list",
+			"unavailable.value.placeholder", "message.prefix.include.list", "message.prefix.exclude.list", "logical.message.max.bytes",
 			"slot.drop.on.stop", "slot.failover", "slot.stream.params", "slot.retained.warn.bytes", "status.update.interval.ms",
 			"lsn.flush.mode", "flush.lsn.source", "offset.mismatch.strategy", "xmin.fetch.interval.ms",
 			"publication.autocreate.mode", "replica.identity.autoset.values"),

@@ -106,7 +106,10 @@ func (n *incremental) step(ctx context.Context) error {
 		n.scan, n.retryAt = nil, time.Now().Add(idleWait)
 		n.counts.chunksAgain++
 		return n.refreshCoverage()
-	case errors.Is(err, errTableGone) && (job.SignalID == "" || job.SignalID == newTableSignal):
+	case errors.Is(err, errNoKey) && isAutomatic(*job):
+		n.offset.ConsistentJobs = append(n.offset.ConsistentJobs, *job)
+		n.offset.IncrementalJobs = n.offset.IncrementalJobs[1:]
+	case errors.Is(err, errTableGone) && isAutomatic(*job):
 		n.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 		n.finishJob(cdc.JobFailed)
 	case !isFinal(err) || job.SignalID == "": // the first snapshot must not end without the table
@@ -118,7 +121,11 @@ func (n *incremental) step(ctx context.Context) error {
 	return nil
 }
 
-var errTableGone = errors.New("the table is gone or no longer captured")
+var (
+	errTableGone = errors.New("the table is gone or no longer captured")
+	errNoKey     = errors.New("the table has no key that it can be divided by; name a surrogate-key, or use the type blocking " +
+		"(penstock connector snapshot with --blocking)")
+)
 
 // observeCommit notes that a transaction was streamed.
 func (n *incremental) observeCommit(xid uint32) error {
@@ -225,8 +232,7 @@ func (n *incremental) beginScan(job *cdc.Job) (*tableScan, error) {
 		return nil, err
 	}
 	if !plan.chunker.HasKey() {
-		return nil, errors.New("the table has no key to divide it by; name a surrogate-key, or use the type blocking " +
-			"(penstock connector snapshot with --blocking)")
+		return nil, errNoKey
 	}
 
 	job.UseOrder(plan.job.Order)

@@ -137,6 +137,7 @@ func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
 	awaitStatus(t, penstock, "PAUSED")
 	db.Exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 120000) i")
 	awaitStatus(t, penstock, "slot test keeps")
+	awaitStatus(t, penstock, "stands still")
 	time.Sleep(stall)
 	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/resume"))
 

@@ -140,6 +140,7 @@ func (m *monitor) report(slot *server.Slot, left time.Duration) {
 		metrics["slot_seconds_left"] = left.Seconds()
 	}
 	m.status.SetMetrics(metrics)
+	m.status.ReportStandstill(uint64(metrics["slot_unconfirmed_bytes"]))
 
 	name, retained := m.settings.Slot, formatBytes(slot.RetainedBytes())
 	var danger, much string

@@ -19,6 +19,11 @@ import (
 // newTableSignal stands for the signal in the jobs for such tables.
 const newTableSignal = "new-table"
 
+// isAutomatic reports whether a job belongs to the first snapshot or to a new table, and not to a user's signal.
+func isAutomatic(job cdc.Job) bool {
+	return job.SignalID == "" || job.SignalID == newTableSignal
+}
+
 // seenTables is what a task knew of the tables when it last looked. The zero value means that it never has.
 type seenTables struct {
 	// Streamed has the sorted marks of the tables, each as a varint of its distance to the one before.

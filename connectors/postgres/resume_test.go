@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/postgres"
@@ -196,8 +197,9 @@ func TestFailoverWithAListOfHosts(t *testing.T) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17, Settings: []string{"synchronized_standby_slots=standby"}},
 		settings{"slot.failover": "true"}, keyedTable)
 	primary := c.Database.Server
-	standby := primary.StartStandby(t, "hot_standby_feedback=on", "synchronized_standby_slots=")
+	standby := primary.StartStandby(t, "hot_standby_feedback=on", "sync_replication_slots=on", "synchronized_standby_slots=")
 	c.Config["database.hostname"] = standby.Addr() + "," + primary.Addr()
+	c.Timeout = 3 * time.Minute // the standby may look only each half minute
 	c.Start()
 	c.MustCatchUp()
 
@@ -205,9 +207,9 @@ func TestFailoverWithAListOfHosts(t *testing.T) {
 	testenv.Eventually(t, c.Timeout, "the standby has the slot", func() bool {
 		c.Database.Exec("SELECT pg_log_standby_snapshot()")
 		c.MustCatchUp()
-		onStandby.Exec("SELECT pg_sync_replication_slots()")
 		return onStandby.Value("SELECT count(*) FROM pg_replication_slots WHERE synced AND NOT temporary") == "1"
 	})
+	onStandby.Exec("ALTER SYSTEM SET sync_replication_slots = off", "SELECT pg_reload_conf()")
 	c.Database.Exec("INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)") // the copy of the slot stays behind these
 	c.MustCatchUp()
 	awaitActivity(t, c, "failover slot")

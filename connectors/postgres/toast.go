@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -38,21 +38,12 @@ func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgout
 
 // fetchValues reads the missing values of a row from its table. They stay missing if the row is gone by now.
 func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgoutput.Tuple) error {
-	var missing []int
-	var names []string
-	for _, column := range table.capture.columns {
-		if row[column.index].IsUnchanged {
-			missing, names = append(missing, column.index), append(names, server.QuoteName(column.name))
-		}
+	lookup, missing, err := s.lookupFor(table, row)
+	if lookup.Table == nil || len(missing) == 0 {
+		return err
 	}
-
-	var conditions []string
-	for i, column := range table.relation.Columns {
-		if column.IsInIdentity {
-			conditions = append(conditions, server.QuoteName(column.Name)+" = "+server.QuoteText(string(row[i].Text)))
-		}
-	}
-	if len(missing) == 0 || len(conditions) == 0 {
+	if len(lookup.Key) == 0 {
+		s.warnOfFetch(table, "its row can't be looked up by the columns of its key")
 		return nil
 	}
 
@@ -64,26 +55,49 @@ func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgou
 		return nil
 	}
 
-	from := " FROM ONLY "
-	if present := s.coverage.Table(table.relation.OID); present != nil && present.IsPartitioned {
-		from = " FROM "
-	}
-	query := "SELECT " + strings.Join(names, ", ") + from + server.QuoteTable(table.id) + " WHERE " + strings.Join(conditions, " AND ")
-
-	err := s.conn.Select(query+" LIMIT 1", nil, func(texts [][]byte) error {
-		for i, index := range missing {
-			if texts[i] != nil { // else a later update has removed it
-				row[index] = pgoutput.Value{Text: bytes.Clone(texts[i])}
-				s.counts.fetched++
-			}
+	texts, err := s.conn.Fetch(lookup)
+	for i, text := range texts {
+		if text != nil { // else a later update has removed it
+			row[missing[i]] = pgoutput.Value{Text: text}
+			s.counts.fetched++
 		}
-		return nil
-	})
+	}
 	if err != nil && !s.conn.IsBroken() { // the server's text may quote the key, which may be masked
 		s.warnOfFetch(table, "the server has answered with the code "+server.Code(err))
 		return nil
 	}
 	return err
+}
+
+// lookupFor returns the lookup for the missing values of a row, and their indexes. It has the names that the table and its
+// columns have now, and no table if that is gone.
+func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup server.Lookup, missing []int, err error) {
+	if table.definition == nil {
+		return lookup, nil, nil
+	}
+	if present := s.coverage.Table(table.relation.OID); present == nil && table.goneAt == 0 {
+		err = s.refreshCoverage()
+	}
+	lookup.Table = s.coverage.Table(table.relation.OID)
+
+	details := table.details()
+	for _, column := range table.capture.columns {
+		if row[column.index].IsUnchanged && details[column.index] != nil {
+			missing, lookup.Columns = append(missing, column.index), append(lookup.Columns, details[column.index].Name)
+		}
+	}
+
+	for i, column := range table.relation.Columns {
+		switch {
+		case !slices.Contains(table.capture.key, column.Name):
+		case details[i] == nil || !details[i].IsComparable():
+			lookup.Key = nil
+			return lookup, missing, err
+		default:
+			lookup.Key, lookup.Texts = append(lookup.Key, details[i]), append(lookup.Texts, string(row[i].Text))
+		}
+	}
+	return lookup, missing, err
 }
 
 func (s *sender) warnOfFetch(table *streamedTable, reason string) {

@@ -195,7 +195,7 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
-		return job.TableNumber == table.relation.OID && job.After == nil && (job.SignalID == "" || job.SignalID == newTableSignal)
+		return job.TableNumber == table.relation.OID && job.After == nil && isAutomatic(job)
 	})
 }
 
@@ -331,6 +331,12 @@ func (s *sender) sendLoneMessage(m *pgoutput.Message) {
 func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) {
 	prefix := strings.ToValidUTF8(m.Name, "\uFFFD")
 	if !s.settings.prefixes(prefix) {
+		return
+	}
+
+	if size := len(prefix) + len(m.Content); size > s.settings.MaxMessageBytes { // any user of the database can write one
+		s.status.Count(replacedValues, cdc.Warning{Subject: "logical messages", Message: "one is too large"}, "bytes", size, "lsn", m.LSN.String())
+		s.status.ShowText("a logical message was left out, since it is larger than logical.message.max.bytes; the log has its size")
 		return
 	}
 

@@ -28,7 +28,7 @@ func TestOffsetHasItsStoredForm(t *testing.T) {
 		},
 		Publications: []string{"dbz_publication"},
 		Tables:       seenTables{Newest: 16400, NewestFirst: 16390},
-		Hidden:       hiddenColumns{{16390, 2, [3]string{"public", "t", "secret"}}},
+		Hidden:       hiddenColumns{{16390, 2, [3]string{"public", "t", "secret"}, 1, 25}},
 		MadeSlot:     "shop",
 	}}
 	o.Tables.setNames(map[tableMark]uint16{markOf(16400, true): 1, markOf(16390, false): 2})

@@ -29,6 +29,7 @@ func validate(ctx context.Context, cfg Config) error {
 	c.checkConnection()
 
 	slot, err := conn.Slot(s.Slot)
+	c.isRunning = slot != nil && slot.HolderApplication == s.target.Application
 	if c.succeeded(err) && s.Streams {
 		c.checkReplication(ctx, slot)
 		c.checkSlot(slot)
@@ -77,13 +78,24 @@ func checkServer(s *settings, conn *server.Conn) error {
 // checker collects what is wrong with a server for a configuration.
 type checker struct {
 	*settings
-	conn     *server.Conn
-	coverage *coverage
-	findings []error
+	conn      *server.Conn
+	coverage  *coverage
+	isRunning bool // this connector reads its slot
+	findings  []error
 }
 
 func (c *checker) refuse(key, format string, args ...any) {
 	c.findings = append(c.findings, connectapi.ConfigError(key, fmt.Errorf(format, args...)))
+}
+
+// refuseUnlessRunning is for problems with single tables. Whoever creates a table must not keep others from changing a
+// connector that runs.
+func (c *checker) refuseUnlessRunning(key, format string, args ...any) {
+	if c.isRunning {
+		c.warn(key, format, args...)
+	} else {
+		c.refuse(key, format, args...)
+	}
 }
 
 func (c *checker) warn(key, format string, args ...any) {
@@ -338,7 +350,8 @@ func (c *checker) checkPublishingRights() {
 		c.refuse(key, "publication %s lacks captured tables, and only its owner may add them. Run ALTER PUBLICATION %s OWNER TO %s, "+
 			"or let the owner run %.2000s", p.Name, server.QuoteName(p.Name), c.user(), statement)
 	case foreign != nil:
-		c.refuse(key, "only the owner of a table may publish it, and the user does not own %s. Run GRANT %s TO %s, or let the owner run %.2000s",
+		c.refuseUnlessRunning(key, "only the owner of a table may publish it, and the user does not own %s. Leave it out, "+
+			"or run GRANT %s TO %s, or let the owner run %.2000s",
 			foreign.ID, c.value(fmt.Sprintf("SELECT relowner::regrole FROM pg_class WHERE oid = %d", foreign.OID)), c.user(), statement)
 	}
 

@@ -176,7 +176,7 @@ func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
 	case !isRead:
 		t.warn("database.user", "snapshots would fail, since %s", problem)
 	case t.admit("rights"):
-		t.refuse("database.user", "%s", problem)
+		t.refuseUnlessRunning("database.user", "%s", problem)
 	}
 }
 

@@ -31,7 +31,8 @@ type Status struct {
 	waitsFor        string            // as last reported
 	activity        string            // the last one that was reported, without the warnings
 	failedSignals   []string          // likewise
-	capturedUntil   time.Time         // at first, the start of the task
+	reportedAt      time.Time
+	capturedUntil   time.Time // at first, the start of the task
 }
 
 // Warning is a kind of problem with a table or a column.
@@ -100,6 +101,22 @@ func (s *Status) ReportInterruption(reason string) {
 	s.reportActivity()
 }
 
+// ReportStandstill corrects the lag of a stream that has not reported for a while, because it is paused or held up.
+func (s *Status) ReportStandstill(bytesBehind uint64) {
+	const patience = 5 * time.Second
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.reportedAt) < patience || !strings.HasPrefix(s.activity, "streaming") {
+		return
+	}
+
+	seconds := time.Since(s.capturedUntil).Seconds()
+	s.host.Report(s.waitsFor, map[string]float64{"seconds_behind_source": seconds, "bytes_behind_source": float64(bytesBehind)})
+	s.activity = fmt.Sprintf("streaming stands still, %.0f s and %d bytes behind", seconds, bytesBehind)
+	s.reportActivity()
+}
+
 // reportActivity sends the activity with the warnings. Each change of a warning is sent at once, since the task may end
 // before its next report. The caller holds mu.
 func (s *Status) reportActivity() {
@@ -118,7 +135,7 @@ func (s *Status) Report(activity, position string, metrics map[string]float64) {
 	}
 	metrics["connected"], metrics["captured_until"] = 1, float64(s.capturedUntil.Unix())
 	maps.Copy(metrics, s.counters)
-	s.waitsFor = ""
+	s.waitsFor, s.reportedAt = "", time.Now()
 	s.host.Report("", metrics)
 
 	s.activity = activity + strings.Join(s.acceptedSignals, "") + strings.Join(s.failedSignals, "") + "; at " + position

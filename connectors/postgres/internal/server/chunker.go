@@ -39,6 +39,9 @@ WITH RECURSIVE tree(oid) AS (
 // the transaction that the definition was read in.
 func (c *Conn) NewChunker(t *Table, d *Definition, key []int, conditions ...string) (_ *Chunker, err error) {
 	k := &Chunker{table: t, definition: d, key: key}
+	if slices.ContainsFunc(key, func(i int) bool { return !d.Columns[i].IsComparable() }) {
+		k.key = nil
+	}
 	for _, condition := range conditions {
 		if strings.TrimSpace(condition) != "" {
 			k.conditions = append(k.conditions, "("+condition+"\n)") // it may end with a comment
@@ -70,14 +73,6 @@ func (k *Chunker) keyList() string {
 	return join(k.definition.Names(k.key), QuoteName)
 }
 
-// from names the table. Tables that inherit from it have events of their own.
-func (k *Chunker) from() string {
-	if k.table.IsPartitioned {
-		return " FROM " + QuoteTable(k.table.ID)
-	}
-	return " FROM ONLY " + QuoteTable(k.table.ID)
-}
-
 // NextBound returns the end of a chunk of about so many rows at the start of a range, or nil if that is all of it.
 func (k *Chunker) NextBound(c *Conn, r Range, rows int) (cdc.Bound, error) {
 	if k.HasKey() {
@@ -107,7 +102,7 @@ func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
 }
 
 func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
-	err = c.Select("SELECT "+k.keyList()+k.from()+clauses+" LIMIT 1", nil, func(values [][]byte) error {
+	err = c.Select("SELECT "+k.keyList()+from(k.table)+clauses+" LIMIT 1", nil, func(values [][]byte) error {
 		for _, value := range values {
 			bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
 		}
@@ -121,26 +116,28 @@ func pageOf(bound cdc.Bound) int64 {
 	return f.number()
 }
 
-func formatBound(bound cdc.Bound) string {
-	return join(bound, func(escaped string) string {
-		text, _ := url.PathUnescape(escaped)
-		return QuoteText(text)
-	})
+func (k *Chunker) compareKey(operator string, bound cdc.Bound) string {
+	columns, texts := make([]*Column, len(k.key)), make([]string, len(k.key))
+	for i, column := range k.key {
+		columns[i] = &k.definition.Columns[column]
+		if i < len(bound) {
+			texts[i], _ = url.PathUnescape(bound[i])
+		}
+	}
+	return compare(columns, operator, texts)
 }
 
 // keyConditions returns the conditions for the rows of a range that have no NULL in their key.
 func (k *Chunker) keyConditions(r Range) []string {
-	key := "(" + k.keyList() + ")"
-
 	var conditions []string
 	if k.isKeyNullable() {
-		conditions = append(conditions, key+" IS NOT NULL")
+		conditions = append(conditions, "("+k.keyList()+") IS NOT NULL")
 	}
 	if r.After != nil {
-		conditions = append(conditions, key+" > ("+formatBound(r.After)+")")
+		conditions = append(conditions, k.compareKey(">", r.After))
 	}
 	if r.Last != nil {
-		conditions = append(conditions, key+" <= ("+formatBound(r.Last)+")")
+		conditions = append(conditions, k.compareKey("<=", r.Last))
 	}
 	return conditions
 }
@@ -158,13 +155,13 @@ func where(conditions []string) string {
 
 // Query returns the query for some columns of the rows in a range. Rows with a NULL in their key are in the first one.
 func (k *Chunker) Query(columns []string, r Range) string {
-	head, conditions := "SELECT "+join(columns, QuoteName)+k.from(), slices.Clone(k.conditions)
+	head, conditions := "SELECT "+join(columns, QuoteName)+from(k.table), slices.Clone(k.conditions)
 	if !k.HasKey() {
 		if r.After != nil {
-			conditions = append(conditions, fmt.Sprintf("ctid >= '(%d,0)'", pageOf(r.After)))
+			conditions = append(conditions, fmt.Sprintf("ctid OPERATOR(pg_catalog.>=) '(%d,0)'", pageOf(r.After)))
 		}
 		if r.Last != nil {
-			conditions = append(conditions, fmt.Sprintf("ctid < '(%d,0)'", pageOf(r.Last)))
+			conditions = append(conditions, fmt.Sprintf("ctid OPERATOR(pg_catalog.<) '(%d,0)'", pageOf(r.Last)))
 		}
 		return head + where(conditions)
 	}
@@ -180,7 +177,7 @@ func (k *Chunker) Query(columns []string, r Range) string {
 // snapshot. A query would read the present columns and files then, in which old rows are missing.
 func (k *Chunker) Hold(c *Conn, columns []string) error {
 	var present []pgconn.FieldDescription
-	result := c.pg.ExecParams(c.ctx, "SELECT "+join(columns, QuoteName)+k.from()+" LIMIT 0", nil, nil, nil, nil)
+	result := c.pg.ExecParams(c.ctx, "SELECT "+join(columns, QuoteName)+from(k.table)+" LIMIT 0", nil, nil, nil, nil)
 	present = append(present, result.FieldDescriptions()...)
 	if _, err := result.Close(); isMissing(err) {
 		return ErrTableChanged

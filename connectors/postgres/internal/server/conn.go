@@ -24,6 +24,7 @@ const MaxNameBytes = 63
 const LockTimeout = 2 * time.Second
 
 const (
+	maxAnswerBytes  = 256 << 20 // of a question to the catalog; that is half a million tables
 	oldestVersion   = 13
 	maxMessageBytes = 1<<30 + 1<<20 // the server can't build a larger one
 )
@@ -262,6 +263,9 @@ func (c *Conn) query(sql string) ([][]string, error) {
 }
 
 func (c *Conn) queryWithin(ctx context.Context, sql string) (rows [][]string, err error) {
+	const valueOverhead = 32
+	size := 0
+
 	results, hasResult := c.pg.Exec(ctx, sql), false
 	for results.NextResult() {
 		result := results.ResultReader()
@@ -271,7 +275,12 @@ func (c *Conn) queryWithin(ctx context.Context, sql string) (rows [][]string, er
 		for isWanted && result.NextRow() {
 			row := make([]string, len(result.Values()))
 			for i, value := range result.Values() {
-				row[i] = string(value)
+				row[i], size = string(value), size+len(value)+valueOverhead
+			}
+			if size += valueOverhead; size > maxAnswerBytes {
+				c.Abort()
+				_ = results.Close()
+				return nil, fmt.Errorf("%s has answered with more than %d MiB", c.host, maxAnswerBytes>>20)
 			}
 			rows = append(rows, row)
 		}

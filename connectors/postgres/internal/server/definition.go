@@ -29,6 +29,11 @@ type Column struct {
 	Generated  byte // s for stored, v for virtual, and else a space
 	Default    string
 	Comment    string
+
+	// These name the type below all domains. They are empty for one that users have put together, such as a composite
+	// type or an array of a domain. Not every such value can be written as a literal, and reading one may run their code.
+	baseSchema, baseName string
+	isEnum               bool
 }
 
 // Defaults refer to no column, so pg_get_expr needs no table, which it would lock.
@@ -36,9 +41,15 @@ const columnsQuery = `
 SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, NOT (a.attnotnull OR t.typnotnull) OR EXISTS (
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum
 	), t.typtype = 'd',
-	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description
+	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description,
+	base.nspname, base.typname, base.typtype = 'e'
 FROM pg_attribute a
 JOIN pg_type t ON t.oid = a.atttypid
+LEFT JOIN LATERAL (
+	WITH RECURSIVE chain(oid) AS (SELECT t.oid UNION SELECT typbasetype FROM chain JOIN pg_type USING (oid))
+	SELECT n.nspname, b.typname, b.typtype FROM chain JOIN pg_type b USING (oid) JOIN pg_namespace n ON n.oid = b.typnamespace
+	WHERE b.typtype <> 'd' AND (b.oid < 16384 OR b.typtype = 'e' OR b.typtype = 'b' AND b.typcategory <> 'A')
+) base ON true
 LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 LEFT JOIN pg_description c ON c.classoid = 'pg_class'::regclass AND c.objoid = a.attrelid AND c.objsubid = a.attnum
 WHERE a.attrelid IN (%s) AND a.attnum > 0 AND NOT a.attisdropped
@@ -85,6 +96,9 @@ func (c *Conn) readColumns(definitions map[uint32]*Definition, oids string) erro
 			Generated:  f.letter(),
 			Default:    f.text(),
 			Comment:    f.text(),
+			baseSchema: f.text(),
+			baseName:   f.text(),
+			isEnum:     f.flag(),
 		})
 	}
 	return err

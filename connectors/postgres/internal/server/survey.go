@@ -200,8 +200,12 @@ func (c *Conn) surveyTables(s *Survey) error {
 	}
 
 	for i, t := range s.Tables {
-		if t.Parent = s.byOID[parents[i]]; t.Parent != nil {
-			t.Parent.Partitions = append(t.Parent.Partitions, t)
+		parent := s.byOID[parents[i]]
+		if slices.Contains(slices.Collect(parent.Lineage()), t) {
+			return fmt.Errorf("the server says that table %s is a partition of itself", t.ID)
+		}
+		if t.Parent = parent; parent != nil {
+			parent.Partitions = append(parent.Partitions, t)
 		}
 	}
 	for _, t := range s.Tables {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,9 +76,25 @@ func (c *Conn) Visibility() (Visibility, error) {
 // HasEarlyRows reports whether a table has rows that are not newer than the last change of its definition. It only looks
 // at the first pages, where the oldest rows are.
 func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
-	text, err := c.Value(fmt.Sprintf(`SELECT EXISTS (SELECT FROM ONLY %s t WHERE t.ctid < '(100,0)'
-		AND age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID))
+	query := fmt.Sprintf(`SELECT EXISTS (SELECT FROM ONLY %s t WHERE t.ctid < '(100,0)'
+		AND age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID)
+
+	var text string
+	err := c.ReadBriefly(func() (err error) {
+		text, err = c.Value(query)
+		return err
+	})
 	return text == "t", err
+}
+
+// ReadBriefly calls read in a transaction that can't write, and whose statements may take half a minute each. A query can
+// call functions of the table's owner.
+func (c *Conn) ReadBriefly(read func() error) error {
+	err := c.Exec(beginSQL + "; SET LOCAL statement_timeout = '30s'")
+	if err == nil {
+		err = read()
+	}
+	return cmp.Or(err, c.Exec("ROLLBACK"))
 }
 
 // InSnapshot calls read in a transaction whose queries all see the same rows.
@@ -86,10 +103,7 @@ func (c *Conn) InSnapshot(read func(Visibility) error) error {
 	if err == nil {
 		err = read(parseVisibility(row.text()))
 	}
-	if endErr := c.Exec("ROLLBACK"); err == nil {
-		return endErr
-	}
-	return err
+	return cmp.Or(err, c.Exec("ROLLBACK"))
 }
 
 // OpenTransactions returns the transactions that have written something and have not ended.
