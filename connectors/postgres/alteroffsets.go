@@ -27,7 +27,7 @@ func offsetsAt(ctx context.Context, cfg Config, at time.Time) ([]connectapi.Posi
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.target.Connect(ctx)
+	conn, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func checkNewOffset(ctx context.Context, cfg Config, to connectapi.Position) err
 		return nil // the task begins anew
 	}
 
-	conn, err := s.target.Connect(ctx)
+	conn, err := s.connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,6 @@ func (s *settings) checkAgainstSlot(conn *server.Conn, o *offset) error {
 		return err
 	}
 
-	trustsSlot := strings.HasPrefix(s.OnMismatch, "trust_") && s.OnMismatch != "trust_offset" || s.FlushMode == "connector_and_driver"
 	switch {
 	case slot == nil:
 		return fmt.Errorf("slot %s does not exist on %s, so no offset can be read from. Check slot.name, or %s",
@@ -128,7 +127,7 @@ func (s *settings) checkAgainstSlot(conn *server.Conn, o *offset) error {
 	case o.position > slot.LogEnd:
 		return fmt.Errorf("the offset is at %s (%d), but the server's log ends at %s (%d)",
 			o.position, int64(o.position), slot.LogEnd, int64(slot.LogEnd))
-	case o.position < slot.Confirmed && !o.lacksCommit && !trustsSlot:
+	case o.position < slot.Confirmed && !o.lacksCommit && !s.acceptsGapAfter(o):
 		return fmt.Errorf("the offset is at %s (%d), but slot %s has nothing before %s (%d), and a slot can't go back. "+
 			"To send rows again, use penstock connector snapshot", o.position, int64(o.position), s.Slot, slot.Confirmed, int64(slot.Confirmed))
 	}

@@ -16,8 +16,8 @@ import (
 // maxRemembered limits the types and the topics that a task keeps in mind.
 const maxRemembered = 100_000
 
-// captures makes the capture for each shape of a table.
-type captures struct {
+// captureFactory makes the capture for each shape of a table.
+type captureFactory struct {
 	settings *settings
 	source   *connectapi.Schema
 	status   *cdc.Status
@@ -57,8 +57,8 @@ type shape struct {
 	nullable   []string           // columns in which a NULL was seen
 }
 
-func newCaptures(s *settings, source *connectapi.Schema, status *cdc.Status) *captures {
-	return &captures{
+func newCaptureFactory(s *settings, source *connectapi.Schema, status *cdc.Status) *captureFactory {
+	return &captureFactory{
 		settings:  s,
 		source:    source,
 		status:    status,
@@ -69,18 +69,18 @@ func newCaptures(s *settings, source *connectapi.Schema, status *cdc.Status) *ca
 }
 
 // forgetTypes makes later captures read their types again, such as the labels of an enum.
-func (c *captures) forgetTypes() {
+func (c *captureFactory) forgetTypes() {
 	clear(c.types)
 }
 
-func (c *captures) nameType(oid uint32, name string) {
+func (c *captureFactory) nameType(oid uint32, name string) {
 	if len(c.typeNames) >= maxRemembered {
 		clear(c.typeNames)
 	}
 	c.typeNames[oid] = name
 }
 
-func (c *captures) readTypes(conn *server.Conn, r *pgoutput.Relation) error {
+func (c *captureFactory) readTypes(conn *server.Conn, r *pgoutput.Relation) error {
 	if len(c.types) >= maxRemembered {
 		c.forgetTypes()
 	}
@@ -96,7 +96,7 @@ func (c *captures) readTypes(conn *server.Conn, r *pgoutput.Relation) error {
 	return err
 }
 
-func (c *captures) typeOf(oid uint32) *values.Type {
+func (c *captureFactory) typeOf(oid uint32) *values.Type {
 	if t := c.types[oid]; t != nil {
 		return t
 	}
@@ -104,7 +104,7 @@ func (c *captures) typeOf(oid uint32) *values.Type {
 }
 
 // newCapture returns the capture for a shape. It may read types over conn.
-func (c *captures) newCapture(conn *server.Conn, sh shape) (*capture, error) {
+func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, error) {
 	r, details := sh.relation, sh.details()
 	id := idOf(r)
 	if err := c.readTypes(conn, r); err != nil {
@@ -144,20 +144,20 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 	if err := t.checkHiddenColumns(sh); err != nil {
 		return nil, err
 	}
-	result, err := t.captures.newCapture(conn, sh)
+	result, err := t.factory.newCapture(conn, sh)
 	if err != nil {
 		return nil, err
 	}
 
-	t.captures.warnOfTypes(result, sh.relation)
-	t.captures.warnOf(result.events)
+	t.factory.warnOfTypes(result, sh.relation)
+	t.factory.warnOf(result.events)
 	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
 		t.status.WarnOfData("%s", problem)
 	}
 	return result, nil
 }
 
-func (c *captures) warnOfTypes(result *capture, r *pgoutput.Relation) {
+func (c *captureFactory) warnOfTypes(result *capture, r *pgoutput.Relation) {
 	id, sent := result.events.ID, result.names()
 	for _, column := range r.Columns {
 		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && c.settings.Sends(id, column.Name) {
@@ -172,7 +172,7 @@ func idOf(r *pgoutput.Relation) cdc.TableID {
 }
 
 // sendableNames returns the names of the columns, with an empty one for each whose type is not sent.
-func (c *captures) sendableNames(r *pgoutput.Relation, key []string) []string {
+func (c *captureFactory) sendableNames(r *pgoutput.Relation, key []string) []string {
 	names := make([]string, len(r.Columns))
 	for i, column := range r.Columns {
 		if c.settings.values.Supports(c.typeOf(column.Type)) || slices.Contains(key, column.Name) {
@@ -182,7 +182,7 @@ func (c *captures) sendableNames(r *pgoutput.Relation, key []string) []string {
 	return names
 }
 
-func (c *captures) columnOf(sh shape, index int, details *server.Column) values.Column {
+func (c *captureFactory) columnOf(sh shape, index int, details *server.Column) values.Column {
 	streamed := sh.relation.Columns[index]
 	column := values.Column{Name: streamed.Name, Type: c.typeOf(streamed.Type), Modifier: streamed.Modifier, IsNullable: true}
 
@@ -199,7 +199,7 @@ func (c *captures) columnOf(sh shape, index int, details *server.Column) values.
 	return column
 }
 
-func (c *captures) warnOf(table *cdc.Table) {
+func (c *captureFactory) warnOf(table *cdc.Table) {
 	for _, text := range table.Warnings {
 		c.status.Warn(cdc.Warning{Subject: table.ID.String(), Message: text})
 	}
@@ -348,7 +348,8 @@ func (c *capturedColumn) append(row, text []byte, limit int) ([]byte, error) {
 	return extended, err
 }
 
-// readRow encodes the result of a query. places has the index of each captured column in it, or -1; nil: their own.
+// readRow encodes a row of a query. places says where in it each captured column is, with -1 for one that it lacks. If
+// places is nil, the query has exactly the captured columns.
 func (c *capture) readRow(row *cdc.Row, texts [][]byte, places []int) error {
 	row.Reset()
 	for i := range c.columns {

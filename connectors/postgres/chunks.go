@@ -14,6 +14,7 @@ import (
 type chunk struct {
 	*tablePlan
 	cdc.Chunk
+	err error // why its upper bound is not known
 }
 
 // readChunks reads and sends the rows of the tables.
@@ -48,7 +49,8 @@ func (t *task) divideTables(tables []*tablePlan) iter.Seq[*chunk] {
 	return func(yield func(*chunk) bool) {
 		for _, table := range tables {
 			for after := table.job.After; ; {
-				c := &chunk{table, cdc.Chunk{Job: &table.job, Table: table.capture.events, After: after, Last: t.boundAfter(table, after)}}
+				c := &chunk{tablePlan: table, Chunk: cdc.Chunk{Job: &table.job, Table: table.capture.events, After: after}}
+				c.Last, c.err = t.boundAfter(table, after)
 				if !yield(c) {
 					return
 				}
@@ -60,25 +62,29 @@ func (t *task) divideTables(tables []*tablePlan) iter.Seq[*chunk] {
 	}
 }
 
-// boundAfter returns the end of the next chunk. After an error that is the end of the table, and the reader of the chunk
-// finds out what is wrong.
-func (t *task) boundAfter(table *tablePlan, after cdc.Bound) cdc.Bound {
+// boundAfter returns the end of the next chunk. If the server can't tell, the chunk is the rest of the table. Its reader
+// then finds out whether something is wrong with that.
+func (t *task) boundAfter(table *tablePlan, after cdc.Bound) (bound cdc.Bound, err error) {
 	const attempts = 5
 	if table.ownSelect != "" {
-		return nil
+		return nil, nil
 	}
 
 	for range attempts {
-		var bound cdc.Bound
-		err := t.conn.ReadBriefly(func() (err error) {
+		err = t.conn.ReadBriefly(func() (err error) {
 			bound, err = table.chunker.NextBound(t.conn, server.Range{After: after}, table.chunkRows)
 			return err
 		})
 		if server.Code(err) != server.CodeLockTimeout {
-			return bound
+			break
 		}
 	}
-	return nil
+	if err == nil || t.conn.IsBroken() {
+		return bound, err
+	}
+
+	t.log.Warn("the rest of a table is read as one chunk", "table", table.job.Table.String(), "code", server.Code(err))
+	return nil, nil
 }
 
 // chunkReader reads chunks over one session of a view.
@@ -90,6 +96,9 @@ type chunkReader struct {
 func (r chunkReader) read(ctx context.Context, c *chunk, each func(*cdc.Row) error) error {
 	defer context.AfterFunc(ctx, r.conn.Abort)()
 
+	if c.err != nil {
+		return c.err
+	}
 	err := r.hold(c.tablePlan)
 	if err == nil {
 		err = r.selectRows(c, each)

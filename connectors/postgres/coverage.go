@@ -42,8 +42,8 @@ func (c *coverage) publicationNames() []string {
 	return names
 }
 
-// senderOf returns the first of some publications that sends changes under the name of a table, or nil.
-func (c *coverage) senderOf(t *server.Table, names []string) *server.Publication {
+// publicationOf returns the first of some publications that sends changes under the name of a table, or nil.
+func (c *coverage) publicationOf(t *server.Table, names []string) *server.Publication {
 	for _, name := range names {
 		if p := c.Publications[name]; p.Sends(t) {
 			return p
@@ -80,7 +80,7 @@ func (c *coverage) wants(t *server.Table) bool {
 func (c *coverage) readable() []*server.Table {
 	names := c.publicationNames()
 	return c.tablesWhere(func(t *server.Table) bool {
-		return c.wants(t) || c.settings.Streams && c.settings.captures(t.ID) && c.senderOf(t, names) != nil
+		return c.wants(t) || c.settings.Streams && c.settings.captures(t.ID) && c.publicationOf(t, names) != nil
 	})
 }
 
@@ -111,7 +111,7 @@ func (c *coverage) missing() (forMain, forInserts []*server.Table) {
 // unpublished returns the captured tables whose changes no publication sends.
 func (c *coverage) unpublished() []*server.Table {
 	names := c.publicationNames()
-	return c.tablesWhere(func(t *server.Table) bool { return c.wants(t) && c.senderOf(t, names) == nil })
+	return c.tablesWhere(func(t *server.Table) bool { return c.wants(t) && c.publicationOf(t, names) == nil })
 }
 
 // insertOnly returns the captured tables that have no replica identity.
@@ -135,9 +135,9 @@ func (c *coverage) refusingUpdates() []*server.Table {
 	return c.tablesWhere(func(t *server.Table) bool { return !t.IsPartitioned && !t.HasIdentity() && c.main.Covers(t) })
 }
 
-// find returns the table of a job, or nil if it is gone or no longer captured. The job follows a table that was renamed,
+// resolve returns the table of a job, or nil if it is gone or no longer captured. It makes the job follow a table that was renamed,
 // unless another one has its name now.
-func (c *coverage) find(job *cdc.Job) *server.Table {
+func (c *coverage) resolve(job *cdc.Job) *server.Table {
 	t := c.TableNamed(job.Table)
 	if t == nil {
 		t = c.Table(job.TableNumber)

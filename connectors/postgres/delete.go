@@ -21,30 +21,30 @@ func deleteConnector(ctx context.Context, cfg Config, committed []connectapi.Pos
 
 	conn, err := s.target.Connect(ctx)
 	if err != nil {
-		return s.slotIsLeft(err)
+		return s.slotLeftError(err)
 	}
 	defer conn.Close()
 
 	c, err := s.survey(conn, nil)
 	if err != nil {
-		return s.slotIsLeft(err)
+		return s.slotLeftError(err)
 	}
 	slot, err := conn.Slot(s.Slot)
 	switch {
 	case err != nil:
-		return s.slotIsLeft(err)
+		return s.slotLeftError(err)
 	case slot == nil || s.checkSlotKind(slot) != nil: // the connector has never used it
 	case !s.hasMadeSlot(c, committed):
-		return s.slotIsLeft(errors.New("the connector has not made it"))
+		return s.slotLeftError(errors.New("the connector has not made it"))
 	default:
 		if err := s.dropSlot(ctx, conn); err != nil {
-			return s.slotIsLeft(err)
+			return s.slotLeftError(err)
 		}
 	}
 	return errors.Join(s.dropPublication(conn, c.main), s.dropPublication(conn, c.inserts))
 }
 
-func (s *settings) slotIsLeft(reason error) error {
+func (s *settings) slotLeftError(reason error) error {
 	return fmt.Errorf("slot %s was not dropped: %w. As long as it exists, the server at %s keeps its log for it, which fills the "+
 		"disk. If nobody needs it, run %s there", s.Slot, reason, s.target.Address(), server.DropSlotSQL(s.Slot))
 }
@@ -61,7 +61,7 @@ func (s *settings) hasMadeSlot(c *coverage, committed []connectapi.Position) boo
 }
 
 func (s *settings) dropSlot(ctx context.Context, conn *server.Conn) error {
-	slot, err := s.freeSlot(ctx, conn)
+	slot, err := s.awaitSlot(ctx, conn)
 	if slot == nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 //
 // One goroutine does the work (task.go). It brings the publications in line with the captured tables (coverage.go,
 // publications.go), and queues snapshots for tables that are new (newtables.go). Before each stream it checks that slot
-// and server still are those of the offset (resume.go). It follows the stream (stream.go), whose transactions become
+// and server still are those of the offset (resume.go, replay.go). It follows the stream (stream.go), whose transactions become
 // events (transaction.go, capture.go). Between two transactions it reads the next chunk of an incremental snapshot
 // (incremental.go).
 //

@@ -16,6 +16,8 @@ import (
 // maxHiddenColumns limits the columns that an offset remembers.
 const maxHiddenColumns = 200
 
+const tooManyHidden = "more than 200 columns are excluded or masked. If one of the others is renamed, it is sent in clear"
+
 type hiddenColumn struct {
 	Table  uint32    `json:"table"`
 	Number int64     `json:"number"`
@@ -72,6 +74,8 @@ func (t *task) checkHiddenColumns(sh shape) error {
 			hidden[known] = column
 		case isHidden && len(hidden) < maxHiddenColumns:
 			hidden = append(hidden, column)
+		case isHidden:
+			t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: tooManyHidden})
 		case !isHidden && known >= 0:
 			if err := t.settings.checkRename(hidden[known].Name, column.Name); err != nil {
 				return err

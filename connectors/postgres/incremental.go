@@ -161,7 +161,7 @@ func (n *incremental) observeChange(table *streamedTable, change *cdc.Change, xi
 // readChunk does the steps 1 and 2.
 func (n *incremental) readChunk(job *cdc.Job) error {
 	if n.scan == nil {
-		table := n.coverage.find(job)
+		table := n.coverage.resolve(job)
 		if table == nil {
 			return errTableGone
 		}

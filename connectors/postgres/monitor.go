@@ -19,8 +19,11 @@ const (
 	// warningTime is how long before the loss of a slot there is a warning.
 	warningTime = time.Hour
 
-	// A slot's growth is judged after so many checks in which it has not moved, or else over the larger number.
-	stuckChecks, trendChecks = 6, 60
+	// stuckChecks is after how many checks the growth of a slot is judged if it has not moved.
+	stuckChecks = 6
+
+	// trendChecks is over how many checks it is judged otherwise.
+	trendChecks = 60
 )
 
 // monitor watches the slot. It does not depend on the task's progress, since the log grows most while that is paused.
@@ -54,7 +57,9 @@ func (m *monitor) run(ctx context.Context) {
 		if server.Code(err) == server.CodeShuttingDown && m.hasFailed {
 			m.acks.abortStream()
 		}
-		if m.hasFailed = err != nil; m.hasFailed && ctx.Err() == nil {
+
+		m.hasFailed = err != nil
+		if m.hasFailed && ctx.Err() == nil {
 			m.status.Warn(cdc.Warning{Subject: m.settings.Slot, Message: "the slot could not be checked"}, "error", err)
 			m.disconnect()
 		}
@@ -82,8 +87,26 @@ func (m *monitor) check(ctx context.Context) (err error) {
 	}
 	if slot != nil && slot.Confirmed != 0 {
 		m.report(slot, m.remember(slot))
+	} else {
+		m.forgetSlot()
 	}
-	return m.protectWriters()
+
+	if err := m.protectWriters(); err != nil && ctx.Err() == nil {
+		m.status.Warn(cdc.Warning{Subject: m.settings.Publication, Message: "the publication could not be checked"}, "error", err)
+	}
+	return nil
+}
+
+// forgetSlot withdraws what was said of a slot that is gone.
+func (m *monitor) forgetSlot() {
+	m.mu.Lock()
+	hadSlot := len(m.checks) > 0
+	m.checks = nil
+	m.mu.Unlock()
+
+	if hadSlot {
+		m.report(&server.Slot{}, -1)
+	}
 }
 
 // remember stores a check, and returns the time until the slot is lost if it goes on like this. That is negative if the
@@ -143,7 +166,7 @@ func (m *monitor) report(slot *server.Slot, left time.Duration) {
 	m.status.ReportStandstill(uint64(metrics["slot_unconfirmed_bytes"]))
 
 	name, retained := m.settings.Slot, formatBytes(slot.RetainedBytes())
-	var danger, much string
+	var danger, retention string
 	switch {
 	case slot.IsLost:
 		danger = describeLoss(name, slot)
@@ -154,10 +177,10 @@ func (m *monitor) report(slot *server.Slot, left time.Duration) {
 		danger = fmt.Sprintf("slot %s keeps %s of log, and will be lost in about %s if it goes on like this. %s, or raise "+
 			"max_slot_wal_keep_size", name, retained, left.Round(time.Second), m.adviceFor(slot))
 	case slot.RetainedBytes() > m.settings.warnBytes(slot):
-		much = fmt.Sprintf("slot %s keeps %s of log on the server's disk. %s", name, retained, m.adviceFor(slot))
+		retention = fmt.Sprintf("slot %s keeps %s of log on the server's disk. %s", name, retained, m.adviceFor(slot))
 	}
-	m.show(slotInDanger, danger, "the slot is in danger")
-	m.show(slotKeepsMuch, much, "the slot keeps much log")
+	m.status.SetHint(slotInDanger, danger)
+	m.status.SetHint(slotKeepsMuch, retention)
 }
 
 func (s *settings) warnBytes(slot *server.Slot) int64 {
@@ -181,15 +204,6 @@ func (m *monitor) adviceFor(slot *server.Slot) string {
 		return "Advance the slot, since lsn.flush.mode is manual"
 	}
 	return "Let the connector catch up: resume it if it is paused, and see what it waits for"
-}
-
-func (m *monitor) show(kind cdc.Hint, text, summary string) {
-	if text == "" {
-		m.status.ClearHint(kind)
-		return
-	}
-	m.status.ShowHint(kind, text)
-	m.status.Warn(cdc.Warning{Subject: m.settings.Slot, Message: summary}, "details", text)
 }
 
 func formatBytes(n int64) string {

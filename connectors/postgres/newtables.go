@@ -2,10 +2,7 @@ package postgres
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
-	"maps"
 	"slices"
 	"strings"
 
@@ -24,92 +21,6 @@ func isAutomatic(job cdc.Job) bool {
 	return job.SignalID == "" || job.SignalID == newTableSignal
 }
 
-// seenTables is what a task knew of the tables when it last looked. The zero value means that it never has.
-type seenTables struct {
-	// Streamed has the sorted marks of the tables, each as a varint of its distance to the one before.
-	Streamed []byte `json:"streamed,omitempty"`
-	Names    []byte `json:"names,omitempty"` // two bytes of a checksum for each
-
-	// These are the highest OIDs of any table: when the task last looked, and when the connector first did.
-	Newest      uint32 `json:"newest"`
-	NewestFirst uint32 `json:"newest_first"`
-
-	// NewestMember is the highest OID with which a streamed table was added to its publication. A table with a higher one
-	// has been out of the publication since, or has got another row filter or column list.
-	NewestMember uint32 `json:"newest_member,omitempty"`
-}
-
-// tableMark is twice the OID of a table, plus one if only its inserts are published.
-type tableMark uint64
-
-func markOf(oid uint32, isInsertOnly bool) tableMark {
-	if isInsertOnly {
-		return 2*tableMark(oid) + 1
-	}
-	return 2 * tableMark(oid)
-}
-
-func markIn(p *server.Publication, t *server.Table) tableMark {
-	return markOf(t.OID, !p.HasUpdates && !p.HasDeletes)
-}
-
-func (s seenTables) marks() (marks []tableMark) {
-	var mark tableMark
-	for rest := s.Streamed; ; {
-		distance, size := binary.Uvarint(rest)
-		if size <= 0 {
-			return marks
-		}
-		mark += tableMark(distance)
-		marks, rest = append(marks, mark), rest[size:]
-	}
-}
-
-// names returns the checksum of each table's name.
-func (s seenTables) names() map[tableMark]uint16 {
-	names := map[tableMark]uint16{}
-	for i, mark := range s.marks() {
-		if 2*i+2 <= len(s.Names) {
-			names[mark] = binary.BigEndian.Uint16(s.Names[2*i:])
-		}
-	}
-	return names
-}
-
-func (s *seenTables) setNames(names map[tableMark]uint16) {
-	s.Streamed, s.Names = nil, nil // copies of the offset share the old memory
-
-	var last tableMark
-	for _, mark := range slices.Sorted(maps.Keys(names)) {
-		s.Streamed, last = binary.AppendUvarint(s.Streamed, uint64(mark-last)), mark
-		s.Names = binary.BigEndian.AppendUint16(s.Names, names[mark])
-	}
-}
-
-func checksumOf(id cdc.TableID) uint16 {
-	return uint16(crc32.ChecksumIEEE([]byte(id.String())))
-}
-
-func hasMark(marks []tableMark, mark tableMark) bool {
-	_, isFound := slices.BinarySearch(marks, mark)
-	return isFound
-}
-
-// has reports whether the changes of a table are streamed.
-func (s seenTables) has(oid uint32) bool {
-	marks := s.marks()
-	return hasMark(marks, markOf(oid, false)) || hasMark(marks, markOf(oid, true))
-}
-
-// forget makes a table count as one that has earlier rows, and whose changes were not streamed.
-func (s *seenTables) forget(oid uint32) {
-	names := s.names()
-	delete(names, markOf(oid, false))
-	delete(names, markOf(oid, true))
-	s.setNames(names)
-	s.Newest = max(s.Newest, oid)
-}
-
 // syncTables surveys the tables, publishes those that are missing, and queues the snapshots of new ones.
 func (t *task) syncTables() error {
 	c, err := t.settings.survey(t.conn, t.offset.Publications)
@@ -126,14 +37,14 @@ func (t *task) syncTables() error {
 	durableMarks := durable.marks()
 	mayAdd := func(table *server.Table) bool {
 		isReplacing := !slices.Contains(t.offset.Publications, t.settings.Publication) // the old one still has the table
-		return durable.Newest != 0 && (isReplacing || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
+		return durable.hasLooked() && (isReplacing || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
 	}
 
 	changed, err := t.publish(c, mayAdd)
 	if t.conn.IsBroken() {
 		return err
 	}
-	t.showHint(publicationNotChanged, errorText("changes of some tables are not sent: ", err))
+	t.status.SetHint(publicationNotChanged, errorText("changes of some tables are not sent: ", err))
 	if changed != c {
 		if err := t.noteTables(changed); err != nil {
 			return err
@@ -152,19 +63,9 @@ func errorText(prefix string, err error) string {
 
 func (t *task) showCoverage() {
 	t.insertOnly = nameSome(t.coverage.insertOnly())
-	t.showHint(tablesNotPublished, t.coverage.describeUnpublished())
-	t.showHint(operationsNotPublished, t.coverage.describeMissingOperations())
-	t.showHint(tablesRefuseUpdates, t.coverage.describeRefusedUpdates())
-}
-
-// showHint shows and logs a warning, or removes it if the text is empty.
-func (t *task) showHint(kind cdc.Hint, text string) {
-	if text == "" {
-		t.status.ClearHint(kind)
-		return
-	}
-	t.status.ShowHint(kind, text)
-	t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: text})
+	t.status.SetHint(tablesNotPublished, t.coverage.describeUnpublished())
+	t.status.SetHint(operationsNotPublished, t.coverage.describeMissingOperations())
+	t.status.SetHint(tablesRefuseUpdates, t.coverage.describeRefusedUpdates())
 }
 
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
@@ -174,25 +75,25 @@ func (t *task) noteTables(c *coverage) (err error) {
 	before := t.offset.Tables
 	namesBefore := before.names()
 
-	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst}
+	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst} // 1 stands for a database without tables
 	names := map[tableMark]uint16{}
 	var added []*server.Table
 	for _, table := range c.Tables {
 		now.Newest = max(now.Newest, table.OID)
-		sender := c.senderOf(table, t.offset.Publications)
+		publication := c.publicationOf(table, t.offset.Publications)
 		if !t.settings.captures(table.ID) {
 			continue
 		}
-		if sender == nil {
+		if publication == nil {
 			if _, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed {
 				t.warnOfTable(table, leftPublication)
 			}
 			continue
 		}
 
-		names[markIn(sender, table)] = checksumOf(table.ID)
-		now.NewestMember = max(now.NewestMember, sender.AddedAs(table))
-		if before.Newest != 0 && t.needsSnapshot(table, sender, namesBefore) {
+		names[markIn(publication, table)] = checksumOf(table.ID)
+		now.NewestMember = max(now.NewestMember, publication.AddedAs(table))
+		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
 		}
 	}
@@ -218,14 +119,14 @@ func (t *task) warnOfTable(table *server.Table, text string) {
 }
 
 // needsSnapshot reports whether a streamed table has rows that were not sent. It warns of what no snapshot mends.
-func (t *task) needsSnapshot(table *server.Table, sender *server.Publication, namesBefore map[tableMark]uint16) bool {
+func (t *task) needsSnapshot(table *server.Table, publication *server.Publication, namesBefore map[tableMark]uint16) bool {
 	before := t.offset.Tables
 
-	if name, wasStreamed := namesBefore[markIn(sender, table)]; wasStreamed {
+	if name, wasStreamed := namesBefore[markIn(publication, table)]; wasStreamed {
 		if name != checksumOf(table.ID) {
 			t.warnOfTable(table, "a table was renamed to this, so its earlier rows are in another topic")
 		}
-		wasAddedAgain := sender.AddedAs(table) > before.NewestMember
+		wasAddedAgain := publication.AddedAs(table) > before.NewestMember
 		if wasAddedAgain {
 			t.warnOfTable(table, leftPublication)
 		}
@@ -236,7 +137,7 @@ func (t *task) needsSnapshot(table *server.Table, sender *server.Publication, na
 		t.warnOfTable(table, "the updates and deletes of a table are sent from now on, but earlier ones were not")
 		return table.HasKey // nobody could tell that rows without a key come a second time
 	}
-	return !t.wasCreatedPublished(table, sender)
+	return !t.wasCreatedPublished(table, publication)
 }
 
 // warnOfDroppedTables names the streamed tables that a new survey lacks. The log has nothing of their end.

@@ -43,7 +43,12 @@ type extension struct {
 	cdc.SnapshotState
 }
 
-// history says which log the position refers to, and what was sent of it.
+// history says which log the position refers to, and what was sent of it. Its positions are in this order:
+//
+//	Start <= Last.Commit < QuietFrom <= LastCommit <= the offset's position
+//
+// Sent is one byte after the start of the last commit whose changes were sent, or the position of a later snapshot. So a
+// log that ends at Sent or later has all that consumers have. Within a transaction it is after the offset's position.
 type history struct {
 	System    string `json:"system,omitzero"`
 	Timeline  int64  `json:"timeline,omitzero"`
@@ -70,7 +75,7 @@ func (o *offset) forgetLast() {
 type partialTransaction struct {
 	XID   uint32       `json:"xid"`
 	LSN   pgoutput.LSN `json:"lsn"`   // of the last change that was sent
-	Count int          `json:"count"` // of the changes at that position that were
+	Count int          `json:"count"` // how many changes at that position were sent
 
 	// Debezium gives the same offset to a delete, its tombstone, and the create that follows if a key has changed. So
 	// only some records of its last change may have been sent.

@@ -294,10 +294,16 @@ func (c *coverage) describeRefusedUpdates() string {
 // describeMissingOperations says that the publication leaves out changes that are not to be skipped, or is empty.
 func (c *coverage) describeMissingOperations() string {
 	p := c.main
-	isWanted := func(op cdc.Operation) bool { return !slices.Contains(c.settings.SkippedOperations, string(op)) }
-	if p == nil || (p.HasInserts || !isWanted(cdc.Create)) && (p.HasUpdates || !isWanted(cdc.Update)) && (p.HasDeletes || !isWanted(cdc.Delete)) {
+	if p == nil {
 		return ""
 	}
+	lacks := func(op cdc.Operation, isPublished bool) bool {
+		return !isPublished && !slices.Contains(c.settings.SkippedOperations, string(op))
+	}
+	if !lacks(cdc.Create, p.HasInserts) && !lacks(cdc.Update, p.HasUpdates) && !lacks(cdc.Delete, p.HasDeletes) {
+		return ""
+	}
+
 	return fmt.Sprintf("publication %s leaves out inserts, updates or deletes. If that is meant, list them in skipped.operations. "+
 		"Otherwise run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, server.QuoteName(p.Name))
 }

@@ -63,8 +63,8 @@ func (s *settings) checkSlotHolder(slot *server.Slot) error {
 		"SELECT pg_terminate_backend(%[2]d)", s.Slot, slot.HolderPID, slot.HolderApplication, errNotYet)
 }
 
-// freeSlot returns the connector's slot, or nil if there is none. It gives the last session a moment to release it.
-func (s *settings) freeSlot(ctx context.Context, conn *server.Conn) (*server.Slot, error) {
+// awaitSlot returns the connector's slot, or nil if there is none. It gives the last session a moment to release it.
+func (s *settings) awaitSlot(ctx context.Context, conn *server.Conn) (*server.Slot, error) {
 	const patience = 2 * time.Second
 
 	for started := time.Now(); ; {
@@ -106,11 +106,12 @@ func describeLoss(name string, slot *server.Slot) string {
 	return "the server has invalidated slot " + name + ": " + cause
 }
 
-// checkOffset makes sure that the slot has all changes after the offset, and that they belong to those before it.
-func (t *task) checkOffset(ctx context.Context, r *server.Replication) (*server.Slot, error) {
+// fitOffset makes sure that the slot has all changes after the offset, and that they belong to those before it. Where the
+// server has changed in a way that is allowed, it adjusts the offset.
+func (t *task) fitOffset(ctx context.Context, r *server.Replication) (*server.Slot, error) {
 	s, o := t.settings, &t.offset
 
-	slot, err := s.freeSlot(ctx, t.conn)
+	slot, err := s.awaitSlot(ctx, t.conn)
 	if err != nil {
 		return nil, err
 	}
@@ -125,12 +126,12 @@ func (t *task) checkOffset(ctx context.Context, r *server.Replication) (*server.
 		return nil, s.lostLog("%s", describeLoss(s.Slot, slot))
 	}
 
-	for _, check := range []func(*server.Replication, *server.Slot) error{t.checkSystem, t.checkTimeline, t.checkLogEnd} {
+	for _, check := range []func(*server.Replication, *server.Slot) error{t.fitSystem, t.fitTimeline, t.checkLogEnd} {
 		if err := check(r, slot); err != nil {
 			return nil, err
 		}
 	}
-	if err := t.checkGap(slot); err != nil {
+	if err := t.fitPosition(slot); err != nil {
 		return nil, err
 	}
 
@@ -138,7 +139,7 @@ func (t *task) checkOffset(ctx context.Context, r *server.Replication) (*server.
 	return slot, nil
 }
 
-func (t *task) checkSystem(r *server.Replication, slot *server.Slot) error {
+func (t *task) fitSystem(r *server.Replication, slot *server.Slot) error {
 	o := &t.offset
 	if o.System == "" || o.System == r.System {
 		return nil
@@ -158,8 +159,8 @@ func (t *task) checkSystem(r *server.Replication, slot *server.Slot) error {
 	return nil
 }
 
-// checkTimeline finds out whether a server that was promoted, or recovered to a point in time, has all that was sent.
-func (t *task) checkTimeline(r *server.Replication, slot *server.Slot) error {
+// fitTimeline finds out whether a server that was promoted, or recovered to a point in time, has all that was sent.
+func (t *task) fitTimeline(r *server.Replication, slot *server.Slot) error {
 	o := &t.offset
 	if o.Timeline == 0 || o.Timeline == r.Timeline {
 		return nil
@@ -204,8 +205,8 @@ func (t *task) checkLogEnd(r *server.Replication, slot *server.Slot) error {
 		"or is another server", r.Address(), slot.LogEnd, position)
 }
 
-// checkGap returns an error if the slot is ahead of the offset. The server would leave out what lies between.
-func (t *task) checkGap(slot *server.Slot) error {
+// fitPosition returns an error if the slot is ahead of the offset, unless that is allowed. The server would leave out what lies between.
+func (t *task) fitPosition(slot *server.Slot) error {
 	s, o := t.settings, &t.offset
 	if o.lacksCommit {
 		o.position, o.lacksCommit = slot.Confirmed, false
@@ -216,8 +217,7 @@ func (t *task) checkGap(slot *server.Slot) error {
 
 	reason := fmt.Sprintf("slot %s is at %s, ahead of the offset at %s, so the changes in between can't be read. The slot was "+
 		"created anew, or someone else has read or advanced it", s.Slot, slot.Confirmed, o.position)
-	wasMovedByDriver := o.System == "" && s.FlushMode == "connector_and_driver" // Debezium does that while tables are quiet
-	if s.OnMismatch == "trust_slot" || s.OnMismatch == "trust_greater_lsn" || wasMovedByDriver {
+	if s.acceptsGapAfter(o) {
 		t.skipTo(slot.Confirmed, reason)
 		return nil
 	}
@@ -225,6 +225,12 @@ func (t *task) checkGap(slot *server.Slot) error {
 	lost := s.lostLog("%s", reason)
 	lost.advice += ". If you are sure that nothing lies in between, start the connector once with offset.mismatch.strategy=trust_slot"
 	return lost
+}
+
+// acceptsGapAfter reports whether the task goes on from a slot that is ahead of an offset.
+func (s *settings) acceptsGapAfter(o *offset) bool {
+	wasMovedByDriver := o.System == "" && s.FlushMode == "connector_and_driver" // Debezium does that while tables are quiet
+	return s.OnMismatch == "trust_slot" || s.OnMismatch == "trust_greater_lsn" || wasMovedByDriver
 }
 
 // skipTo moves the offset, although that may lose changes.

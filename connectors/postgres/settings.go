@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/internal/cdc/types"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -30,7 +32,7 @@ type settings struct {
 
 	// These come from slot.stream.params.
 	sendsMessages bool
-	origin        string
+	originFilter  string
 }
 
 // identityRule is a part of replica.identity.autoset.values.
@@ -113,7 +115,7 @@ func (s *settings) readStreamParams() error {
 		case "messages=false":
 			s.sendsMessages = false
 		case "origin=none":
-			s.origin = "none"
+			s.originFilter = "none"
 		default:
 			return cdc.InvalidValue("slot.stream.params", param, "the connector supports origin=none and messages=false")
 		}
@@ -165,6 +167,15 @@ func (s *settings) insertPublication() string {
 
 func (s *settings) isSet(key string) bool {
 	return strings.TrimSpace(s.Raw[key]) != ""
+}
+
+// connect opens a session for a call of the worker, which has to know whether the server is only away.
+func (s *settings) connect(ctx context.Context) (*server.Conn, error) {
+	conn, err := s.target.Connect(ctx)
+	if server.IsTransient(err) {
+		return nil, connectapi.NotConnectedError(err)
+	}
+	return conn, err
 }
 
 // name returns the name of the connector, for the commands that messages suggest.

@@ -55,11 +55,11 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 // startAtSlot makes a task that reads no rows begin where its slot stands, unless the publication is known to be newer.
 func (t *task) startAtSlot(ctx context.Context) (isDone bool, err error) {
 	s := t.settings
-	if s.ReadsRows || !s.Streams || len(t.lossTimes) > 0 {
+	if hasLostLog := len(t.lossTimes) > 0; s.ReadsRows || !s.Streams || hasLostLog {
 		return false, nil
 	}
 
-	slot, err := s.freeSlot(ctx, t.conn)
+	slot, err := s.awaitSlot(ctx, t.conn)
 	if slot == nil || slot.IsLost {
 		return false, err
 	}
@@ -124,7 +124,8 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 		}
 		t.offset.Sent = v.position
 		if slices.Contains(v.publications, t.settings.Publication) {
-			if !slices.Contains(t.offset.Publications, t.settings.Publication) { // no table has left the old one
+			// The tables were added to a new publication, which must not be taken for their return to the old one.
+			if !slices.Contains(t.offset.Publications, t.settings.Publication) {
 				t.offset.Tables.NewestMember = math.MaxUint32
 			}
 			t.usePublications(v.publications)
@@ -220,7 +221,7 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 	var jobs cdc.Jobs
 	var oids []uint32
 	for _, job := range t.offset.ConsistentJobs {
-		if t.coverage.find(&job) == nil {
+		if t.coverage.resolve(&job) == nil {
 			t.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 			continue
 		}
@@ -232,7 +233,7 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.captures.forgetTypes()
+	t.factory.forgetTypes()
 
 	plans := make([]*tablePlan, len(jobs))
 	for i, job := range jobs {
@@ -258,11 +259,11 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 // transaction that conn is in.
 func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (_ *tablePlan, err error) {
 	table := t.coverage.Table(job.TableNumber)
-	sender := t.coverage.senderOf(table, t.offset.Publications)
+	publication := t.coverage.publicationOf(table, t.offset.Publications)
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
 
 	plan := &tablePlan{job: job, table: table}
-	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, sender), definition: d}); err != nil {
+	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, publication), definition: d}); err != nil {
 		return nil, err
 	}
 
@@ -270,7 +271,7 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 	if err != nil {
 		return nil, err
 	}
-	filter, err := conn.RowFilter(sender, table)
+	filter, err := conn.RowFilter(publication, table)
 	if err != nil {
 		return nil, err
 	}

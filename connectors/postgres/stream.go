@@ -31,9 +31,9 @@ const (
 // stream is a task while it reads the slot over one connection.
 type stream struct {
 	*task
-	in     *pgoutput.Stream
-	end    pgoutput.LSN // where it stops; zero if it does not
-	target *cdc.SignalTarget
+	in         *pgoutput.Stream
+	end        pgoutput.LSN // where it stops; zero if it does not
+	forSignals *cdc.SignalTarget
 
 	tables      map[uint32]*streamedTable
 	sender      sender
@@ -66,7 +66,7 @@ func (t *task) followLog(ctx context.Context) error {
 		}
 
 		for {
-			if err := s.signals.HandleTopic(s.target); err != nil {
+			if err := s.signals.HandleTopic(s.forSignals); err != nil {
 				return err
 			}
 			if isReady, err := s.isReadyForView(); isReady || err != nil {
@@ -105,7 +105,7 @@ func (t *task) followLogTo(ctx context.Context, end pgoutput.LSN) error {
 // withStream calls follow with a stream that begins at the offset.
 func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*stream) error) error {
 	s := &stream{task: t, end: end, tables: map[uint32]*streamedTable{}, capturedUntil: time.UnixMicro(t.offset.micros)}
-	s.sender.stream, s.incremental.stream, s.target = s, s, s.signalTarget()
+	s.sender.stream, s.incremental.stream, s.forSignals = s, s, s.signalTarget()
 
 	// The stream outlives ctx for a moment, to tell the server what was acknowledged last.
 	streamCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
@@ -138,7 +138,7 @@ func (s *stream) start(ctx context.Context) error {
 	}
 	defer r.Close()
 
-	slot, err := s.checkOffset(ctx, r)
+	slot, err := s.fitOffset(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func (s *stream) start(ctx context.Context) error {
 		Publications: s.offset.Publications,
 		Start:        s.planReplay(slot),
 		HasMessages:  s.settings.sendsMessages,
-		Origin:       s.settings.origin,
+		Origin:       s.settings.originFilter,
 		Options: pgoutput.Options{
 			StatusInterval:  s.settings.StatusInterval,
 			MaxSilence:      firstMaxSilence << s.silences,
@@ -184,7 +184,7 @@ func (s *stream) checkSlotAgain() error {
 	if slot == nil {
 		return err
 	}
-	if err := s.checkGap(slot); err != nil {
+	if err := s.fitPosition(slot); err != nil {
 		return err
 	}
 
@@ -276,8 +276,9 @@ func (s *stream) advance(position pgoutput.LSN) {
 	}
 	s.offset.position = max(s.offset.position, position)
 
-	if s.offset.position >= s.startEnd { // a transaction that an earlier stream has begun would have come by now
-		s.offset.Partial = partialTransaction{}
+	if hasCaughtUp := s.offset.position >= s.startEnd; hasCaughtUp {
+		s.offset.Partial = partialTransaction{} // a transaction that an earlier stream has begun would have come by now
+		s.silences = 0
 	}
 }
 
@@ -308,7 +309,7 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 		}
 	}
 	if isDue(&s.reportedAt, min(reportInterval, s.settings.ConfirmInterval)) {
-		if err := s.signals.HandleFile(s.target); err != nil {
+		if err := s.signals.HandleFile(s.forSignals); err != nil {
 			return err
 		}
 		s.report()
@@ -324,7 +325,8 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 	return nil
 }
 
-// surveyTables looks for new tables. It does not on the way to a view, which would lack them.
+// surveyTables looks for new tables. It does nothing while the stream is followed up to a view, since that view would
+// not have the tables that it finds.
 func (s *stream) surveyTables() (err error) {
 	if s.end != 0 {
 		return nil
@@ -332,11 +334,11 @@ func (s *stream) surveyTables() (err error) {
 	if s.surveyedEnd, err = s.conn.LogEnd(); err != nil {
 		return err
 	}
-	changes := s.newTableCount
+	countBefore := s.newTableCount
 	if err := s.syncTables(); err != nil {
 		return err
 	}
-	if s.newTableCount != changes { // the job that is running may have to start again
+	if s.newTableCount != countBefore { // the job that is running may have to start again
 		s.incremental.reset()
 	}
 
@@ -362,7 +364,7 @@ func (s *stream) sendHeartbeat() error {
 	if server.Code(err) == server.CodeLockTimeout {
 		s.heartbeatAt = time.Now().Add(lockedPause)
 	}
-	s.showHint(heartbeatQueryFails, errorText("heartbeat.action.query has failed: ", err))
+	s.status.SetHint(heartbeatQueryFails, errorText("heartbeat.action.query has failed: ", err))
 	return nil
 }
 

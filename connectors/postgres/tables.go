@@ -36,7 +36,8 @@ func (s *stream) describeTable(r *pgoutput.Relation) {
 		return
 	}
 
-	if table.lastKey = before.lastKey; before.id != id && table.isCaptured {
+	table.lastKey = before.lastKey
+	if before.id != id && table.isCaptured {
 		s.log.Info("a table was renamed, so its changes go to another topic", "before", before.id.String(), "now", id.String())
 	}
 	if table.isCaptured && !before.isCaptured {
@@ -69,33 +70,34 @@ func (s *stream) forgetDroppedTables() {
 	})
 }
 
-// captureOf returns the capture for the changes of a table in a transaction.
-func (s *stream) captureOf(ctx context.Context, table *streamedTable, tx pgoutput.Transaction) (*capture, error) {
+// prepareCapture makes sure that a table has a capture for its changes in a transaction. For a table that the task has
+// not seen before, it first surveys the tables, which may queue a snapshot.
+func (s *stream) prepareCapture(ctx context.Context, table *streamedTable, tx pgoutput.Transaction) error {
 	if table.capture != nil && (table.retryAt.IsZero() || time.Now().Before(table.retryAt)) {
-		return table.capture, nil
+		return nil
 	}
 
 	// If a snapshot will read the table, that must be known before its first change is sent.
 	if table.capture == nil && tx.Commit >= s.surveyedEnd && !s.offset.Tables.has(table.relation.OID) {
 		if err := s.surveyTables(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 
 	if err := s.readDefinition(ctx, table, tx.XID); err != nil {
-		return nil, err
+		return err
 	}
 	return s.buildCapture(table)
 }
 
-func (s *stream) buildCapture(table *streamedTable) (*capture, error) {
+func (s *stream) buildCapture(table *streamedTable) error {
 	c, err := s.captureFor(s.conn, table.shape)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
 	table.capture, table.lastKey = c, c.key
-	return c, nil
+	return nil
 }
 
 // readDefinition reads what the catalog says of a table now. A commit is logged a moment before queries see it, so the
@@ -106,7 +108,8 @@ func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid u
 	isVisible := false
 	for i := 0; !isVisible && i < attempts && (i == 0 || wait.Sleep(ctx, pause)); i++ {
 		err = s.conn.InSnapshot(func(v server.Visibility) error {
-			if isVisible = v.Has(xid); !isVisible && i < attempts-1 {
+			isVisible = v.Has(xid)
+			if isLastAttempt := i == attempts-1; !isVisible && !isLastAttempt {
 				return nil
 			}
 			definitions, err := s.conn.Definitions(table.relation.OID)
@@ -119,7 +122,8 @@ func (s *stream) readDefinition(ctx context.Context, table *streamedTable, xid u
 	}
 	s.counts.definitions++
 
-	if table.retryAt = (time.Time{}); !isVisible {
+	table.retryAt = time.Time{}
+	if !isVisible {
 		table.retryAt = time.Now().Add(s.settings.CheckInterval)
 	}
 	return ctx.Err()
@@ -135,7 +139,6 @@ func (s *stream) readLabelsAgain(table *streamedTable, tx pgoutput.Transaction) 
 		return false, err
 	}
 
-	s.captures.forgetTypes()
-	_, err = s.buildCapture(table)
-	return true, err
+	s.factory.forgetTypes()
+	return true, s.buildCapture(table)
 }

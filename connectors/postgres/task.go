@@ -30,7 +30,7 @@ type task struct {
 	conn     *server.Conn // for all but streams and views; replaced after each failure
 	offset   offset
 	coverage *coverage // as of the last survey
-	captures *captures
+	factory  *captureFactory
 	counts   streamCounts
 
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
@@ -39,7 +39,7 @@ type task struct {
 	isSnapshotDue bool        // snapshot.mode is always, and the task has not begun its snapshot
 	viewFailedAt  time.Time   // see postponeView
 	newTableCount int         // tables that were found to be new
-	silences      int         // streams that have ended because the server sent nothing
+	silences      int         // streams that have ended because the server sent nothing, since one has last caught up
 	insertOnly    string      // the captured tables without a replica identity, for the status
 	lossTimes     []time.Time // when the log was lost within the last hour
 
@@ -89,7 +89,7 @@ func newTask(s *settings, host connectapi.SourceContext) *task {
 	}
 	t.out.UseMessages(t.source.schema, s.binary.Schema())
 	t.signals = cdc.NewSignalHandler(t.out, t.status)
-	t.captures = newCaptures(s, t.source.schema, t.status)
+	t.factory = newCaptureFactory(s, t.source.schema, t.status)
 	t.monitor = &monitor{settings: s, status: t.status, acks: &t.acks}
 	return t
 }

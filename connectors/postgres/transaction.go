@@ -47,7 +47,7 @@ func (s *sender) sendTransaction(ctx context.Context, begin *pgoutput.Message) e
 		case pgoutput.Describe:
 			s.describeTable(m.Relation)
 		case pgoutput.TypeName:
-			s.captures.nameType(m.OID, m.Name)
+			s.factory.nameType(m.OID, m.Name)
 		case pgoutput.Origin:
 			s.origin.name, s.origin.remoteLSN = m.Name, m.OriginLSN
 		case pgoutput.Begin:
@@ -143,13 +143,15 @@ func (s *sender) sendRow(ctx context.Context, m *pgoutput.Message, isRepeated bo
 	if err != nil {
 		return err
 	}
-	if columns := len(table.relation.Columns); m.HasOld && len(m.Old) != columns || m.Kind != pgoutput.Delete && len(m.New) != columns {
+	columns := len(table.relation.Columns)
+	oldFits, newFits := !m.HasOld || len(m.Old) == columns, m.Kind == pgoutput.Delete || len(m.New) == columns
+	if !oldFits || !newFits {
 		return fmt.Errorf("%w: a row of %s at %s does not have %d columns", pgoutput.ErrMalformed, table.id, m.LSN, columns)
 	}
 
 	if table.isSignal && m.Kind == pgoutput.Insert && !isRepeated {
 		signal, problem := signalOf(m.New)
-		if err := s.signals.Handle(s.target, signal, problem); err != nil {
+		if err := s.signals.Handle(s.forSignals, signal, problem); err != nil {
 			return err
 		}
 	}
@@ -199,11 +201,12 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 	})
 }
 
-// errOutdated means that a row does not fit the table's capture, which has been replaced.
+// errOutdated means that a row did not fit the table's capture, so that was replaced, and the row has to be read again. It
+// happens at most once for each column that turns out to be nullable, and once for the labels of enums.
 var errOutdated = errors.New("the capture is out of date")
 
 func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutput.Message) (change cdc.Change, err error) {
-	if _, err := s.captureOf(ctx, table, s.tx); err != nil {
+	if err := s.prepareCapture(ctx, table, s.tx); err != nil {
 		return change, err
 	}
 	if m.Kind == pgoutput.Update {
@@ -266,7 +269,7 @@ func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tu
 			row.Data, row.Unavailable = s.appendUnavailable(row.Data, column), append(row.Unavailable, i)
 		case value.Text == nil && !column.isNullable: // it was made NOT NULL after this change
 			table.nullable = append(table.nullable, column.name)
-			if _, err := s.buildCapture(table); err != nil {
+			if err := s.buildCapture(table); err != nil {
 				return err
 			}
 			return errOutdated
@@ -300,7 +303,7 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 		table, err := s.tableOf(oid)
 		if err == nil && table.isCaptured {
 			tables = append(tables, table)
-			_, err = s.captureOf(ctx, table, s.tx)
+			err = s.prepareCapture(ctx, table, s.tx)
 		}
 		if err != nil {
 			return err
@@ -327,7 +330,7 @@ func (s *sender) sendLoneMessage(m *pgoutput.Message) {
 	s.advance(m.LSN)
 }
 
-// addMessage adds a logical message. It relies on the log up to sent.
+// addMessage adds a logical message. sent is the value that the offset's field Sent gets.
 func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.LSN) {
 	prefix := strings.ToValidUTF8(m.Name, "\uFFFD")
 	if !s.settings.prefixes(prefix) {

@@ -145,7 +145,7 @@ func (c *checker) checkServer() {
 	if c.conn.IsStandby && c.conn.Version < 16 {
 		c.refuse("database.hostname", "%s and a standby, but slots on standbys need 16. Connect to the primary", isVersion)
 	}
-	if c.origin != "" && c.conn.Version < 16 {
+	if c.originFilter != "" && c.conn.Version < 16 {
 		c.refuse("slot.stream.params", "%s, but origin=none needs 16", isVersion)
 	}
 

@@ -23,7 +23,7 @@ const (
 // tableChecker checks single tables.
 type tableChecker struct {
 	*checker
-	captures *captures
+	factory *captureFactory
 
 	counts  map[string]int           // of the findings, by their format
 	columns map[cdc.TableID][]string // of the tables that were checked
@@ -45,7 +45,7 @@ func (c *checker) checkSignalTable() {
 	case len(tables) == 0:
 		c.warn(key, "there is no table %s. Run: CREATE TABLE %s (id text PRIMARY KEY, type text NOT NULL, data text)",
 			c.SignalTable, server.QuoteTable(cdc.TableID{Namespace: schema, Name: name}))
-	case c.coverage.main != nil && !c.coverage.mayAddTables() && c.coverage.senderOf(tables[0], c.coverage.publicationNames()) == nil:
+	case c.coverage.main != nil && !c.coverage.mayAddTables() && c.coverage.publicationOf(tables[0], c.coverage.publicationNames()) == nil:
 		c.warn(key, "no signals come from table %s, since it is not published. Run %s", c.SignalTable, additionOf(c.Publication, tables[:1]))
 	}
 }
@@ -75,11 +75,11 @@ func (c *checker) checkTables() {
 	}
 
 	t := &tableChecker{
-		checker:  c,
-		captures: newCaptures(c.settings, connectapi.StringSchema, nil),
-		counts:   map[string]int{},
-		columns:  map[cdc.TableID][]string{},
-		topics:   map[string]cdc.TableID{},
+		checker: c,
+		factory: newCaptureFactory(c.settings, connectapi.StringSchema, nil),
+		counts:  map[string]int{},
+		columns: map[cdc.TableID][]string{},
+		topics:  map[string]cdc.TableID{},
 	}
 	for _, table := range tables {
 		if definition := definitions[table.OID]; definition != nil {
@@ -181,14 +181,14 @@ func (t *tableChecker) checkRights(table *server.Table, facts server.Facts) {
 }
 
 func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, facts server.Facts) {
-	var sender *server.Publication
+	var publication *server.Publication
 	if t.Streams {
 		toBeMade := &server.Publication{HasGenerated: t.conn.Version >= 18}
-		sender = cmp.Or(t.coverage.senderOf(table, t.coverage.publicationNames()), t.coverage.main, toBeMade)
+		publication = cmp.Or(t.coverage.publicationOf(table, t.coverage.publicationNames()), t.coverage.main, toBeMade)
 	}
 
-	relation := d.Relation(table, sender)
-	c, err := t.captures.newCapture(t.conn, shape{relation: relation, definition: d})
+	relation := d.Relation(table, publication)
+	c, err := t.factory.newCapture(t.conn, shape{relation: relation, definition: d})
 	if err != nil {
 		t.refuse("table.include.list", "%w", err)
 		return
@@ -202,7 +202,7 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	t.checkTypes(c, relation, d)
 	if t.Streams && !table.IsUnlogged && weakKey == "" {
 		t.checkIdentity(table, c, d, facts)
-		t.checkMember(table, sender.Members[table.OID], d)
+		t.checkMember(table, publication.Members[table.OID], d)
 	}
 }
 
@@ -235,7 +235,7 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 		case !t.Sends(id, column.Name) || slices.Contains(c.names(), column.Name):
 		case isStreamed:
 			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
-				"include.unknown.datatypes=true", id, column.Name, t.captures.typeOf(column.Type).Name)
+				"include.unknown.datatypes=true", id, column.Name, t.factory.typeOf(column.Type).Name)
 		case column.Generated == 'v':
 			t.warn("table.include.list", "column %s.%s is left out, since the log has no virtual columns", id, column.Name)
 		case column.Generated == 's':

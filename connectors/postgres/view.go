@@ -36,7 +36,7 @@ func (t *task) openFirstView(ctx context.Context, readers int) (*view, error) {
 		return t.openViewWithoutSlot(ctx, readers)
 	}
 
-	slot, err := s.freeSlot(ctx, t.conn)
+	slot, err := s.awaitSlot(ctx, t.conn)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,8 @@ func (t *task) wantsView() bool {
 
 	c := t.coverage
 	isNew := func(p *server.Publication) bool { return p != nil && !slices.Contains(t.offset.Publications, p.Name) }
-	if len(t.offset.ConsistentJobs) == 0 && (c.main == nil || !isNew(c.main) && !isNew(c.inserts)) {
+	hasNewPublication := c.main != nil && (isNew(c.main) || isNew(c.inserts))
+	if len(t.offset.ConsistentJobs) == 0 && !hasNewPublication {
 		return false
 	}
 	return time.Since(t.viewFailedAt) > pauseAfterFailure
@@ -228,7 +229,7 @@ func (t *task) postponeView(err error) error {
 	}
 
 	t.viewFailedAt = time.Now()
-	t.showHint(viewFails, errorText("a snapshot can't begin, and is tried again each minute: ", err))
+	t.status.SetHint(viewFails, errorText("a snapshot can't begin, and is tried again each minute: ", err))
 	return nil
 }
 

@@ -17,6 +17,9 @@ import (
 const interrupted = "interrupted"
 
 // Status tells users what a task does, and what goes wrong. It is safe for concurrent use.
+//
+// There are three kinds of warnings. Warn and Count only log. Show, ShowText, WarnAndShow and WarnOfData are for data that
+// may be wrong: their text stays in the task's status until a user acknowledges it. A hint stays until its cause is gone.
 type Status struct {
 	host      connectapi.SourceContext
 	connector string // its name
@@ -30,7 +33,7 @@ type Status struct {
 	acceptedSignals []string          // the last few, as parts of the activity
 	waitsFor        string            // as last reported
 	activity        string            // the last one that was reported, without the warnings
-	failedSignals   []string          // likewise
+	failedSignals   []string          // the last few, as parts of the activity
 	reportedAt      time.Time
 	capturedUntil   time.Time // at first, the start of the task
 }
@@ -255,6 +258,21 @@ func (s *Status) ShowHint(kind Hint, text string) {
 	if s.hints[kind] != text {
 		s.hints[kind] = text
 		s.reportActivity()
+	}
+}
+
+// SetHint is ShowHint, or with an empty text ClearHint. It also logs the text, at most once in ten minutes for each kind.
+func (s *Status) SetHint(kind Hint, text string) {
+	if text == "" {
+		s.ClearHint(kind)
+		return
+	}
+	s.ShowHint(kind, text)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.admit(Warning{Subject: fmt.Sprint("hint ", kind)}) {
+		s.host.Log().Warn(text)
 	}
 }
 

@@ -323,6 +323,7 @@ func (f *fields) numbers() (numbers []int64) {
 }
 
 func (f *fields) oid() uint32       { return uint32(f.number()) }
+func (f *fields) xid() uint32       { return uint32(f.number()) }
 func (f *fields) flag() bool        { return slices.Contains([]string{"t", "true"}, f.text()) }
 func (f *fields) letter() byte      { return (f.text() + " ")[0] }
 func (f *fields) lsn() pgoutput.LSN { return pgoutput.ParseLSN(f.text()) }

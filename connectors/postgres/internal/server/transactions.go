@@ -57,9 +57,9 @@ func parseVisibility(text string) Visibility {
 	f := fields(strings.FieldsFunc(text, func(r rune) bool { return r == ':' || r == ',' }))
 	f.text() // the oldest one that is running
 
-	v := Visibility{next: f.oid()}
+	v := Visibility{next: f.xid()}
 	for len(f) > 0 {
-		v.running = append(v.running, f.oid())
+		v.running = append(v.running, f.xid())
 	}
 	return v
 }
@@ -74,10 +74,10 @@ func (c *Conn) Visibility() (Visibility, error) {
 }
 
 // HasEarlyRows reports whether a table has rows that are not newer than the last change of its definition. It only looks
-// at the first pages, where the oldest rows are.
+// at the first rows of its file, which are the oldest.
 func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
-	query := fmt.Sprintf(`SELECT EXISTS (SELECT FROM ONLY %s t WHERE t.ctid < '(100,0)'
-		AND age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID)
+	query := fmt.Sprintf(`SELECT EXISTS (SELECT FROM (SELECT xmin FROM ONLY %s LIMIT 10000) t
+		WHERE age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID)
 
 	var text string
 	err := c.ReadBriefly(func() (err error) {
@@ -90,7 +90,7 @@ func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
 // ReadBriefly calls read in a transaction that can't write, and whose statements may take half a minute each. A query can
 // call functions of the table's owner.
 func (c *Conn) ReadBriefly(read func() error) error {
-	err := c.Exec(beginSQL + "; SET LOCAL statement_timeout = '30s'")
+	err := c.Exec(beginSQL + "; SET LOCAL statement_timeout = '30s'; SET LOCAL synchronize_seqscans = off")
 	if err == nil {
 		err = read()
 	}
@@ -122,7 +122,7 @@ func (c *Conn) transactions(condition string) (xids []uint32, err error) {
 	rows, err := c.Query(`WITH locks AS MATERIALIZED (SELECT * FROM pg_locks WHERE granted)
 		SELECT transactionid FROM locks WHERE locktype = 'transactionid' AND mode = 'ExclusiveLock' AND ` + condition)
 	for _, row := range rows {
-		xids = append(xids, (*fields)(&row).oid())
+		xids = append(xids, (*fields)(&row).xid())
 	}
 	return xids, err
 }
