@@ -23,8 +23,9 @@ type captureFactory struct {
 	status   *cdc.Status
 
 	types     map[uint32]*values.Type
-	typeNames map[uint32]string      // as the stream has named them
-	topics    map[string]cdc.TableID // the table that has last begun to use each
+	typeNames map[uint32]string        // as the stream has named them
+	topics    map[string]cdc.TableID   // the table that has last begun to use each
+	keys      map[cdc.TableID][]string // of the last capture of each table
 }
 
 // capture turns the rows of one shape of a table into events. It is safe for concurrent use.
@@ -64,6 +65,7 @@ func newCaptureFactory(s *settings, source *connectapi.Schema, status *cdc.Statu
 		status:    status,
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
+		keys:      map[cdc.TableID][]string{},
 		topics:    map[string]cdc.TableID{},
 	}
 }
@@ -151,6 +153,7 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 
 	t.factory.warnOfTypes(result, sh.relation)
 	t.factory.warnOf(result.events)
+	t.factory.warnOfNewKey(result.events)
 	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
 		t.status.WarnOfData("%s", problem)
 	}
@@ -217,6 +220,19 @@ func (c *captureFactory) warnOf(table *cdc.Table) {
 		clear(c.topics)
 	}
 	c.topics[topic] = table.ID
+}
+
+// warnOfNewKey warns if the events of a table have had another key while the task has been running.
+func (c *captureFactory) warnOfNewKey(table *cdc.Table) {
+	if before := c.keys[table.ID]; len(before) > 0 && !slices.Equal(before, table.KeyNames) {
+		text := fmt.Sprintf("the key of a table has changed from %q to %q, so the rows under the old key get no more events", before, table.KeyNames)
+		c.status.WarnAndShow(cdc.Warning{Subject: table.ID.String(), Message: text})
+	}
+
+	if len(c.keys) >= maxRemembered {
+		clear(c.keys)
+	}
+	c.keys[table.ID] = table.KeyNames
 }
 
 // details returns the catalog's column for each column of the relation, or nil where none fits any more.

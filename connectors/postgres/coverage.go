@@ -91,6 +91,9 @@ func (c *coverage) tablesWhere(matches func(*server.Table) bool) []*server.Table
 // missing returns the tables that the main publication lacks, and those that the one for inserts does.
 func (c *coverage) missing() (forMain, forInserts []*server.Table) {
 	for _, t := range c.Tables {
+		if c.isOnlyInThroughItsRoot(t) {
+			forMain = append(forMain, t)
+		}
 		if t.IsUnlogged || c.main.Covers(t) {
 			continue
 		}
@@ -106,6 +109,15 @@ func (c *coverage) missing() (forMain, forInserts []*server.Table) {
 		}
 	}
 	return forMain, forInserts
+}
+
+// isOnlyInThroughItsRoot reports whether a partition would leave the connector's own publication while it is detached.
+func (c *coverage) isOnlyInThroughItsRoot(t *server.Table) bool {
+	if t.Parent == nil || !isOurs(c.main) || c.main.IsViaRoot || c.main.IsForAllTables || !c.main.Covers(t) {
+		return false
+	}
+	_, isMember := c.main.Members[t.OID]
+	return !isMember && t.IsOwned && t.HasIdentity() && c.wants(t)
 }
 
 // unpublished returns the captured tables whose changes no publication sends.

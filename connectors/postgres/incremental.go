@@ -37,8 +37,9 @@ type incremental struct {
 	*stream
 	streamed []uint32 // transactions that no query is known to have seen
 
-	scan     *tableScan    // of the first job; nil before its first chunk
-	pending  *pendingChunk // nil between step 4 and step 2
+	scan     *tableScan        // of the first job; nil before its first chunk
+	pending  *pendingChunk     // nil between step 4 and step 2
+	lastSeen server.Visibility // of the last chunk whose fence the stream has reached
 	progress cdc.Progress
 	retryAt  time.Time
 	waitsFor string // why no chunk could be read last time
@@ -52,10 +53,11 @@ type tableScan struct {
 
 // pendingChunk is a chunk that waits for the stream.
 type pendingChunk struct {
-	seen   server.Visibility
-	fence  pgoutput.LSN
-	window *cdc.Window // nil if the chunk has to be read again
-	last   cdc.Bound
+	seen      server.Visibility
+	fence     pgoutput.LSN
+	flushedAt time.Time   // see placeFence
+	window    *cdc.Window // nil if the chunk has to be read again
+	last      cdc.Bound
 }
 
 // waitError says what keeps a chunk from being read now.
@@ -81,14 +83,19 @@ func (n *incremental) isDue() bool {
 	if n.pending == nil {
 		return time.Now().After(n.retryAt)
 	}
-	return n.offset.position >= n.pending.fence
+	return n.offset.position >= n.pending.fence || n.pending.isOverdue()
 }
 
 // step reads a chunk, or sends the one that the stream has reached.
 func (n *incremental) step(ctx context.Context) error {
 	job := &n.offset.IncrementalJobs[0]
+	if chunk := n.pending; chunk != nil && n.offset.position < chunk.fence {
+		flushed, err := n.conn.LogEnd()
+		chunk.fence, chunk.flushedAt = min(chunk.fence, flushed), time.Time{}
+		return err
+	}
 	if chunk := n.pending; chunk != nil {
-		n.pending = nil
+		n.pending, n.lastSeen = nil, chunk.seen
 		return n.sendChunk(ctx, job, chunk)
 	}
 
@@ -191,10 +198,30 @@ func (n *incremental) readChunk(job *cdc.Job) error {
 		return err
 	}
 
-	if chunk.fence, err = n.conn.LogEnd(); err == nil {
-		n.pending = chunk
+	if err := n.placeFence(chunk); err != nil {
+		return err
 	}
+	n.pending = chunk
+	return nil
+}
+
+// placeFence finds a position after all commits that a chunk has seen. With synchronous_commit=off, those may not be on
+// disk yet. But the end of the log may also be a record that nobody flushes soon, so the stream does not wait long for it.
+func (n *incremental) placeFence(chunk *pendingChunk) (err error) {
+	if chunk.seen.Equal(n.lastSeen) {
+		chunk.fence = n.offset.position
+		return nil
+	}
+
+	var flushTime time.Duration
+	chunk.fence, flushTime, err = n.conn.UnflushedEnd()
+	chunk.flushedAt = time.Now().Add(flushTime)
 	return err
+}
+
+// isOverdue reports whether all commits before the fence are on disk by now.
+func (c *pendingChunk) isOverdue() bool {
+	return !c.flushedAt.IsZero() && time.Now().After(c.flushedAt)
 }
 
 // awaitEarlierWriters waits for the transactions whose changes of a table may be neither in a chunk nor still to come in

@@ -37,7 +37,7 @@ func (t *task) syncTables() error {
 	durableMarks := durable.marks()
 	mayAdd := func(table *server.Table) bool {
 		isReplacing := !slices.Contains(t.offset.Publications, t.settings.Publication) // the old one still has the table
-		return durable.hasLooked() && (isReplacing || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
+		return durable.hasLooked() && (isReplacing || c.main.Covers(table) || !hasMark(durableMarks, markOf(table.OID, !table.HasIdentity())))
 	}
 
 	changed, err := t.publish(c, mayAdd)
@@ -82,6 +82,9 @@ func (t *task) noteTables(c *coverage) (err error) {
 		now.Newest = max(now.Newest, table.OID)
 		publication := c.publicationOf(table, t.offset.Publications)
 		if !t.settings.captures(table.ID) {
+			if name, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed && name != checksumOf(table.ID) {
+				t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
+			}
 			continue
 		}
 		if publication == nil {
@@ -92,7 +95,7 @@ func (t *task) noteTables(c *coverage) (err error) {
 		}
 
 		names[markIn(publication, table)] = checksumOf(table.ID)
-		now.NewestMember = max(now.NewestMember, publication.AddedAs(table))
+		now.NewestMember = max(now.NewestMember, publication.AddedAs(table), publication.Members[table.OID].OID)
 		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
 		}
@@ -188,7 +191,7 @@ func (t *task) readNewTables(tables []*server.Table) {
 		case s.NewTables == "off":
 			unread = append(unread, table)
 		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && other.After == nil }):
-		case t.canReadIncrementally(table):
+		case t.canReadIncrementally(table) && !t.conn.IsStandby: // a standby can't tell who is still writing to it
 			o.IncrementalJobs = o.IncrementalJobs.Add(job)
 		default:
 			o.ConsistentJobs = append(o.ConsistentJobs, job)

@@ -300,10 +300,11 @@ func (c *coverage) describeMissingOperations() string {
 	lacks := func(op cdc.Operation, isPublished bool) bool {
 		return !isPublished && !slices.Contains(c.settings.SkippedOperations, string(op))
 	}
-	if !lacks(cdc.Create, p.HasInserts) && !lacks(cdc.Update, p.HasUpdates) && !lacks(cdc.Delete, p.HasDeletes) {
+	lacksRows := lacks(cdc.Create, p.HasInserts) || lacks(cdc.Update, p.HasUpdates) || lacks(cdc.Delete, p.HasDeletes)
+	if !lacksRows && !lacks(cdc.Truncate, p.HasTruncates) {
 		return ""
 	}
 
-	return fmt.Sprintf("publication %s leaves out inserts, updates or deletes. If that is meant, list them in skipped.operations. "+
+	return fmt.Sprintf("publication %s leaves out inserts, updates, deletes or truncates. If that is meant, list them in skipped.operations. "+
 		"Otherwise run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, server.QuoteName(p.Name))
 }

@@ -122,7 +122,8 @@ func TestSnapshotOnlyNeedsNoSlot(t *testing.T) {
 }
 
 func TestModeAlwaysAlsoSendsWhatWasDeletedMeanwhile(t *testing.T) {
-	c := runningConnector(t, settings{"snapshot.mode": "always"}, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2)")
+	c := runningConnector(t, settings{"snapshot.mode": "always"}, "CREATE TABLE t (id int); ALTER TABLE t REPLICA IDENTITY FULL",
+		"INSERT INTO t VALUES (1), (2)")
 	c.Stop()
 	c.Database.Exec("DELETE FROM t WHERE id = 1")
 
@@ -180,6 +181,19 @@ func TestChunkIsNeverOlderThanAStreamedChange(t *testing.T) {
 			c.WantEvents("u t id=2 n=1", "r t id=1 n=0", "r t id=2 n=1")
 		})
 	}
+}
+
+func TestChunkComesAfterTheAsynchronousCommitsThatItHasSeen(t *testing.T) {
+	options := testenv.PostgresOptions{Settings: []string{"wal_writer_delay=1s"}}
+	c := connectorOnOwnServer(t, options, settings{"snapshot.mode": "no_data"}, "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
+	c.Start()
+	c.MustCatchUp()
+
+	c.Database.Exec("SET synchronous_commit = off", "UPDATE t SET n = 1", "UPDATE t SET n = 2", "UPDATE t SET n = 3")
+	c.Signal("execute-snapshot", `{"data-collections": ["public.t"]}`)
+
+	awaitEvents(t, c, 4)
+	c.WantEvents("u t id=1 n=1", "u t id=1 n=2", "u t id=1 n=3", "r t id=1 n=3")
 }
 
 func TestNewTableIsReadAfterItsEarlierWriters(t *testing.T) {

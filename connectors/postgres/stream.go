@@ -53,6 +53,8 @@ type stream struct {
 	heartbeatAt   time.Time
 	surveyedAt    time.Time
 	surveyedEnd   pgoutput.LSN // of the log, before the last survey
+
+	areNamesChecked bool // against that survey
 }
 
 // followLog follows the log until it is time for a view.
@@ -122,6 +124,7 @@ func (t *task) withStream(ctx context.Context, end pgoutput.LSN, follow func(*st
 	defer s.in.Close()
 
 	if err = s.checkSlotAgain(); err == nil {
+		s.report()
 		err = follow(s)
 	}
 	t.out.AbandonTransaction()
@@ -206,6 +209,8 @@ func (t *task) explainStreamError(err error) error {
 
 	case pgoutput.IsPublicationMissing(err) && strings.Contains(err.Error(), inserts) && slices.Contains(o.Publications, inserts):
 		t.usePublications(slices.DeleteFunc(slices.Clone(o.Publications), func(name string) bool { return name == inserts }))
+		t.status.WarnOfData("publication %s was dropped, or the server was restored from a backup. Its tables are read again, so "+
+			"their rows come twice. After a restore, %s", inserts, t.settings.newSnapshotAdvice())
 		return fmt.Errorf("publication %s was dropped, so its tables are read anew, and %w", inserts, errNotYet)
 
 	case pgoutput.IsPublicationMissing(err):
@@ -308,6 +313,9 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.checkSchemaNames(); err != nil {
+		return err
+	}
 	if isDue(&s.reportedAt, min(reportInterval, s.settings.ConfirmInterval)) {
 		if err := s.signals.HandleFile(s.forSignals); err != nil {
 			return err
@@ -348,6 +356,7 @@ func (s *stream) surveyTables() (err error) {
 	if len(s.offset.ConsistentJobs) == 0 {
 		s.status.ClearHint(viewFails)
 	}
+	s.areNamesChecked = false
 	return nil
 }
 

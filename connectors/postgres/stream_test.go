@@ -228,10 +228,15 @@ func TestSlotIsNamedAsInDebeziumUnderItsClassName(t *testing.T) {
 func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
 	const filled = "CREATE %s (id int PRIMARY KEY); INSERT INTO %s VALUES (1); "
 	for name, test := range map[string]struct{ publication, statements string }{
-		"renamed":     {"ALL TABLES", fmt.Sprintf(filled, "TABLE staging", "staging") + "ALTER TABLE staging RENAME TO t"},
-		"made logged": {"ALL TABLES", fmt.Sprintf(filled, "UNLOGGED TABLE t", "t") + "COMMIT; ALTER TABLE t SET LOGGED"},
-		"moved":       {"TABLES IN SCHEMA public", fmt.Sprintf(filled, "TABLE other.t", "other.t") + "ALTER TABLE other.t SET SCHEMA public"},
-		"attached":    {"TABLE root", fmt.Sprintf(filled, "TABLE t", "t") + "ALTER TABLE root ATTACH PARTITION t DEFAULT"},
+		"renamed":      {"ALL TABLES", fmt.Sprintf(filled, "TABLE staging", "staging") + "ALTER TABLE staging RENAME TO t"},
+		"made logged":  {"ALL TABLES", fmt.Sprintf(filled, "UNLOGGED TABLE t", "t") + "COMMIT; ALTER TABLE t SET LOGGED"},
+		"moved":        {"TABLES IN SCHEMA public", fmt.Sprintf(filled, "TABLE other.t", "other.t") + "ALTER TABLE other.t SET SCHEMA public"},
+		"schema added": {"TABLE root", fmt.Sprintf(filled, "TABLE t", "t") + "COMMIT; ALTER PUBLICATION dbz_publication ADD TABLES IN SCHEMA public"},
+		"filled in a subtransaction": {"TABLE root", `DO $$ BEGIN CREATE TABLE t (id int PRIMARY KEY);
+			BEGIN INSERT INTO t VALUES (1); EXCEPTION WHEN others THEN END; ALTER TABLE root ATTACH PARTITION t DEFAULT; END $$`},
+		"attached with its parent": {"TABLE root", `CREATE TABLE middle (id int PRIMARY KEY) PARTITION BY LIST (id);
+			CREATE TABLE t PARTITION OF middle DEFAULT; COMMIT; INSERT INTO t VALUES (1); COMMIT; ALTER TABLE root ATTACH PARTITION middle DEFAULT`},
+		"attached": {"TABLE root", fmt.Sprintf(filled, "TABLE t", "t") + "ALTER TABLE root ATTACH PARTITION t DEFAULT"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := runningConnector(t, settings{"table.include.list": "public.t"},
@@ -267,6 +272,70 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 			c.WantEvents("r log n=1")
 		})
 	}
+}
+
+func TestLaterPartitionIsStreamedWhileItIsDetached(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE root (id int PRIMARY KEY) PARTITION BY LIST (id)")
+	c.Database.Exec("CREATE TABLE t PARTITION OF root DEFAULT")
+	c.Database.Await("SELECT count(*) = 1 FROM pg_publication_rel WHERE prrelid = 't'::regclass")
+
+	c.Database.Exec("ALTER TABLE root DETACH PARTITION t; INSERT INTO t VALUES (1); ALTER TABLE root ATTACH PARTITION t DEFAULT")
+
+	c.WantEvents("c t id=1")
+}
+
+func TestSchemasThatAreSwappedByRenaming(t *testing.T) {
+	c := runningConnector(t, settings{"schema.include.list": "live", "publication.autocreate.mode": "all_tables"},
+		"CREATE SCHEMA live CREATE TABLE t (id int PRIMARY KEY); CREATE SCHEMA stage CREATE TABLE t (id int PRIMARY KEY)")
+	c.Database.Exec("INSERT INTO live.t VALUES (1); INSERT INTO stage.t VALUES (2)")
+
+	c.Database.Exec("ALTER SCHEMA live RENAME TO old; ALTER SCHEMA stage RENAME TO live")
+	awaitEvents(t, c, 2)
+	c.Database.Exec("INSERT INTO old.t VALUES (3); INSERT INTO live.t VALUES (4)")
+
+	c.WantEvents("c live.t id=1", "r live.t id=2", "c live.t id=4")
+	awaitActivity(t, c, "old.t renamed no delete events")
+}
+
+func TestLargeValueIsFetchedForARowThatEntersARowFilter(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+		"INSERT INTO t VALUES (1, repeat('x', 3000)); CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id > 10)")
+
+	c.Database.Exec("UPDATE t SET id = 11")
+
+	c.WantEvents("c t id=11 body='xxx...")
+}
+
+func TestLargeValueIsNotFetchedFromAnotherColumn(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "no_data", "column.exclude.list": "public.t.secret"},
+		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL",
+		"INSERT INTO t VALUES (1, repeat('x', 3000))")
+
+	c.Database.Exec("UPDATE t SET id = 2; ALTER TABLE t DROP body, ADD secret text DEFAULT 'hush'")
+
+	c.WantEvents("d t id=1...", "c t id=2 body='__debezium_unavailable_value'")
+	awaitActivity(t, c, "could not be fetched")
+}
+
+func TestTopicNamingStrategies(t *testing.T) {
+	for strategy, want := range map[string]string{"Schema": "test.public.a_b", "SchemaUnicode": "test.public.a_u0024b", "Default": "test.a_b"} {
+		t.Run(strategy, func(t *testing.T) {
+			c := runningConnector(t, settings{"topic.naming.strategy": "io.debezium.schema." + strategy + "TopicNamingStrategy"},
+				"CREATE TABLE a$b AS SELECT 1 AS n")
+
+			if got := c.Records()[0].Topic; got != want {
+				t.Errorf("got the topic %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestAnotherKeyHasAWarning(t *testing.T) {
+	c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL UNIQUE)")
+
+	c.Database.Exec("ALTER TABLE t REPLICA IDENTITY USING INDEX t_n_key; INSERT INTO t VALUES (1, 1)")
+
+	awaitActivity(t, c, `key has changed from ["id"] to ["n"]`)
 }
 
 func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {

@@ -70,6 +70,25 @@ func (s *stream) forgetDroppedTables() {
 	})
 }
 
+// checkSchemaNames ends the stream if a table's schema was renamed. Older servers do not describe the table again then.
+func (s *stream) checkSchemaNames() error {
+	if s.areNamesChecked || s.conn.Version >= 17 || s.offset.position < s.surveyedEnd {
+		return nil
+	}
+	s.areNamesChecked = true
+
+	for oid, table := range s.tables {
+		present := s.coverage.Table(oid)
+		if present == nil || present.ID.Namespace == table.id.Namespace {
+			continue
+		}
+		if table.isCaptured || s.settings.captures(present.ID) {
+			return fmt.Errorf("table %s is now %s, which only a new stream says, so %w", table.id, present.ID, errNotYet)
+		}
+	}
+	return nil
+}
+
 // prepareCapture makes sure that a table has a capture for its changes in a transaction. For a table that the task has
 // not seen before, it first surveys the tables, which may queue a snapshot.
 func (s *stream) prepareCapture(ctx context.Context, table *streamedTable, tx pgoutput.Transaction) error {

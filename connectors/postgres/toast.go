@@ -17,20 +17,22 @@ import (
 
 // completeRow fills in the values that the new row of an update lacks, where the old row or toast.mode allows that.
 func (s *sender) completeRow(ctx context.Context, table *streamedTable, m *pgoutput.Message) error {
-	isKeyChange, lacksValues := false, false
-	for i := range m.New {
-		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && table.relation.Columns[i].IsInIdentity
+	hasNewKey, lacksValues := m.Kind == pgoutput.Insert, false // a row filter can turn an update into an insert
+	for i, column := range table.relation.Columns {
+		value, hasOld := &m.New[i], m.IsOldFull || m.HasOld && column.IsInIdentity
 
 		// An old row that is called full has only the key if it comes from a partition without REPLICA IDENTITY FULL.
 		if hasOld && value.IsUnchanged && m.Old[i].Text != nil {
 			*value = m.Old[i]
 		}
 		lacksValues = lacksValues || value.IsUnchanged
-		isKeyChange = isKeyChange || hasOld && !m.IsOldFull && !bytes.Equal(value.Text, m.Old[i].Text)
+		if hasOld && !bytes.Equal(value.Text, m.Old[i].Text) && slices.Contains(table.capture.key, column.Name) {
+			hasNewKey = true
+		}
 	}
 
 	// Under a new key, no consumer has a value that it could keep.
-	if lacksValues && (s.settings.ToastMode == "fetch" || isKeyChange) {
+	if lacksValues && (s.settings.ToastMode == "fetch" || hasNewKey) {
 		return s.fetchValues(ctx, table, m.New)
 	}
 	return nil
@@ -69,8 +71,7 @@ func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgou
 	return err
 }
 
-// lookupFor returns the lookup for the missing values of a row, and their indexes. It has the names that the table and its
-// columns have now, and no table if that is gone.
+// lookupFor returns the lookup for the missing values of a row, and their indexes. It has no table if that is gone.
 func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup server.Lookup, missing []int, err error) {
 	if table.definition == nil {
 		return lookup, nil, nil
@@ -82,8 +83,12 @@ func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup ser
 
 	details := table.details()
 	for _, column := range table.capture.columns {
-		if row[column.index].IsUnchanged && details[column.index] != nil {
-			missing, lookup.Columns = append(missing, column.index), append(lookup.Columns, details[column.index].Name)
+		switch {
+		case !row[column.index].IsUnchanged:
+		case table.isStillInPlace(column.index, details):
+			missing, lookup.Columns = append(missing, column.index), append(lookup.Columns, column.name)
+		default:
+			s.warnOfFetch(table, "its column was renamed, dropped or changed")
 		}
 	}
 
@@ -98,6 +103,19 @@ func (s *sender) lookupFor(table *streamedTable, row pgoutput.Tuple) (lookup ser
 		}
 	}
 	return lookup, missing, err
+}
+
+// isStillInPlace reports whether the catalog has a column under the same name, and between the same neighbors. Otherwise
+// the name may belong to another column by now.
+func (sh shape) isStillInPlace(index int, details []*server.Column) bool {
+	own := details[index]
+	if own == nil || own.Name != sh.relation.Columns[index].Name {
+		return false
+	}
+
+	isAfter := func(other *server.Column) bool { return other != nil && other.Number > own.Number }
+	isBefore := func(other *server.Column) bool { return other != nil && other.Number < own.Number }
+	return !slices.ContainsFunc(details[:index], isAfter) && !slices.ContainsFunc(details[index+1:], isBefore)
 }
 
 func (s *sender) warnOfFetch(table *streamedTable, reason string) {

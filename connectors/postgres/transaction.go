@@ -197,7 +197,8 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
-		return job.TableNumber == table.relation.OID && job.After == nil && isAutomatic(job)
+		wasSentBefore := job.SignalID == "" && s.settings.SnapshotMode == "always"
+		return job.TableNumber == table.relation.OID && job.After == nil && isAutomatic(job) && !wasSentBefore
 	})
 }
 
@@ -209,7 +210,7 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 	if err := s.prepareCapture(ctx, table, s.tx); err != nil {
 		return change, err
 	}
-	if m.Kind == pgoutput.Update {
+	if m.Kind != pgoutput.Delete {
 		if err := s.completeRow(ctx, table, m); err != nil {
 			return change, err
 		}

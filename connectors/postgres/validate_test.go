@@ -129,7 +129,6 @@ func TestValidateWarnsOfTables(t *testing.T) {
 		"deletes of public.rekeyed no key",
 		"public.large placeholder toast.mode=fetch",
 		"public.odd.shape box include.unknown.datatypes",
-		"public.odd.twice generated",
 		"public.Odd public.odd differ only in case",
 		`"a.b" dot`,
 		"public.cache unlogged SET LOGGED",
@@ -142,6 +141,9 @@ func TestValidateWarnsOfTables(t *testing.T) {
 		"max_slot_wal_keep_size disk",
 	} {
 		wantFinding(t, warnings, words)
+	}
+	if c.Database.Server.Version < 18 {
+		wantFinding(t, warnings, "public.odd.twice generated")
 	}
 }
 

@@ -13,7 +13,7 @@ type Config struct {
 
 	Prefix           string `connect:"topic.prefix,old_name=database.server.name,required,affects=topics" doc:"Logical name of the server. Topics are named <prefix>.<table>, with the table named as in table.include.list. Changing it makes a new connector."`
 	Delimiter        string `connect:"topic.delimiter,default=.,importance=low,affects=topics" doc:"What separates the parts of a topic's name."`
-	TopicNaming      string `connect:"topic.naming.strategy,default=io.debezium.schema.DefaultTopicNamingStrategy,importance=low,affects=topics" doc:"The default, or DefaultUnicodeTopicNamingStrategy of the same package."`
+	TopicNaming      string `connect:"topic.naming.strategy,default=,importance=low,affects=topics" doc:"A class of io.debezium.schema: DefaultTopicNamingStrategy, the default for MySQL, or SchemaTopicNamingStrategy, that for PostgreSQL, where the first leaves out the schema. With Unicode before Topic, forbidden characters are escaped."`
 	HeartbeatPrefix  string `connect:"topic.heartbeat.prefix,old_name=heartbeat.topics.prefix,default=__debezium-heartbeat,importance=low" doc:"Heartbeats go to the topic <this>.<prefix>."`
 	HeartbeatTopic   string `connect:"topic.heartbeat.name,default=,importance=low" doc:"Whole name of the topic for heartbeats, in place of topic.heartbeat.prefix."`
 	TransactionTopic string `connect:"topic.transaction,default=transaction,importance=low" doc:"Transaction metadata goes to the topic <prefix>.<this>."`

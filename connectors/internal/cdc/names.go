@@ -36,8 +36,13 @@ func isForbiddenInTopics(r rune) bool {
 
 // TopicOf returns the topic for the events of a table.
 func (s *Settings) TopicOf(id TableID) string {
+	parts := []string{s.Prefix, id.Namespace, id.Name}
+	if s.omitsNamespace {
+		parts = []string{s.Prefix, id.Name}
+	}
+
 	var topic []byte
-	for _, c := range utf16.Encode([]rune(s.Prefix + s.Delimiter + id.Namespace + s.Delimiter + id.Name)) {
+	for _, c := range utf16.Encode([]rune(strings.Join(parts, s.Delimiter))) {
 		isForbidden := isForbiddenInTopics(rune(c))
 		switch {
 		case s.escapesTopics && (isForbidden || c == '_'):

@@ -39,6 +39,7 @@ type Settings struct {
 	keyRules         []keyRule
 	maskRules        []maskRule
 	namespace        string // see NewSettings
+	omitsNamespace   bool   // in the names of topics
 	escapesTopics    bool   // characters that topics can't have become _uXXXX instead of _
 
 	problem atomic.Pointer[error] // see Err
@@ -223,12 +224,13 @@ func (s *Settings) checkTopicNames() error {
 	}
 
 	strategy := strings.TrimPrefix(s.TopicNaming, "io.debezium.schema.")
-	if s.namespace == "schema" { // Debezium has the same two strategies under other names then
+	if s.namespace == "schema" { // the strategies called Default leave a schema out
+		s.omitsNamespace = strings.HasPrefix(strategy, "Default")
 		strategy = strings.Replace(strategy, "Schema", "Default", 1)
 	}
 
 	switch strategy {
-	case "DefaultTopicNamingStrategy":
+	case "", "DefaultTopicNamingStrategy":
 	case "DefaultUnicodeTopicNamingStrategy":
 		s.escapesTopics = true
 	default:

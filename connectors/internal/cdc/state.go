@@ -125,6 +125,6 @@ func (f OffsetFields) Number(name string) int64 {
 func (f OffsetFields) UnfinishedSnapshots() (first, bySignal bool) {
 	snapshot := f.Text("snapshot")
 	first = (snapshot == "true" || snapshot == "INITIAL") && f.Text("snapshot_completed") != "true"
-	bySignal = snapshot == "BLOCKING" || f.Text("incremental_snapshot_collections") != ""
+	bySignal = snapshot == "BLOCKING" && f.Text("snapshot_completed") != "true" || f.Text("incremental_snapshot_collections") != ""
 	return first, bySignal
 }

@@ -60,7 +60,8 @@ func (k *Chunker) Order() string {
 		return "pages of " + k.files
 	}
 	return formatOID(k.table.OID) + " by " + join(k.key, func(i int) string {
-		return fmt.Sprintf("%d:%d", k.definition.Columns[i].Number, k.definition.Columns[i].Type)
+		column := k.definition.Columns[i]
+		return fmt.Sprintf("%d:%d:%d", column.Number, column.Type, column.Collation)
 	})
 }
 

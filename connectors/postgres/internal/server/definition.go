@@ -24,6 +24,7 @@ type Column struct {
 	Name       string
 	Type       uint32
 	Modifier   int32
+	Collation  uint32
 	IsNullable bool
 	IsDomain   bool
 	Generated  byte // s for stored, v for virtual, and else a space
@@ -38,7 +39,7 @@ type Column struct {
 
 // Defaults refer to no column, so pg_get_expr needs no table, which it would lock.
 const columnsQuery = `
-SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, NOT (a.attnotnull OR t.typnotnull) OR EXISTS (
+SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attcollation, NOT (a.attnotnull OR t.typnotnull) OR EXISTS (
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum
 	), t.typtype = 'd',
 	a.attgenerated, CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, 0) END, c.description,
@@ -91,6 +92,7 @@ func (c *Conn) readColumns(definitions map[uint32]*Definition, oids string) erro
 			Name:       f.text(),
 			Type:       f.oid(),
 			Modifier:   int32(f.number()),
+			Collation:  f.oid(),
 			IsNullable: f.flag(),
 			IsDomain:   f.flag(),
 			Generated:  f.letter(),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
@@ -112,6 +113,18 @@ func (c *Conn) PossibleReaders(publication, ownSlot string) (string, error) {
 func (c *Conn) LogEnd() (pgoutput.LSN, error) {
 	text, err := c.Value("SELECT " + logEndSQL)
 	return pgoutput.ParseLSN(text), err
+}
+
+// UnflushedEnd returns where the log ends with what is not on disk yet, and within what time a commit in that part will be.
+func (c *Conn) UnflushedEnd() (pgoutput.LSN, time.Duration, error) {
+	row, err := firstRow(c.Query(`SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END,
+		(SELECT setting FROM pg_settings WHERE name = 'wal_writer_delay')`))
+	if err != nil {
+		return 0, 0, err
+	}
+
+	const rounds = 3 // of the writer, by the server's manual
+	return row.lsn(), rounds * time.Duration(row.number()) * time.Millisecond, nil
 }
 
 // Setting returns a setting of the server in its base unit, or "" if this version does not have it.

@@ -52,6 +52,11 @@ func (v Visibility) Has(xid uint32) bool {
 	return int32(xid-v.next) < 0 && !slices.Contains(v.running, xid) // the numbers wrap around
 }
 
+// Equal reports whether two snapshots have the same transactions.
+func (v Visibility) Equal(other Visibility) bool {
+	return v.next == other.next && slices.Equal(v.running, other.running)
+}
+
 // parseVisibility reads a snapshot such as 10:20:10,14. Its numbers have 64 bits, of which the log has the lower half.
 func parseVisibility(text string) Visibility {
 	f := fields(strings.FieldsFunc(text, func(r rune) bool { return r == ':' || r == ',' }))
@@ -73,11 +78,34 @@ func (c *Conn) Visibility() (Visibility, error) {
 	return parseVisibility(row.text()), nil
 }
 
-// HasEarlyRows reports whether a table has rows that are not newer than the last change of its definition. It only looks
-// at the first rows of its file, which are the oldest.
+// ATTACH PARTITION rewrites the catalog's rows for all columns, but not that for ctid. Those of a table that was created as
+// a partition were all written by one command.
+const earlyRowsQuery = `
+SELECT EXISTS (SELECT FROM (SELECT xmin FROM ONLY %s LIMIT 10000) t WHERE age(t.xmin) >= (
+	SELECT min(age(x)) FROM (
+		SELECT xmin FROM pg_class WHERE oid IN (%s)
+		UNION ALL SELECT xmin FROM pg_namespace WHERE nspname = %s %s
+	) changes(x)
+) OR (
+	SELECT bool_and(c.relispartition AND NOT (a.xmin = s.xmin AND a.cmin = s.cmin))
+	FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 JOIN pg_attribute s ON s.attrelid = c.oid AND s.attnum = -1
+	WHERE c.oid = %d AND NOT a.attisdropped
+))`
+
+// HasEarlyRows reports whether a table has rows that may be older than its place: its name, its schema, the table that it
+// is a partition of, or the publication of its schema. It only looks at the first rows of its file, which are the oldest.
 func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
-	query := fmt.Sprintf(`SELECT EXISTS (SELECT FROM (SELECT xmin FROM ONLY %s LIMIT 10000) t
-		WHERE age(t.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d))`, QuoteTable(t.ID), t.OID)
+	var schemaMembers string
+	if c.Version >= 15 {
+		schemaMembers = "UNION ALL SELECT xmin FROM pg_publication_namespace"
+	}
+	var lineage []uint32
+	for ancestor := range t.Lineage() {
+		if ancestor == t || ancestor.Parent != nil {
+			lineage = append(lineage, ancestor.OID)
+		}
+	}
+	query := fmt.Sprintf(earlyRowsQuery, QuoteTable(t.ID), join(lineage, formatOID), QuoteText(t.ID.Namespace), schemaMembers, t.OID)
 
 	var text string
 	err := c.ReadBriefly(func() (err error) {
