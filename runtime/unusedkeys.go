@@ -99,6 +99,7 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 		} else if key, isUnused := mistakenJavaKey(name, cfg, class, sections); isUnused {
 			unused = append(unused, key)
 		} else if key, isUnused := sections.check(name, class); isUnused {
+			key.IsRefused = key.IsRefused && strings.TrimSpace(cfg[name]) != "" // an empty value asks for nothing
 			unused = append(unused, key)
 		}
 	}

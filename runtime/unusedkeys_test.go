@@ -88,6 +88,18 @@ func TestUnusedKeys(t *testing.T) {
 	}
 }
 
+func TestKeyThatCannotBeUsedIsOnlyRefusedWithAValue(t *testing.T) {
+	class := &plugins.ConnectorClass{}
+	class.Config, _ = connectapi.NewConfigDef()
+	class.OtherKeys = []connectapi.OtherKey{{Pattern: "converters", Refused: "they are Java classes"}}
+
+	for value, isRefused := range map[string]bool{"": false, "mine": true} {
+		if unused := unusedKeys(map[string]string{"converters": value}, class); len(unused) != 1 || unused[0].IsRefused != isRefused {
+			t.Errorf("with the value %q: got %+v", value, unused)
+		}
+	}
+}
+
 func TestOnlyABoundaryThatIsNotTheDefaultIsIdleWithoutTransactions(t *testing.T) {
 	for boundary, want := range map[string]int{"": 0, "poll": 0, "interval": 1, "connector": 1} {
 		if got := idleTransactionKeys(map[string]string{transactionBoundaryKey: boundary}); len(got) != want {

@@ -72,7 +72,8 @@ func (s *stream) forgetDroppedTables() {
 
 // checkSchemaNames ends the stream if a table's schema was renamed. Older servers do not describe the table again then.
 func (s *stream) checkSchemaNames() error {
-	if s.areNamesChecked || s.conn.Version >= 17 || s.offset.position < s.surveyedEnd {
+	hasPassedSurvey := s.offset.position >= s.surveyedEnd && !s.replay.isRunning
+	if s.areNamesChecked || s.conn.Version >= 17 || !hasPassedSurvey {
 		return nil
 	}
 	s.areNamesChecked = true
@@ -83,6 +84,7 @@ func (s *stream) checkSchemaNames() error {
 			continue
 		}
 		if table.isCaptured || s.settings.captures(present.ID) {
+			s.offset.forgetLast() // to read it again would bring the old name back
 			return fmt.Errorf("table %s is now %s, which only a new stream says, so %w", table.id, present.ID, errNotYet)
 		}
 	}
