@@ -16,10 +16,10 @@ PACKAGES = $(filter-out $(SEQUENTIAL_PACKAGES),$(shell $(GO) list ./... | grep -
 # These mostly compute in one goroutine, or go through long lists of cases. The race detector makes them several times slower,
 # so only make chaos runs them with it.
 SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./connectors/datagen ./connectors/jdbc/... ./deploy ./internal/javaregexp ./runtime/transform/... \
-	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) ./connectors/postgres/internal/values \
+	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) ./connectors/postgres ./connectors/postgres/internal/values \
 	$(addprefix ./runtime/convert/,avrorow jsonrow protorow) $(addprefix ./runtime/schemas/,avro jsonschema protobuf))
 LONG_TESTS := ^(TestReports|TestAllWorkOfAComparisonCounts|TestLargeSchemasCanBeCompared)$$
-LONG_TEST_PACKAGES := ./connectors/mysql ./connectors/postgres ./runtime/schemas
+LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
 
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'

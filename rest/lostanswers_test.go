@@ -79,14 +79,14 @@ func (m *memberOfGroup) PutConfig(_ context.Context, name string, config api.Con
 	return info, !exists, err
 }
 
-func (m *memberOfGroup) Delete(_ context.Context, name string) error {
+func (m *memberOfGroup) Delete(_ context.Context, name string, _ api.DeleteOptions) (api.DeleteResult, error) {
 	if _, err := m.Info(name); err != nil {
-		return err
+		return api.DeleteResult{}, err
 	}
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
 	delete(m.group.connectors, name)
-	return nil
+	return api.DeleteResult{}, nil
 }
 
 // TestTheAnswerOfALeaderThatDiedIsFound has a leader that dies, or hangs and is replaced, before or after it

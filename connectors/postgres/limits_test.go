@@ -2,9 +2,11 @@ package postgres_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -137,7 +139,13 @@ func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
 	awaitStatus(t, penstock, "PAUSED")
 	db.Exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 120000) i")
 	awaitStatus(t, penstock, "slot test keeps")
-	awaitStatus(t, penstock, "stands still")
+	testenv.Eventually(t, time.Minute, "the lag grows", func() bool {
+		response, err := http.Get(penstock.REST + "/metrics")
+		must(t, err)
+		defer response.Body.Close()
+		metrics, _ := io.ReadAll(response.Body)
+		return regexp.MustCompile(`metric="seconds_behind_source".* ([5-9]|\d\d+)\.`).Match(metrics)
+	})
 	time.Sleep(stall)
 	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/resume"))
 

@@ -180,11 +180,7 @@ func provokeStuckSlot(t *testing.T) watched {
 		return err == nil && strings.Contains(fmt.Sprint(status.Tasks), "streaming")
 	})
 
-	address := fmt.Sprintf("postgres://%s:%s@%s/postgres", testenv.PostgresUser, testenv.PostgresPassword, postgres.Addr())
-	const statement = "CREATE TABLE busy AS SELECT repeat('x', 1000) FROM generate_series(1, 40000)"
-	if out, err := exec.Command(postgres.Program("psql"), address, "--command", statement).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	psql(t, postgres, "CREATE TABLE busy AS SELECT repeat('x', 1000) FROM generate_series(1, 40000)")
 	return w
 }
 

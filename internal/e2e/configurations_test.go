@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -89,6 +90,7 @@ func TestConfigurationsOnConnectorPages(t *testing.T) {
 		"jdbc-source.md":   {Target: "shop.orders"},
 		"lake.md":          {Input: "event", Contains: []string{"__op:c"}},
 		"mysql.md":         {Table: "inventory.customers", Target: "shop.inventory.customers"},
+		"postgres.md":      {Table: "public.customers", Target: "shop.public.customers"},
 	}
 
 	forEachFile(t, "../../docs/connectors/*.md", func(t *testing.T, path string) {
@@ -175,6 +177,8 @@ func (c *configurationCase) plugins() []string {
 		return []string{"jdbc"}
 	case class == "datagen" || class == "blackhole":
 		return []string{"datagen"}
+	case c.has("database.dbname"):
+		return []string{"postgres"}
 	}
 	return []string{"mysql", "elasticsearch", "lake", "file"}
 }
@@ -217,6 +221,8 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 
 	if c.Input == "" {
 		switch {
+		case c.has("database.dbname"):
+			c.preparePostgresTable(t)
 		case c.Table != "":
 			c.prepareTable(t)
 		case c.has("connection.url"):
@@ -254,6 +260,22 @@ func (c *configurationCase) prepare(t *testing.T, s *testenv.Penstock) (readTarg
 		return func() string { return fmt.Sprint(testenv.ReadLake(path)) }
 	}
 	return func() string { return readFile(t, path) }
+}
+
+func (c *configurationCase) preparePostgresTable(t *testing.T) {
+	postgres := testenv.StartPostgresWith(t, testenv.PostgresOptions{})
+	psql(t, postgres, "CREATE TABLE "+c.Table+" (id int PRIMARY KEY, name text); INSERT INTO "+c.Table+" VALUES (7, '"+sampleName+"')")
+
+	c.Config["database.hostname"], c.Config["database.dbname"] = postgres.Addr(), "postgres"
+	c.Config["database.user"], c.Config["database.password"] = testenv.PostgresUser, testenv.PostgresPassword
+}
+
+func psql(t *testing.T, postgres *testenv.Postgres, statements string) {
+	t.Helper()
+	address := fmt.Sprintf("postgres://%s:%s@%s/postgres", testenv.PostgresUser, testenv.PostgresPassword, postgres.Addr())
+	if out, err := exec.Command(postgres.Program("psql"), address, "--command", statements).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 }
 
 // produceSamples produces one record, or as many as fill a file.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/penstockio/penstock/internal/kafkatest"
+	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 	"github.com/penstockio/penstock/worker/errs"
 	"github.com/penstockio/penstock/worker/group"
@@ -36,7 +37,10 @@ func TestAWorkerOutOfItsGroupRefusesWrites(t *testing.T) {
 			"pause":  h.Pause,
 			"resume": h.Resume,
 			"stop":   h.Stop,
-			"delete": h.Delete,
+			"delete": func(ctx context.Context, name string) error {
+				_, err := h.Delete(ctx, name, api.DeleteOptions{})
+				return err
+			},
 			"leader": func(ctx context.Context, _ string) error { _, err := h.Leader(ctx); return err },
 		} {
 			began := time.Now()
