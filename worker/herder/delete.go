@@ -25,7 +25,17 @@ const (
 // A source first removes what it keeps in the other system. If that fails, it is deleted all the same, since that system
 // may be gone for good, and the result has a warning.
 func (h *Herder) Delete(ctx context.Context, name string, options api.DeleteOptions) (api.DeleteResult, error) {
-	connector, exists := h.cfg.Configs.Get(name)
+	// Only a leader that may write is sure to know the connector.
+	var connector topics.Connector
+	var exists bool
+	err := h.writeGate.writeAsLeader(ctx, func(context.Context, *topics.ConfigWriter) error {
+		connector, exists = h.cfg.Configs.Get(name)
+		return nil
+	})
+	if err != nil {
+		return api.DeleteResult{}, err
+	}
+
 	if !exists || options.KeepResources || !h.cfg.Runtime.MayNeedCleanup(ctx, connector.Config) {
 		return api.DeleteResult{}, h.deleteIf(ctx, name, h.requireNoTransit)
 	}
