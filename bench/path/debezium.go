@@ -76,6 +76,7 @@ func (d database) exec(statements ...string) error {
 
 func mysqlDatabase(mysql *testenv.MySQL) database {
 	d := database{name: "MySQL", plugin: "mysql", createLike: "create table shop.changes like shop.orders"}
+
 	d.config = func(broker string) map[string]string {
 		config := sourceConfig(mysql, "(orders|changes)")
 		config["connector.class"] = "io.debezium.connector.mysql.MySqlConnector"
@@ -86,6 +87,7 @@ func mysqlDatabase(mysql *testenv.MySQL) database {
 		config["schema.history.internal.kafka.bootstrap.servers"] = broker
 		return config
 	}
+
 	d.connect = func() (func(string) error, func(), error) {
 		conn, err := client.Connect(fmt.Sprintf("127.0.0.1:%d", mysql.Port), "root", "", "shop")
 		exec := func(statement string) error {

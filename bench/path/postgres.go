@@ -25,7 +25,8 @@ func postgresSection(rows int, peers ...string) error {
 			amount decimal(10,2) not null, note varchar(60), created timestamp(0) not null, updated timestamptz(0),
 			quantity smallint not null, weight float8, region char(2) not null)`,
 		fmt.Sprintf(`insert into shop.orders
-			select i, i %% 50000, ('{new,paid,shipped,returned}'::text[])[1 + i %% 4], (i %% 100000) / 100.0, 'note for order number ' || i,
+			select i, i %% 50000, ('{new,paid,shipped,returned}'::text[])[1 + i %% 4], (i %% 100000) / 100.0,
+				'note for order number ' || i,
 				timestamp '2026-01-01' + i * interval '1 s', timestamp '2026-01-01' + i * interval '1 s', i %% 100, round(i / 7.0, 4),
 				('{DE,US,FR}'::text[])[1 + i %% 3] from generate_series(1, %d) i`, rows),
 		"vacuum analyze shop.orders",
@@ -39,6 +40,7 @@ func postgresSection(rows int, peers ...string) error {
 
 func postgresDatabase(server *testenv.Postgres) database {
 	d := database{name: "PostgreSQL", plugin: "postgres", createLike: "create table shop.changes (like shop.orders including all)"}
+
 	d.config = func(string) map[string]string {
 		name := "bench" + strconv.Itoa(testenv.FreePort())
 		return map[string]string{
@@ -55,9 +57,10 @@ func postgresDatabase(server *testenv.Postgres) database {
 			"publication.autocreate.mode": "filtered",
 		}
 	}
+
 	d.connect = func() (func(string) error, func(), error) {
 		ctx := context.Background()
-		conn, err := pgconn.Connect(ctx, fmt.Sprintf("postgres://%s:%s@%s/postgres", testenv.PostgresUser, testenv.PostgresPassword, server.Addr()))
+		conn, err := pgconn.Connect(ctx, server.URL("postgres"))
 		exec := func(statement string) error { return conn.Exec(ctx, statement).Close() }
 		return exec, func() { _ = conn.Close(ctx) }, err
 	}

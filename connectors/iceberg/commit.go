@@ -297,7 +297,7 @@ func (c *commit) findRows(ctx context.Context, t *tables.Table, found func(strin
 	return nil
 }
 
-// fillIn gives entries the values in the table for those that they lack.
+// fillIn completes the entries that lack values, from their rows in the table.
 func (c *commit) fillIn(ctx context.Context, t *tables.Table, partial partialRows) error {
 	for file, entries := range partial {
 		err := t.Read(ctx, file, c.buffer.layout, func(position uint32, older rows.Row) error {

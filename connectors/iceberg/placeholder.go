@@ -82,8 +82,8 @@ func (w *writer) leftOutOf(s *shape, e *event) *leftOut {
 	return found
 }
 
-// fillIn gives an entry the values of an older row in the columns that the source has left out. Those that the older row
-// lacks too stay left out.
+// fillIn copies the values that the source has left out from an older row. A value that the older row lacks too stays
+// left out.
 func (e *entry) fillIn(older rows.Row, olderLacks *leftOut) {
 	var filled rows.Row
 	var stillLacks *leftOut

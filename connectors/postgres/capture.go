@@ -276,6 +276,8 @@ func (sh shape) key(details []*server.Column) []string {
 	if d := sh.definition; d != nil {
 		key, identityKey = sh.streamedNames(details, d.Key), sh.streamedNames(details, d.IdentityKey)
 	}
+
+	isCatalogNewer := slices.Contains(details, nil)
 	switch {
 	case len(identity) > 0 && key != nil && sh.relation.Identity == pgoutput.IdentityIndex && isSubset(key, identity):
 		return key
@@ -283,13 +285,13 @@ func (sh shape) key(details []*server.Column) []string {
 		return identityKey // it has the order of the index
 	case len(identity) > 0:
 		return identity
-	case key == nil && !sh.fits(details) && isSubset(sh.lastKey, sh.names()):
+	case key == nil && isCatalogNewer && isSubset(sh.lastKey, sh.names()):
 		return sh.lastKey
 	}
 	return key
 }
 
-// describeWeakKey says why the key of events may be the same for two rows, or is empty.
+// describeWeakKey returns a warning if two rows may get the same key in their events, and otherwise "".
 func (sh shape) describeWeakKey(c *capture) string {
 	d := sh.definition
 	if d == nil || !slices.Equal(c.events.KeyNames, c.key) || len(c.key) == 0 {
@@ -307,11 +309,6 @@ func (sh shape) describeWeakKey(c *capture) string {
 			"consumers lose one of them. Choose other columns with message.key.columns", c.events.ID)
 	}
 	return ""
-}
-
-// fits reports whether the catalog has all columns of the relation.
-func (sh shape) fits(details []*server.Column) bool {
-	return !slices.Contains(details, nil)
 }
 
 func (sh shape) names() []string {

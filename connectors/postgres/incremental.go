@@ -60,7 +60,7 @@ type pendingChunk struct {
 	last      cdc.Bound
 }
 
-// waitError says what keeps a chunk from being read now.
+// waitError is the error for a chunk that can't be read yet. It is tried again after the pause.
 type waitError struct {
 	reason string
 	pause  time.Duration

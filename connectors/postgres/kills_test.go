@@ -110,7 +110,7 @@ func creationOf(table string, rows int) string {
 // startLoad starts eight writers. They connect again after each kill, and ignore errors such as deadlocks.
 func startLoad(t *testing.T, db *pgtest.Database, tables []string) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
-	address := fmt.Sprintf("postgres://%s:%s@%s/%s", testenv.PostgresUser, testenv.PostgresPassword, db.Server.Addr(), db.Name)
+	address := db.Server.URL(db.Name)
 
 	var writers sync.WaitGroup
 	seed := testenv.Seed(t)

@@ -193,7 +193,7 @@ func (s *settings) warnBytes(slot *server.Slot) int64 {
 	return defaultWarnBytes
 }
 
-// adviceFor says what lets the server remove the log that a slot keeps.
+// adviceFor returns what a user can do so that the server removes the log that a slot keeps.
 func (m *monitor) adviceFor(slot *server.Slot) string {
 	if isMostlyConfirmed := slot.Confirmed-slot.Restart > slot.LogEnd-slot.Confirmed; isMostlyConfirmed {
 		if oldest, _, _ := m.conn.OldestTransactions(); oldest != "" {

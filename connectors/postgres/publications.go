@@ -244,7 +244,7 @@ func additionOf(publication string, tables []*server.Table) string {
 	return "ALTER PUBLICATION " + server.QuoteName(publication) + " ADD TABLE " + server.ListTables(tables)
 }
 
-// describeUnpublished says which captured tables get no changes, and what to do. It is empty if there are none.
+// describeUnpublished returns a warning about the captured tables whose changes are not sent, or "" if there are none.
 func (c *coverage) describeUnpublished() string {
 	var texts []string
 	var unlogged, hidden, absent []*server.Table
@@ -280,7 +280,7 @@ func (c *coverage) describeUnpublished() string {
 	return strings.Join(texts, ". Also, ")
 }
 
-// describeRefusedUpdates says on which tables the publication makes updates fail. It is empty if there are none.
+// describeRefusedUpdates returns a warning about the tables whose updates the publication makes fail, or "".
 func (c *coverage) describeRefusedUpdates() string {
 	tables := c.refusingUpdates()
 	if len(tables) == 0 {
@@ -291,7 +291,7 @@ func (c *coverage) describeRefusedUpdates() string {
 		nameSome(tables), c.main.Name, server.QuoteTable(tables[0].ID))
 }
 
-// describeMissingOperations says that the publication leaves out changes that are not to be skipped, or is empty.
+// describeMissingOperations returns a warning if the publication lacks an operation that is not skipped, and otherwise "".
 func (c *coverage) describeMissingOperations() string {
 	p := c.main
 	if p == nil {

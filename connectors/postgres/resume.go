@@ -44,6 +44,7 @@ func (s *settings) checkSlotKind(slot *server.Slot) error {
 	default:
 		return nil
 	}
+
 	return connectapi.ConfigError("slot.name", fmt.Errorf("slot %s %s. Choose another slot.name, or if nobody needs it, run %s",
 		s.Slot, problem, server.DropSlotSQL(s.Slot)))
 }
@@ -89,7 +90,7 @@ func (s *settings) awaitSlot(ctx context.Context, conn *server.Conn) (*server.Sl
 	}
 }
 
-// describeLoss says why the server has invalidated a slot, and what prevents that.
+// describeLoss returns the reason why the server has invalidated a slot, with the setting that prevents it.
 func describeLoss(name string, slot *server.Slot) string {
 	cause := "it kept more log than max_slot_wal_keep_size allows; raise that"
 	switch slot.LostReason {

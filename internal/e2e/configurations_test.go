@@ -272,8 +272,7 @@ func (c *configurationCase) preparePostgresTable(t *testing.T) {
 
 func psql(t *testing.T, postgres *testenv.Postgres, statements string) {
 	t.Helper()
-	address := fmt.Sprintf("postgres://%s:%s@%s/postgres", testenv.PostgresUser, testenv.PostgresPassword, postgres.Addr())
-	if out, err := exec.Command(postgres.Program("psql"), address, "--command", statements).CombinedOutput(); err != nil {
+	if out, err := exec.Command(postgres.Program("psql"), postgres.URL("postgres"), "--command", statements).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 }

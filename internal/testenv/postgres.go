@@ -201,6 +201,11 @@ func (s *Postgres) Addr() string {
 	return "127.0.0.1:" + strconv.Itoa(s.Port)
 }
 
+// URL returns the address at which the superuser logs in to a database.
+func (s *Postgres) URL(database string) string {
+	return fmt.Sprintf("postgres://%s:%s@%s/%s", PostgresUser, PostgresPassword, s.Addr(), database)
+}
+
 // SetHBA replaces the rules of pg_hba.conf. Whoever matches none of them logs in with SCRAM.
 func (s *Postgres) SetHBA(rules ...string) error {
 	defaults := []string{"host all all 127.0.0.1/32 scram-sha-256", "host replication all 127.0.0.1/32 scram-sha-256", ""}

@@ -2,7 +2,7 @@ package cdc
 
 import connectapi "github.com/penstockio/penstock/connect-api"
 
-// messageCollection stands for the table of a message in the metadata of transactions.
+// messageCollection is the name under which the metadata of a transaction counts its messages, since they have no table.
 const messageCollection = "LOGICAL_DECODING_MESSAGE"
 
 // Message is something that an application has written into the log itself. Only PostgreSQL has them.

@@ -15,7 +15,7 @@ const (
 	hashBits   = 14 // of a sample
 )
 
-// Scanner tells quickly that a whole record has no placeholder. It is safe for concurrent use.
+// Scanner is a quick check that rules out placeholders in a whole record. It is safe for concurrent use.
 //
 // It reads only a few bytes at intervals, which are so short that each placeholder covers one such sample. It searches
 // the record only if a sample is a part of a placeholder.

@@ -314,7 +314,7 @@ func (f *fields) number() int64 {
 	return n
 }
 
-// numbers takes a list that is separated by spaces.
+// numbers returns the numbers in the next value, which has spaces between them.
 func (f *fields) numbers() (numbers []int64) {
 	for words := fields(strings.Fields(f.text())); len(words) > 0; {
 		numbers = append(numbers, words.number())

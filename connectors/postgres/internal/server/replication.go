@@ -95,7 +95,7 @@ func (r *Replication) EnableFailover(slot string) error {
 	return r.Exec("ALTER_REPLICATION_SLOT " + QuoteName(slot) + " (FAILOVER)")
 }
 
-// StreamRequest says what a stream is to send.
+// StreamRequest has the slot, the start and the options of a new stream.
 type StreamRequest struct {
 	Slot         string
 	Publications []string
