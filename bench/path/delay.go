@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +15,10 @@ import (
 func (c *contestant) measureDelay(firstOffset int64) (p50, p99 time.Duration, err error) {
 	const rows, warmUpRows = 12_000, 2000
 	sent, received := make([]time.Time, rows), make([]time.Time, rows)
+
+	// The database does not sync, so hundreds of MB of the earlier phases are still in the page cache. When the kernel
+	// writes them, each fsync on that disk waits for some 300 ms, and so does the broker.
+	syscall.Sync()
 
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
