@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // task captures the changes of one server. Its state belongs to the goroutine that executes run.
@@ -137,37 +135,20 @@ func (t *task) Close(context.Context) error {
 
 // run captures changes until ctx ends, or until there is an error that a new connection does not mend.
 func (t *task) run(ctx context.Context) error {
-	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: t.settings.RetryWait}
+	err := cdc.RetryLoop{
+		Status:      t.status,
+		Address:     t.settings.connection.Address(),
+		MaxWait:     t.settings.RetryWait,
+		Capture:     t.connectAndCapture,
+		Flush:       t.flush,
+		Progress:    func() (string, string) { return string(t.offset.encode()), t.offset.position.String() },
+		ShouldRetry: t.shouldRetry,
+	}.Run(ctx)
 
-	for failures := 0; ; failures++ {
-		started, before := time.Now(), t.offset.encode()
-		err := t.connectAndCapture(ctx)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if flushErr := t.flush(ctx); flushErr != nil { // what came before the error
-			return flushErr
-		}
-
-		if t.offset.encode() != before || time.Since(started) > time.Minute {
-			failures = 0
-			backoff.Reset()
-		}
-		if server.Code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
-			err = fmt.Errorf("%w. To see the GRANT that is missing, run penstock doctor", err)
-		}
-		if !t.shouldRetry(err, failures) {
-			return err
-		}
-
-		pause := backoff.Next()
-		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
-			"in", pause.String())
-		t.status.ReportInterruption(fmt.Sprintf("a new connection to %s: %v", t.settings.connection.Address(), err))
-		if !wait.Sleep(ctx, pause) {
-			return nil
-		}
+	if server.Code(err) == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
+		return fmt.Errorf("%w. To see the GRANT that is missing, run penstock doctor", err)
 	}
+	return err
 }
 
 func (t *task) shouldRetry(err error, earlierFailures int) bool {

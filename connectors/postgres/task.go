@@ -13,7 +13,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
-	"github.com/penstockio/penstock/internal/wait"
 )
 
 // task captures the changes of one database. Its state belongs to the goroutine that executes run.
@@ -146,34 +145,15 @@ func (t *task) Close(ctx context.Context) error {
 
 // run captures changes until ctx ends, or until there is an error that a new connection does not mend.
 func (t *task) run(ctx context.Context) error {
-	backoff := wait.Backoff{First: 100 * time.Millisecond, Max: t.settings.RetryWait}
-
-	for failures := 0; ; failures++ {
-		started, before := time.Now(), t.offset.encode()
-		err := t.connectAndCapture(ctx)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if flushErr := t.flush(ctx); flushErr != nil { // what came before the error
-			return flushErr
-		}
-
-		if t.offset.encode() != before || time.Since(started) > time.Minute {
-			failures = 0
-			backoff.Reset()
-		}
-		if !t.shouldRetry(err, failures) {
-			return err
-		}
-
-		pause := backoff.Next()
-		t.log.Warn("capturing was interrupted; connecting again", "error", err, "position", t.offset.position.String(),
-			"in", pause.String())
-		t.status.ReportInterruption(fmt.Sprintf("a new connection to %s: %v", t.settings.target.Address(), err))
-		if !wait.Sleep(ctx, pause) {
-			return nil
-		}
-	}
+	return cdc.RetryLoop{
+		Status:      t.status,
+		Address:     t.settings.target.Address(),
+		MaxWait:     t.settings.RetryWait,
+		Capture:     t.connectAndCapture,
+		Flush:       t.flush,
+		Progress:    func() (string, string) { return string(t.offset.encode()), t.offset.position.String() },
+		ShouldRetry: t.shouldRetry,
+	}.Run(ctx)
 }
 
 // errNotYet is wrapped by the errors for a state of the server that is expected to pass.

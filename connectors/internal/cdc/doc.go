@@ -3,7 +3,7 @@
 //
 // A connector embeds [Config] in its configuration and compiles it into [Settings], which say what is captured. For
 // each definition of a table it makes a [Table]. It reads values into a [Row], and passes each [Change] to the
-// [Writer], which makes the records and hands them to the task's Read.
+// [Writer], which makes the records and hands them to the task's Read. A [RetryLoop] connects again after a failure.
 //
 // Snapshots are planned as [Jobs], which are stored in the offset so that they survive a restart. [ReadChunks] reads
 // the chunks of a consistent snapshot in parallel. A [Window] keeps the chunk of an incremental snapshot up to date

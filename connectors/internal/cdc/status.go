@@ -87,8 +87,8 @@ func (s *Status) SetMetrics(metrics map[string]float64) {
 	s.host.Report(s.waitsFor, metrics)
 }
 
-// ReportInterruption reports that nothing is captured. The lag grows from what it last was.
-func (s *Status) ReportInterruption(reason string) {
+// reportInterruption reports that nothing is captured. The lag grows from what it last was.
+func (s *Status) reportInterruption(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
