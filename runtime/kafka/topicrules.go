@@ -153,7 +153,11 @@ func createOnUse(ctx context.Context, client *kgo.Client, topic string) error {
 		return fmt.Errorf("looking up topic %s: %w", topic, err)
 	}
 	for _, t := range response.Topics {
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && !kerr.IsRetriable(err) {
+		switch err := kerr.ErrorForCode(t.ErrorCode); {
+		case errors.Is(err, kerr.InvalidTopicException):
+			return fmt.Errorf("looking up topic %s: %w Either that is no valid name, or another topic has the same name but for "+
+				"'.' and '_'. Give this one another name, for example with the transform RegexRouter", topic, err)
+		case err != nil && !kerr.IsRetriable(err):
 			return fmt.Errorf("looking up topic %s: %w", topic, err)
 		}
 	}
