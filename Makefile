@@ -116,7 +116,7 @@ chaos: ## the suites that kill, at full length: the broker 200 times, and its po
 	$(GO) test -timeout 15m -count 1 -v -run 'TestChangesKilled|TestBursts|TestManySchemas|TestMetricsAreDocumented' ./internal/e2e
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
 	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestReplicaSurvivesKills ./connectors/postgres
-	PENSTOCK_SLOW=1 PENSTOCK_STALL=10m $(GO) test -timeout 20m -count 1 -run TestPausedConnectorKeeps ./connectors/postgres
+	PENSTOCK_SLOW=1 PENSTOCK_STALL=10m $(GO) test -timeout 20m -count 1 -run ConnectorKeepsItsStream ./connectors/postgres
 	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
 	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
 	PENSTOCK_KILLS=200 $(GO) test -timeout 30m -count 1 -v -run 'TestExactlyOnceSurvivesKills|TestBatchesEndLike' ./connectors/jdbc/sink
@@ -152,6 +152,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh iceberg
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSinksKeepLargeValues ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestTablesEqualThoseOfDebezium ./connectors/jdbc/sink
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSinkExample ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/jdbc/source

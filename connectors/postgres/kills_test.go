@@ -66,8 +66,11 @@ func runKills(t *testing.T, exactlyOnce string, kills int) {
 	for i := range kills {
 		switch i % 10 {
 		case 5: // only table c is read again, so that a snapshot can't hide that changes of the others were lost
-			kind := []string{"incremental", "blocking"}[random.IntN(2)]
+			kind, before := []string{"blocking", "incremental"}[i/10%2], snapshotStarts(penstock)
 			db.Exec(fmt.Sprintf(`INSERT INTO signals VALUES (%d, 'execute-snapshot', '{"type": "%s", "data-collections": ["public.c"]}')`, i, kind))
+			if kind == "blocking" { // otherwise the kills come faster than it can begin
+				testenv.Eventually(t, 2*time.Minute, "the snapshot begins", func() bool { return snapshotStarts(penstock) > before })
+			}
 		case 8:
 			tables = append(tables, fmt.Sprintf("new%d", i))
 			db.Exec(creationOf(tables[len(tables)-1], 200))
@@ -97,7 +100,11 @@ func runKills(t *testing.T, exactlyOnce string, kills int) {
 		db.Exec(fmt.Sprintf("INSERT INTO %s (id) VALUES (%d)", table, lastRowID))
 		compareWithSource(t, readReplica(t, penstock.Broker, "test.public."+table, exactlyOnce == "enabled"), db, table)
 	}
-	t.Logf("%d tables are equal; %d snapshots were resumed", len(tables), strings.Count(penstock.Log(), "snapshot goes on"))
+	t.Logf("%d tables are equal; blocking snapshots were begun or resumed %d times", len(tables), snapshotStarts(penstock))
+}
+
+func snapshotStarts(penstock *testenv.Penstock) int {
+	return strings.Count(penstock.Log(), "snapshot goes on")
 }
 
 // creationOf returns the statements for a table in which each tenth row has a value that is stored out of line.
@@ -173,7 +180,11 @@ func startPenstockFor(t *testing.T, db *pgtest.Database, properties string, conf
 	must(t, os.WriteFile(file, []byte(properties), 0o644))
 	penstock := testenv.NewPenstock(t, []string{"postgres", "jdbc"}, "--config", file)
 	penstock.Start(t)
+	createSource(t, penstock, db, config)
+	return penstock
+}
 
+func createSource(t *testing.T, penstock *testenv.Penstock, db *pgtest.Database, config settings) {
 	complete := settings{
 		"connector.class":                "postgres",
 		"database.hostname":              db.Server.Addr(),
@@ -186,7 +197,6 @@ func startPenstockFor(t *testing.T, db *pgtest.Database, properties string, conf
 	}
 	maps.Copy(complete, config)
 	penstock.Create(t, "shop", complete)
-	return penstock
 }
 
 type replicaRow struct {

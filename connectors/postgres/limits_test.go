@@ -122,13 +122,69 @@ func TestTransactionOfAGigabyteNeedsLittleMemory(t *testing.T) {
 	}
 }
 
-// PENSTOCK_STALL sets the length of the pause, such as 10m.
+// stallTime returns how long a connector is held up. PENSTOCK_STALL sets it, such as to 10m.
+func stallTime() time.Duration {
+	if stall, err := time.ParseDuration(os.Getenv("PENSTOCK_STALL")); err == nil {
+		return stall
+	}
+	return 25 * time.Second
+}
+
+// manyRows are more than all buffers between the server and the broker hold.
+const manyRows = "INSERT INTO t SELECT i, 0, repeat('x', 1000) FROM generate_series(2, 120000) i"
+
+// The worker's group is on another broker than the topic, so that only the records stand still.
+func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
+	skipUnlessSlow(t)
+	t.Parallel()
+	db := ownDatabase(t, "wal_sender_timeout=10s")
+	db.Exec(creationOf("t", 1))
+	broker := testenv.NewBroker(t)
+	broker.Start(t)
+	startPenstockFor(t, db, "connector.client.config.override.policy=All", settings{"producer.override.bootstrap.servers": broker.Addr})
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	sender := db.Value("SELECT active_pid FROM pg_replication_slots")
+
+	broker.Hang(t)
+	db.Exec(manyRows)
+	time.Sleep(stallTime())
+	broker.Continue(t)
+
+	db.Exec(fmt.Sprintf("INSERT INTO t (id) VALUES (%d)", lastRowID))
+	compareWithSource(t, readReplica(t, broker.Addr, "test.public.t", false), db, "t")
+	if got := db.Value("SELECT active_pid FROM pg_replication_slots"); got != sender {
+		t.Errorf("the stream of process %s was replaced by %q", sender, got)
+	}
+}
+
+// Such a worker can't tell whether its task was given to another one, which then needs the slot.
+func TestWorkerWithoutItsGroupFreesTheSlotAndLosesNothing(t *testing.T) {
+	skipUnlessSlow(t)
+	t.Parallel()
+	db := ownDatabase(t)
+	db.Exec(creationOf("t", 1))
+	broker := testenv.NewBroker(t)
+	broker.Start(t)
+	worker := testenv.NewWorker(t, broker.Addr, []string{"postgres"})
+	worker.Start(t)
+	createSource(t, worker, db, nil)
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	db.Exec("UPDATE t SET n = 1")
+	confirmed := db.FlushLog()
+	testenv.Eventually(t, time.Minute, "the snapshot is committed", func() bool { return isConfirmed(db, confirmed) })
+
+	broker.Hang(t)
+	db.Exec(manyRows)
+	db.Await("SELECT NOT active FROM pg_replication_slots")
+	broker.Continue(t)
+
+	db.Exec(fmt.Sprintf("INSERT INTO t (id) VALUES (%d)", lastRowID))
+	compareWithSource(t, readReplica(t, broker.Addr, "test.public.t", false), db, "t")
+}
+
 func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
 	skipUnlessSlow(t)
-	stall, err := time.ParseDuration(os.Getenv("PENSTOCK_STALL"))
-	if err != nil {
-		stall = 25 * time.Second
-	}
+	t.Parallel()
 	db := ownDatabase(t, "wal_sender_timeout=10s", "max_slot_wal_keep_size=200MB")
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
 	penstock := startPenstockFor(t, db, "", settings{"slot.check.interval.ms": "1000"})
@@ -146,7 +202,7 @@ func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
 		metrics, _ := io.ReadAll(response.Body)
 		return regexp.MustCompile(`metric="seconds_behind_source".* ([5-9]|\d\d+)\.`).Match(metrics)
 	})
-	time.Sleep(stall)
+	time.Sleep(stallTime())
 	must(t, penstock.Client().Do(t.Context(), http.MethodPut, "shop", "/resume"))
 
 	awaitRecords(t, penstock, "test.public.t", 120_000)
@@ -197,6 +253,18 @@ func TestValueAndRowThatAreTooLargeAreNamed(t *testing.T) {
 	status, err := penstock.Client().Status(t.Context(), "shop")
 	must(t, err)
 	wantError(t, fmt.Errorf("%v", status.Tasks), "test.public.t 4711 bytes max.message.bytes")
+}
+
+func TestTablesWhoseTopicsCollideAreExplained(t *testing.T) {
+	skipUnlessSlow(t)
+	db := ownDatabase(t)
+	db.Exec(creationOf("a_b", 1))
+	penstock := startPenstockFor(t, db, "", nil)
+	awaitRecords(t, penstock, "test.public.a_b", 1)
+
+	db.Exec(creationOf(`"a.b"`, 1))
+
+	awaitStatus(t, penstock, "the same name but for '.' and '_'")
 }
 
 func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
