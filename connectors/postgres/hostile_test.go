@@ -70,6 +70,18 @@ func TestMigrationDoesNotUncoverAnExcludedColumn(t *testing.T) {
 	}
 }
 
+func TestAnswerOfTheServerIsBounded(t *testing.T) {
+	skipUnlessSlow(t)
+	c := connectorFor(t, settings{
+		"heartbeat.interval.ms":  "50",
+		"heartbeat.action.query": "SELECT repeat('x', 1 << 20) FROM generate_series(1, 300)",
+	}, keyedTable)
+
+	c.Start()
+
+	wantError(t, c.Await(func() bool { return false }), "has answered with more than 256 MiB")
+}
+
 func TestHugeLogicalMessageDoesNotStopTheTask(t *testing.T) {
 	c := runningConnector(t, nil, keyedTable)
 

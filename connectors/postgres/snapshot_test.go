@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -95,6 +96,20 @@ func TestSnapshotGoesOnAfterACrashAtEachChunk(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSnapshotHasAllRowsIfTheOrderOfTheKeyChangesMeanwhile(t *testing.T) {
+	c := connectorFor(t, settings{"snapshot.chunk.size": "2", "snapshot.max.threads": "1", "lsn.flush.mode": "manual"},
+		`CREATE TABLE t (id text COLLATE "und-x-icu" PRIMARY KEY); INSERT INTO t VALUES ('a'), ('b'), ('C'), ('D'), ('e'), ('F')`)
+	c.Start()
+	c.MustCatchUp()
+	afterFirstChunk := slices.IndexFunc(c.Positions(), func(p cdctest.Position) bool { return strings.Contains(string(p.Offset), "after") })
+	c.Crash(afterFirstChunk + 1)
+
+	c.Database.Exec(`ALTER TABLE t ALTER id TYPE text COLLATE "C"`) // capitals now come first
+	c.Start()
+
+	wantSameRows(t, c, "public.t")
 }
 
 func TestRowsOfUnreadTableWithoutKeyComeOnce(t *testing.T) {
@@ -230,6 +245,31 @@ func TestIncrementalSnapshotOnAStandby(t *testing.T) {
 	stop()
 
 	wantSameRows(t, c, "public.t")
+}
+
+func TestNewTableOnAStandbyIsReadAfterItsEarlierWriters(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR TABLE t")
+	standby := c.Database.Server.StartStandby(t, "hot_standby_feedback=on")
+	c.Config["database.port"] = strconv.Itoa(standby.Port)
+	await := func(what string, condition func() bool) {
+		testenv.Eventually(t, c.Timeout, what, func() bool {
+			c.Database.Exec("SELECT pg_log_standby_snapshot()") // a new slot on a standby waits for that
+			return condition()
+		})
+	}
+	c.Start()
+	await("the slot exists", func() bool { return c.Offset() != "" })
+	c.MustCatchUp()
+
+	c.Database.Exec("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
+	writer := c.Database.Session()
+	writer.Exec("BEGIN", "INSERT INTO later VALUES (2)") // before the table is published, so the stream never has it
+	c.Database.Exec("ALTER PUBLICATION dbz_publication ADD TABLE later")
+	await("the table is found", func() bool { return strings.Contains(string(c.Offset()), "later") || len(c.Records()) > 0 })
+	writer.Exec("COMMIT")
+
+	await("both rows are read", func() bool { return len(c.Records()) >= 2 })
+	c.WantEvents("r later id=1", "r later id=2")
 }
 
 func TestIncrementalSnapshotCanBePausedAndResumed(t *testing.T) {

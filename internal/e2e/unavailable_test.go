@@ -76,8 +76,15 @@ var largeColumns = []struct{ name, declaration, value string }{
 	{"longs", "bigint[]", "array_agg(hashint4extended(i, 0) / 4096)"},
 }
 
-func TestSinksKeepLargeValuesThatDebeziumLeavesOut(t *testing.T) {
+func TestSinksKeepLargeValuesThatTheSourceLeavesOut(t *testing.T) {
 	skipUnlessSlow(t)
+	for _, plugin := range []string{"postgres", "java"} {
+		t.Run(plugin, func(t *testing.T) { checkSinksKeepLargeValues(t, plugin) })
+	}
+}
+
+// checkSinksKeepLargeValues reads from our own source, or with the plugin java from Debezium's.
+func checkSinksKeepLargeValues(t *testing.T, plugin string) {
 	db, port := openPostgres(t)
 	var names, declarations, values []string
 	for _, c := range largeColumns {
@@ -88,15 +95,17 @@ func TestSinksKeepLargeValuesThatDebeziumLeavesOut(t *testing.T) {
 		strings.Join(declarations, ", "), strings.Join(values, ", "))))
 
 	es := testenv.SharedElasticsearch(t)
-	s := newServer(t, "java", "jdbc", "elasticsearch", "lake")
-	s.AddJavaPlugin(t, "debezium", testenv.DebeziumPlugin(t, "postgres", "3.6.1.Final")...)
+	s := newServer(t, plugin, "jdbc", "elasticsearch", "lake", "iceberg")
+	if plugin == "java" {
+		s.AddJavaPlugin(t, "debezium", testenv.DebeziumPlugin(t, "postgres", "3.6.1.Final")...)
+	}
 	s.Start(t)
 	s.Create(t, "cdc", config{
-		"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": "db", "plugin.name": "pgoutput",
+		"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": plugin, "plugin.name": "pgoutput",
 		"database.hostname": "127.0.0.1", "database.port": strconv.Itoa(port), "database.dbname": "postgres",
 		"database.user": "postgres", "database.password": "secret", "table.include.list": "public.large",
 	})
-	const topic = "db.public.large"
+	topic := plugin + ".public.large"
 	createFlatSink(t, s, "jdbc-sink", topic, config{
 		"connection.url": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres", port), "table.name.format": "replica",
 		"connection.user": "postgres", "connection.password": "secret",
@@ -104,8 +113,9 @@ func TestSinksKeepLargeValuesThatDebeziumLeavesOut(t *testing.T) {
 	})
 	createFlatSink(t, s, "elasticsearch", topic, config{"connection.url": es.URL})
 	createFlatSink(t, s, "lake", topic, config{"location": filepath.Join(s.Dir, "lake"), "flush.size": "1"})
+	s.Create(t, "iceberg", icebergSink(s, topic))
 
-	// contents waits until both replicas have a change, and returns their rows by the name of their sink.
+	// contents waits until all replicas have a change, and returns their rows by the name of their sink.
 	contents := func(n int) map[string]map[string]any {
 		var text []byte
 		var row, document map[string]any
@@ -117,7 +127,7 @@ func TestSinksKeepLargeValuesThatDebeziumLeavesOut(t *testing.T) {
 			_, reply, err := es.Do("GET", "/"+topic+"/_source/1", "")
 			return err == nil && json.Unmarshal(reply, &document) == nil && document["n"] == float64(n)
 		})
-		return map[string]map[string]any{"jdbc-sink": row, "elasticsearch": document}
+		return map[string]map[string]any{"jdbc-sink": row, "elasticsearch": document, "iceberg": awaitIcebergRow(t, s, n)}
 	}
 	before := contents(0)
 
@@ -136,4 +146,21 @@ func TestSinksKeepLargeValuesThatDebeziumLeavesOut(t *testing.T) {
 		result, err := testenv.DuckDB(query)
 		return err == nil && strings.Join(result.Lines(), "\n") == strings.Join(names, " ")+"|"
 	})
+}
+
+// awaitIcebergRow waits until the table of the connector iceberg has one row, with this value of its column n.
+func awaitIcebergRow(t *testing.T, s *testenv.Penstock, n int) map[string]any {
+	sh, row := newShell(t, s.REST, s.Broker), map[string]any{}
+	testenv.Eventually(t, time.Minute, "the Iceberg table has the change", func() bool {
+		result, err := testenv.DuckDB(fmt.Sprintf("FROM iceberg_scan('%s')", lakeTable(sh, "tables", "iceberg").Metadata))
+		if err != nil || len(result.Rows) != 1 {
+			return false
+		}
+
+		for i, column := range result.Columns {
+			row[column] = result.Rows[0][i]
+		}
+		return fmt.Sprint(row["n"]) == strconv.Itoa(n)
+	})
+	return row
 }
