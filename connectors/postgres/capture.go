@@ -243,23 +243,64 @@ func (sh shape) details() []*server.Column {
 		return details
 	}
 
-	present := sh.definition.Columns
-	byName := make(map[string]int, len(present))
-	for i, column := range present {
-		byName[column.Name] = i
+	byName := map[string]*server.Column{}
+	for i, column := range sh.definition.Columns {
+		byName[column.Name] = &sh.definition.Columns[i]
+	}
+	for i, column := range streamed {
+		details[i] = byName[column.Name]
 	}
 
-	for i, column := range streamed {
-		found, isFound := byName[column.Name]
-		if !isFound && i < len(present) { // it may have been renamed since
-			found = i
-			isFound = !slices.ContainsFunc(streamed, func(other pgoutput.Column) bool { return other.Name == present[i].Name })
+	// Each run of columns that were not found was renamed or dropped since.
+	for first := 0; first < len(details); first++ {
+		end := first
+		for end < len(details) && details[end] == nil {
+			end++
 		}
-		if isFound && present[found].Type == column.Type {
-			details[i] = &present[found]
+		if end > first {
+			copy(details[first:end], sh.renamedColumns(details, first, end))
+		}
+		first = end
+	}
+
+	for i, column := range details {
+		if column != nil && column.Type != streamed[i].Type {
+			details[i] = nil
 		}
 	}
 	return details
+}
+
+// renamedColumns returns the catalog's columns for those of the relation from first up to end, with nil for dropped ones.
+// Columns keep their numbers, but the stream does not have those. So it returns nothing if the neighbors leave a doubt.
+func (sh shape) renamedColumns(details []*server.Column, first, end int) []*server.Column {
+	present, count := sh.definition.Columns, end-first
+	number := int64(1)
+	if first > 0 {
+		number = details[first-1].Number + 1
+	}
+
+	var places []*server.Column
+	isLast := end == len(details)
+	for ; isLast && len(places) < count || !isLast && number < details[end].Number; number++ {
+		switch i := slices.IndexFunc(present, func(c server.Column) bool { return c.Number == number }); {
+		case i < 0:
+			places = append(places, nil)
+		case slices.Contains(details, &present[i]): // names were swapped
+			return nil
+		case present[i].Generated == ' ':
+			places = append(places, &present[i])
+		}
+	}
+
+	remaining := slices.DeleteFunc(slices.Clone(places), func(c *server.Column) bool { return c == nil })
+	switch {
+	case len(remaining) == count:
+		return remaining
+	case len(places) == count && !isLast:
+		return places
+	}
+	return nil
 }
 
 // key returns the columns that tell the rows apart. Where the log has only some columns of an old row, the key must be
@@ -291,10 +332,13 @@ func (sh shape) key(details []*server.Column) []string {
 	return key
 }
 
+// lostInEvents says what Debezium's form drops of the values of timetz and varbit, by the OIDs of those types.
+var lostInEvents = map[uint32]string{1266: "offsets from UTC", 1562: "leading zeros"}
+
 // describeWeakKey returns a warning if two rows may get the same key in their events, and otherwise "".
 func (sh shape) describeWeakKey(c *capture) string {
 	d := sh.definition
-	if d == nil || !slices.Equal(c.events.KeyNames, c.key) || len(c.key) == 0 {
+	if d == nil || !slices.Equal(c.events.KeyNames, c.key) {
 		return ""
 	}
 
@@ -303,6 +347,16 @@ func (sh shape) describeWeakKey(c *capture) string {
 			return fmt.Sprintf("the key of table %s has the generated column %s, which the log lacks, so different rows may get the "+
 				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.events.ID, column.Name)
 		}
+	}
+	for _, column := range sh.relation.Columns {
+		if lost := lostInEvents[column.Type]; lost != "" && slices.Contains(c.key, column.Name) {
+			return fmt.Sprintf("the key of table %s has the column %s, whose %s are not in events, so different rows may get the "+
+				"same key. Choose other columns with message.key.columns", c.events.ID, column.Name, lost)
+		}
+	}
+	if len(c.key) == 0 && len(d.Key) > 0 && sh.relation.Identity == pgoutput.IdentityFull && slices.Contains(sh.details(), nil) {
+		return fmt.Sprintf("some changes of table %s are sent without a key, since columns were dropped and renamed before they "+
+			"were read. Load the table again", c.events.ID)
 	}
 	if d.IsKeyDeferrable && slices.Equal(c.key, d.Names(d.Key)) {
 		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+

@@ -19,7 +19,7 @@ type coverage struct {
 
 // survey reads the tables, the configured publications, and other ones that the stream still names.
 func (s *settings) survey(conn *server.Conn, others []string) (*coverage, error) {
-	survey, err := conn.Survey(append([]string{s.Publication, s.insertPublication()}, others...)...)
+	survey, err := conn.Survey(s.Publication, append([]string{s.insertPublication()}, others...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -136,6 +136,20 @@ func (c *coverage) silentRoots() []*server.Table {
 	return c.tablesWhere(func(t *server.Table) bool {
 		isCaptured := func(table *server.Table) bool { return c.settings.captures(table.ID) }
 		return len(t.Partitions) > 0 && !c.isViaRoot() && isCaptured(t) && !slices.ContainsFunc(t.Partitions, isCaptured)
+	})
+}
+
+// unloggedPartitions returns the unlogged tables whose rows are sent under the name of their partitioned table.
+func (c *coverage) unloggedPartitions() []*server.Table {
+	return c.tablesWhere(func(t *server.Table) bool {
+		return t.IsUnlogged && !t.IsPartitioned && slices.ContainsFunc(slices.Collect(t.Parent.Lineage()), c.wants)
+	})
+}
+
+// mismatchedRoots returns the partitioned tables whose events lack a part of the old row's key.
+func (c *coverage) mismatchedRoots() []*server.Table {
+	return c.tablesWhere(func(t *server.Table) bool {
+		return t.IsPartitioned && c.wants(t) && t.HasIdentity() && t.MismatchedPartition() != nil
 	})
 }
 

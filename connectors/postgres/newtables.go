@@ -13,12 +13,9 @@ import (
 // The stream has the changes of a table only from the moment that it is both captured and published. So the offset
 // lists the tables for which that holds, and each one that joins them later is read by a snapshot.
 
-// newTableSignal stands for the signal in the jobs for such tables.
-const newTableSignal = "new-table"
-
 // isAutomatic reports whether a job belongs to the first snapshot or to a new table, and not to a user's signal.
 func isAutomatic(job cdc.Job) bool {
-	return job.SignalID == "" || job.SignalID == newTableSignal
+	return job.SignalID == "" || job.SignalID == cdc.NewTableSignal
 }
 
 // syncTables surveys the tables, publishes those that are missing, and queues the snapshots of new ones.
@@ -71,6 +68,9 @@ func (t *task) showCoverage() {
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
 func (t *task) noteTables(c *coverage) (err error) {
 	t.warnOfDroppedTables(c)
+	if t.coverage != nil && t.coverage.describeMissingOperations() != "" && c.describeMissingOperations() == "" {
+		t.status.WarnOfData("publication %s has left out some operations for a while, and those get no events", t.settings.Publication)
+	}
 	t.coverage = c
 	before := t.offset.Tables
 	namesBefore := before.names()
@@ -95,7 +95,6 @@ func (t *task) noteTables(c *coverage) (err error) {
 		}
 
 		names[markIn(publication, table)] = checksumOf(table.ID)
-		now.NewestMember = max(now.NewestMember, publication.AddedAs(table), publication.Members[table.OID].OID)
 		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
 		}
@@ -109,13 +108,17 @@ func (t *task) noteTables(c *coverage) (err error) {
 		t.newTableCount += len(added)
 	}
 
+	for _, name := range t.offset.Publications {
+		now.NewestMember = max(now.NewestMember, c.Publications[name].NewestMember())
+	}
 	now.setNames(names)
 	now.NewestFirst = cmp.Or(now.NewestFirst, now.Newest)
 	t.offset.Tables = now
 	return nil
 }
 
-const leftPublication = "a table has been out of its publication, and rows that were deleted meanwhile get no event"
+const leftPublication = "a table has been out of its publication, and rows that were deleted meanwhile get no event. " +
+	"When it is back, a snapshot may send its rows again"
 
 func (t *task) warnOfTable(table *server.Table, text string) {
 	t.status.WarnAndShow(cdc.Warning{Subject: table.ID.String(), Message: text})
@@ -140,7 +143,7 @@ func (t *task) needsSnapshot(table *server.Table, publication *server.Publicatio
 		t.warnOfTable(table, "the updates and deletes of a table are sent from now on, but earlier ones were not")
 		return table.HasKey // nobody could tell that rows without a key come a second time
 	}
-	return !t.wasCreatedPublished(table, publication)
+	return !t.wasCreatedPublished(table, publication, namesBefore)
 }
 
 // warnOfDroppedTables names the streamed tables that a new survey lacks. The log has nothing of their end.
@@ -162,20 +165,27 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 }
 
 // wasCreatedPublished reports whether a table has been streamed from its first row on, as in a publication for all tables.
-func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication) bool {
-	newestSeen := t.offset.Tables.Newest
-	if table.OID <= newestSeen {
+func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, namesBefore map[tableMark]uint16) bool {
+	before := t.offset.Tables
+	if table.OID <= before.Newest || p.AddedAs(table) > before.NewestMember || before.NewestMember == otherPublication {
 		return false
 	}
-	for ancestor := range table.Lineage() {
-		if _, wasAdded := p.Members[ancestor.OID]; wasAdded && ancestor.OID > newestSeen {
-			return false
-		}
-	}
 
-	// It may have been filled first, and then attached, renamed, moved or made logged. If that can't be told, it is read.
-	hasEarlyRows, err := t.conn.HasEarlyRows(table)
-	return err == nil && !hasEarlyRows
+	// It may have been filled first, and then attached, renamed, moved or made logged. So may the tables that it is a
+	// partition of, up to one whose other partitions were streamed. If that can't be told, it is read.
+	wasStreamed := func(leaf *server.Table) bool {
+		_, isFound := namesBefore[markIn(p, leaf)]
+		return isFound
+	}
+	var lineage []*server.Table
+	for ancestor := range table.Lineage() {
+		if ancestor.FirstLeaf(wasStreamed) != nil {
+			break
+		}
+		lineage = append(lineage, ancestor)
+	}
+	mayHaveMoved, err := t.conn.MayHaveMoved(lineage)
+	return err == nil && !mayHaveMoved
 }
 
 func (t *task) readNewTables(tables []*server.Table) {
@@ -183,14 +193,13 @@ func (t *task) readNewTables(tables []*server.Table) {
 
 	var unread []*server.Table
 	for _, table := range tables {
-		job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: newTableSignal}
+		job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: cdc.NewTableSignal}
 		isNewer := table.OID > o.Tables.NewestFirst // all its rows are changes since the connector's start
 
 		switch {
-		case !isNewer && (!s.ReadsRows || !s.IsInFirstSnapshot(table.ID)):
-		case s.NewTables == "off":
+		case !isNewer && (!s.ReadsRows || !s.IsInFirstSnapshot(table.ID)), s.NewTables == "off":
 			unread = append(unread, table)
-		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && other.After == nil }):
+		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && !other.HasBegun() }):
 		case t.canReadIncrementally(table) && !t.conn.IsStandby: // a standby can't tell who is still writing to it
 			o.IncrementalJobs = o.IncrementalJobs.Add(job)
 		default:
@@ -200,8 +209,8 @@ func (t *task) readNewTables(tables []*server.Table) {
 
 	t.log.Info("more tables are captured", "tables", nameSome(tables))
 	if len(unread) > 0 {
-		t.status.WarnOfData("only new changes are sent of %s (snapshot.new.tables=off). For the earlier rows, run penstock connector "+
-			"snapshot %s with the names, and with --blocking for tables without a key", nameSome(unread), s.name())
+		t.status.WarnOfData("only the changes from now on are sent of %s, since the configuration has no snapshot for them. For the "+
+			"earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables without a key", nameSome(unread), s.name())
 	}
 }
 

@@ -68,6 +68,7 @@ type history struct {
 // forgetLast keeps later streams from reading anything before the position again.
 func (o *offset) forgetLast() {
 	o.Last, o.QuietFrom = pgoutput.Transaction{}, o.position
+	o.Partial.Commit, o.Partial.Micros = 0, 0
 }
 
 // partialTransaction says how much of a transaction after the position was sent. Within a transaction, positions never
@@ -76,6 +77,11 @@ type partialTransaction struct {
 	XID   uint32       `json:"xid"`
 	LSN   pgoutput.LSN `json:"lsn"`   // of the last change that was sent
 	Count int          `json:"count"` // how many changes at that position were sent
+
+	// Commit and Micros tell the transaction from one with the same id on a restored server. They are zero if a later
+	// stream need not have it.
+	Commit pgoutput.LSN `json:"commit,omitzero"`
+	Micros int64        `json:"us,omitzero"`
 
 	// Debezium gives the same offset to a delete, its tombstone, and the create that follows if a key has changed. So
 	// only some records of its last change may have been sent.

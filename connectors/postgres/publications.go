@@ -50,7 +50,7 @@ func (t *task) publish(c *coverage, mayAdd func(*server.Table) bool) (*coverage,
 	p := &publisher{coverage: c, conn: t.conn, status: t.status, mayAdd: mayAdd}
 
 	var problems []error
-	for _, step := range []func() error{p.setIdentities, p.protectWriters, p.createMain, p.addTables} {
+	for _, step := range []func() error{p.setIdentities, p.sendGeneratedColumns, p.protectWriters, p.createMain, p.addTables} {
 		problems = append(problems, step())
 		if !p.hasChanged {
 			continue
@@ -114,6 +114,19 @@ func (p *publisher) setIdentities() error {
 	return nil
 }
 
+// sendGeneratedColumns brings the connector's own publication up to date after an upgrade of the server.
+func (p *publisher) sendGeneratedColumns() error {
+	isNeeded := slices.ContainsFunc(p.Tables, func(t *server.Table) bool { return t.UnsentColumn != "" && p.main.Covers(t) })
+	if !isNeeded || !isOurs(p.main) || p.main.HasGenerated {
+		return nil
+	}
+	return p.run(generatedColumnsSQL(p.main.Name))
+}
+
+func generatedColumnsSQL(publication string) string {
+	return "ALTER PUBLICATION " + server.QuoteName(publication) + " SET (publish_generated_columns = stored)"
+}
+
 // protectWriters takes tables that have lost their replica identity out of the connector's own publication. As long as
 // they are in it, the server refuses to update them.
 func (p *publisher) protectWriters() error {
@@ -130,7 +143,8 @@ func (p *publisher) protectWriters() error {
 		}
 		p.status.WarnAndShow(cdc.Warning{
 			Subject: t.ID.String(),
-			Message: "a table has lost its replica identity, so its updates and deletes are not sent until it has one again",
+			Message: "a table has lost its replica identity, so its updates and deletes are not sent until it has one again. " +
+				"A snapshot may send its rows a second time",
 		})
 	}
 	return nil
@@ -149,9 +163,8 @@ func (c *coverage) checkCreation() error {
 			"publication.autocreate.mode is disabled. Run %.1000s", s.Publication, s.target.Database, c.creationFor(forMain)))
 	case s.PublicationMode == "all_tables" && !s.AllowsBreaking && len(withoutIdentity) > 0:
 		return connectapi.ConfigError("publication.autocreate.mode", fmt.Errorf("with a publication for all tables, the server "+
-			"would refuse each UPDATE and DELETE on these, which have no replica identity: %s. Use filtered, or give each a primary "+
-			"key, or run ALTER TABLE %s REPLICA IDENTITY FULL for each, or set publication.allow.breaking=true",
-			nameSome(withoutIdentity), server.QuoteTable(withoutIdentity[0].ID)))
+			"would refuse each UPDATE and DELETE on these, which have no replica identity: %s. Use filtered, or set "+
+			"publication.allow.breaking=true, or mend each. %s", nameSome(withoutIdentity), c.identityAdvice(withoutIdentity[0])))
 	}
 	return nil
 }
@@ -195,7 +208,7 @@ func (p *publisher) createMain() error {
 // finishCreation returns the statements that follow CREATE PUBLICATION.
 func (p *publisher) finishCreation(name, comment string) (statements string) {
 	if p.conn.Version >= 18 {
-		statements = "; ALTER PUBLICATION " + server.QuoteName(name) + " SET (publish_generated_columns = stored)"
+		statements = "; " + generatedColumnsSQL(name)
 	}
 	return statements + "; COMMENT ON PUBLICATION " + server.QuoteName(name) + " IS " + server.QuoteText(comment)
 }
@@ -259,6 +272,8 @@ func (c *coverage) describeUnpublished() string {
 		}
 	}
 
+	unlogged = append(unlogged, c.unloggedPartitions()...)
+
 	if len(absent) > 0 {
 		texts = append(texts, fmt.Sprintf("no changes are sent of %s, since publication %s does not have them. Leave them out with "+
 			"table.include.list, or set publication.autocreate.mode=filtered, or give them a replica identity and run %s",
@@ -277,6 +292,11 @@ func (c *coverage) describeUnpublished() string {
 			"those, or set publish.via.partition.root=true; if the publication exists, also run ALTER PUBLICATION %s SET "+
 			"(publish_via_partition_root = true)", nameSome(roots), server.QuoteName(c.settings.Publication)))
 	}
+	if roots := c.mismatchedRoots(); len(roots) > 0 {
+		texts = append(texts, fmt.Sprintf("deletes and changes of keys are incomplete for %s, since the log has other columns of "+
+			"old rows than the partitioned table names. Give it and its partitions, such as %s, the same key and replica identity",
+			nameSome(roots), roots[0].MismatchedPartition().ID))
+	}
 	return strings.Join(texts, ". Also, ")
 }
 
@@ -287,8 +307,16 @@ func (c *coverage) describeRefusedUpdates() string {
 		return ""
 	}
 	return fmt.Sprintf("the server refuses each UPDATE and DELETE on %s, since they are in publication %s and have no replica "+
-		"identity. Give each a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL",
-		nameSome(tables), c.main.Name, server.QuoteTable(tables[0].ID))
+		"identity. %s", nameSome(tables), c.main.Name, c.identityAdvice(tables[0]))
+}
+
+// identityAdvice says how a table gets a replica identity.
+func (c *coverage) identityAdvice(t *server.Table) string {
+	if t.UnsentColumn == "" {
+		return "Give " + t.ID.String() + " a primary key and REPLICA IDENTITY DEFAULT, or run " + fullIdentitySQL(t)
+	}
+	return fmt.Sprintf("That of %s does not count, since its generated column %s is not published. If that is virtual, give the "+
+		"table a primary key and REPLICA IDENTITY DEFAULT. If it is stored, run %s", t.ID, t.UnsentColumn, generatedColumnsSQL(c.settings.Publication))
 }
 
 // describeMissingOperations returns a warning if the publication lacks an operation that is not skipped, and otherwise "".

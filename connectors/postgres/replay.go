@@ -53,6 +53,25 @@ func (s *stream) checkReplay(m *pgoutput.Message) error {
 	return nil
 }
 
+// checkPartial makes sure that a transaction which was half sent is the next one to come. It looks at a message that is
+// not within a transaction.
+func (s *stream) checkPartial(m *pgoutput.Message) error {
+	p := &s.offset.Partial
+	if p.Commit == 0 || m.Kind == pgoutput.Nothing {
+		return nil
+	}
+
+	expected := pgoutput.Transaction{XID: p.XID, Commit: p.Commit, Micros: p.Micros}
+	isMissing := m.LSN > expected.Commit
+	if m.Kind == pgoutput.Begin {
+		isMissing = m.Transaction.Commit >= s.offset.position && m.Transaction != expected
+	}
+	if isMissing {
+		return s.logDiffers("does not have the transaction of which a part was sent", expected)
+	}
+	return nil
+}
+
 func (s *stream) logDiffers(how string, tx pgoutput.Transaction) error {
 	return s.settings.lostLog("the log of the server at %s %s (%d at %s). The server was restored from a backup, so consumers "+
 		"have other rows than it has", s.conn.Address(), how, tx.XID, tx.Commit)

@@ -156,7 +156,7 @@ func (t *task) fitSystem(r *server.Replication, slot *server.Slot) error {
 	}
 
 	t.skipTo(slot.Confirmed, reason)
-	o.history, o.Tables, o.Publications = history{}, seenTables{}, nil
+	o.history, o.Tables = history{}, seenTables{}
 	return nil
 }
 
@@ -186,6 +186,9 @@ func (t *task) fitTimeline(r *server.Replication, slot *server.Slot) error {
 
 	t.log.Info("the server is on a new timeline", "before", o.Timeline, "now", r.Timeline, "since", fork.String())
 	o.position = min(o.position, fork)
+	if o.Partial.Commit >= fork { // none of its changes was captured
+		o.Partial = partialTransaction{}
+	}
 	if o.Last.Commit >= fork {
 		o.Partial, o.LastCommit = partialTransaction{}, min(o.LastCommit, fork)
 		o.forgetLast()
@@ -194,7 +197,7 @@ func (t *task) fitTimeline(r *server.Replication, slot *server.Slot) error {
 }
 
 func (t *task) checkLogEnd(r *server.Replication, slot *server.Slot) error {
-	position := t.offset.position
+	position := max(t.offset.position, t.offset.Partial.Commit)
 	switch {
 	case position <= slot.LogEnd:
 		return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
@@ -139,6 +140,33 @@ func TestServerRestoredFromACopyIsRecognized(t *testing.T) {
 	})
 }
 
+// The restored server gives the id of that transaction to another one.
+func TestServerRestoredWhileATransactionIsHalfSentIsRecognized(t *testing.T) {
+	for name, rows := range map[string]int{"its log is shorter": 100, "its log is longer": 30_000} {
+		t.Run(name, func(t *testing.T) {
+			c := connectorOnOwnServer(t, testenv.PostgresOptions{Settings: []string{"autovacuum=off"}}, settings{"lsn.flush.mode": "manual"}, keyedTable)
+			original := c.Database.Server
+			c.Start()
+			c.MustCatchUp()
+			c.Stop()
+			original.Stop()
+			restored := original.Copy(t)
+			must(t, original.Start())
+			c.Database.Exec("INSERT INTO t SELECT generate_series(1, 20000)")
+			c.Start()
+			c.MustCatchUp()
+			c.Crash(1 + slices.IndexFunc(c.Positions(), func(p cdctest.Position) bool { return strings.Contains(string(p.Offset), "partial") }))
+
+			must(t, restored.Start())
+			moveTo(c, restored)
+			c.Database.Exec(fmt.Sprintf("INSERT INTO t SELECT -generate_series(1, %d)", rows))
+			c.Start()
+
+			wantError(t, c.Await(func() bool { return false }), "restored from a backup")
+		})
+	}
+}
+
 func restoreAfter(t *testing.T, statement, wantWords string) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable)
 	original := c.Database.Server
@@ -243,7 +271,7 @@ func TestStandbyThatIsPromotedWhileItIsRead(t *testing.T) {
 }
 
 func TestUpgradeNeedsTrustInTheSlotOnce(t *testing.T) {
-	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable)
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE TABLE log AS SELECT 1 AS n")
 	c.Start()
 	c.MustCatchUp()
 	c.Database.Exec("INSERT INTO t VALUES (1)", "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions IS NOT NULL")
@@ -252,18 +280,18 @@ func TestUpgradeNeedsTrustInTheSlotOnce(t *testing.T) {
 	upgraded := c.Database.Server.Upgrade(t, 18)
 	c.Stop()
 	moveTo(c, upgraded)
-	c.Database.Exec("INSERT INTO t VALUES (2)")
+	c.Database.Exec("INSERT INTO t VALUES (2); INSERT INTO log VALUES (2)")
 	c.Start()
 	wantError(t, c.Await(func() bool { return false }), "another cluster pg_upgrade trust_slot")
 	c.Config["offset.mismatch.strategy"] = "trust_slot"
 	c.Restart()
-	awaitEvents(t, c, 2)
+	awaitEvents(t, c, 4)
 	c.MustCatchUp()
 	delete(c.Config, "offset.mismatch.strategy")
 	c.Restart()
 	c.Database.Exec("INSERT INTO t VALUES (3)")
 
-	c.WantEvents("c t id=1", "c t id=2", "c t id=3")
+	c.WantEvents("r log n=1", "c t id=1", "c t id=2", "c log n=2", "c t id=3")
 }
 
 func TestDeletionDropsOnlyWhatTheConnectorHasMade(t *testing.T) {

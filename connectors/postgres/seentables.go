@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -20,10 +21,13 @@ type seenTables struct {
 	Newest      uint32 `json:"newest"`
 	NewestFirst uint32 `json:"newest_first"`
 
-	// NewestMember is the highest OID with which a streamed table was added to its publication. A table with a higher one
-	// has been out of the publication since, or has got another row filter or column list.
+	// NewestMember is the highest OID with which anything was added to the publications. A table with a higher one has
+	// been out of its publication since, or has got another row filter or column list.
 	NewestMember uint32 `json:"newest_member,omitempty"`
 }
+
+// otherPublication is the NewestMember after publication.name was changed. The members of the two can't be compared.
+const otherPublication = math.MaxUint32
 
 // tableMark is twice the OID of a table, plus one if only its inserts are published.
 type tableMark uint64

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -126,7 +125,7 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 		if slices.Contains(v.publications, t.settings.Publication) {
 			// The tables were added to a new publication, which must not be taken for their return to the old one.
 			if !slices.Contains(t.offset.Publications, t.settings.Publication) {
-				t.offset.Tables.NewestMember = math.MaxUint32
+				t.offset.Tables.NewestMember = otherPublication
 			}
 			t.usePublications(v.publications)
 		}
@@ -198,7 +197,7 @@ func (e *jobError) Unwrap() error {
 
 // giveUp tells the user that a job has failed for good.
 func (t *task) giveUp(failed *jobError) {
-	if failed.job.SignalID != newTableSignal {
+	if failed.job.SignalID != cdc.NewTableSignal {
 		t.status.SignalFailed(failed.job.SignalID, failed)
 		return
 	}
@@ -246,7 +245,7 @@ func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 		} else if job.Condition == "" {
 			plans[i].ownSelect = t.settings.SelectFor(job.Table)
 		}
-		if job.After != nil && !plans[i].chunker.HasKey() {
+		if job.HasBegun() && !plans[i].chunker.HasKey() {
 			const text = "the snapshot of a table without a key was interrupted, so some rows may be sent twice, " +
 				"and ones that were updated meanwhile may be missing"
 			t.status.WarnAndShow(cdc.Warning{Subject: job.Table.String(), Message: text})

@@ -112,6 +112,30 @@ func TestSnapshotHasAllRowsIfTheOrderOfTheKeyChangesMeanwhile(t *testing.T) {
 	wantSameRows(t, c, "public.t")
 }
 
+func TestSnapshotOfATableWithoutKeyThatIsCutInItsFirstChunkHasAWarning(t *testing.T) {
+	c := connectorFor(t, nil, "CREATE TABLE t AS SELECT i, repeat('x', 100) FROM generate_series(1, 10000) i")
+	proxy := cdctest.StartProxy(t, c.Database.Server.Addr())
+	c.Config["database.port"] = strconv.Itoa(proxy.Port)
+
+	proxy.CutAfter(500_000)
+	c.Start()
+
+	awaitActivity(t, c, "public.t was interrupted twice")
+}
+
+func TestSignalThatStopsTheSnapshotOfANewTableHasAWarning(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE TABLE older (n int)")
+	c.Start()
+	c.MustCatchUp()
+	c.Database.Session().Exec("BEGIN", "INSERT INTO t VALUES (1)") // it holds up the snapshot
+	c.Database.Exec("CREATE TABLE log AS SELECT 1 AS n")
+	must(t, c.Await(func() bool { return strings.Contains(string(c.Offset()), "new-table") }))
+
+	c.Signal("stop-snapshot", "{}")
+
+	awaitActivity(t, c, "stopped the snapshot of new tables public.log")
+}
+
 func TestRowsOfUnreadTableWithoutKeyComeOnce(t *testing.T) {
 	c := connectorFor(t, settings{"lsn.flush.mode": "manual"}, "CREATE TABLE log AS SELECT 1 AS n")
 	c.Start()

@@ -244,6 +244,9 @@ func (s *stream) readStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkPartial(m); err != nil {
+		return err
+	}
 	if s.replay.isRunning {
 		if err := s.checkReplay(m); err != nil {
 			return err

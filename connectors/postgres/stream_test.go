@@ -236,6 +236,14 @@ func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
 			BEGIN INSERT INTO t VALUES (1); EXCEPTION WHEN others THEN END; ALTER TABLE root ATTACH PARTITION t DEFAULT; END $$`},
 		"attached with its parent": {"TABLE root", `CREATE TABLE middle (id int PRIMARY KEY) PARTITION BY LIST (id);
 			CREATE TABLE t PARTITION OF middle DEFAULT; COMMIT; INSERT INTO t VALUES (1); COMMIT; ALTER TABLE root ATTACH PARTITION middle DEFAULT`},
+		"attached with its parent after a savepoint": {"TABLE root", `BEGIN; CREATE TABLE middle (id int PRIMARY KEY) PARTITION BY LIST (id);
+			CREATE TABLE t PARTITION OF middle DEFAULT; SAVEPOINT s; INSERT INTO t VALUES (1); ALTER TABLE root ATTACH PARTITION middle DEFAULT; COMMIT`},
+		"renamed after a savepoint": {"ALL TABLES", `BEGIN; CREATE TABLE staging (id int PRIMARY KEY);
+			SAVEPOINT s; INSERT INTO staging VALUES (1); RELEASE s; ALTER TABLE staging RENAME TO t; COMMIT`},
+		"schema renamed": {"ALL TABLES", `BEGIN; CREATE TABLE other.t (id int PRIMARY KEY); SAVEPOINT s; INSERT INTO other.t VALUES (1); RELEASE s;
+			ALTER SCHEMA public RENAME TO old; ALTER SCHEMA other RENAME TO public; COMMIT`},
+		"root added": {"TABLES IN SCHEMA other", `CREATE TABLE t PARTITION OF root DEFAULT; INSERT INTO t VALUES (1); COMMIT;
+			ALTER PUBLICATION dbz_publication ADD TABLE root`},
 		"attached": {"TABLE root", fmt.Sprintf(filled, "TABLE t", "t") + "ALTER TABLE root ATTACH PARTITION t DEFAULT"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -260,6 +268,8 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')": "leaves out skipped.operations",
 
 		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE",
+		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros same key",
+		"CREATE TABLE z (id timetz PRIMARY KEY)":                                              "public.z offsets same key",
 	} {
 		t.Run(words, func(t *testing.T) {
 			c := runningConnector(t, nil, keyedTable, "CREATE TABLE u (LIKE t INCLUDING ALL); CREATE TABLE log AS SELECT 1 AS n")
@@ -270,6 +280,102 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 
 			awaitActivity(t, c, words)
 			c.WantEvents("r log n=1")
+		})
+	}
+}
+
+func TestPartitionsThatAreNotFullySentUnderTheirRootHaveAWarning(t *testing.T) {
+	const root = "CREATE TABLE root (id int PRIMARY KEY, u int NOT NULL) PARTITION BY LIST (id); "
+	for words, statements := range map[string]string{
+		"public.t unlogged": root + "CREATE UNLOGGED TABLE t PARTITION OF root DEFAULT",
+		"incomplete public.root public.t": root + `CREATE TABLE t PARTITION OF root DEFAULT;
+			CREATE UNIQUE INDEX other ON t (u); ALTER TABLE t REPLICA IDENTITY USING INDEX other`,
+		"incomplete same key": "CREATE TABLE root (id int) PARTITION BY LIST (id); CREATE TABLE t PARTITION OF root (PRIMARY KEY (id)) DEFAULT",
+	} {
+		t.Run(words, func(t *testing.T) {
+			awaitActivity(t, runningConnector(t, settings{"publish.via.partition.root": "true"}, statements), words)
+		})
+	}
+}
+
+func TestWarningStaysAfterAPublicationHasLackedDeletes(t *testing.T) {
+	c := runningConnector(t, nil, keyedTable)
+
+	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')")
+	awaitActivity(t, c, "leaves out skipped.operations")
+	c.Database.Exec("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")
+
+	awaitActivity(t, c, "lasting left out for a while")
+}
+
+func TestOldTableThatJoinsWithoutASnapshotHasAWarning(t *testing.T) {
+	c := runningConnector(t, settings{"snapshot.mode": "no_data", "table.include.list": "public.u"}, keyedTable)
+
+	c.Database.Exec("ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (1)")
+
+	awaitActivity(t, c, "only the changes from now on public.u")
+}
+
+func TestRowsAreReadWhenASchemaLiftsTheirFilter(t *testing.T) {
+	c := runningConnector(t, nil, keyedTable, "INSERT INTO t VALUES (20); CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id < 10)")
+
+	c.Database.Exec("ALTER PUBLICATION dbz_publication ADD TABLES IN SCHEMA public")
+
+	awaitEvents(t, c, 1)
+	c.WantEvents("r t id=20")
+}
+
+// With REPLICA IDENTITY FULL, the stream does not say which columns are the key.
+func TestKeyIsNeverGuessedFromAnotherColumn(t *testing.T) {
+	for name, test := range map[string]struct{ migration, key string }{
+		"renamed":              {"RENAME id TO key", "[id=1]"},
+		"renamed after a drop": {"DROP a; ALTER TABLE t RENAME id TO key", "[id=1]"},
+		"all renamed":          {"RENAME a TO x; ALTER TABLE t RENAME id TO y; ALTER TABLE t RENAME b TO z", "[id=1]"},
+		"in doubt":             {"DROP a; ALTER TABLE t RENAME id TO y; ALTER TABLE t RENAME b TO z", "[null]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := runningConnector(t, nil, "CREATE TABLE t (a int, id int PRIMARY KEY, b int); ALTER TABLE t REPLICA IDENTITY FULL")
+			c.Stop()
+
+			c.Database.Exec("INSERT INTO t VALUES (7, 1, 8)", "ALTER TABLE t "+test.migration)
+			c.Start()
+			c.MustCatchUp()
+
+			must(t, cdctest.CompareEvents(c.Events("key"), []string{"c t " + test.key + " a=7 id=1 b=8"}))
+			if test.key == "[null]" {
+				awaitActivity(t, c, "public.t without a key")
+			}
+		})
+	}
+}
+
+// Since version 18, the server refuses updates if a publication leaves out a generated column of the replica identity.
+func TestGeneratedColumnsDoNotMakeUpdatesFail(t *testing.T) {
+	const table = `CREATE TABLE t (id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) %s);
+		ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 1); `
+	const asAfterAnUpgrade = "CREATE PUBLICATION dbz_publication FOR TABLE t; COMMENT ON PUBLICATION dbz_publication IS 'Made by Penstock'"
+
+	for name, test := range map[string]struct {
+		statements string
+		events     int
+	}{
+		"virtual":                        {fmt.Sprintf(table, "VIRTUAL"), 1},
+		"stored":                         {fmt.Sprintf(table, "STORED"), 2},
+		"stored, after an upgrade":       {fmt.Sprintf(table, "STORED") + asAfterAnUpgrade, 2},
+		"stored, the user's publication": {fmt.Sprintf(table, "STORED") + "CREATE PUBLICATION dbz_publication", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, settings{"publication.autocreate.mode": "filtered"}, test.statements)
+			c.Start()
+			c.MustCatchUp()
+
+			c.Database.Exec("UPDATE t SET n = 2")
+
+			c.WantEvents([]string{"r t id=1 n=1...", "u t id=1 n=2..."}[:test.events]...)
+			if test.events == 1 {
+				_, warnings := findings(t, c)
+				wantFinding(t, warnings, "public.t only its inserts generated column twice")
+			}
 		})
 	}
 }
@@ -293,7 +399,8 @@ func TestSchemasThatAreSwappedByRenaming(t *testing.T) {
 	awaitEvents(t, c, 2)
 	c.Database.Exec("INSERT INTO old.t VALUES (3); INSERT INTO live.t VALUES (4)")
 
-	c.WantEvents("c live.t id=1", "r live.t id=2", "c live.t id=4")
+	awaitEvents(t, c, 3) // from version 17 on, the stream also names the table anew, so it is read once more
+	must(t, cdctest.CompareEvents(c.Events()[:3], []string{"c live.t id=1", "r live.t id=2", "c live.t id=4"}))
 	awaitActivity(t, c, "old.t renamed no delete events")
 }
 
@@ -363,11 +470,12 @@ func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
 func TestTableInPublicationForAllTablesIsNotReadAgain(t *testing.T) {
 	c := runningConnector(t, settings{"publication.autocreate.mode": "all_tables"})
 
-	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	c.Database.Exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)", "CREATE TABLE copy AS TABLE t",
+		"CREATE TABLE root (id serial PRIMARY KEY, body text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF root DEFAULT; INSERT INTO root VALUES (1)")
 	c.MustCatchUp()
 	c.Restart()
 
-	c.WantEvents("c t id=1")
+	c.WantEvents("c t id=1", "c copy id=1", "c part id=1 body=null")
 }
 
 func TestTableIsPublishedOnlyAfterTheOffsetKnowsThatItWasNot(t *testing.T) {

@@ -98,15 +98,15 @@ func (s *stream) prepareCapture(ctx context.Context, table *streamedTable, tx pg
 		return nil
 	}
 
+	if err := s.readDefinition(ctx, table, tx.XID); err != nil { // this waits until a survey would find the table
+		return err
+	}
+
 	// If a snapshot will read the table, that must be known before its first change is sent.
 	if table.capture == nil && tx.Commit >= s.surveyedEnd && !s.offset.Tables.has(table.relation.OID) {
 		if err := s.surveyTables(); err != nil {
 			return err
 		}
-	}
-
-	if err := s.readDefinition(ctx, table, tx.XID); err != nil {
-		return err
 	}
 	return s.buildCapture(table)
 }

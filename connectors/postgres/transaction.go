@@ -117,7 +117,9 @@ func (s *sender) sendChange(ctx context.Context, m *pgoutput.Message) (err error
 	}
 	s.current.Count++
 	s.current.kind, s.origin.lsn = m.Kind, m.LSN
-	s.hasChanges = s.hasChanges || m.Kind != pgoutput.Logical
+	if m.Kind != pgoutput.Logical {
+		s.hasChanges, s.current.Commit, s.current.Micros = true, s.tx.Commit, s.tx.Micros
+	}
 	isRepeated := s.resumed.covers(&s.current)
 
 	if s.settings.SendsTransactions {
@@ -198,7 +200,7 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 	}
 	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
 		wasSentBefore := job.SignalID == "" && s.settings.SnapshotMode == "always"
-		return job.TableNumber == table.relation.OID && job.After == nil && isAutomatic(job) && !wasSentBefore
+		return job.TableNumber == table.relation.OID && !job.HasBegun() && isAutomatic(job) && !wasSentBefore
 	})
 }
 

@@ -240,7 +240,7 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 			t.warn("table.include.list", "column %s.%s is left out, since the log has no virtual columns", id, column.Name)
 		case column.Generated == 's':
 			t.warn("table.include.list", "column %s.%s is left out, since it is generated. From PostgreSQL 18 on, it is sent after "+
-				"ALTER PUBLICATION %s SET (publish_generated_columns = stored)", id, column.Name, server.QuoteName(t.Publication))
+				"%s", id, column.Name, generatedColumnsSQL(t.Publication))
 		}
 	}
 
@@ -267,8 +267,7 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *capture, d *server.
 
 	switch {
 	case withoutIdentity != nil:
-		t.warn(key, "table %s has no replica identity, so only its inserts can be sent. For updates and deletes, give it a primary key "+
-			"and REPLICA IDENTITY DEFAULT, or run %s", withoutIdentity.ID, fullIdentitySQL(withoutIdentity))
+		t.warn(key, "table %s has no replica identity, so only its inserts can be sent. %s", withoutIdentity.ID, t.coverage.identityAdvice(withoutIdentity))
 	case table.Identity == pgoutput.IdentityFull && notFull != nil:
 		t.warn(key, "table %s has REPLICA IDENTITY FULL, but its partition %s does not, so old rows have only their keys. Run %s",
 			table.ID, notFull.ID, fullIdentitySQL(notFull))
@@ -276,7 +275,8 @@ func (t *tableChecker) checkIdentity(table *server.Table, c *capture, d *server.
 		t.warn("message.key.columns", "table %s has no primary key, so its events have no key", table.ID)
 	case table.Identity == pgoutput.IdentityFull:
 	case c.lacksOldKey:
-		t.warn("message.key.columns", "deletes of table %s have no key, since the log lacks those columns. Run %s", table.ID, makeFull)
+		t.warn("message.key.columns", "deletes of table %s have no key, since the log lacks those columns, and an update of them "+
+			"leaves the row under its old key. Run %s", table.ID, makeFull)
 	case d.HasPrimaryKey && !slices.Equal(c.key, d.Names(d.Key)):
 		t.warn(key, "the events of table %s have the key (%s), since the log lacks the primary key of a deleted row. For that one, run "+
 			"ALTER TABLE %s REPLICA IDENTITY DEFAULT", table.ID, strings.Join(c.key, ", "), server.QuoteTable(table.ID))

@@ -24,7 +24,17 @@ type Job struct {
 	After Bound  `json:"after,omitempty"`
 	Order string `json:"order,omitempty"`
 	Rows  int64  `json:"rows,omitempty"`
+
+	WasCut bool `json:"cut,omitempty"` // a chunk was interrupted after some of its rows were sent
 }
+
+// HasBegun reports whether some rows are known to have been sent.
+func (j *Job) HasBegun() bool {
+	return j.After != nil || j.WasCut
+}
+
+// NewTableSignal stands for the signal in the job for a table that a connector has found by itself.
+const NewTableSignal = "new-table"
 
 // Bound is the end of a chunk: the values of a key, in a form that only the database compares. Nil is no bound.
 type Bound []string

@@ -164,7 +164,9 @@ func (h *SignalHandler) obey(target *SignalTarget, signal *Signal) (err error) {
 	case ExecuteSnapshot:
 		err = h.addJobs(target, signal)
 	case StopSnapshot:
+		before := state.newTables()
 		err = h.stopJobs(state, signal)
+		h.warnOfUnreadTables(before, state.newTables())
 	case PauseSnapshot:
 		if len(state.IncrementalJobs) > 0 && !state.IsPaused {
 			state.IsPaused = true
@@ -198,6 +200,15 @@ func (h *SignalHandler) stopJobs(state *SnapshotState, signal *Signal) (err erro
 		h.out.notifyOfIncremental(signal.ID, "ABORTED", nil)
 	}
 	return err
+}
+
+// warnOfUnreadTables names the new tables whose jobs a signal has removed. Its sender may have meant only other ones.
+func (h *SignalHandler) warnOfUnreadTables(before, after Jobs) {
+	stopped := slices.DeleteFunc(before, func(job Job) bool { return slices.ContainsFunc(after, job.IsSame) })
+	if len(stopped) > 0 {
+		h.status.WarnOfData("a signal has stopped the snapshot of new tables, so some of their rows are not sent: %.500s. For those, "+
+			"run penstock connector snapshot %s with the names, and with --blocking for tables without a key", stopped.Names(), h.status.connector)
+	}
 }
 
 func (h *SignalHandler) addJobs(target *SignalTarget, signal *Signal) error {

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -91,6 +92,9 @@ func (w *SnapshotWriter) EndChunk(c *Chunk) {
 // Finish is called with the result of ReadChunks. It sends the last row, and returns the first error.
 func (w *SnapshotWriter) Finish(ctx context.Context, readErr error) error {
 	if readErr != nil {
+		if w.heldChunk != nil && !slices.Contains(w.ended, w.heldChunk) {
+			w.task.State.ConsistentJobs[0].WasCut = true
+		}
 		w.sendHeldRow("true")
 		w.noteEndedChunks()
 		return readErr

@@ -28,6 +28,11 @@ func (s *SnapshotState) IsInFirstSnapshot() bool {
 	return len(s.ConsistentJobs) > 0 && s.ConsistentJobs[0].SignalID == ""
 }
 
+// newTables returns the jobs that a connector has queued by itself.
+func (s *SnapshotState) newTables() Jobs {
+	return slices.DeleteFunc(slices.Concat(s.ConsistentJobs, s.IncrementalJobs), func(job Job) bool { return job.SignalID != NewTableSignal })
+}
+
 // OffsetFields returns the names and values of the offset's fields for the snapshots.
 func (s *SnapshotState) OffsetFields() []any {
 	pairs := s.reloadFields()

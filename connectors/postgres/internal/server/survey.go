@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
 // Survey lists the tables and the publications of a database.
@@ -30,10 +31,15 @@ type Table struct {
 	IsOwned       bool   // by the user, or by a role of the user
 	Rows, Bytes   int64  // estimates
 
+	// Since version 18, the server refuses updates while a publication leaves out a generated column of the replica
+	// identity. UnsentColumn is such a column. The table then counts as one without a replica identity.
+	UnsentColumn string
+
 	Parent     *Table // if it is a partition
 	Partitions []*Table
 
-	hasOwnIdentity bool
+	hasOwnIdentity        bool
+	isUnsentColumnVirtual bool
 }
 
 // Lineage yields the table, and then those that it is a partition of.
@@ -47,7 +53,7 @@ func (t *Table) Lineage() iter.Seq[*Table] {
 // HasIdentity reports whether the server allows updates and deletes of the table while a publication has them.
 func (t *Table) HasIdentity() bool {
 	if !t.IsPartitioned || len(t.Partitions) == 0 {
-		return t.hasOwnIdentity
+		return t.hasOwnIdentity && t.UnsentColumn == ""
 	}
 	return !slices.ContainsFunc(t.Partitions, func(partition *Table) bool { return !partition.HasIdentity() })
 }
@@ -66,6 +72,16 @@ func (t *Table) FirstLeaf(matches func(*Table) bool) *Table {
 	return nil
 }
 
+// MismatchedPartition returns a partition whose old rows are logged without the table's own replica identity, or nil.
+func (t *Table) MismatchedPartition() *Table {
+	return t.FirstLeaf(func(leaf *Table) bool {
+		hasPrimaryKey := leaf.Identity == pgoutput.IdentityDefault && t.HasPrimaryKey && t.Identity != pgoutput.IdentityIndex
+		hasIndex := leaf.Identity == pgoutput.IdentityIndex && t.Identity == pgoutput.IdentityIndex
+		fits := t.hasOwnIdentity && (leaf.Identity == pgoutput.IdentityFull || hasPrimaryKey || hasIndex)
+		return leaf != t && !fits
+	})
+}
+
 // Publication is a set of tables whose changes a slot can send.
 type Publication struct {
 	OID            uint32
@@ -79,7 +95,7 @@ type Publication struct {
 	HasInserts, HasUpdates, HasDeletes, HasTruncates bool
 
 	Members map[uint32]Member // the tables that were added by name
-	schemas map[string]bool
+	schemas map[string]uint32 // the OIDs of their memberships
 }
 
 // Member says which parts of a table a publication has.
@@ -89,9 +105,13 @@ type Member struct {
 	HasFilter bool
 }
 
+func (p *Publication) hasSchemaOf(t *Table) bool {
+	return p.schemas[t.ID.Namespace] != 0
+}
+
 func (p *Publication) includes(t *Table) bool {
 	_, isMember := p.Members[t.OID]
-	return isMember || p.IsForAllTables || p.schemas[t.ID.Namespace]
+	return isMember || p.IsForAllTables || p.hasSchemaOf(t)
 }
 
 // Covers reports whether the publication has the changes of a table, under whatever name. It may be nil.
@@ -110,17 +130,38 @@ func (p *Publication) Sends(t *Table) bool {
 	return !t.IsPartitioned
 }
 
-// AddedAs returns the OID of the membership through which the publication has a table, or zero if it needs none.
-func (p *Publication) AddedAs(t *Table) (oid uint32) {
+// AddedAs returns the OID of the oldest membership through which the publication has a table, or zero if it needs none.
+func (p *Publication) AddedAs(t *Table) uint32 {
+	var oids []uint32
 	for t := range t.Lineage() {
-		if p.schemas[t.ID.Namespace] {
-			return 0
+		if p.hasSchemaOf(t) {
+			oids = append(oids, p.schemas[t.ID.Namespace])
 		}
-		if member, isMember := p.Members[t.OID]; isMember && (oid == 0 || member.OID < oid) {
-			oid = member.OID
+		member, isMember := p.Members[t.OID]
+		if isFilterLifted := member.HasFilter && p.hasSchemaOf(t); isMember && !isFilterLifted {
+			oids = append(oids, member.OID)
 		}
 	}
-	return oid
+
+	if len(oids) == 0 {
+		return 0
+	}
+	return slices.Min(oids)
+}
+
+// NewestMember returns the highest OID with which a table or a schema was added. The publication may be nil.
+func (p *Publication) NewestMember() (newest uint32) {
+	if p == nil {
+		return 0
+	}
+
+	for _, member := range p.Members {
+		newest = max(newest, member.OID)
+	}
+	for _, oid := range p.schemas {
+		newest = max(newest, oid)
+	}
+	return newest
 }
 
 // Table returns the table with an OID, or nil.
@@ -141,8 +182,9 @@ const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.
 // Objects below the OID 16384 come with the server.
 const tablesQuery = `
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
-	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'), 
-	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192, h.inhparent
+	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'),
+	CASE WHEN c.relkind = 'r' THEN greatest(c.reltuples, 0)::int8 END, greatest(c.relpages, 0)::int8 * 8192,
+	g.attname, g.attgenerated = 'v', h.inhparent
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_inherits h ON h.inhrelid = c.oid AND c.relispartition
@@ -152,6 +194,13 @@ LEFT JOIN (
 	FROM pg_index i JOIN pg_class r ON r.oid = i.indexrelid
 	WHERE i.indrelid >= 16384 AND r.relnamespace <> 'pg_toast'::regnamespace AND ` + isUsableKey + ` GROUP BY 1
 ) x ON x.indrelid = c.oid
+LEFT JOIN LATERAL (
+	SELECT attname, attgenerated FROM pg_attribute
+	WHERE %t AND attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (c.relreplident = 'f' OR EXISTS (
+		SELECT FROM pg_index WHERE indrelid = c.oid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+			AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END))
+	ORDER BY attgenerated DESC LIMIT 1
+) g ON true
 WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= 16384 AND n.nspname <> 'information_schema'
 ORDER BY n.nspname, c.relname`
 
@@ -161,20 +210,28 @@ SELECT p.oid, p.pubname, obj_description(p.oid, 'pg_publication'), pg_has_role(p
 	to_jsonb(p) ->> 'pubgencols' = 's', p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate
 FROM pg_publication p WHERE p.pubname IN (%s)`
 
-// Survey reads all tables, and those of the named publications that exist.
-func (c *Conn) Survey(publications ...string) (*Survey, error) {
+// Survey reads all tables, and those of the named publications that exist. main is the one for updates and deletes.
+func (c *Conn) Survey(main string, others ...string) (*Survey, error) {
 	s := &Survey{Publications: map[string]*Publication{}, byOID: map[uint32]*Table{}, byID: map[cdc.TableID]*Table{}}
 	if err := c.surveyTables(s); err != nil {
 		return nil, fmt.Errorf("listing the tables: %w", err)
 	}
-	if err := c.surveyPublications(s, publications); err != nil {
+	if err := c.surveyPublications(s, append([]string{main}, others...)); err != nil {
 		return nil, fmt.Errorf("reading the publications: %w", err)
+	}
+
+	p := s.Publications[main]
+	for _, t := range s.Tables {
+		sendsStored := p == nil || p.HasGenerated || len(p.Members[t.OID].Columns) > 0 // a new one will
+		if sendsStored && !t.isUnsentColumnVirtual {
+			t.UnsentColumn = ""
+		}
 	}
 	return s, nil
 }
 
 func (c *Conn) surveyTables(s *Survey) error {
-	rows, err := c.Query(tablesQuery)
+	rows, err := c.Query(fmt.Sprintf(tablesQuery, c.Version >= 18))
 	if err != nil {
 		return err
 	}
@@ -194,6 +251,9 @@ func (c *Conn) surveyTables(s *Survey) error {
 			IsOwned:       f.flag(),
 			Rows:          f.number(),
 			Bytes:         f.number(),
+			UnsentColumn:  f.text(),
+
+			isUnsentColumnVirtual: f.flag(),
 		}
 		t.hasOwnIdentity = t.Identity == 'f' || t.Identity == 'd' && t.HasPrimaryKey || t.Identity == 'i' && t.IdentityIndex != ""
 		s.Tables, s.byOID[t.OID], s.byID[t.ID], parents[i] = append(s.Tables, t), t, t, f.oid()
@@ -239,7 +299,7 @@ func (c *Conn) surveyPublications(s *Survey, names []string) error {
 			HasDeletes:     f.flag(),
 			HasTruncates:   f.flag(),
 			Members:        map[uint32]Member{},
-			schemas:        map[string]bool{},
+			schemas:        map[string]uint32{},
 		}
 		if err := c.readMembers(p); err != nil {
 			return err
@@ -253,19 +313,19 @@ func (c *Conn) readMembers(p *Publication) error {
 	query := fmt.Sprintf("SELECT '', prrelid, oid FROM pg_publication_rel WHERE prpubid = %d", p.OID)
 	if c.Version >= 15 {
 		query = fmt.Sprintf(`SELECT '', prrelid, oid, prattrs, prqual IS NOT NULL FROM pg_publication_rel WHERE prpubid = %d
-			UNION ALL SELECT nspname, 0, 0, NULL, false
-			FROM pg_publication_namespace JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
+			UNION ALL SELECT nspname, 0, m.oid, NULL, false
+			FROM pg_publication_namespace m JOIN pg_namespace n ON n.oid = pnnspid WHERE pnpubid = %[1]d`, p.OID)
 	}
 
 	rows, err := c.Query(query)
 	for _, row := range rows {
 		f := fields(row)
-		if schema := f.text(); schema != "" {
-			p.schemas[schema] = true
-			continue
+		schema, table := f.text(), f.oid()
+		if schema != "" {
+			p.schemas[schema] = f.oid()
+		} else {
+			p.Members[table] = Member{OID: f.oid(), Columns: f.numbers(), HasFilter: f.flag()}
 		}
-		table := f.oid()
-		p.Members[table] = Member{OID: f.oid(), Columns: f.numbers(), HasFilter: f.flag()}
 	}
 	return err
 }
@@ -273,7 +333,7 @@ func (c *Conn) readMembers(p *Publication) error {
 // RowFilter returns the condition for the rows of a table that a publication sends, or "" if it sends all. Unlike the
 // other questions, it may lock the table.
 func (c *Conn) RowFilter(p *Publication, t *Table) (string, error) {
-	if p == nil || !p.Members[t.OID].HasFilter || p.schemas[t.ID.Namespace] {
+	if p == nil || !p.Members[t.OID].HasFilter || p.hasSchemaOf(t) {
 		return "", nil
 	}
 	return c.Value(fmt.Sprintf("SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prpubid = %d AND prrelid = %d",

@@ -78,41 +78,27 @@ func (c *Conn) Visibility() (Visibility, error) {
 	return parseVisibility(row.text()), nil
 }
 
-// ATTACH PARTITION rewrites the catalog's rows for all columns, but not that for ctid. Those of a table that was created as
-// a partition were all written by one command.
-const earlyRowsQuery = `
-SELECT EXISTS (SELECT FROM (SELECT xmin FROM ONLY %s LIMIT 10000) t WHERE age(t.xmin) >= (
-	SELECT min(age(x)) FROM (
-		SELECT xmin FROM pg_class WHERE oid IN (%s)
-		UNION ALL SELECT xmin FROM pg_namespace WHERE nspname = %s %s
-	) changes(x)
-) OR (
-	SELECT bool_and(c.relispartition AND NOT (a.xmin = s.xmin AND a.cmin = s.cmin))
-	FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 JOIN pg_attribute s ON s.attrelid = c.oid AND s.attnum = -1
-	WHERE c.oid = %d AND NOT a.attisdropped
-))`
+// The ids of transactions do not say which has come first, so this query looks for traces in the catalog. One command
+// creates the rows for a table's type and for all its columns, and that for ctid is never written again.
+const hasMovedQuery = `
+SELECT bool_or(
+	NOT (t.xmin = ctid_row.xmin AND t.cmin = ctid_row.cmin) -- it was renamed, or moved to another schema
+	OR c.relfilenode NOT IN (0, c.oid) -- it may have been unlogged
+	OR age(n.xmin) <= age(ctid_row.xmin) -- its schema was renamed
+	OR c.relispartition AND NOT EXISTS ( -- it was attached
+		SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND a.xmin = ctid_row.xmin AND a.cmin = ctid_row.cmin
+	))
+FROM pg_class c
+JOIN pg_type t ON t.oid = c.reltype
+JOIN pg_namespace n ON n.oid = c.relnamespace
+JOIN pg_attribute ctid_row ON ctid_row.attrelid = c.oid AND ctid_row.attnum = -1
+WHERE c.oid IN (%s)`
 
-// HasEarlyRows reports whether a table has rows that may be older than its place: its name, its schema, the table that it
-// is a partition of, or the publication of its schema. It only looks at the first rows of its file, which are the oldest.
-func (c *Conn) HasEarlyRows(t *Table) (bool, error) {
-	var schemaMembers string
-	if c.Version >= 15 {
-		schemaMembers = "UNION ALL SELECT xmin FROM pg_publication_namespace"
-	}
-	var lineage []uint32
-	for ancestor := range t.Lineage() {
-		if ancestor == t || ancestor.Parent != nil {
-			lineage = append(lineage, ancestor.OID)
-		}
-	}
-	query := fmt.Sprintf(earlyRowsQuery, QuoteTable(t.ID), join(lineage, formatOID), QuoteText(t.ID.Namespace), schemaMembers, t.OID)
-
-	var text string
-	err := c.ReadBriefly(func() (err error) {
-		text, err = c.Value(query)
-		return err
-	})
-	return text == "t", err
+// MayHaveMoved reports whether one of some tables may not have been created where it is now: logged, with this name, in
+// this schema, and as a partition of this table. Some other changes, such as a new owner, look the same.
+func (c *Conn) MayHaveMoved(tables []*Table) (bool, error) {
+	text, err := c.Value(fmt.Sprintf(hasMovedQuery, join(tables, func(t *Table) string { return formatOID(t.OID) })))
+	return text != "f", err
 }
 
 // ReadBriefly calls read in a transaction that can't write, and whose statements may take half a minute each. A query can
