@@ -29,14 +29,16 @@ const (
 
 // contestant is a worker that runs a source. All write JSON without schemas into a new Penstock broker.
 type contestant struct {
-	name       string
-	database   database
-	broker     string
-	rest       *api.Client
-	serverPID  int
-	pids       func() []int // of all its processes, including the broker
-	admin      *kadm.Client
-	residentMB float64 // the most that was seen
+	name      string
+	database  database
+	broker    string
+	rest      *api.Client
+	serverPID int
+	pids      func() []int // of all its processes, including the broker
+	admin     *kadm.Client
+
+	// These are the most that was seen: the sum over the processes, and the same with shared programs counted once.
+	residentMB, togetherMB float64
 }
 
 // phase is the result of a snapshot, or of reading a backlog of changes.
@@ -49,6 +51,7 @@ type captureResult struct {
 	snapshot, streaming phase
 	p50, p99            time.Duration
 	residentMB          float64
+	togetherMB          float64
 }
 
 // database is a server with the table shop.orders.
@@ -102,7 +105,7 @@ func mysqlDatabase(mysql *testenv.MySQL) database {
 // debeziumSection measures our connector, and then the peers. The last of those is the one that it is compared with.
 func debeziumSection(db database, rows int, peers ...string) error {
 	fmt.Printf("\n%d rows from %s into a topic, JSON without schemas; CPU and memory of all processes but %[2]s\n", rows, db.name)
-	fmt.Printf("  %-14s %26s %26s %20s %9s\n", "", "snapshot", "streaming", "delay p50, p99", "memory")
+	fmt.Printf("  %-14s %26s %26s %20s  %s\n", "", "snapshot", "streaming", "delay p50, p99", "memory (shared programs once)")
 
 	ours, err := measureCapture(db, rows, native)
 	if err != nil || len(peers) == 0 {
@@ -115,9 +118,9 @@ func debeziumSection(db database, rows int, peers ...string) error {
 		}
 	}
 
-	fmt.Printf("  ours divided by theirs: snapshot %s, streaming %s, p99 %.3f, memory %.3f\n",
+	fmt.Printf("  ours divided by theirs: snapshot %s, streaming %s, p99 %.3f, memory %.3f (%.3f)\n",
 		ours.snapshot.dividedBy(theirs.snapshot), ours.streaming.dividedBy(theirs.streaming),
-		ours.p99.Seconds()/theirs.p99.Seconds(), ours.residentMB/theirs.residentMB)
+		ours.p99.Seconds()/theirs.p99.Seconds(), ours.residentMB/theirs.residentMB, ours.togetherMB/theirs.togetherMB)
 	return nil
 }
 
@@ -175,8 +178,8 @@ func measureCapture(db database, rows int, name string) (captureResult, error) {
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	fmt.Printf("  %-14s %s %s %7.1f ms %6.1f ms %6.0f MB\n", name, r.snapshot, r.streaming,
-		r.p50.Seconds()*1000, r.p99.Seconds()*1000, r.residentMB)
+	fmt.Printf("  %-14s %s %s %7.1f ms %6.1f ms %6.0f MB (%.0f)\n", name, r.snapshot, r.streaming,
+		r.p50.Seconds()*1000, r.p99.Seconds()*1000, r.residentMB, r.togetherMB)
 	return r, nil
 }
 
@@ -238,7 +241,7 @@ func (c *contestant) run(rows int) (r captureResult, err error) {
 	}
 
 	r.p50, r.p99, err = c.measureDelay(int64(changes))
-	r.residentMB = c.residentMB
+	r.residentMB, r.togetherMB = c.residentMB, c.togetherMB
 	return r, err
 }
 
@@ -310,12 +313,14 @@ func (c *contestant) awaitRows(topic string, rows int) (phase, error) {
 // sample returns the CPU time so far, and notes the memory.
 func (c *contestant) sample() (cpu time.Duration) {
 	var resident float64
-	for _, pid := range c.pids() {
+	pids := c.pids()
+	for _, pid := range pids {
 		mb, _ := process.ResidentMB(pid) // 0 if it has just ended
 		resident += mb
 		cpu += process.CPU(pid)
 	}
 
 	c.residentMB = max(c.residentMB, resident)
+	c.togetherMB = max(c.togetherMB, process.ResidentTogetherMB(pids))
 	return cpu
 }

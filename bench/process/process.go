@@ -27,6 +27,20 @@ func CPU(pid int) time.Duration {
 // ResidentMB returns the resident memory of a process, including the pages that it shares with others.
 func ResidentMB(pid int) (float64, error) { return statusMB(pid, "VmRSS") }
 
+// ResidentTogetherMB returns the resident memory of processes. The pages of a program that several of them run count once.
+func ResidentTogetherMB(pids []int) (total float64) {
+	programs := map[string]float64{}
+	for _, pid := range pids { // one that has just ended counts as 0
+		all, _ := statusMB(pid, "VmRSS")
+		files, _ := statusMB(pid, "RssFile")
+		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
+
+		total += all - min(files, programs[program])
+		programs[program] = max(files, programs[program])
+	}
+	return total
+}
+
 // PeakResidentMB returns the most resident memory that a process has had.
 func PeakResidentMB(pid int) (float64, error) { return statusMB(pid, "VmHWM") }
 
