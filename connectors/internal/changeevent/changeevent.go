@@ -1,5 +1,5 @@
 // Package changeevent has what sinks need to know about Debezium's change events, which our sources send too: how to
-// recognize an envelope, and a value that the source has left out.
+// recognize an envelope, a value that the source has left out, and a column that may have taken over another's name.
 package changeevent
 
 import connectapi "github.com/penstockio/penstock/connect-api"
