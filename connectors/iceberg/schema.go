@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // defaultProperties are those of new tables, unless iceberg.tables.auto-create-props.* has others.
@@ -112,8 +113,9 @@ type alteration struct {
 	schema     *iceberg.Schema    // nil: it stays
 	properties map[string]string
 
-	doubts        []string // see rows.Evolution
-	emptiesColumn bool
+	doubts           []string // see rows.Evolution
+	emptiesColumn    bool
+	hasDoubtfulNames bool
 }
 
 // onClash is what becomes of a column that can't take the type of its field.
@@ -160,6 +162,7 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 	case isFollowed:
 		rules.Previous, rules.Kept = w.source.Columns, w.keptColumns(t, e)
 		rules.DropsColumns, rules.ReplacesColumns = s.DropsColumns, policy == replaceColumns
+		rules.ChecksNames, rules.KeepsOrder = s.DropsColumns, changeevent.KeepsOrder(e.envelope)
 	case e.isWholeSchema:
 		rules.Previous = w.layout.Names()
 	}
@@ -181,7 +184,7 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 		return a, err
 	}
 
-	a.doubts, a.emptiesColumn = evolution.Doubts, evolution.EmptiesColumn
+	a.doubts, a.emptiesColumn, a.hasDoubtfulNames = evolution.Doubts, evolution.EmptiesColumn, evolution.HasDoubtfulNames
 	if a.schema.Equals(t.Schema()) {
 		a.schema = nil
 	}
@@ -193,6 +196,31 @@ func (w *writer) planEvolution(t *tables.Table, e *event, policy onClash) (alter
 		a.properties[propertyName("source-schema", s.connector, t.Branch)] = string(encoded)
 	}
 	return a, nil
+}
+
+// watchColumns warns if a column may have taken over the name of another, in a table that does not follow the source's
+// columns. For the others, planEvolution finds that out.
+func (w *writer) watchColumns(e *event) {
+	if !e.isWholeSchema || e.row.IsNull() {
+		return
+	}
+
+	doubts := w.task.columns.Watch(e.origin, changeevent.Row{
+		Target:   w.name,
+		Schema:   e.row.Schema(),
+		Key:      e.key.Schema(),
+		Envelope: e.envelope,
+	})
+	if len(doubts) == 0 {
+		return
+	}
+
+	s := w.task.settings
+	hasStoredColumns := !e.envelope.IsNull() && w.source.Topic == e.origin.Topic && w.source.table != severalTables
+	isFollowed := s.evolves && s.DropsColumns && hasStoredColumns && w.isOnlyTopic(e.origin.Topic)
+	if !isFollowed {
+		w.task.status.altered(w.name, alteration{doubts: doubts, hasDoubtfulNames: true}, e)
+	}
 }
 
 // isOnlyTopic reports whether a table has no rows from other topics. Those may still have a column that this one has lost.
@@ -269,16 +297,10 @@ func (w *writer) evolvedSchema(
 func (w *writer) underPresentNames(
 	t *tables.Table, fields []connectapi.Field, rules rows.Rules, policy onClash,
 ) (renamed []connectapi.Field) {
-	// The record belongs to the schema with the most names in common, and of several to the newest.
+	// The record belongs to the schema that is most like it, and of several to the newest.
 	then, best := t.Schema(), -1<<31
 	for _, schema := range t.Metadata().Schemas() {
-		score := -schema.NumFields()
-		for _, f := range fields {
-			if _, isFound := schema.FindFieldByName(f.Name); isFound {
-				score += 3
-			}
-		}
-		if score > best || score == best && schema.ID > then.ID {
+		if score := likeness(schema, fields); score > best || score == best && schema.ID > then.ID {
 			then, best = schema, score
 		}
 	}
@@ -295,6 +317,24 @@ func (w *writer) underPresentNames(
 		renamed = append(renamed, f)
 	}
 	return renamed
+}
+
+// likeness is higher the more names a schema has in common with the fields. Their order decides between equals, since a
+// column that has taken over a name has another place than the one that had it.
+func likeness(schema *iceberg.Schema, fields []connectapi.Field) int {
+	columns := schema.Fields()
+	var places []int
+	for _, f := range fields {
+		if i := slices.IndexFunc(columns, func(c iceberg.NestedField) bool { return c.Name == f.Name }); i >= 0 {
+			places = append(places, i)
+		}
+	}
+
+	score := 2 * (3*len(places) - len(columns))
+	if slices.IsSorted(places) {
+		score++
+	}
+	return score
 }
 
 // withoutReplaced returns the fields of an earlier event without a schema, except for those whose columns have another type now.

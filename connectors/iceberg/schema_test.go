@@ -522,7 +522,7 @@ func TestColumnThatIsLeftOutAfterAResetOfTheLogIsReported(t *testing.T) {
 	task := newLake(t, nil).start()
 
 	task.commit(numbered(0, old, fruit.insert(2, "plum"), old)...)
-	if strings.Contains(task.worker.activity, "phone") {
+	if strings.Contains(task.worker.activity, "left out phone") {
 		t.Fatalf("an event that was only repeated has caused the warning %q", task.worker.activity)
 	}
 

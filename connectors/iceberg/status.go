@@ -338,10 +338,14 @@ func (s *status) altered(table string, a alteration, e *event) {
 	}
 
 	// If the source's own rows have changed, it loads the table again or has a lasting warning. It knows nothing of a column
-	// that the sink has emptied.
+	// that the sink has emptied, or that has the values of another.
 	warning := fmt.Sprintf("%s: %s. Have the source load the table again (penstock connector snapshot), unless it does so by itself",
 		olderRowsWarning(table), strings.Join(a.doubts, "; "))
-	if a.emptiesColumn {
+	if a.hasDoubtfulNames {
+		warning += ". If no column has taken over the name of another, or this warning stays after the snapshot, " +
+			"run penstock connector acknowledge " + s.task.settings.connector
+	}
+	if a.emptiesColumn || a.hasDoubtfulNames {
 		warning = connectapi.LastingPrefix + warning
 	}
 	s.show(warning)

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
@@ -80,6 +81,8 @@ type task struct {
 	events                 eventReader
 	keyInferer, rowInferer infer.Converter
 	key, ownKey, row       rows.Row
+
+	columns changeevent.ColumnWatcher // it outlives the writers of idle tables
 }
 
 // partition is a topic partition of the task.

@@ -54,6 +54,7 @@ func (w *writer) write(ctx context.Context, e *event) error {
 		return nil
 	}
 
+	w.watchColumns(e)
 	s, err := w.shapeOf(ctx, e)
 	switch {
 	case err != nil:

@@ -25,6 +25,13 @@ type Rules struct {
 	// DropsColumns lets a column of Previous be renamed or dropped if the records no longer have it.
 	DropsColumns bool
 
+	// ChecksNames is set if Previous is from the event just before these records, so that their order shows whether a
+	// column may have taken over the name of another. It needs DropsColumns.
+	ChecksNames bool
+
+	// KeepsOrder is set if the source's database can't move columns, and adds them only at the end.
+	KeepsOrder bool
+
 	// ReplacesColumns lets a column of Previous be dropped and added again if it can't take the type of its field.
 	// With AreTypesInferred, that holds for all columns.
 	ReplacesColumns bool
@@ -45,6 +52,9 @@ type Evolution struct {
 
 	// EmptiesColumn is set if a column was replaced by one of another type, or was missing and is added again.
 	EmptiesColumn bool
+
+	// HasDoubtfulNames is set if a column may have the values of another one.
+	HasDoubtfulNames bool
 }
 
 // NewColumns returns the columns of a new table for records with these fields.
@@ -57,7 +67,11 @@ func NewColumns(fields []connectapi.Field, rules Rules) ([]iceberg.NestedField, 
 // A column that can't take the values of its field stays as it is, and [NewConverter] reports it.
 func Evolve(schema *iceberg.Schema, lastID int, fields []connectapi.Field, rules Rules) (Evolution, error) {
 	e := evolver{Rules: rules, lastID: lastID, key: schema.IdentifierFieldIDs}
-	columns := e.followRemovals(schema.Fields(), fields)
+	columns := schema.Fields()
+	if e.ChecksNames {
+		columns = e.checkNames(columns, fields)
+	}
+	columns = e.followRemovals(columns, fields)
 	if e.ReplacesColumns {
 		columns = e.dropReplaced(columns, fields)
 	}
@@ -74,7 +88,12 @@ func Evolve(schema *iceberg.Schema, lastID int, fields []connectapi.Field, rules
 	if e.DropsColumns && e.Previous != nil {
 		e.sortLike(columns, fields)
 	}
-	return Evolution{Columns: columns, Doubts: e.doubts, EmptiesColumn: e.hasReplaced || e.hasAddedAgain}, nil
+	return Evolution{
+		Columns:          columns,
+		Doubts:           e.doubts,
+		EmptiesColumn:    e.hasReplaced || e.hasAddedAgain,
+		HasDoubtfulNames: e.hasDoubtfulNames,
+	}, nil
 }
 
 type evolver struct {
@@ -82,9 +101,10 @@ type evolver struct {
 	lastID int
 	key    []int
 
-	doubts        []string
-	hasReplaced   bool
-	hasAddedAgain bool
+	doubts           []string
+	hasReplaced      bool
+	hasAddedAgain    bool
+	hasDoubtfulNames bool
 }
 
 func (e *evolver) nextID() int {
