@@ -5,7 +5,8 @@
 //  1. The task (task.go) reads the record's operation and key (record.go), and names its table (names.go). JSON
 //     without a schema gets one (json.go).
 //  2. The layout of its schemas says which field goes into which column (layout.go). For schemas that it has not
-//     seen, the task first creates or alters the table (table.go, types.go).
+//     seen, the task first creates or alters the table (table.go, types.go). It warns if a change of the source's
+//     columns may have made older rows wrong (olderrows.go).
 //  3. Each value becomes a cell: the text that the database reads for that column, or its bytes (value.go,
 //     temporal.go, timetext.go, bits.go), unless it would be cut (loss.go). The record is now a change in the batch
 //     (batch.go). For PostgreSQL, a row of usual values gets its binary format instead (binary.go).

@@ -68,7 +68,7 @@ func (t *task) newLayout(ctx context.Context, target *table, e *event) (*layout,
 	if err != nil {
 		return nil, blame(err)
 	}
-	if err := t.prepareTable(ctx, target, fields, e.verb); err != nil {
+	if err := t.prepareTable(ctx, target, fields, e); err != nil {
 		return nil, err
 	}
 

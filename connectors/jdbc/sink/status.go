@@ -96,6 +96,11 @@ func (s *status) warnOfLeftOutValues(t *table, columns string) {
 		"and take a new snapshot", t.name, columns)
 }
 
+func (s *status) warnOfOlderRows(t *table, reason string) {
+	s.warn("older rows of table %s may differ from the source: %.500s. Compare them, or have the source load the table again "+
+		"(penstock connector snapshot) unless it does so by itself. Then run penstock connector acknowledge", t.name, reason)
+}
+
 func (s *status) warnOfUnwrittenRecords(tp connectapi.TopicPartition, committed int64) {
 	s.warn("topic %s was created again, and the database lacks its records below offset %d of partition %d. "+
 		"Unless you have skipped them, fill the tables anew, as docs/connectors/jdbc-sink.md describes",

@@ -215,7 +215,7 @@ func (t *task) versionOf(ctx context.Context, q sqldb.Querier, target *table) (v
 }
 
 // prepareTable creates a table, or adds columns, so that it has the fields.
-func (t *task) prepareTable(ctx context.Context, target *table, fields []field, v verb) error {
+func (t *task) prepareTable(ctx context.Context, target *table, fields []field, e *event) error {
 	fields = slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return f.schema == jsonNull })
 	if target.description == nil {
 		if len(fields) == 0 {
@@ -234,13 +234,14 @@ func (t *task) prepareTable(ctx context.Context, target *table, fields []field, 
 	for _, f := range fields {
 		isDone := func() bool { return t.columnOf(target, f) != nil }
 		switch {
-		case isDone() || f.isKey || v == remove:
+		case isDone() || f.isKey || e.verb == remove:
 			continue
 		case !t.settings.Evolves:
 			return blame(fmt.Errorf("table %s has no column for the field %q. Add it, set auto.evolve=true, "+
 				"or leave the field out with field.exclude.list", target.name, f.name))
 		}
 
+		t.checkNewColumn(ctx, target, e, f)
 		if err := t.alter(ctx, target, addColumn(t.db, target.name, f), isDone); err != nil {
 			return err
 		}

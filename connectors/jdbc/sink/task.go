@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 )
 
@@ -40,6 +41,7 @@ type task struct {
 	events    *eventReader
 	offsets   *offsets
 	status    *status
+	columns   changeevent.ColumnWatcher
 	timelines map[sqldb.TableName]*timeline // only with truncate.enabled
 
 	// With these the task notices if a table is gone.
@@ -242,6 +244,8 @@ func (t *task) fill(ctx context.Context, c *change, record *connectapi.Record) e
 	if err := t.events.readKey(&e, record); err != nil {
 		return blame(err)
 	}
+	t.checkColumnNames(target, &e, record)
+
 	wasMissing := target.description == nil
 	l, err := t.layoutOf(ctx, target, &e)
 	if err != nil {

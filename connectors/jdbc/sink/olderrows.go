@@ -1,0 +1,75 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+)
+
+// ALTER TABLE changes the rows of a source without events, and the events after it do not say how. The checks in this
+// file warn if the rows that a table has already may then differ from the source's.
+
+// hasSourceColumns reports whether the fields of the row are the columns of a table, as in a change event.
+func (e *event) hasSourceColumns() bool {
+	if e.row.IsNull() || e.isRowInferred {
+		return false
+	}
+	return e.isInEnvelope || strings.HasSuffix(e.row.Schema().Name(), ".Value")
+}
+
+// checkColumnNames warns if a column of the source may have taken over the name of another.
+func (t *task) checkColumnNames(target *table, e *event, record *connectapi.Record) {
+	if !e.hasSourceColumns() {
+		return
+	}
+
+	row := changeevent.Row{Target: target.name.Table, Schema: e.row.Schema(), Key: record.Key.Schema()}
+	if e.isInEnvelope {
+		row.Envelope = record.Value
+	}
+	if doubts := t.columns.Watch(record.Original, row); len(doubts) > 0 {
+		t.status.warnOfOlderRows(target, "in the source, "+strings.Join(doubts, "; "))
+	}
+}
+
+// checkNewColumn warns if the default of a field may not be what the source has in its older rows. It is called before
+// the column is added, since nothing shows afterwards that it was new.
+func (t *task) checkNewColumn(ctx context.Context, target *table, e *event, f field) {
+	isDoubtful := f.schema.HasDefault() && (f.schema.Optional() || e.hasSourceColumns())
+	if !isDoubtful || !t.mayHaveRows(ctx, target) {
+		return
+	}
+
+	reason := "they get the default of the new column %s, which is wrong if the source has set that default after adding " +
+		"the column, or computes it"
+	if _, hasDefault := defineColumn(t.db, f, 0); !hasDefault {
+		reason = "they get null in the new column %s, although it has a default in the source"
+	}
+	t.status.warnOfOlderRows(target, fmt.Sprintf(reason, f.name))
+}
+
+// mayHaveRows reports whether a table has rows, or gets some before the current record. It returns true if the database
+// does not tell, as when the user may not read the table.
+func (t *task) mayHaveRows(ctx context.Context, target *table) bool {
+	earlier := t.batch.changes[:len(t.batch.changes)-1]
+	writesRow := func(c change) bool {
+		return c.err == nil && c.table == target && c.verb != remove && c.verb != truncate
+	}
+	if slices.ContainsFunc(earlier, writesRow) {
+		return true
+	}
+
+	query := fmt.Sprintf("SELECT CASE WHEN EXISTS (SELECT 1 FROM %s) THEN 1 ELSE 0 END", t.db.Dialect.QuoteTable(target.name))
+	if t.db.Dialect == sqldb.Oracle {
+		query += " FROM dual"
+	}
+
+	t.abandonStream() // it has the only connection
+	var found int
+	return t.db.QueryRowContext(ctx, query).Scan(&found) != nil || found == 1
+}
