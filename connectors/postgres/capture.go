@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -23,9 +24,9 @@ type captureFactory struct {
 	status   *cdc.Status
 
 	types     map[uint32]*values.Type
-	typeNames map[uint32]string        // as the stream has named them
-	topics    map[string]cdc.TableID   // the table that has last begun to use each
-	keys      map[cdc.TableID][]string // of the last capture of each table
+	typeNames map[uint32]string      // as the stream has named them
+	topics    map[string]cdc.TableID // the table that has last begun to use each
+	keys      map[cdc.TableID]string // of the last capture of each table
 }
 
 // capture turns the rows of one shape of a table into events. It is safe for concurrent use.
@@ -65,7 +66,7 @@ func newCaptureFactory(s *settings, source *connectapi.Schema, status *cdc.Statu
 		status:    status,
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
-		keys:      map[cdc.TableID][]string{},
+		keys:      map[cdc.TableID]string{},
 		topics:    map[string]cdc.TableID{},
 	}
 }
@@ -153,7 +154,7 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 
 	t.factory.warnOfTypes(result, sh.relation)
 	t.factory.warnOf(result.events)
-	t.factory.warnOfNewKey(result.events)
+	t.factory.warnOfNewKey(result)
 	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
 		t.status.WarnOfData("%s", problem)
 	}
@@ -223,16 +224,34 @@ func (c *captureFactory) warnOf(table *cdc.Table) {
 }
 
 // warnOfNewKey warns if the events of a table have had another key while the task has been running.
-func (c *captureFactory) warnOfNewKey(table *cdc.Table) {
-	if before := c.keys[table.ID]; len(before) > 0 && !slices.Equal(before, table.KeyNames) {
-		text := fmt.Sprintf("the key of a table has changed from %q to %q, so the rows under the old key get no more events", before, table.KeyNames)
-		c.status.WarnAndShow(cdc.Warning{Subject: table.ID.String(), Message: text})
+func (c *captureFactory) warnOfNewKey(result *capture) {
+	id, key := result.events.ID, result.describeKey()
+	if before, isKnown := c.keys[id]; isKnown && before != key {
+		text := fmt.Sprintf("the key of a table has changed from (%s) to (%s), so the rows under the old key get no more events", before, key)
+		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
 	}
 
 	if len(c.keys) >= maxRemembered {
 		clear(c.keys)
 	}
-	c.keys[table.ID] = table.KeyNames
+	c.keys[id] = key
+}
+
+// describeKey returns the columns of the events' key, with their types unless they are integers. Those are the same
+// number in any width.
+func (c *capture) describeKey() string {
+	var parts []string
+	for _, name := range c.events.KeyNames {
+		if i := slices.Index(c.names(), name); i >= 0 {
+			switch kind := c.columns[i].Describe().Schema.Type(); kind {
+			case connectapi.TypeInt16, connectapi.TypeInt32, connectapi.TypeInt64:
+			default:
+				name += " " + kind.String()
+			}
+		}
+		parts = append(parts, name)
+	}
+	return strings.Join(parts, ", ")
 }
 
 // details returns the catalog's column for each column of the relation, or nil where none fits any more.
@@ -318,22 +337,20 @@ func (sh shape) key(details []*server.Column) []string {
 		key, identityKey = sh.streamedNames(details, d.Key), sh.streamedNames(details, d.IdentityKey)
 	}
 
+	hasIdentity := func(key []string) bool { return len(key) == len(identity) && isSubset(key, identity) }
 	isCatalogNewer := slices.Contains(details, nil)
 	switch {
 	case len(identity) > 0 && key != nil && sh.relation.Identity == pgoutput.IdentityIndex && isSubset(key, identity):
 		return key
-	case len(identity) > 0 && len(identityKey) == len(identity) && isSubset(identityKey, identity):
-		return identityKey // it has the order of the index
 	case len(identity) > 0:
-		return identity
+		// The stream has the columns in the table's order. Events have them in that of the index.
+		candidates := [][]string{identityKey, key, sh.lastKey, identity}
+		return candidates[slices.IndexFunc(candidates, hasIdentity)]
 	case key == nil && isCatalogNewer && isSubset(sh.lastKey, sh.names()):
 		return sh.lastKey
 	}
 	return key
 }
-
-// lostInEvents says what Debezium's form drops of the values of timetz and varbit, by the OIDs of those types.
-var lostInEvents = map[uint32]string{1266: "offsets from UTC", 1562: "leading zeros"}
 
 // describeWeakKey returns a warning if two rows may get the same key in their events, and otherwise "".
 func (sh shape) describeWeakKey(c *capture) string {
@@ -348,10 +365,10 @@ func (sh shape) describeWeakKey(c *capture) string {
 				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.events.ID, column.Name)
 		}
 	}
-	for _, column := range sh.relation.Columns {
-		if lost := lostInEvents[column.Type]; lost != "" && slices.Contains(c.key, column.Name) {
-			return fmt.Sprintf("the key of table %s has the column %s, whose %s are not in events, so different rows may get the "+
-				"same key. Choose other columns with message.key.columns", c.events.ID, column.Name, lost)
+	for _, column := range c.columns {
+		if column.Loss != "" && slices.Contains(c.key, column.name) {
+			return fmt.Sprintf("the key of table %s has the column %s, and events lack its %s. So different rows may get the "+
+				"same key. Choose another mode for its type, or other columns with message.key.columns", c.events.ID, column.name, column.Loss)
 		}
 	}
 	if len(c.key) == 0 && len(d.Key) > 0 && sh.relation.Identity == pgoutput.IdentityFull && slices.Contains(sh.details(), nil) {
@@ -377,6 +394,9 @@ func (sh shape) names() []string {
 func (sh shape) streamedNames(details []*server.Column, columns []int) (names []string) {
 	for _, column := range columns {
 		i := slices.Index(details, &sh.definition.Columns[column])
+		if i < 0 { // it may have another type by now
+			i = slices.Index(sh.names(), sh.definition.Columns[column].Name)
+		}
 		if i < 0 {
 			return nil
 		}

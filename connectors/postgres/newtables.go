@@ -75,7 +75,9 @@ func (t *task) noteTables(c *coverage) (err error) {
 	before := t.offset.Tables
 	namesBefore := before.names()
 
-	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst} // 1 stands for a database without tables
+	// A Newest of 1 stands for a database without tables.
+	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst, Filters: t.settings.filterChecksum()}
+	now.Former = slices.DeleteFunc(slices.Clone(before.Former), func(oid uint32) bool { return c.Table(oid) == nil })
 	names := map[tableMark]uint16{}
 	var added []*server.Table
 	for _, table := range c.Tables {
@@ -84,6 +86,9 @@ func (t *task) noteTables(c *coverage) (err error) {
 		if !t.settings.captures(table.ID) {
 			if name, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed && name != checksumOf(table.ID) {
 				t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
+			}
+			if hasTable(namesBefore, table.OID) {
+				now.addFormer(table.OID)
 			}
 			continue
 		}
@@ -94,6 +99,11 @@ func (t *task) noteTables(c *coverage) (err error) {
 			continue
 		}
 
+		if i := slices.Index(now.Former, table.OID); i >= 0 {
+			now.Former = slices.Delete(now.Former, i, i+1)
+			t.warnOfTable(table, "rows of a table were sent before, but for a while its changes were not. Rows that were deleted "+
+				"meanwhile get no event, and a snapshot may send the others again")
+		}
 		names[markIn(publication, table)] = checksumOf(table.ID)
 		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
@@ -167,7 +177,8 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 // wasCreatedPublished reports whether a table has been streamed from its first row on, as in a publication for all tables.
 func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, namesBefore map[tableMark]uint16) bool {
 	before := t.offset.Tables
-	if table.OID <= before.Newest || p.AddedAs(table) > before.NewestMember || before.NewestMember == otherPublication {
+	hasSameSettings := before.Filters == t.settings.filterChecksum() && before.NewestMember != otherPublication
+	if !hasSameSettings || table.OID <= before.Newest || p.AddedAs(table) > before.NewestMember {
 		return false
 	}
 
@@ -177,15 +188,15 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 		_, isFound := namesBefore[markIn(p, leaf)]
 		return isFound
 	}
-	var lineage []*server.Table
-	for ancestor := range table.Lineage() {
+	var ancestors []*server.Table
+	for ancestor := range table.Parent.Lineage() {
 		if ancestor.FirstLeaf(wasStreamed) != nil {
 			break
 		}
-		lineage = append(lineage, ancestor)
+		ancestors = append(ancestors, ancestor)
 	}
-	mayHaveMoved, err := t.conn.MayHaveMoved(lineage)
-	return err == nil && !mayHaveMoved
+	hasEarlyRows, err := t.conn.HasEarlyRows(table, ancestors)
+	return err == nil && !hasEarlyRows
 }
 
 func (t *task) readNewTables(tables []*server.Table) {

@@ -189,6 +189,18 @@ func restoreAfter(t *testing.T, statement, wantWords string) {
 	wantError(t, c.CatchUp(), wantWords)
 }
 
+func TestStartWithoutTheOffsetOfAnEarlierRunHasAWarning(t *testing.T) {
+	c := runningConnector(t, nil, keyedTable)
+	if strings.Contains(c.Activity(), "no offset") {
+		t.Fatalf("the status of the first start is %q", c.Activity())
+	}
+
+	c.Crash(0)
+	c.Start()
+
+	awaitActivity(t, c, "no offset reset or lost deleted")
+}
+
 func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {
 	c := runningConnector(t, settings{"snapshot.mode": "when_needed"}, keyedTable)
 	c.Stop()

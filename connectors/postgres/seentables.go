@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"maps"
 	"math"
@@ -24,6 +25,12 @@ type seenTables struct {
 	// NewestMember is the highest OID with which anything was added to the publications. A table with a higher one has
 	// been out of its publication since, or has got another row filter or column list.
 	NewestMember uint32 `json:"newest_member,omitempty"`
+
+	// Filters is a checksum of the keys that choose the tables.
+	Filters uint32 `json:"filters,omitempty"`
+
+	// Former has the OIDs of tables of which rows were sent, and that are not streamed now.
+	Former []uint32 `json:"former,omitempty"`
 }
 
 // otherPublication is the NewestMember after publication.name was changed. The members of the two can't be compared.
@@ -90,10 +97,29 @@ func hasMark(marks []tableMark, mark tableMark) bool {
 	return isFound
 }
 
+func hasTable(names map[tableMark]uint16, oid uint32) bool {
+	_, isWhole := names[markOf(oid, false)]
+	_, isInsertOnly := names[markOf(oid, true)]
+	return isWhole || isInsertOnly
+}
+
 // has reports whether the changes of a table are streamed.
 func (s seenTables) has(oid uint32) bool {
 	marks := s.marks()
 	return hasMark(marks, markOf(oid, false)) || hasMark(marks, markOf(oid, true))
+}
+
+// addFormer notes that rows of a table were sent, although its changes are not. Only the last ones are kept.
+func (s *seenTables) addFormer(oid uint32) {
+	const maxFormer = 1000
+	if !slices.Contains(s.Former, oid) {
+		s.Former = append(slices.Clone(s.Former[max(len(s.Former)-maxFormer+1, 0):]), oid) // copies of the offset share the old memory
+	}
+}
+
+// filterChecksum returns a value for seenTables.Filters.
+func (s *settings) filterChecksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%q", []string{s.SchemaInclude, s.SchemaExclude, s.TableInclude, s.TableExclude}))
 }
 
 // forget makes a table count as one that has earlier rows, and whose changes were not streamed.

@@ -21,6 +21,10 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 		return err
 	}
 
+	if err := t.warnIfSlotWasRead(); err != nil {
+		return err
+	}
+
 	t.pause(ctx, "snapshot.delay.ms", s.SnapshotDelay)
 	v, err := t.openFirstView(ctx, s.SnapshotThreads)
 	if err != nil {
@@ -48,6 +52,28 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 
 	v.close()
 	t.pause(ctx, "streaming.delay.ms", s.StreamingDelay)
+	return nil
+}
+
+// warnIfSlotWasRead warns if the task has no offset, although it has made its slot in an earlier run.
+func (t *task) warnIfSlotWasRead() error {
+	s := t.settings
+	if !s.Streams || !t.startedWithoutOffset {
+		return nil
+	}
+	t.startedWithoutOffset = false
+
+	slot, err := t.conn.Slot(s.Slot)
+	if slot == nil {
+		return err
+	}
+	if err := t.refreshCoverage(); err != nil {
+		return err
+	}
+	if p := t.coverage.main; p != nil && p.Comment == s.commentWithSlot() {
+		t.status.WarnOfData("the connector has no offset, but its slot %s exists, so the offsets may have been reset or lost. If the "+
+			"topics have earlier events, rows that were deleted since then get no event, and the snapshot sends the others again", s.Slot)
+	}
 	return nil
 }
 
@@ -89,7 +115,7 @@ func (t *task) planFirstSnapshot() {
 
 	var jobs cdc.Jobs
 	for _, table := range t.coverage.readable() {
-		if s.ReadsRows && s.IsInFirstSnapshot(table.ID) {
+		if s.ReadsRows && s.IsInFirstSnapshot(table.ID) && !t.isAboutToBePublished(table) {
 			jobs = append(jobs, cdc.Job{Table: table.ID, TableNumber: table.OID})
 		}
 	}
@@ -106,6 +132,14 @@ func (t *task) planFirstSnapshot() {
 
 	t.log.Info("snapshot begins", "tables", len(jobs), "position", o.position.String())
 	t.out.NotifyOfSnapshot("STARTED", map[string]string{"data_collections": jobs.Names()})
+}
+
+// isAboutToBePublished reports whether a table was created after the publications were prepared. It is read as a new one.
+func (t *task) isAboutToBePublished(table *server.Table) bool {
+	c := t.coverage
+	mayPublish := t.settings.Streams && t.settings.NewTables != "off" && c.mayAddTables() && !t.conn.IsStandby
+	isMissing := c.publicationOf(table, t.offset.Publications) == nil && !c.main.Covers(table)
+	return mayPublish && isMissing && table.IsOwned && !table.IsUnlogged
 }
 
 // continueSnapshot reads the tables of a blocking snapshot, or those that an interrupted snapshot has left.
@@ -260,6 +294,9 @@ func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (
 	table := t.coverage.Table(job.TableNumber)
 	publication := t.coverage.publicationOf(table, t.offset.Publications)
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
+	if publication == nil && t.settings.Streams {
+		t.offset.Tables.addFormer(table.OID)
+	}
 
 	plan := &tablePlan{job: job, table: table}
 	if plan.capture, err = t.captureFor(conn, shape{relation: d.Relation(table, publication), definition: d}); err != nil {

@@ -268,7 +268,7 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')": "leaves out skipped.operations",
 
 		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE",
-		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros same key",
+		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros",
 		"CREATE TABLE z (id timetz PRIMARY KEY)":                                              "public.z offsets same key",
 	} {
 		t.Run(words, func(t *testing.T) {
@@ -282,6 +282,103 @@ func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 			c.WantEvents("r log n=1")
 		})
 	}
+}
+
+func TestTableThatIsIncludedRightAfterItsCreationIsRead(t *testing.T) {
+	c := runningConnector(t, settings{"table.include.list": "public.none"}, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+	c.Stop()
+	c.Config["slot.check.interval.ms"] = "60000"
+	c.Start()
+	c.MustCatchUp()
+	c.Database.Exec(keyedTable, "INSERT INTO t VALUES (1)")
+	c.MustCatchUp()
+
+	c.Config["table.include.list"] = "public.t"
+	c.Restart()
+
+	awaitEvents(t, c, 1)
+	c.WantEvents("r t id=1")
+}
+
+func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
+	const words = "lasting public.t sent before deleted meanwhile"
+
+	t.Run("it was not published", func(t *testing.T) {
+		c := runningConnector(t, nil, keyedTable, "CREATE PUBLICATION dbz_publication")
+		c.Database.Exec("ALTER PUBLICATION dbz_publication ADD TABLE t")
+		awaitActivity(t, c, words)
+	})
+
+	t.Run("it was excluded", func(t *testing.T) {
+		c := runningConnector(t, nil, keyedTable)
+		for _, excluded := range []string{"public.t", ""} {
+			c.Config["table.exclude.list"] = excluded
+			c.Restart()
+			c.MustCatchUp()
+		}
+		awaitActivity(t, c, words)
+	})
+}
+
+func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil)
+	open := c.Database.Session()
+	open.Exec("BEGIN; SELECT txid_current()")
+	c.Start()
+	c.Database.Await("SELECT count(*) = 1 FROM pg_replication_slots")
+
+	c.Database.Exec("CREATE TABLE log AS SELECT 1 AS n")
+	open.Exec("COMMIT")
+
+	c.Database.Await("SELECT count(*) = 1 FROM pg_publication_rel")
+	awaitEvents(t, c, 1)
+	c.Database.Exec("INSERT INTO log VALUES (2)")
+	c.WantEvents("r log n=1", "c log n=2")
+}
+
+func TestKeyKeepsItsOrderAfterALaterMigration(t *testing.T) {
+	for _, migration := range []string{"ALTER id TYPE bigint", "REPLICA IDENTITY FULL"} {
+		t.Run(migration, func(t *testing.T) {
+			c := runningConnector(t, nil, "CREATE TABLE t (id int, tenant int, PRIMARY KEY (tenant, id))")
+			c.Stop()
+
+			c.Database.Exec("INSERT INTO t VALUES (1, 2)", "ALTER TABLE t "+migration)
+			c.Start()
+			c.MustCatchUp()
+
+			must(t, cdctest.CompareEvents(c.Events("key"), []string{"c t [tenant=2 id=1] id=1 tenant=2"}))
+		})
+	}
+}
+
+func TestKeysThatAModeRoundsHaveAWarning(t *testing.T) {
+	c := runningConnector(t, settings{"decimal.handling.mode": "double", "time.precision.mode": "connect"},
+		"CREATE TABLE n (id numeric(20) PRIMARY KEY); CREATE TABLE at (id timestamp PRIMARY KEY)",
+		"CREATE TABLE exact (a numeric(10, 2), b timestamp(3), PRIMARY KEY (a, b))")
+
+	awaitActivity(t, c, "public.n decimal.handling.mode public.at time.precision.mode")
+	if strings.Contains(c.Activity(), "public.exact") {
+		t.Errorf("the status is %q", c.Activity())
+	}
+}
+
+func TestKeyThatIsNewOrHasAnotherTypeHasAWarning(t *testing.T) {
+	c := runningConnector(t, nil, keyedTable, "CREATE TABLE u (id int); ALTER TABLE u REPLICA IDENTITY FULL")
+
+	c.Database.Exec("ALTER TABLE t ALTER id TYPE text; ALTER TABLE u ADD PRIMARY KEY (id); INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)")
+
+	awaitActivity(t, c, "public.t changed (id) public.u ()")
+}
+
+func TestLargeValueIsNotFetchedFromATableThatHasTakenTheName(t *testing.T) {
+	c := runningConnector(t, settings{"slot.check.interval.ms": "60000"},
+		"CREATE TABLE t (id int PRIMARY KEY, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL; CREATE TABLE u (LIKE t INCLUDING ALL)",
+		"INSERT INTO t VALUES (1, repeat('t', 3000)); INSERT INTO u VALUES (3, repeat('u', 3000))")
+	awaitActivity(t, c, "streaming")
+
+	c.Database.Exec("ALTER TABLE t RENAME TO old; ALTER TABLE u RENAME TO t", "UPDATE old SET id = 3")
+
+	c.WantEvents("r t id=1...", "r u id=3...", "d old id=1...", "c old id=3 body='ttt...")
 }
 
 func TestPartitionsThatAreNotFullySentUnderTheirRootHaveAWarning(t *testing.T) {
@@ -442,7 +539,7 @@ func TestAnotherKeyHasAWarning(t *testing.T) {
 
 	c.Database.Exec("ALTER TABLE t REPLICA IDENTITY USING INDEX t_n_key; INSERT INTO t VALUES (1, 1)")
 
-	awaitActivity(t, c, `key has changed from ["id"] to ["n"]`)
+	awaitActivity(t, c, `key has changed from (id) to (n)`)
 }
 
 func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {

@@ -42,6 +42,8 @@ type task struct {
 	insertOnly    string      // the captured tables without a replica identity, for the status
 	lossTimes     []time.Time // when the log was lost within the last hour
 
+	startedWithoutOffset bool // see warnIfSlotWasRead
+
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -98,6 +100,7 @@ func (t *task) loadOffset(stored connectapi.Offset) (err error) {
 		return fmt.Errorf("reading the stored offset %.500s: %w; %s", stored, err, t.settings.newSnapshotAdvice())
 	}
 	t.acks.note(t.offset)
+	t.startedWithoutOffset = stored == ""
 	t.isSnapshotDue = t.settings.SnapshotMode == "always"
 
 	switch {

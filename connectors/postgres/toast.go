@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -64,7 +65,7 @@ func (s *sender) fetchValues(ctx context.Context, table *streamedTable, row pgou
 			s.counts.fetched++
 		}
 	}
-	if err != nil && !s.conn.IsBroken() { // the server's text may quote the key, which may be masked
+	if err != nil && !s.conn.IsBroken() && !errors.Is(err, server.ErrTableChanged) { // the server's text may quote the key, which may be masked
 		s.warnOfFetch(table, "the server has answered with the code "+server.Code(err))
 		return nil
 	}

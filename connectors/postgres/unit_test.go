@@ -35,7 +35,7 @@ func TestOffsetHasItsStoredForm(t *testing.T) {
 			},
 		},
 		Publications: []string{"dbz_publication"},
-		Tables:       seenTables{Newest: 16400, NewestFirst: 16390},
+		Tables:       seenTables{Newest: 16400, NewestFirst: 16390, Filters: 7, Former: []uint32{16395}},
 		Hidden:       hiddenColumns{{16390, 2, [3]string{"public", "t", "secret"}, 1, 25}},
 		MadeSlot:     "shop",
 	}}

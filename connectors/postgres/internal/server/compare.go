@@ -64,17 +64,28 @@ type Lookup struct {
 	Columns []string
 }
 
-// Fetch returns the texts of a row's columns, with nil for NULL. It returns none if the table has no such row.
+// Fetch returns the texts of a row's columns, with nil for NULL. It returns none if the table has no such row, and
+// ErrTableChanged if another table has its name by now.
 func (c *Conn) Fetch(l Lookup) (texts [][]byte, err error) {
 	query := "SELECT " + join(l.Columns, QuoteName) + from(l.Table) + " WHERE " + compare(l.Key, "=", l.Texts) + " LIMIT 1"
 
 	err = c.ReadBriefly(func() error {
-		return c.Select(query, nil, func(values [][]byte) error {
+		err := c.Select(query, nil, func(values [][]byte) error {
 			for _, value := range values {
 				texts = append(texts, slices.Clone(value))
 			}
 			return nil
 		})
+		if err != nil {
+			return err
+		}
+
+		// The query has locked the table, so the name still means the same one.
+		oid, err := c.Value("SELECT " + QuoteText(QuoteTable(l.Table.ID)) + "::regclass::oid")
+		if err == nil && oid != formatOID(l.Table.OID) {
+			texts, err = nil, ErrTableChanged
+		}
+		return err
 	})
 	return texts, err
 }

@@ -83,7 +83,6 @@ func (c *Conn) Visibility() (Visibility, error) {
 const hasMovedQuery = `
 SELECT bool_or(
 	NOT (t.xmin = ctid_row.xmin AND t.cmin = ctid_row.cmin) -- it was renamed, or moved to another schema
-	OR c.relfilenode NOT IN (0, c.oid) -- it may have been unlogged
 	OR age(n.xmin) <= age(ctid_row.xmin) -- its schema was renamed
 	OR c.relispartition AND NOT EXISTS ( -- it was attached
 		SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND a.xmin = ctid_row.xmin AND a.cmin = ctid_row.cmin
@@ -94,11 +93,23 @@ JOIN pg_namespace n ON n.oid = c.relnamespace
 JOIN pg_attribute ctid_row ON ctid_row.attrelid = c.oid AND ctid_row.attnum = -1
 WHERE c.oid IN (%s)`
 
-// MayHaveMoved reports whether one of some tables may not have been created where it is now: logged, with this name, in
-// this schema, and as a partition of this table. Some other changes, such as a new owner, look the same.
-func (c *Conn) MayHaveMoved(tables []*Table) (bool, error) {
-	text, err := c.Value(fmt.Sprintf(hasMovedQuery, join(tables, func(t *Table) string { return formatOID(t.OID) })))
-	return text != "f", err
+// SET LOGGED writes a new file, whose first rows are from the transaction that has changed the catalog.
+const earlyRowsQuery = `
+SELECT EXISTS (SELECT FROM (SELECT xmin %s LIMIT 10000) r WHERE (%s) IS NOT FALSE
+	OR age(r.xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = %d AND relfilenode NOT IN (0, oid)))`
+
+// HasEarlyRows reports whether a table may have rows that are older than its place: its name, its schema, the table that
+// it is a partition of, or its being logged. ancestors are those of its lineage whose places are in doubt too. Some other
+// changes, such as a new owner, look the same.
+func (c *Conn) HasEarlyRows(t *Table, ancestors []*Table) (bool, error) {
+	hasMoved := fmt.Sprintf(hasMovedQuery, join(append([]*Table{t}, ancestors...), func(t *Table) string { return formatOID(t.OID) }))
+
+	var text string
+	err := c.ReadBriefly(func() (err error) {
+		text, err = c.Value(fmt.Sprintf(earlyRowsQuery, from(t), hasMoved, t.OID))
+		return err
+	})
+	return text == "t", err
 }
 
 // ReadBriefly calls read in a transaction that can't write, and whose statements may take half a minute each. A query can

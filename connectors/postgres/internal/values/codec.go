@@ -47,6 +47,9 @@ type Column struct {
 // Codec encodes the values of one column. It is safe for concurrent use. Its methods append a field of a struct, which
 // begins with a marker if the schema is optional.
 type Codec struct {
+	// Loss names what two values may differ in that are sent alike. It is empty for most types.
+	Loss string
+
 	description cdc.Column
 	encode      encoder
 	isOptional  bool // the schema is; that of a geometry is optional even if the column is NOT NULL
@@ -70,7 +73,7 @@ func (o *Options) NewCodec(c Column) *Codec {
 	defaultValue := encodeDefault(c, m.encode)
 	schema := buildSchema(c, m.schema, defaultValue)
 
-	codec := &Codec{description: describe(c, schema), encode: m.encode, isOptional: schema.Optional()}
+	codec := &Codec{Loss: o.lossOf(c), description: describe(c, schema), encode: m.encode, isOptional: schema.Optional()}
 	codec.replacement = connectapi.AppendNull(nil)
 	if !c.IsNullable {
 		codec.replacement = codec.asField(m.encodeZero(schema))
@@ -85,6 +88,28 @@ func (o *Options) NewCodec(c Column) *Codec {
 		codec.placeholder = codec.asField(placeholder)
 	}
 	return codec
+}
+
+func (o *Options) lossOf(c Column) string {
+	const exactDigits, millisecondDigits = 15, 3
+	t, modifier := c.Type.withoutDomains(c.Modifier)
+	length, scale := sizeOf(t.knownName(), modifier)
+
+	switch t.knownName() {
+	case "timetz":
+		return "offsets from UTC"
+	case "varbit":
+		return "leading zeros"
+	case "numeric":
+		if o.decimal == types.DecimalDouble && length > exactDigits {
+			return "digits after the 15th (decimal.handling.mode)"
+		}
+	case "time", "timestamp":
+		if o.time == types.TimeConnect && scale > millisecondDigits {
+			return "microseconds (time.precision.mode)"
+		}
+	}
+	return ""
 }
 
 // maxSchemaText is the size up to which a comment, a default or the labels of an enum become part of a schema. With
