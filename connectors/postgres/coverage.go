@@ -179,6 +179,22 @@ func (c *coverage) resolve(job *cdc.Job) *server.Table {
 	return t
 }
 
+// withRotated adds a job for each table that was renamed, and whose job now means the table that has taken its name.
+func (c *coverage) withRotated(jobs cdc.Jobs) (all cdc.Jobs) {
+	for _, job := range jobs {
+		all = append(all, job)
+
+		t := c.Table(job.TableNumber)
+		if t == nil || t.ID == job.Table || c.TableNamed(job.Table) == nil || !isAutomatic(job) {
+			continue
+		}
+		if rotated := (cdc.Job{Table: t.ID, TableNumber: t.OID, SignalID: job.SignalID}); !slices.ContainsFunc(jobs, rotated.IsSame) {
+			all = append(all, rotated)
+		}
+	}
+	return all
+}
+
 // nameSome returns the names of the first few tables, for a message.
 func nameSome(tables []*server.Table) string {
 	const maxNamed = 5

@@ -84,7 +84,8 @@ func (t *task) noteTables(c *coverage) (err error) {
 		now.Newest = max(now.Newest, table.OID)
 		publication := c.publicationOf(table, t.offset.Publications)
 		if !t.settings.captures(table.ID) {
-			if name, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed && name != checksumOf(table.ID) {
+			name := cmp.Or(namesBefore[markOf(table.OID, false)], namesBefore[markOf(table.OID, true)])
+			if hasTable(namesBefore, table.OID) && name != checksumOf(table.ID) {
 				t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
 			}
 			if hasTable(namesBefore, table.OID) {
@@ -93,7 +94,7 @@ func (t *task) noteTables(c *coverage) (err error) {
 			continue
 		}
 		if publication == nil {
-			if _, wasStreamed := namesBefore[markOf(table.OID, false)]; wasStreamed {
+			if hasTable(namesBefore, table.OID) {
 				t.warnOfTable(table, leftPublication)
 			}
 			continue

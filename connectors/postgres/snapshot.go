@@ -108,7 +108,7 @@ func (t *task) pause(ctx context.Context, key string, length time.Duration) {
 	}
 }
 
-// planFirstSnapshot replaces the jobs with those of the first snapshot.
+// planFirstSnapshot replaces the jobs with those of the first snapshot. Only those for other new tables stay.
 func (t *task) planFirstSnapshot() {
 	s, o := t.settings, &t.offset
 	t.isSnapshotDue = false
@@ -121,6 +121,9 @@ func (t *task) planFirstSnapshot() {
 	}
 	_ = s.SortJobs(jobs, func(id cdc.TableID) (int64, error) { return t.coverage.TableNamed(id).Rows, nil })
 
+	newTables := slices.DeleteFunc(o.ConsistentJobs, func(job cdc.Job) bool {
+		return job.SignalID != cdc.NewTableSignal || slices.ContainsFunc(jobs, job.IsSame)
+	})
 	o.ConsistentJobs = nil
 	for _, job := range jobs {
 		if s.IsConcurrent && s.Streams && t.canReadIncrementally(t.coverage.Table(job.TableNumber)) {
@@ -129,6 +132,7 @@ func (t *task) planFirstSnapshot() {
 			o.ConsistentJobs = append(o.ConsistentJobs, job)
 		}
 	}
+	o.ConsistentJobs = append(o.ConsistentJobs, newTables...)
 
 	t.log.Info("snapshot begins", "tables", len(jobs), "position", o.position.String())
 	t.out.NotifyOfSnapshot("STARTED", map[string]string{"data_collections": jobs.Names()})
@@ -152,6 +156,10 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 	t.status.ClearHint(viewFails)
 
 	if t.settings.Streams {
+		// The stream must know which tables the view will read before it sends their changes.
+		if err := t.noteTablesOf(v); err != nil {
+			return err
+		}
 		if err := t.followLogTo(ctx, v.position); err != nil {
 			return err
 		}
@@ -165,16 +173,20 @@ func (t *task) continueSnapshot(ctx context.Context) error {
 		}
 	}
 
-	c, err := t.settings.survey(v.readers[0], t.offset.Publications)
-	if err != nil {
-		return err
-	}
-	if err := t.noteTables(c); err != nil || len(t.offset.ConsistentJobs) == 0 {
+	if err := t.noteTablesOf(v); err != nil || len(t.offset.ConsistentJobs) == 0 {
 		return err
 	}
 
 	t.log.Info("snapshot goes on", "tables", len(t.offset.ConsistentJobs), "position", v.position.String())
 	return t.readTables(ctx, v)
+}
+
+func (t *task) noteTablesOf(v *view) error {
+	c, err := t.settings.survey(v.readers[0], t.offset.Publications)
+	if err != nil {
+		return err
+	}
+	return t.noteTables(c)
 }
 
 // readTables does all consistent jobs from a view at the offset's position.
@@ -253,7 +265,7 @@ type tablePlan struct {
 func (t *task) planTables(conn *server.Conn) ([]*tablePlan, error) {
 	var jobs cdc.Jobs
 	var oids []uint32
-	for _, job := range t.offset.ConsistentJobs {
+	for _, job := range t.coverage.withRotated(t.offset.ConsistentJobs) {
 		if t.coverage.resolve(&job) == nil {
 			t.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 			continue

@@ -98,6 +98,19 @@ func TestSnapshotGoesOnAfterACrashAtEachChunk(t *testing.T) {
 	}
 }
 
+func TestTableThatIsRotatedBeforeASnapshotReachesItIsRead(t *testing.T) {
+	c := runningConnector(t, settings{"lsn.flush.mode": "manual"}, keyedTable, "INSERT INTO t VALUES (1)")
+	c.Crash(1)
+	if len(c.Records()) > 0 {
+		t.Fatal("the first offset comes after a row")
+	}
+
+	c.Database.Exec("ALTER TABLE t RENAME TO old; CREATE TABLE t (id int PRIMARY KEY)")
+	c.Start()
+
+	c.WantEvents("r old id=1")
+}
+
 func TestSnapshotHasAllRowsIfTheOrderOfTheKeyChangesMeanwhile(t *testing.T) {
 	c := connectorFor(t, settings{"snapshot.chunk.size": "2", "snapshot.max.threads": "1", "lsn.flush.mode": "manual"},
 		`CREATE TABLE t (id text COLLATE "und-x-icu" PRIMARY KEY); INSERT INTO t VALUES ('a'), ('b'), ('C'), ('D'), ('e'), ('F')`)

@@ -262,10 +262,11 @@ func TestTableThatWasFilledBeforeItWasStreamedIsRead(t *testing.T) {
 
 func TestChangesThatLeaveConsumersWithWrongRowsHaveAWarning(t *testing.T) {
 	for statements, words := range map[string]string{
-		"ALTER TABLE t RENAME TO old; ALTER TABLE u RENAME TO t":             "public.t renamed earlier rows",
-		"ALTER PUBLICATION dbz_publication DROP TABLE t":                     "public.t out of its publication deleted",
-		"ALTER TABLE log REPLICA IDENTITY FULL":                              "public.log from now on earlier ones",
-		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')": "leaves out skipped.operations",
+		"ALTER TABLE t RENAME TO old; ALTER TABLE u RENAME TO t":                                "public.t renamed earlier rows",
+		"ALTER PUBLICATION dbz_publication DROP TABLE t":                                        "public.t out of its publication deleted",
+		"ALTER PUBLICATION dbz_publication_insert DROP TABLE log; ALTER TABLE log SET UNLOGGED": "public.log out of its publication",
+		"ALTER TABLE log REPLICA IDENTITY FULL":                                                 "public.log from now on earlier ones",
+		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')":                    "leaves out skipped.operations",
 
 		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); ALTER TABLE d REPLICA IDENTITY FULL": "public.d DEFERRABLE",
 		"CREATE TABLE b (id varbit PRIMARY KEY)":                                              "public.b leading zeros",
@@ -362,12 +363,53 @@ func TestKeysThatAModeRoundsHaveAWarning(t *testing.T) {
 	}
 }
 
-func TestKeyThatIsNewOrHasAnotherTypeHasAWarning(t *testing.T) {
-	c := runningConnector(t, nil, keyedTable, "CREATE TABLE u (id int); ALTER TABLE u REPLICA IDENTITY FULL")
+func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
+	for _, test := range []struct {
+		columns, migration, value string
+		isSame                    bool
+	}{
+		{"id int PRIMARY KEY", "ALTER id TYPE bigint", "1", true},
+		{"id varchar(5) PRIMARY KEY", "ALTER id TYPE text", "1", true},
+		{"id numeric(10) PRIMARY KEY", "ALTER id TYPE numeric(12)", "1", true},
+		{"id int PRIMARY KEY", "ALTER id TYPE text", "1", false},
+		{"id int", "ADD PRIMARY KEY (id)", "1", false},
+		{"id date PRIMARY KEY", "ALTER id TYPE timestamp", "now()", false},
+		{"id timestamp(3) PRIMARY KEY", "ALTER id TYPE timestamp(6)", "now()", false},
+		{"id numeric(10) PRIMARY KEY", "ALTER id TYPE numeric(12, 2)", "1", false},
+		{"id char(5) PRIMARY KEY", "ALTER id TYPE varchar", "1", false},
+		{"id int PRIMARY KEY, next int", "DROP id; ALTER TABLE t RENAME next TO id; ALTER TABLE t ADD PRIMARY KEY (id)", "1", false},
+	} {
+		t.Run(test.columns+" "+test.migration, func(t *testing.T) {
+			c := runningConnector(t, nil, "CREATE TABLE t ("+test.columns+"); ALTER TABLE t REPLICA IDENTITY FULL")
 
-	c.Database.Exec("ALTER TABLE t ALTER id TYPE text; ALTER TABLE u ADD PRIMARY KEY (id); INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)")
+			c.Database.Exec("ALTER TABLE t "+test.migration, "INSERT INTO t VALUES ("+test.value+")")
+			c.WantEvents("c t id=...")
 
-	awaitActivity(t, c, "public.t changed (id) public.u ()")
+			if hasWarning := strings.Contains(c.Activity(), "the key of a table has changed"); hasWarning == test.isSame {
+				t.Errorf("the status is %q", c.Activity())
+			}
+		})
+	}
+}
+
+func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+	c.Config["slot.check.interval.ms"] = "60000"
+	c.Start()
+	c.MustCatchUp()
+
+	// A snapshot first waits for the transactions that are open, and its slot then for those that have begun since.
+	first, second := c.Database.Session(), c.Database.Session()
+	first.Exec("BEGIN; SELECT txid_current()")
+	c.Signal("execute-snapshot", `{"type": "blocking", "data-collections": ["public.t"]}`)
+	awaitActivity(t, c, "a snapshot waits")
+	second.Exec("BEGIN; SELECT txid_current()")
+	first.Exec("COMMIT")
+	c.Database.Await("SELECT count(*) = 1 FROM pg_replication_slots WHERE temporary")
+	c.Database.Exec("CREATE TABLE made (n int); ALTER TABLE made RENAME TO log; INSERT INTO log VALUES (1)")
+	second.Exec("COMMIT")
+
+	c.WantEvents("r log n=1")
 }
 
 func TestLargeValueIsNotFetchedFromATableThatHasTakenTheName(t *testing.T) {
@@ -539,7 +581,7 @@ func TestAnotherKeyHasAWarning(t *testing.T) {
 
 	c.Database.Exec("ALTER TABLE t REPLICA IDENTITY USING INDEX t_n_key; INSERT INTO t VALUES (1, 1)")
 
-	awaitActivity(t, c, `key has changed from (id) to (n)`)
+	awaitActivity(t, c, `key has changed from [id] to [n]`)
 }
 
 func TestFetchedValueIsNeverOlderThanItsTransaction(t *testing.T) {
