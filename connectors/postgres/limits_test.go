@@ -133,6 +133,15 @@ func stallTime() time.Duration {
 // manyRows are more than all buffers between the server and the broker hold.
 const manyRows = "INSERT INTO t SELECT i, 0, repeat('x', 1000) FROM generate_series(2, 120000) i"
 
+// awaitCommittedChange changes the table t once the connector streams, and waits until the offset of that is stored.
+func awaitCommittedChange(t *testing.T, db *pgtest.Database) {
+	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	db.Exec("UPDATE t SET n = 1")
+
+	end := db.FlushLog()
+	testenv.Eventually(t, time.Minute, "the change is committed", func() bool { return isConfirmed(db, end) })
+}
+
 // The worker's group is on another broker than the topic, so that only the records stand still.
 func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
 	skipUnlessSlow(t)
@@ -141,8 +150,8 @@ func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
 	db.Exec(creationOf("t", 1))
 	broker := testenv.NewBroker(t)
 	broker.Start(t)
-	startPenstockFor(t, db, "connector.client.config.override.policy=All", settings{"producer.override.bootstrap.servers": broker.Addr})
-	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
+	penstock := startPenstockFor(t, db, "connector.client.config.override.policy=All", settings{"producer.override.bootstrap.servers": broker.Addr})
+	awaitCommittedChange(t, db)
 	sender := db.Value("SELECT active_pid FROM pg_replication_slots")
 
 	broker.Hang(t)
@@ -153,7 +162,7 @@ func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
 	db.Exec(fmt.Sprintf("INSERT INTO t (id) VALUES (%d)", lastRowID))
 	compareWithSource(t, readReplica(t, broker.Addr, "test.public.t", false), db, "t")
 	if got := db.Value("SELECT active_pid FROM pg_replication_slots"); got != sender {
-		t.Errorf("the stream of process %s was replaced by %q", sender, got)
+		t.Errorf("the stream of process %s was replaced by %q\n%s", sender, got, penstock.Log())
 	}
 }
 
@@ -168,10 +177,7 @@ func TestWorkerWithoutItsGroupFreesTheSlotAndLosesNothing(t *testing.T) {
 	worker := testenv.NewWorker(t, broker.Addr, []string{"postgres"})
 	worker.Start(t)
 	createSource(t, worker, db, nil)
-	db.Await("SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'")
-	db.Exec("UPDATE t SET n = 1")
-	confirmed := db.FlushLog()
-	testenv.Eventually(t, time.Minute, "the snapshot is committed", func() bool { return isConfirmed(db, confirmed) })
+	awaitCommittedChange(t, db)
 
 	broker.Hang(t)
 	db.Exec(manyRows)
