@@ -152,7 +152,7 @@ oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Ka
 	@tools/deps.sh iceberg
 	@tools/deps.sh minio
 	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSinksKeepLargeValues ./internal/e2e
+	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestSinksKeepLargeValues|TestListOfUnavailable' ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestTablesEqualThoseOfDebezium ./connectors/jdbc/sink
 	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSinkExample ./internal/e2e
 	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/jdbc/source

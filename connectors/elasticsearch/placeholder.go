@@ -100,7 +100,7 @@ func appendName(dst []byte, name gjson.Result) []byte {
 // keepLeftOutValues makes an action keep the stored values of the fields that the source has left out of the current
 // document. An update leaves them alone. Before a document is replaced, its lane reads them (stored.go).
 func (t *task) keepLeftOutValues(r *connectapi.Record, a *action) {
-	names := changeevent.Unavailable(r.Headers)
+	names := changeevent.Unavailable(r.Headers, r.Value.Schema())
 	if names == nil && !t.set.scanner.Finds(t.transcoder.document) {
 		return
 	}

@@ -102,7 +102,7 @@ func (r *eventReader) read(record *connectapi.Record, key, value connectapi.Valu
 	if r.last.key != key.Schema() || r.last.value != value.Schema() {
 		r.last = r.formOf(key.Schema(), value.Schema())
 	}
-	e.hasSchema, e.unavailable = record.Value.Schema() != nil, changeevent.Unavailable(record.Headers)
+	e.hasSchema, e.unavailable = record.Value.Schema() != nil, changeevent.Unavailable(record.Headers, record.Value.Schema())
 	e.isWholeSchema = e.hasSchema && (r.last.envelope != nil || r.last.isFlattened)
 	e.marksDeletes = r.last.envelope != nil || r.last.deleteMark == deletedField
 

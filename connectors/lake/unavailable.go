@@ -35,7 +35,7 @@ func newUnavailableMarker(placeholder string) unavailableMarker {
 
 // begin makes a record the current one, and reports whether the source may have left values out of it.
 func (u *unavailableMarker) begin(r *connectapi.Record) bool {
-	u.listed = changeevent.Unavailable(r.Headers)
+	u.listed = changeevent.Unavailable(r.Headers, r.Value.Schema())
 	return !r.Value.IsNull() && (u.listed != nil || u.scanner.Finds(r.Value.Encoded()))
 }
 

@@ -45,3 +45,20 @@ func AdjustFull(mode, name string) string {
 	}
 	return strings.Join(parts, ".")
 }
+
+// Scrub returns a name as scrub.invalid.names wants it: with _ for each character that is not possible, and an x before a digit.
+func Scrub(name string) string {
+	var b strings.Builder
+	for _, c := range name {
+		isLetter := c == '_' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		isDigit := c >= '0' && c <= '9'
+		if isDigit && b.Len() == 0 {
+			b.WriteByte('x')
+		}
+		if !isLetter && !isDigit {
+			c = '_'
+		}
+		b.WriteRune(c)
+	}
+	return b.String()
+}

@@ -63,6 +63,31 @@ func TestListOfUnavailableFieldsReachesASinkAfterFlattening(t *testing.T) {
 	awaitQuery(t, db, `SELECT concat_ws('|', n, "a, b", "2020", "2020-01-31") FROM t`, "3|long|7|8")
 }
 
+func TestListOfUnavailableFieldsFitsNamesThatAConverterHasScrubbed(t *testing.T) {
+	skipUnlessSlow(t)
+	db, port := openPostgres(t)
+	must(db.Exec(`CREATE TABLE t (id int PRIMARY KEY, n int, "my größen" float8[], "2020" float8[]);
+		INSERT INTO t SELECT 1, 0, array_agg(random()), array_agg(random()) FROM generate_series(1, 2000)`))
+	s := server(t, "postgres", "jdbc")
+	s.Create(t, "cdc", config{
+		"connector.class": "postgres", "topic.prefix": "db", "table.include.list": "public.t",
+		"database.hostname": "127.0.0.1", "database.port": strconv.Itoa(port), "database.dbname": "postgres",
+		"database.user": "postgres", "database.password": "secret",
+		"value.converter": "io.confluent.connect.avro.AvroConverter", "value.converter.scrub.invalid.names": "true",
+	})
+	createFlatSink(t, s, "jdbc-sink", "db.public.t", config{
+		"connection.url": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres", port), "table.name.format": "replica",
+		"connection.user": "postgres", "connection.password": "secret",
+		"auto.create": "true", "insert.mode": "upsert", "pk.mode": "record_key",
+		"value.converter": "io.confluent.connect.avro.AvroConverter",
+	})
+	awaitQuery(t, db, "SELECT n FROM replica", "0")
+
+	must(db.Exec("UPDATE t SET n = 1"))
+
+	awaitQuery(t, db, "SELECT concat_ws('|', n, my_gr__en IS NULL, x2020 IS NULL) FROM replica", "1|f|f")
+}
+
 // largeColumns has a column for each form of Debezium's placeholder, and a value that is too large for its row.
 var largeColumns = []struct{ name, declaration, value string }{
 	{"body", "text", "string_agg(md5(i::text), '')"},

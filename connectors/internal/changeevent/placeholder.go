@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/avroname"
 )
 
 // UnavailableHeader is the header in which our sources list the fields whose values they have left out, as a JSON array.
@@ -20,7 +21,8 @@ import (
 const UnavailableHeader = "__penstock.unavailable"
 
 // Unavailable returns the names in a record's [UnavailableHeader], or nil if it has none that can be read.
-func Unavailable(headers connectapi.Headers) []string {
+// value is the schema of the record's value, which may be nil.
+func Unavailable(headers connectapi.Headers, value *connectapi.Schema) []string {
 	if headers.Len() == 0 {
 		return nil
 	}
@@ -29,7 +31,32 @@ func Unavailable(headers connectapi.Headers) []string {
 	if header.IsNull() {
 		return nil
 	}
-	return namesIn(header)
+
+	names := namesIn(header)
+	if value != nil && value.Type() == connectapi.TypeStruct {
+		useScrubbedNames(names, value)
+	}
+	return names
+}
+
+// useScrubbedNames replaces the names that a converter has changed for scrub.invalid.names.
+func useScrubbedNames(names []string, row *connectapi.Schema) {
+	if after, isFound := row.Field("after"); isFound && after.Schema.Type() == connectapi.TypeStruct {
+		row = after.Schema
+	}
+
+	for i, name := range names {
+		if row.FieldIndex(name) >= 0 {
+			continue
+		}
+		scrubbed := avroname.Scrub(name)
+		if row.FieldIndex(scrubbed) < 0 {
+			scrubbed = "x" + scrubbed // in Protobuf, if the first character was replaced
+		}
+		if row.FieldIndex(scrubbed) >= 0 {
+			names[i] = scrubbed
+		}
+	}
 }
 
 // namesIn returns the names in a header. The header converter may have parsed its JSON, or left it as text or bytes.

@@ -96,7 +96,7 @@ func TestOtherHeadersCostNoAllocation(t *testing.T) {
 	headers := connectapi.Headers{}.AppendHeader(connectapi.NewCatalog(), "__debezium.context.connectorLogicalName",
 		encode(t, connectapi.StringSchema, "shop"))
 
-	if n := testing.AllocsPerRun(10, func() { Unavailable(headers) }); n > 0 {
+	if n := testing.AllocsPerRun(10, func() { Unavailable(headers, nil) }); n > 0 {
 		t.Errorf("got %v allocations", n)
 	}
 }

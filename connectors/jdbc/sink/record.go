@@ -62,7 +62,7 @@ func (r *eventReader) read(record *connectapi.Record) (event, error) {
 	if schema != r.lastSchema {
 		r.lastSchema, r.envelope = schema, changeevent.EnvelopeOf(schema)
 	}
-	e.isRowInferred, e.unavailable = record.Value.Schema() == nil, changeevent.Unavailable(record.Headers)
+	e.isRowInferred, e.unavailable = record.Value.Schema() == nil, changeevent.Unavailable(record.Headers, record.Value.Schema())
 
 	switch {
 	case strings.HasPrefix(schema.Name(), "io.debezium.") && strings.HasSuffix(schema.Name(), ".SchemaChangeValue"):

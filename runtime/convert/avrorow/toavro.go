@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
+	"github.com/penstockio/penstock/internal/avroname"
 )
 
 // The names and properties that Confluent's AvroConverter uses.
@@ -270,28 +271,11 @@ func (w *schemaWriter) name(name string) (string, error) {
 		return "", fmt.Errorf("the name %q is not possible in Avro, whose names have only ASCII letters, digits and _, and "+
 			"begin with no digit: set scrub.invalid.names=true on the converter", name)
 	}
-	return scrubbed(name), nil
+	return avroname.Scrub(name), nil
 }
 
 func isAvroName(name string) bool {
-	return name != "" && scrubbed(name) == name
-}
-
-// scrubbed replaces every character that is not possible by _, and puts an x before a digit.
-func scrubbed(name string) string {
-	var b strings.Builder
-	for _, c := range name {
-		isLetter := c == '_' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		isDigit := c >= '0' && c <= '9'
-		if isDigit && b.Len() == 0 {
-			b.WriteByte('x')
-		}
-		if !isLetter && !isDigit {
-			c = '_'
-		}
-		b.WriteRune(c)
-	}
-	return b.String()
+	return name != "" && avroname.Scrub(name) == name
 }
 
 func (w *schemaWriter) field(f connectapi.Field) error {
