@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
@@ -24,9 +23,9 @@ type captureFactory struct {
 	status   *cdc.Status
 
 	types     map[uint32]*values.Type
-	typeNames map[uint32]string           // as the stream has named them
-	topics    map[string]cdc.TableID      // the table that has last begun to use each
-	keys      map[cdc.TableID][]keyColumn // of the last capture of each table
+	typeNames map[uint32]string       // as the stream has named them
+	topics    map[string]cdc.TableID  // the table that has last begun to use each
+	outlines  map[cdc.TableID]outline // of the last capture of each table
 }
 
 // capture turns the rows of one shape of a table into events. It is safe for concurrent use.
@@ -45,8 +44,8 @@ type capture struct {
 type capturedColumn struct {
 	*values.Codec
 	name         string
-	index        int   // into the columns of the relation
-	number       int64 // in the catalog; zero if it is not known
+	index        int            // into the columns of the relation
+	details      *server.Column // nil if the catalog no longer has it
 	isNullable   bool
 	isInIdentity bool
 	isHidden     bool // it is masked or truncated
@@ -67,7 +66,7 @@ func newCaptureFactory(s *settings, source *connectapi.Schema, status *cdc.Statu
 		status:    status,
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
-		keys:      map[cdc.TableID][]keyColumn{},
+		outlines:  map[cdc.TableID]outline{},
 		topics:    map[string]cdc.TableID{},
 	}
 }
@@ -126,13 +125,11 @@ func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, erro
 			Codec:        c.settings.values.NewCodec(column),
 			name:         column.Name,
 			index:        index,
+			details:      details[index],
 			isNullable:   column.IsNullable,
 			isInIdentity: r.Columns[index].IsInIdentity,
 			isHidden:     c.settings.Hides(id, column.Name),
 		})
-		if details[index] != nil {
-			result.columns[i].number = details[index].Number
-		}
 
 		described[i] = result.columns[i].Describe()
 		result.layout += fmt.Sprintf(" %q %d %d %t", column.Name, column.Type.OID, column.Modifier, column.IsNullable)
@@ -158,7 +155,7 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 
 	t.factory.warnOfTypes(result, sh.relation)
 	t.factory.warnOf(result.events)
-	t.factory.warnOfNewKey(result)
+	t.factory.warnOfMigration(result)
 	if problem := sh.describeWeakKey(result); problem != "" && t.settings.Streams {
 		t.status.WarnOfData("%s", problem)
 	}
@@ -225,58 +222,6 @@ func (c *captureFactory) warnOf(table *cdc.Table) {
 		clear(c.topics)
 	}
 	c.topics[topic] = table.ID
-}
-
-// warnOfNewKey warns if the events of a table have had another key while the task has been running.
-func (c *captureFactory) warnOfNewKey(result *capture) {
-	id, key := result.events.ID, result.eventKey()
-	if before, isKnown := c.keys[id]; isKnown && !slices.EqualFunc(before, key, keyColumn.isSame) {
-		text := fmt.Sprintf("the key of a table has changed from %v to %v, or to other columns with those names, so the rows under "+
-			"the old key get no more events", before, key)
-		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
-	}
-
-	if len(c.keys) >= maxRemembered {
-		clear(c.keys)
-	}
-	c.keys[id] = key
-}
-
-// keyColumn is a column in the key of events.
-type keyColumn struct {
-	name   string
-	form   string // is equal for two types whose values are sent alike
-	number int64  // in the catalog; zero if it is not known
-}
-
-func (k keyColumn) isSame(other keyColumn) bool {
-	return k.name == other.name && k.form == other.form && (k.number == other.number || k.number == 0 || other.number == 0)
-}
-
-func (k keyColumn) String() string {
-	return strings.TrimSpace(k.name + " " + k.form)
-}
-
-func (c *capture) eventKey() (key []keyColumn) {
-	for _, name := range c.events.KeyNames {
-		if i := slices.Index(c.names(), name); i >= 0 {
-			key = append(key, keyColumn{name, formOf(c.columns[i].Describe()), c.columns[i].number})
-		}
-	}
-	return key
-}
-
-func formOf(column cdc.Column) string {
-	switch kind := column.Schema.Type(); {
-	case column.Schema.Name() != "":
-		return fmt.Sprintf("%s(%d)", column.Schema.Name(), column.Scale)
-	case strings.EqualFold(column.TypeName, "bpchar"): // its values are padded
-		return fmt.Sprintf("char(%d)", column.Length)
-	case kind == connectapi.TypeInt16 || kind == connectapi.TypeInt32 || kind == connectapi.TypeInt64:
-		return ""
-	default:
-		return kind.String()
-	}
 }
 
 // details returns the catalog's column for each column of the relation, or nil where none fits any more.

@@ -4,7 +4,7 @@
 // One goroutine does the work (task.go). It brings the publications in line with the captured tables (coverage.go,
 // publications.go), and queues snapshots for tables that are new (newtables.go). Before each stream it checks that slot
 // and server still are those of the offset (resume.go, replay.go). It follows the stream (stream.go), whose transactions become
-// events (transaction.go, capture.go). Between two transactions it reads the next chunk of an incremental snapshot
+// events (transaction.go, capture.go; migration.go warns of what ALTER TABLE hides). Between two transactions it reads the next chunk of an incremental snapshot
 // (incremental.go).
 //
 // Other snapshots are read from a view, which is a snapshot of the server that belongs to an exact position in its log

@@ -179,7 +179,8 @@ func (t *task) warnOfDroppedTables(c *coverage) {
 func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, namesBefore map[tableMark]uint16) bool {
 	before := t.offset.Tables
 	hasSameSettings := before.Filters == t.settings.filterChecksum() && before.NewestMember != otherPublication
-	if !hasSameSettings || table.OID <= before.Newest || p.AddedAs(table) > before.NewestMember {
+	wasAddedLater := p.AddedAs(table) > min(table.OID, before.NewestMember)
+	if !hasSameSettings || table.OID <= before.Newest || wasAddedLater {
 		return false
 	}
 

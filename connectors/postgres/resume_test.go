@@ -2,6 +2,8 @@ package postgres_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -199,6 +201,20 @@ func TestStartWithoutTheOffsetOfAnEarlierRunHasAWarning(t *testing.T) {
 	c.Start()
 
 	awaitActivity(t, c, "no offset reset or lost deleted")
+}
+
+func TestLogThatWasRemovedByHandIsExplained(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable)
+	c.Start()
+	c.MustCatchUp()
+	c.Stop()
+
+	segment := c.Database.Value("SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots")
+	c.Database.Exec("INSERT INTO t VALUES (1)", "SELECT pg_switch_wal()", "CHECKPOINT")
+	must(t, os.Remove(filepath.Join(c.Database.Server.Dir, "data", "pg_wal", segment)))
+	c.Start()
+
+	wantError(t, c.Await(func() bool { return false }), "no longer has To go on")
 }
 
 func TestOffsetOfALostLogDoesNotMoveTheSlot(t *testing.T) {

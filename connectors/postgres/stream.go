@@ -207,6 +207,9 @@ func (t *task) explainStreamError(err error) error {
 		// A server may also be busy with a very large transaction, and would begin it again each time.
 		t.silences = min(t.silences+1, maxDoublings)
 
+	case server.Code(err) == server.CodeFileMissing:
+		return t.settings.lostLog("slot %s needs a file that the server no longer has, as after pg_resetwal (%s)", t.settings.Slot, err.Error())
+
 	case pgoutput.IsPublicationMissing(err) && strings.Contains(err.Error(), inserts) && slices.Contains(o.Publications, inserts):
 		t.usePublications(slices.DeleteFunc(slices.Clone(o.Publications), func(name string) bool { return name == inserts }))
 		t.status.WarnOfData("publication %s was dropped, or the server was restored from a backup. Its tables are read again, so "+

@@ -392,6 +392,58 @@ func TestKeyThatIsSentInAnotherFormHasAWarning(t *testing.T) {
 	}
 }
 
+func TestMigrationThatChangesOlderRowsHasAWarning(t *testing.T) {
+	for migration, changesRows := range map[string]bool{
+		"ADD at timestamptz DEFAULT now()":             true,
+		"ADD serial int GENERATED ALWAYS AS IDENTITY":  true,
+		"ALTER n TYPE timestamp USING to_timestamp(n)": true,
+		"DROP n, ADD n int":                            true,
+		"ADD at timestamptz":                           false,
+		"ALTER n TYPE bigint":                          false,
+		"ALTER n SET DEFAULT 5":                        false,
+		"RENAME m TO other":                            false,
+		"DROP n":                                       false,
+	} {
+		t.Run(migration, func(t *testing.T) {
+			c := runningConnector(t, nil, "CREATE TABLE t (id int PRIMARY KEY, m int DEFAULT 1, n int)")
+
+			c.Database.Exec("ALTER TABLE t "+migration, "INSERT INTO t (id) VALUES (1)")
+			c.WantEvents("c t id=1...")
+
+			if hasWarning := strings.Contains(c.Activity(), "older rows other values"); hasWarning != changesRows {
+				t.Errorf("the status is %q", c.Activity())
+			}
+		})
+	}
+}
+
+func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, "CREATE TABLE first (n int)")
+	c.Start()
+	c.MustCatchUp()
+	migration := c.Database.Session()
+	migration.Exec("BEGIN", keyedTable, "INSERT INTO t VALUES (1)", "ALTER PUBLICATION dbz_publication ADD TABLE t")
+
+	// This one is added later, and seen earlier.
+	c.Database.Exec("ALTER PUBLICATION dbz_publication_insert DROP TABLE first")
+	c.Database.Await("SELECT count(*) = 1 FROM pg_publication_rel")
+	must(t, c.Await(func() bool { return strings.Contains(string(c.Offset()), "new-table") }))
+	migration.Exec("COMMIT")
+
+	awaitEvents(t, c, 1)
+	c.WantEvents("r t id=1")
+}
+
+func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
+	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, nil,
+		"CREATE TABLE t (k int UNIQUE); INSERT INTO t VALUES (NULL); ALTER TABLE t ADD NOT NULL k NOT VALID")
+
+	c.Start()
+	c.MustCatchUp()
+
+	must(t, cdctest.CompareEvents(c.Events("key"), []string{"r t [null] k=null"}))
+}
+
 func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
 	c.Config["slot.check.interval.ms"] = "60000"

@@ -20,6 +20,7 @@ const (
 	CodeInUse              = "55006"
 	CodeLockTimeout        = "55P03"
 	CodeShuttingDown       = "57P03" // or starting up
+	CodeFileMissing        = "58P01" // such as a segment of the log
 	CodeNoPrivilege        = "42501"
 	CodeUndefinedObject    = "42704"
 	CodeTooManyConnections = "53300"

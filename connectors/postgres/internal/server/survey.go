@@ -177,7 +177,8 @@ func (s *Survey) TableNamed(id cdc.TableID) *Table {
 // isUsableKey is the condition for an index i that tells all rows apart.
 const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL AND (i.indisprimary OR NOT EXISTS (
 	SELECT FROM pg_attribute a
-	WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND NOT a.attnotnull))`
+	WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND (NOT a.attnotnull OR EXISTS (
+		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum))))`
 
 // Objects below the OID 16384 come with the server.
 const tablesQuery = `
