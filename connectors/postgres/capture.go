@@ -269,9 +269,18 @@ func (sh shape) renamedColumns(details []*server.Column, first, end int) []*serv
 		number = details[first-1].Number + 1
 	}
 
+	// places has the column of each number up to the next neighbor, with nil for a dropped one. Without such a
+	// neighbor, the numbers after the first few belong to columns that were added since.
 	var places []*server.Column
 	isLast := end == len(details)
-	for ; isLast && len(places) < count || !isLast && number < details[end].Number; number++ {
+	isInRun := func() bool {
+		if isLast {
+			return len(places) < count
+		}
+		return number < details[end].Number
+	}
+
+	for ; isInRun(); number++ {
 		switch i := slices.IndexFunc(present, func(c server.Column) bool { return c.Number == number }); {
 		case i < 0:
 			places = append(places, nil)
@@ -284,9 +293,9 @@ func (sh shape) renamedColumns(details []*server.Column, first, end int) []*serv
 
 	remaining := slices.DeleteFunc(slices.Clone(places), func(c *server.Column) bool { return c == nil })
 	switch {
-	case len(remaining) == count:
+	case len(remaining) == count: // all drops are older than the change
 		return remaining
-	case len(places) == count && !isLast:
+	case len(places) == count && !isLast: // all drops are newer
 		return places
 	}
 	return nil
@@ -335,16 +344,21 @@ func (sh shape) describeWeakKey(c *capture) string {
 				"same key. Give the table another key, or publish that column (PostgreSQL 18)", c.events.ID, column.Name)
 		}
 	}
+
 	for _, column := range c.columns {
 		if column.Loss != "" && slices.Contains(c.key, column.name) {
 			return fmt.Sprintf("the key of table %s has the column %s, and events lack its %s. So different rows may get the "+
-				"same key. Choose another mode for its type, or other columns with message.key.columns", c.events.ID, column.name, column.Loss)
+				"same key. Choose another mode for its type, or other columns with message.key.columns",
+				c.events.ID, column.name, column.Loss)
 		}
 	}
-	if len(c.key) == 0 && len(d.Key) > 0 && sh.relation.Identity == pgoutput.IdentityFull && slices.Contains(sh.details(), nil) {
+
+	isKeyUnknown := len(c.key) == 0 && len(d.Key) > 0 && sh.relation.Identity == pgoutput.IdentityFull
+	if isKeyUnknown && slices.Contains(sh.details(), nil) {
 		return fmt.Sprintf("some changes of table %s are sent without a key, since columns were dropped and renamed before they "+
 			"were read. Load the table again", c.events.ID)
 	}
+
 	if d.IsKeyDeferrable && slices.Equal(c.key, d.Names(d.Key)) {
 		return fmt.Sprintf("the key of table %s is DEFERRABLE. If two rows have the same key for a moment, as in UPDATE SET id = id + 1, "+
 			"consumers lose one of them. Choose other columns with message.key.columns", c.events.ID)

@@ -188,7 +188,9 @@ func (c *coverage) withRotated(jobs cdc.Jobs) (all cdc.Jobs) {
 		if t == nil || t.ID == job.Table || c.TableNamed(job.Table) == nil || !isAutomatic(job) {
 			continue
 		}
-		if rotated := (cdc.Job{Table: t.ID, TableNumber: t.OID, SignalID: job.SignalID}); !slices.ContainsFunc(jobs, rotated.IsSame) {
+
+		rotated := cdc.Job{Table: t.ID, TableNumber: t.OID, SignalID: job.SignalID}
+		if !slices.ContainsFunc(jobs, rotated.IsSame) {
 			all = append(all, rotated)
 		}
 	}

@@ -4,8 +4,8 @@
 // One goroutine does the work (task.go). It brings the publications in line with the captured tables (coverage.go,
 // publications.go), and queues snapshots for tables that are new (newtables.go). Before each stream it checks that slot
 // and server still are those of the offset (resume.go, replay.go). It follows the stream (stream.go), whose transactions become
-// events (transaction.go, capture.go; migration.go warns of what ALTER TABLE hides). Between two transactions it reads the next chunk of an incremental snapshot
-// (incremental.go).
+// events (transaction.go, capture.go), and warns when ALTER TABLE has changed rows without events (migration.go). Between
+// two transactions it reads the next chunk of an incremental snapshot (incremental.go).
 //
 // Other snapshots are read from a view, which is a snapshot of the server that belongs to an exact position in its log
 // (view.go, snapshot.go). The first view comes with the slot. A later one comes with a temporary slot, and the stream is

@@ -18,7 +18,7 @@ type outline struct {
 
 type outlineColumn struct {
 	name     string
-	form     string // is equal for two types whose values are sent alike
+	form     string // see formOf
 	number   int64  // in the catalog; zero if it is not known
 	isFilled bool   // when it is added, the rows get a value
 }
@@ -48,6 +48,7 @@ func (c *capture) outline() outline {
 	return o
 }
 
+// formOf returns a text that is equal for two types whose values are sent alike. It is empty for plain integers.
 func formOf(column cdc.Column) string {
 	switch kind := column.Schema.Type(); {
 	case column.Schema.Name() != "":
@@ -95,7 +96,8 @@ func (c *captureFactory) warnOfMigration(result *capture) {
 		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
 	}
 	if names := now.changedSince(before); len(names) > 0 {
-		text := fmt.Sprintf("ALTER TABLE may have given the older rows other values in %.200s, and no event has those", strings.Join(names, ", "))
+		text := fmt.Sprintf("ALTER TABLE may have given the older rows other values in %.200s, and no event has those",
+			strings.Join(names, ", "))
 		c.status.WarnAndShow(cdc.Warning{Subject: id.String(), Message: text})
 	}
 }

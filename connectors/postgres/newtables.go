@@ -68,44 +68,26 @@ func (t *task) showCoverage() {
 // noteTables stores in the offset which tables are streamed, and queues the snapshots of those that were not.
 func (t *task) noteTables(c *coverage) (err error) {
 	t.warnOfDroppedTables(c)
-	if t.coverage != nil && t.coverage.describeMissingOperations() != "" && c.describeMissingOperations() == "" {
-		t.status.WarnOfData("publication %s has left out some operations for a while, and those get no events", t.settings.Publication)
-	}
+	t.warnIfOperationsWereMissing(c)
 	t.coverage = c
-	before := t.offset.Tables
-	namesBefore := before.names()
 
-	// A Newest of 1 stands for a database without tables.
-	now := seenTables{Newest: 1, NewestFirst: before.NewestFirst, Filters: t.settings.filterChecksum()}
-	now.Former = slices.DeleteFunc(slices.Clone(before.Former), func(oid uint32) bool { return c.Table(oid) == nil })
+	before := t.offset.Tables
+	now, namesBefore := t.nextSeenTables(), before.names()
 	names := map[tableMark]uint16{}
 	var added []*server.Table
+
 	for _, table := range c.Tables {
-		now.Newest = max(now.Newest, table.OID)
 		publication := c.publicationOf(table, t.offset.Publications)
-		if !t.settings.captures(table.ID) {
-			name := cmp.Or(namesBefore[markOf(table.OID, false)], namesBefore[markOf(table.OID, true)])
-			if hasTable(namesBefore, table.OID) && name != checksumOf(table.ID) {
-				t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
-			}
-			if hasTable(namesBefore, table.OID) {
-				now.addFormer(table.OID)
-			}
-			continue
-		}
-		if publication == nil {
-			if hasTable(namesBefore, table.OID) {
-				t.warnOfTable(table, leftPublication)
-			}
+		if publication == nil || !t.settings.captures(table.ID) {
+			t.noteUnstreamedTable(&now, table, namesBefore)
 			continue
 		}
 
-		if i := slices.Index(now.Former, table.OID); i >= 0 {
-			now.Former = slices.Delete(now.Former, i, i+1)
-			t.warnOfTable(table, "rows of a table were sent before, but for a while its changes were not. Rows that were deleted "+
-				"meanwhile get no event, and a snapshot may send the others again")
-		}
 		names[markIn(publication, table)] = checksumOf(table.ID)
+		if now.removeFormer(table.OID) {
+			t.warnOfTable(table, "rows of a table were sent before, but for a while its changes were not. Rows that "+
+				"were deleted meanwhile get no event, and a snapshot may send the others again")
+		}
 		if before.hasLooked() && t.needsSnapshot(table, publication, namesBefore) {
 			added = append(added, table)
 		}
@@ -119,13 +101,58 @@ func (t *task) noteTables(c *coverage) (err error) {
 		t.newTableCount += len(added)
 	}
 
-	for _, name := range t.offset.Publications {
-		now.NewestMember = max(now.NewestMember, c.Publications[name].NewestMember())
-	}
 	now.setNames(names)
-	now.NewestFirst = cmp.Or(now.NewestFirst, now.Newest)
 	t.offset.Tables = now
 	return nil
+}
+
+// nextSeenTables returns what the offset keeps of the last survey, except for the list of streamed tables.
+func (t *task) nextSeenTables() seenTables {
+	const newestWithoutTables = 1 // zero would mean that the task has never looked
+	c, before := t.coverage, t.offset.Tables
+
+	next := seenTables{Newest: newestWithoutTables, Filters: t.settings.filterChecksum()}
+	for _, table := range c.Tables {
+		next.Newest = max(next.Newest, table.OID)
+	}
+	next.NewestFirst = cmp.Or(before.NewestFirst, next.Newest)
+
+	for _, name := range t.offset.Publications {
+		next.NewestMember = max(next.NewestMember, c.Publications[name].NewestMember())
+	}
+
+	next.Former = slices.DeleteFunc(slices.Clone(before.Former), func(oid uint32) bool { return c.Table(oid) == nil })
+	return next
+}
+
+// noteUnstreamedTable handles a table that is not captured or not published. It does nothing unless that is new.
+func (t *task) noteUnstreamedTable(now *seenTables, table *server.Table, namesBefore map[tableMark]uint16) {
+	name, wasStreamed := namesBefore[markOf(table.OID, false)]
+	if !wasStreamed {
+		name, wasStreamed = namesBefore[markOf(table.OID, true)]
+	}
+	if !wasStreamed {
+		return
+	}
+
+	if t.settings.captures(table.ID) {
+		t.warnOfTable(table, leftPublication)
+		return
+	}
+
+	now.addFormer(table.OID)
+	if name != checksumOf(table.ID) {
+		t.warnOfTable(table, "a captured table was renamed to this, which is not captured, and its rows get no delete events")
+	}
+}
+
+// warnIfOperationsWereMissing leaves a lasting warning when the publication has all operations again, since the hint ends then.
+func (t *task) warnIfOperationsWereMissing(now *coverage) {
+	wereMissing := t.coverage != nil && t.coverage.describeMissingOperations() != ""
+	if wereMissing && now.describeMissingOperations() == "" {
+		t.status.WarnOfData("publication %s has left out some operations for a while, and those get no events",
+			t.settings.Publication)
+	}
 }
 
 const leftPublication = "a table has been out of its publication, and rows that were deleted meanwhile get no event. " +
@@ -190,6 +217,7 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 		_, isFound := namesBefore[markIn(p, leaf)]
 		return isFound
 	}
+
 	var ancestors []*server.Table
 	for ancestor := range table.Parent.Lineage() {
 		if ancestor.FirstLeaf(wasStreamed) != nil {
@@ -197,6 +225,7 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 		}
 		ancestors = append(ancestors, ancestor)
 	}
+
 	hasEarlyRows, err := t.conn.HasEarlyRows(table, ancestors)
 	return err == nil && !hasEarlyRows
 }
@@ -223,7 +252,8 @@ func (t *task) readNewTables(tables []*server.Table) {
 	t.log.Info("more tables are captured", "tables", nameSome(tables))
 	if len(unread) > 0 {
 		t.status.WarnOfData("only the changes from now on are sent of %s, since the configuration has no snapshot for them. For the "+
-			"earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables without a key", nameSome(unread), s.name())
+			"earlier rows, run penstock connector snapshot %s with the names, and with --blocking for tables without a key",
+			nameSome(unread), s.name())
 	}
 }
 

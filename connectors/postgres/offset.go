@@ -43,7 +43,8 @@ type extension struct {
 	cdc.SnapshotState
 }
 
-// history says which log the position refers to, and what was sent of it. Its positions are in this order:
+// history identifies the server's log, and records what was sent of it, so that a restore or a failover is noticed. Its
+// positions are in this order:
 //
 //	Start <= Last.Commit < QuietFrom <= LastCommit <= the offset's position
 //

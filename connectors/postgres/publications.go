@@ -310,13 +310,14 @@ func (c *coverage) describeRefusedUpdates() string {
 		"identity. %s", nameSome(tables), c.main.Name, c.identityAdvice(tables[0]))
 }
 
-// identityAdvice says how a table gets a replica identity.
+// identityAdvice returns the sentences that tell a user how to give a table a replica identity.
 func (c *coverage) identityAdvice(t *server.Table) string {
 	if t.UnsentColumn == "" {
 		return "Give " + t.ID.String() + " a primary key and REPLICA IDENTITY DEFAULT, or run " + fullIdentitySQL(t)
 	}
 	return fmt.Sprintf("That of %s does not count, since its generated column %s is not published. If that is virtual, give the "+
-		"table a primary key and REPLICA IDENTITY DEFAULT. If it is stored, run %s", t.ID, t.UnsentColumn, generatedColumnsSQL(c.settings.Publication))
+		"table a primary key and REPLICA IDENTITY DEFAULT. If it is stored, run %s",
+		t.ID, t.UnsentColumn, generatedColumnsSQL(c.settings.Publication))
 }
 
 // describeMissingOperations returns a warning if the publication lacks an operation that is not skipped, and otherwise "".

@@ -97,12 +97,6 @@ func hasMark(marks []tableMark, mark tableMark) bool {
 	return isFound
 }
 
-func hasTable(names map[tableMark]uint16, oid uint32) bool {
-	_, isWhole := names[markOf(oid, false)]
-	_, isInsertOnly := names[markOf(oid, true)]
-	return isWhole || isInsertOnly
-}
-
 // has reports whether the changes of a table are streamed.
 func (s seenTables) has(oid uint32) bool {
 	marks := s.marks()
@@ -113,8 +107,18 @@ func (s seenTables) has(oid uint32) bool {
 func (s *seenTables) addFormer(oid uint32) {
 	const maxFormer = 1000
 	if !slices.Contains(s.Former, oid) {
-		s.Former = append(slices.Clone(s.Former[max(len(s.Former)-maxFormer+1, 0):]), oid) // copies of the offset share the old memory
+		all := append(slices.Clone(s.Former), oid) // copies of the offset share the old memory
+		s.Former = all[max(len(all)-maxFormer, 0):]
 	}
+}
+
+// removeFormer removes a table from Former, and reports whether it was there.
+func (s *seenTables) removeFormer(oid uint32) bool {
+	i := slices.Index(s.Former, oid)
+	if i >= 0 {
+		s.Former = slices.Concat(s.Former[:i], s.Former[i+1:])
+	}
+	return i >= 0
 }
 
 // filterChecksum returns a value for seenTables.Filters.

@@ -33,7 +33,7 @@ func (j *Job) HasBegun() bool {
 	return j.After != nil || j.WasCut
 }
 
-// NewTableSignal stands for the signal in the job for a table that a connector has found by itself.
+// NewTableSignal is the SignalID of the job for a new table. No user has sent a signal for it.
 const NewTableSignal = "new-table"
 
 // Bound is the end of a chunk: the values of a key, in a form that only the database compares. Nil is no bound.

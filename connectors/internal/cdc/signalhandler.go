@@ -207,7 +207,8 @@ func (h *SignalHandler) warnOfUnreadTables(before, after Jobs) {
 	stopped := slices.DeleteFunc(before, func(job Job) bool { return slices.ContainsFunc(after, job.IsSame) })
 	if len(stopped) > 0 {
 		h.status.WarnOfData("a signal has stopped the snapshot of new tables, so some of their rows are not sent: %.500s. For those, "+
-			"run penstock connector snapshot %s with the names, and with --blocking for tables without a key", stopped.Names(), h.status.connector)
+			"run penstock connector snapshot %s with the names, and with --blocking for tables without a key",
+			stopped.Names(), h.status.connector)
 	}
 }
 

@@ -30,7 +30,8 @@ func (s *SnapshotState) IsInFirstSnapshot() bool {
 
 // newTables returns the jobs that a connector has queued by itself.
 func (s *SnapshotState) newTables() Jobs {
-	return slices.DeleteFunc(slices.Concat(s.ConsistentJobs, s.IncrementalJobs), func(job Job) bool { return job.SignalID != NewTableSignal })
+	all := slices.Concat(s.ConsistentJobs, s.IncrementalJobs)
+	return slices.DeleteFunc(all, func(job Job) bool { return job.SignalID != NewTableSignal })
 }
 
 // OffsetFields returns the names and values of the offset's fields for the snapshots.

@@ -180,7 +180,7 @@ const isUsableKey = `i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.
 	WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND (NOT a.attnotnull OR EXISTS (
 		SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND conkey[1] = a.attnum))))`
 
-// Objects below the OID 16384 come with the server.
+// Objects below the OID 16384 come with the server. The argument says whether to look for [Table.UnsentColumn].
 const tablesQuery = `
 SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', c.relpersistence = 'u', c.relreplident, x.identity_index,
 	x.has_primary_key, x.has_key, pg_has_role(c.relowner, 'USAGE'),
@@ -221,9 +221,10 @@ func (c *Conn) Survey(main string, others ...string) (*Survey, error) {
 		return nil, fmt.Errorf("reading the publications: %w", err)
 	}
 
+	// Stored generated columns can be published. A publication that the connector has yet to create will have them.
 	p := s.Publications[main]
 	for _, t := range s.Tables {
-		sendsStored := p == nil || p.HasGenerated || len(p.Members[t.OID].Columns) > 0 // a new one will
+		sendsStored := p == nil || p.HasGenerated || len(p.Members[t.OID].Columns) > 0
 		if sendsStored && !t.isUnsentColumnVirtual {
 			t.UnsentColumn = ""
 		}

@@ -102,7 +102,8 @@ SELECT EXISTS (SELECT FROM (SELECT xmin %s LIMIT 10000) r WHERE (%s) IS NOT FALS
 // it is a partition of, or its being logged. ancestors are those of its lineage whose places are in doubt too. Some other
 // changes, such as a new owner, look the same.
 func (c *Conn) HasEarlyRows(t *Table, ancestors []*Table) (bool, error) {
-	hasMoved := fmt.Sprintf(hasMovedQuery, join(append([]*Table{t}, ancestors...), func(t *Table) string { return formatOID(t.OID) }))
+	oids := join(append([]*Table{t}, ancestors...), func(t *Table) string { return formatOID(t.OID) })
+	hasMoved := fmt.Sprintf(hasMovedQuery, oids)
 
 	var text string
 	err := c.ReadBriefly(func() (err error) {

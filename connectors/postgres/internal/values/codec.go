@@ -47,7 +47,7 @@ type Column struct {
 // Codec encodes the values of one column. It is safe for concurrent use. Its methods append a field of a struct, which
 // begins with a marker if the schema is optional.
 type Codec struct {
-	// Loss names what two values may differ in that are sent alike. It is empty for most types.
+	// Loss names the part of a value that events lack, such as "leading zeros". It is empty for most types.
 	Loss string
 
 	description cdc.Column
