@@ -9,22 +9,17 @@ JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
 # its lint share one compilation.
 IN_ICEBERG := cd connectors/iceberg && CGO_ENABLED=0 GOFLAGS=-trimpath
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
-# Unit tests of our packages run with the race detector; the suites in internal/e2e start real servers and run without.
-# Those wait more than they compute, so four run at a time.
-PACKAGES = $(filter-out $(SEQUENTIAL_PACKAGES),$(shell $(GO) list ./... | grep -v /internal/e2e))
-
-# These mostly compute in one goroutine, or go through long lists of cases. The race detector makes them several times slower,
-# so only make chaos runs them with it.
-SEQUENTIAL_PACKAGES = $(shell $(GO) list ./connect-api/jsonvalue ./connectors/datagen ./connectors/jdbc/... ./deploy ./internal/javaregexp ./runtime/transform/... \
-	$(addprefix ./connectors/mysql/internal/,charset oracle schema values) ./connectors/postgres ./connectors/postgres/internal/values \
-	$(addprefix ./runtime/convert/,avrorow jsonrow protorow) $(addprefix ./runtime/schemas/,avro jsonschema protobuf))
-LONG_TESTS := ^(TestReports|TestAllWorkOfAComparisonCounts|TestLargeSchemasCanBeCompared)$$
-LONG_TEST_PACKAGES := ./connectors/mysql ./runtime/schemas
+# Tests declare their own tiers; see internal/tier. PART=REGEXP runs only the tests of a suite whose folder/TestName
+# matches, LIST=1 prints them, and FRESH=1 forgets the results of an unfinished run.
+SUITE = CGO_ENABLED=0 $(GO) run -trimpath ./internal/tier/suite
+SUITE_FLAGS = -part "$$PART" $(if $(LIST),-list) $(if $(FRESH),-fresh)
+override PART := $(value PART)
+export PART
 
 # The packages that exist without tests, too.
 NOT_FOR_TEST = '{{if not (or .Standard .ForTest (eq .Name "main"))}}{{.ImportPath}}{{end}}'
 
-.PHONY: help console console-check console-test build build-core build-iceberg java-libraries java-host demo-iceberg iceberg test compile lint unit sequential integration chaos clients oracle bench demo demo-search run fmt proto deps clean
+.PHONY: help console console-check console-test build build-core build-iceberg java-libraries java-host demo-iceberg test test-full compile compile-race lint chaos clients oracle bench demo demo-search run fmt proto deps clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -71,104 +66,37 @@ console: $(WEB)/node_modules ## build the console after a change of it; that nee
 console-check: console ## fail if the committed console is not what its sources give
 	@test -z "$$(git status --porcelain rest/console)" || { git status --short rest/console; echo "run make console, and commit"; exit 1; }
 
-console-test: console deps ## try the console in Chromium, against real databases
-	@tools/deps.sh browser
-	PENSTOCK_BROWSER=1 CGO_ENABLED=0 $(GO) test -trimpath -count 1 -timeout 20m -v -run 'TestConsole' ./internal/e2e
+console-test: console deps compile ## try the console in Chromium, against real databases
+	@$(SUITE) $(SUITE_FLAGS) $@
 
-deps: ## install what tests need (apt, Maven, PyPI, npm), into a cache outside the tree
+deps: ## install what most tests need (apt, Maven, PyPI, npm), into a cache outside the tree
 	@tools/deps.sh tests
 
-# The two suites wait more than they compute, so they run side by side. Everything is compiled before, since servers that
-# start while the compiler uses all cores can miss the time limits of tests.
-test: deps compile ## run all tests: unit tests, most with -race, and suites against real servers (15 minutes or more on two cores)
-	@$(MAKE) --no-print-directory -j2 unit integration sequential iceberg
+test: deps compile ## unit tests, and the main job against real servers
+	@$(SUITE) $(SUITE_FLAGS) $@
 
-compile: tools/bin/gotestsum ## compile what the tests need, which takes some minutes the first time
+test-full: deps compile compile-race ## the other tests that CI runs, and the unit tests with the race detector
+	@$(SUITE) $(SUITE_FLAGS) $@
+
+chaos: deps compile ## the tests that kill processes, at full length; it continues an unfinished run
+	@$(SUITE) $(SUITE_FLAGS) $@
+
+oracle: deps compile ## the comparisons with other software, and other slow tests; it continues an unfinished run
+	@$(SUITE) $(SUITE_FLAGS) $@
+
+clients: deps compile ## other Kafka clients and tools on the broker, at full length; it continues an unfinished run
+	@$(SUITE) $(SUITE_FLAGS) $@
+
+# Servers that start while the compiler uses all cores can miss the time limits of tests.
+compile: tools/bin/gotestsum
 	@echo "compiling; the first time this takes some minutes"
-	@CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $(PACKAGES))
-	@CGO_ENABLED=0 $(GO) build -trimpath $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./internal/e2e/... ./cmd/... ./connectors/...)
-	@$(IN_ICEBERG) $(GO) build ./...
+	@CGO_ENABLED=0 $(GO) build -trimpath $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./...)
+	@$(IN_ICEBERG) $(GO) build $$(CGO_ENABLED=0 $(GO) list -test -deps -f $(NOT_FOR_TEST) ./...)
 
-# By default the race detector maps its own memory anew for each allocation above 32 KiB, which costs many page faults.
-unit: export GORACE = atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432
-
-# go vet is part of make lint.
-unit: tools/bin/gotestsum ## unit tests with the race detector
-	CGO_ENABLED=1 tools/bin/gotestsum --format pkgname -- -race -vet=off -p 3 -timeout 20m -skip '$(LONG_TESTS)' $(PACKAGES)
-
-sequential: tools/bin/gotestsum ## the unit tests that run without the race detector
-	CGO_ENABLED=0 tools/bin/gotestsum --format pkgname -- -trimpath -vet=off -run '$(LONG_TESTS)' $(LONG_TEST_PACKAGES)
-	CGO_ENABLED=0 tools/bin/gotestsum --format pkgname -- -trimpath -vet=off $(SEQUENTIAL_PACKAGES)
-
-# They are built with the flags of the binaries that they start, so that each package is compiled only once.
-integration: tools/bin/gotestsum ## suites against real servers and killed processes
-	CGO_ENABLED=0 tools/bin/gotestsum --format testname -- -trimpath -vet=off -timeout 20m -count 1 -parallel 4 ./internal/e2e/...
-
-iceberg: tools/bin/gotestsum ## tests of the Iceberg plugin; make chaos runs them with the race detector
-	$(IN_ICEBERG) ../../tools/bin/gotestsum --format pkgname -- -vet=off ./...
-
-# Random tests begin with the same seed each time in make test, with another in these; testenv.Seed logs it.
-chaos clients: export PENSTOCK_TEST_SEED = $(shell date +%s%N)
-
-chaos: ## the suites that kill, at full length: the broker 200 times, and its power, under all kinds of clients, the server under 100,000 rows and their changes, three workers for 10 minutes, then exactly once
-	for i in $$(seq 20); do PENSTOCK_TEST_SEED=$$(date +%s%N) $(GO) test -timeout 15m -count 1 -run 'TestRebuil|TestPowerCuts|TestCrashAtEveryStep|AgainstModel' ./broker/store ./broker/txn ./broker/compact ./broker/sharegroup || exit 1; done
-	PENSTOCK_KILLS=200 $(GO) test -timeout 15m -count 1 -v -run 'TestKilled$$|TestPowerCut|WaitingFetches|TestShareGroupSurvivesKills' ./broker
-	$(GO) test -timeout 15m -count 1 -v -run 'TestChangesKilled|TestBursts|TestManySchemas|TestMetricsAreDocumented' ./internal/e2e
-	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -parallel 4 -run TestReplicaSurvivesKills ./connectors/mysql
-	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestReplicaSurvivesKills ./connectors/postgres
-	PENSTOCK_SLOW=1 PENSTOCK_STALL=10m $(GO) test -timeout 20m -count 1 -run ConnectorKeepsItsStream ./connectors/postgres
-	PENSTOCK_KILLS=50 $(GO) test -timeout 15m -count 1 -v -run TestSchemasSurviveKills ./internal/e2e
-	PENSTOCK_KILLS=50 $(GO) test -timeout 30m -count 1 -v -run TestSinksEqualTheSourceAfterKills ./internal/e2e
-	PENSTOCK_KILLS=200 $(GO) test -timeout 30m -count 1 -v -run 'TestExactlyOnceSurvivesKills|TestBatchesEndLike' ./connectors/jdbc/sink
-	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestJDBCSinkSurvivesKills ./internal/e2e
-	PENSTOCK_KILLS=100 $(GO) test -timeout 30m -count 1 -v -run TestJDBCSourceSurvivesKills ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run TestAClientKeepsItsThroughput ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestOneUserCannotErase ./rest
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSlowReadersHoldLittleMemory ./broker
-	cd connectors/iceberg && $(GO) test -race -timeout 30m -count 1 ./...
-	$(GO) test -race -timeout 30m -count 1 $(SEQUENTIAL_PACKAGES) $(LONG_TEST_PACKAGES)
-	PENSTOCK_CHAOS=10m $(GO) test -timeout 35m -count 1 -v -run TestWorkersChaos ./internal/e2e
-
-clients: ## only the suites of other clients and tools on the broker, with more records than in make test, and another random script beside Kafka
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'AgainstK' ./broker
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestOtherClientsLogIn|TestJavaToolsManage' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestGrowthSkips|TestSinkTaskStartsAfterPartitions' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -timeout 15m -count 1 -v -run 'TestJavaConnect|TestJavaWorkerIsRefused|TestJavaShareConsumer' ./internal/e2e
-	KGO_TEST_RECORDS=20000 $(GO) test -timeout 15m -count 1 -v -run 'TestFranzGoOwn|TestClients|TestOtherLanguagesClients|TestJavaTools|TestJavaGroups|TestTakeOverFromJava|TestRegistry|TestOtherClients|TestASinkReadsWhat' ./internal/e2e
-
-oracle: deps ## the slow comparisons: with schemathesis, Apicurio's registry, Kafka Connect and Debezium, which are downloaded at first
-	@tools/deps.sh schemathesis
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestSchemathesis ./internal/e2e
-	PENSTOCK_APICURIO=1 $(GO) test -count 1 -v -run TestAgainstApicurio ./runtime/schemas
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestBackupUnderLoad ./broker
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestNoSchemaTakesLong ./runtime/schemas/protobuf
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestCommandLineOnKafkaConnect|TestDoctorFindsThat|TestSnapshotCommand|TestChangedSource|TestTheDocumentedBackup|TestWorkersOnKafkaShare' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 40m ./connectors/mysql/... ./connectors/internal/... ./internal/javaregexp ./cmd/penstock/scaffold ./runtime/transform/...
-	PENSTOCK_SLOW=1 $(GO) test -count 1 ./rest/alerts
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -parallel 3 -run 'TestAlertsAreProvoked|TestAHealthyPipeline' ./internal/e2e
-	@tools/deps.sh postgres
-	@tools/deps.sh postgres-versions
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 60m ./connectors/postgres/...
-	@tools/deps.sh iceberg
-	@tools/deps.sh minio
-	$(IN_ICEBERG) PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'PostgreSQL|TenThousand|ManyOpen|ApacheREST|MinIO|JavaReads' -timeout 30m .
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestSinksKeepLargeValues|TestListOfUnavailable' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestTablesEqualThoseOfDebezium ./connectors/jdbc/sink
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSinkExample ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 ./connectors/jdbc/source
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestJDBCSourceExample ./internal/e2e
-	@tools/deps.sh opensearch
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestOpenSearch|TestSmallSecuredServer|TestMemoryIsBoundedWithManyIndices|TestStormOf429|TestStalledServer|TestAReloadWithdraws' ./connectors/elasticsearch
-	@tools/deps.sh packages
-	PENSTOCK_SLOW=1 $(GO) test -count 1 ./deploy
-	@tools/deps.sh vault
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run TestRealVault ./runtime/providers
-	@tools/deps.sh minio
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestMinIO|TestEightHours|TestMemoryOfOpenFiles' ./connectors/lake
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -run 'TestReload|TestSkipBrings|TestSinksUseTheAWS' ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -v -run TestUserAtAllLimits ./internal/e2e
-	PENSTOCK_SLOW=1 $(GO) test -count 1 -timeout 20m -v -run WritesTheSameAsInKafkaConnect ./internal/e2e
-	$(GO) test -count 1 -v -run TestPublishedConfigurations ./internal/e2e
+compile-race:
+	@echo "compiling with the race detector"
+	@packages=$$($(SUITE) -list test-full | sed -n 's|^race\t\(.*\)/.*|./\1|p' | sort -u) && \
+		CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $$packages)
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \
@@ -186,8 +114,8 @@ tools/bin/gotestsum: tools/go.mod
 tools/bin/gofumpt: tools/go.mod
 	cd tools && $(GO) build -o bin/gofumpt mvdan.cc/gofumpt
 
-bench: build deps ## measure, and print ratios against peers
-	@bench/run.sh
+bench: build deps ## measure, and print ratios against peers; it continues an unfinished run
+	@bench/run.sh $(SUITE_FLAGS)
 
 demo: build-core ## the main job, end to end: MySQL to a lake through the bundled broker
 	@tools/deps.sh demo

@@ -1,33 +1,88 @@
 #!/bin/bash
-# make bench: each program prints its own lines; figures compare only inside one run.
-set -euo pipefail
-cd "$(dirname "$0")/.."
-echo "machine: $(nproc) cores, $(awk '/MemTotal/{printf "%.0f GiB", $2/1048576}' /proc/meminfo), load $(cut -d' ' -f1 /proc/loadavg), $(go version | cut -d' ' -f3)"
-echo; echo "== idle server"
-CGO_ENABLED=0 go run ./bench/idle
-echo; echo "== whole path: MySQL through the broker into Parquet files and into Elasticsearch"
-CGO_ENABLED=0 go build -trimpath -o bin/bench-path ./bench/path
-bin/bench-path
-echo; echo "== the Elasticsearch sink, against a bare bulk loop with the same documents; each runs twice, which shows the noise (A/A)"
-ES_JAVA_OPTS="-Xms2g -Xmx2g" CGO_ENABLED=0 go test -run '^$' -bench Documents -benchtime 300x ./connectors/elasticsearch | grep '^Benchmark'
-echo; echo "== the lake's Parquet writer, against pyarrow on the same rows (x-arrow: our time divided by its)"
-CGO_ENABLED=0 go test -run '^$' -bench AgainstArrow -benchtime 3x ./connectors/lake | grep '^Benchmark'
-echo; echo "== the JDBC sink, beside Debezium's (x-debezium: ours divided by its)"
-CGO_ENABLED=0 go test -trimpath -run '^$' -bench AgainstDebezium -benchtime 1x ./connectors/jdbc/sink | grep '^Benchmark'
-echo; echo "== the JDBC source in bulk mode, beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)"
-CGO_ENABLED=0 go test -trimpath -run '^$' -bench BulkBesideCopy -benchtime 3x ./connectors/jdbc/source | grep '^Benchmark'
-echo; echo "== share groups, beside Kafka's"
-CGO_ENABLED=0 go test -trimpath -run '^$' -bench ShareGroupAgainstKafka -benchtime 1x ./broker | grep '^Benchmark'
-echo; echo "== start of the schema registry"
-CGO_ENABLED=0 go run -trimpath ./bench/registry
-echo; echo "== plugin wire: host and plugin together, against a bare go-plugin bytes stream with the same pooled codec"
-CGO_ENABLED=0 go run ./bench/pluginwire
-echo; echo "== transforms, beside the classes of Kafka and Debezium"
-CGO_ENABLED=0 go run -trimpath ./bench/transforms
-echo; echo "== broker, beside Apache Kafka with the same clients (KLITE=/path adds klite; figures in brackets: ours divided by theirs)"
-CGO_ENABLED=0 go build -o bin/bench-broker ./bench/broker
-bin/bench-broker
-echo; echo "== workers: many tasks, failover, flows, against Apache Kafka Connect"
-CGO_ENABLED=0 go build -trimpath -o bin/checker/penstock-connector-checker ./internal/e2e/checker
-CGO_ENABLED=0 go build -o bin/bench-connect ./bench/connect
-bin/bench-connect
+# run.sh [-part REGEXP] [-list] [-fresh] runs the benchmarks of make bench. Figures compare only within one part.
+#
+# The output of each finished part is kept in bin/bench-results until all parts have finished, so an interrupted run
+# continues with the others. A part that is named with -part always runs.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+export CGO_ENABLED=0 AWS_EC2_METADATA_DISABLED=true
+results=bin/bench-results pattern='' only_list='' failed=()
+while [ $# -gt 0 ]; do
+  case $1 in
+    -part) pattern=$2 && shift ;;
+    -list) only_list=1 ;;
+    -fresh) rm -rf $results ;;
+    *) echo "usage: $0 [-part REGEXP] [-list] [-fresh]" >&2 && exit 2 ;;
+  esac
+  shift
+done
+
+part() { # part NAME TITLE COMMAND...
+  local name=$1 title=$2 result=$results/$1
+  shift 2
+  [[ $name =~ ${pattern:-.} ]] || return 0
+  has_match=1
+  if [ -n "$only_list" ]; then
+    printf '%-18s %s\n' "$name" "$title"
+    return
+  fi
+
+  printf '\n== %s: %s\n' "$name" "$title"
+  if [ -z "$pattern" ] && [ -e "$result" ]; then
+    cat "$result"
+    return
+  fi
+
+  mkdir -p $results
+  if { machine && "$@"; } | tee "$result.new"; then mv "$result.new" "$result"; else failed+=("$name"); fi
+}
+
+machine() {
+  echo "$(date -u +%FT%RZ), $(nproc) cores, $(awk '/MemTotal/{printf "%.0f GiB", $2/1048576}' /proc/meminfo)," \
+    "load $(cut -d' ' -f1 /proc/loadavg), $(go env GOVERSION)"
+}
+
+program() { # program FOLDER ARGUMENT... builds a program below bench and runs it
+  go build -trimpath -o "bin/bench-$1" "./bench/$1" && "bin/bench-$1" "${@:2}"
+}
+
+benchmark() { # benchmark PACKAGE NAME COUNT fails, with all output, if go test fails or measures nothing
+  local output
+  output=$(go test -trimpath -vet=off -timeout 1h -run '^$' -bench "$2" -benchtime "$3x" "$1") && grep '^Benchmark.*ns/op' <<< "$output" && return
+  echo "$output"
+  return 1
+}
+
+workers() {
+  go build -trimpath -o bin/checker/penstock-connector-checker ./internal/e2e/checker && program connect -only "$1"
+}
+
+part idle "an idle server" program idle
+for section in java postgres lake search iceberg debezium; do
+  part path-$section "the whole path from a database" program path -only $section
+done
+ES_JAVA_OPTS="-Xms2g -Xmx2g" part elasticsearch "the sink beside a bare bulk loop; each runs twice, which shows the noise (A/A)" \
+  benchmark ./connectors/elasticsearch Documents 300
+part parquet "the lake's writer beside pyarrow (x-arrow: our time divided by its)" benchmark ./connectors/lake AgainstArrow 3
+part jdbc-sink "beside Debezium's (x-debezium: ours divided by its)" benchmark ./connectors/jdbc/sink AgainstDebezium 1
+part jdbc-source "bulk mode beside COPY TO STDOUT through the same driver (x-copy: our rate divided by its)" \
+  benchmark ./connectors/jdbc/source BulkBesideCopy 3
+part share-groups "beside Kafka's" benchmark ./broker ShareGroupAgainstKafka 1
+part registry "the start of the schema registry" program registry
+part plugin-wire "host and plugin together, beside a bare go-plugin stream with the same pooled codec" program pluginwire
+part transforms "beside the classes of Kafka and Debezium" program transforms
+for section in produce client consume latency start queues; do
+  part broker-$section "beside Apache Kafka (in brackets: ours divided by theirs; KLITE=/path adds klite)" program broker -only $section
+done
+for section in tasks source sink; do
+  part workers-$section "beside Apache Kafka Connect" workers $section
+done
+
+if [ -z "${has_match:-}" ]; then
+  echo "no part matches $pattern; -list prints them all" >&2
+  exit 2
+elif [ ${#failed[@]} -gt 0 ]; then
+  echo "failed: ${failed[*]}; make bench continues with the parts that have not finished" >&2
+  exit 1
+fi
+[ -n "$pattern$only_list" ] || rm -r $results

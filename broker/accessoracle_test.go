@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // securedCluster is Apache Kafka or this broker, with a connection for each user.
@@ -64,9 +64,7 @@ func logInAll(t *testing.T, addr string, isKafka bool) securedCluster {
 // TestAgainstKafkaWithRules sends the same random changes of rules, passwords and quotas, and requests of all kinds, to this
 // broker and to Apache Kafka with its authorizer. docs/security.md lists the input for which they differ on purpose.
 func TestAgainstKafkaWithRules(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("starts a second Kafka; make clients runs it")
-	}
+	tier.In(t, tier.Clients)
 	kafka := logInAll(t, testenv.StartKafka(t,
 		"auto.create.topics.enable=false",
 		"offsets.topic.num.partitions=1",

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/broker/store/backup"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func startBrokerWithBackups(t *testing.T, settings map[string]string) *Broker {
@@ -52,8 +53,9 @@ func startRestored(t *testing.T, folder string) *Broker {
 // TestBackupUnderLoad makes backups while clients of all kinds work, and while segments are compacted, relocated and
 // removed. A restored broker must have all that was acknowledged before its backup began.
 func TestBackupUnderLoad(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	rounds := 1
-	if os.Getenv("PENSTOCK_SLOW") != "" {
+	if tier.IsLong() {
 		rounds = 10
 	}
 	b := startBrokerWithBackups(t, constantMaintenance)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"strconv"
 	"strings"
@@ -22,10 +21,8 @@ import (
 
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
-
-// killsVariable is the environment variable with the number of crashes. `make chaos` asks for 200.
-const killsVariable = "PENSTOCK_KILLS"
 
 // The topics of the workload. Each is written in another way.
 const (
@@ -54,22 +51,12 @@ var constantMaintenance = map[string]string{
 }
 
 // crashCount returns how often the tests crash the broker.
-func crashCount(t *testing.T) int {
-	t.Helper()
-	value := os.Getenv(killsVariable)
-	if value == "" {
-		return 20
-	}
-	n, err := strconv.Atoi(value)
-	if err != nil {
-		t.Fatalf("%s=%q: %v", killsVariable, value, err)
-	}
-	return n
-}
+func crashCount() int { return tier.Kills(20, 200) }
 
 // TestKilled kills the process of the broker at random moments, while producers of all kinds, consumers and a
 // group use it. workload.check says what must hold afterwards.
 func TestKilled(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	var settings []string
@@ -82,7 +69,7 @@ func TestKilled(t *testing.T) {
 	defer func() { p.kill() }()
 
 	w := newWorkload(t, p.addr)
-	w.runThroughCrashes(crashCount(t), func() {
+	w.runThroughCrashes(crashCount(), func() {
 		p.kill()
 		p = startProcess(t, dir, w.addr)
 	})
@@ -95,6 +82,7 @@ func TestKilled(t *testing.T) {
 // TestPowerCut is TestKilled with a disk that loses what was not synced. Each page has its old or its new
 // content afterwards, and each file its old or its new name, at random. Sometimes the whole index is lost.
 func TestPowerCut(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	listeners, err := ParseListeners(reservedAddr())
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +97,7 @@ func TestPowerCut(t *testing.T) {
 	m.start()
 	defer func() { stopBroker(t, m.broker) }()
 
-	newWorkload(t, m.broker.Addr()).runThroughCrashes(crashCount(t), func() {
+	newWorkload(t, m.broker.Addr()).runThroughCrashes(crashCount(), func() {
 		m.cutPower()
 		m.start()
 	})

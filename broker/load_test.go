@@ -3,7 +3,6 @@ package broker
 import (
 	"encoding/binary"
 	"io"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // cpuTime returns how much processor time the process has used.
@@ -45,6 +45,7 @@ func dialInProcess(t *testing.T, b *Broker) *wireClient {
 }
 
 func TestThousandsOfWaitingFetchesUseNoCPU(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	if testing.Short() {
 		t.Skip("go test -short leaves out what takes long")
 	}
@@ -111,6 +112,7 @@ func readSlowly(c *wireClient, topic string, stop <-chan struct{}) {
 
 // Clients that read large responses slowly must not take all memory, nor slow down others.
 func TestSlowReadersHoldLittleMemory(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	if testing.Short() {
 		t.Skip("go test -short leaves out what takes long")
 	}
@@ -149,7 +151,7 @@ func TestSlowReadersHoldLittleMemory(t *testing.T) {
 	if records := consume(t, b, "hot", 7000); len(records) < 7000 {
 		t.Errorf("another reader got %d records", len(records))
 	}
-	isMachineQuiet := os.Getenv("PENSTOCK_SLOW") != "" // beside the other tests it has taken eight times as long as alone
+	isMachineQuiet := tier.IsLong() // beside the other tests it has taken eight times as long as alone
 	if took := time.Since(began); isMachineQuiet && took > 20*time.Second {
 		t.Errorf("producing and reading beside slow readers took %v", took)
 	}

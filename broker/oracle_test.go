@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // The tests in this file send the same random requests to this broker and to another implementation of Kafka,
@@ -25,6 +26,7 @@ import (
 // TestAgainstKfake compares with franz-go's model of Kafka, which shares no code with this broker. About
 // groups it answers some requests differently from Kafka, so they are left out.
 func TestAgainstKfake(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	kfakeCluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {
 		t.Fatal(err)
@@ -35,6 +37,7 @@ func TestAgainstKfake(t *testing.T) {
 
 // TestAgainstKafka compares with Apache Kafka.
 func TestAgainstKafka(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	// The records have timestamps of 1970. By default, Kafka's retention would delete them 30 seconds after its start.
 	addr := testenv.StartKafka(t,
 		"auto.create.topics.enable=false", "offsets.topic.num.partitions=1", "log.initial.task.delay.ms=3600000")

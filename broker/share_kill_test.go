@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/sharegroup"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const killedDeliveryLimit = 3
@@ -22,6 +23,7 @@ const killedDeliveryLimit = 3
 // No message may be delivered after its acceptance was confirmed, none may be lost, and none may be delivered more
 // often than its limit, plus once for each kill during its life.
 func TestShareGroupSurvivesKills(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	dir, random := t.TempDir(), rand.New(rand.NewPCG(testenv.Seed(t), 1))
@@ -30,7 +32,7 @@ func TestShareGroupSurvivesKills(t *testing.T) {
 	stopBroker(t, b)
 	ledger := &deliveryLedger{t: t, messages: map[int64]*messageHistory{}}
 
-	for range crashCount(t) {
+	for range crashCount() {
 		p := startProcess(t, dir, "127.0.0.1:0")
 		var clients sync.WaitGroup
 		for _, name := range []string{"a", "b", "c"} {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,14 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestShareGroupsAgainstKafka runs the same random script on this broker and on Apache Kafka. It leaves out the
 // differences that docs/share-groups.md lists.
 func TestShareGroupsAgainstKafka(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("runs in make clients")
-	}
+	tier.In(t, tier.Clients)
 	addr := testenv.StartKafka(t, "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
 		"group.share.assignment.interval.ms=0")
 	awaitGroupCoordinator(t, addr)

@@ -11,6 +11,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func helm(t *testing.T, args ...string) string {
@@ -24,14 +25,16 @@ func render(t *testing.T, args ...string) string {
 }
 
 func TestThePlainManifestsAreThoseOfTheChart(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	if render(t) != readFile(t, "kubernetes/penstock.yaml") {
 		t.Error("kubernetes/penstock.yaml is out of date: run make manifests")
 	}
 }
 
 func TestTheChartFitsTheSchemasOfKubernetes(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	helm(t, "lint", "--strict", "helm/penstock")
 	all := filepath.Join(t.TempDir(), "all.yaml")
 	writeFile(t, all, render(t, "--values", "testdata/all-values.yaml"))
@@ -102,7 +105,8 @@ func containerOf(t *testing.T, m manifest, given map[string]string) *container {
 
 // TestThePodsOfTheChartFormAGroup runs both pods in one network, so the worker gets another port.
 func TestThePodsOfTheChartFormAGroup(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	skipUnlessRoot(t)
 	manifests := parseManifests(t,
 		render(t, "--set", "server.backupClaimName=backups", "--set", "workers.config.listeners=http://0.0.0.0:8084"))

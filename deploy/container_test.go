@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const imageUser = 65532
@@ -160,7 +161,8 @@ config: {connector.class: file-source, file: /tmp/in, topic: lines}
 `
 
 func TestTheImageRunsWithoutUsersOnlyOnLoopback(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	skipUnlessRoot(t)
 	i := unpackImage(t)
 	volumes := map[string]string{"/tmp": newVolume(t), "/var/lib/penstock": newVolume(t)}

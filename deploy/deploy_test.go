@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:norace What these tests check runs in other processes.
+
 func TestMain(m *testing.M) { testenv.Main(m) }
 
 func check(t *testing.T, err error) {

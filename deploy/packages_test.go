@@ -7,14 +7,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
-
-func skipUnlessSlow(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
-}
 
 func skipUnlessRoot(t *testing.T) {
 	t.Helper()
@@ -37,7 +31,8 @@ func buildPackage(t *testing.T, script, umask string) string {
 }
 
 func TestPackagesAreReproducible(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	for _, script := range []string{"image.sh", "deb.sh"} {
 		run(t, "cmp", buildPackage(t, script, "022"), buildPackage(t, script, "077"))
 	}
@@ -68,7 +63,8 @@ test ! -e /usr/bin/penstock -a ! -e /etc/penstock
 `
 
 func TestTheDebianPackageInstallsAndKeepsTheData(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "packages")
 	deb := buildPackage(t, "deb.sh", "022") + ".deb"
 	check(t, os.Rename(strings.TrimSuffix(deb, ".deb"), deb))
 

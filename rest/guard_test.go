@@ -26,6 +26,7 @@ import (
 	"github.com/penstockio/penstock/access/login"
 	"github.com/penstockio/penstock/access/servertls"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/worker/peer"
@@ -233,9 +234,7 @@ func TestChangesAreAuditedWithoutSecrets(t *testing.T) {
 }
 
 func TestOneUserCannotEraseTheAuditLog(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("takes half a minute with the race detector; make chaos runs it")
-	}
+	tier.In(t, tier.Chaos)
 	cfg := newSecuredConfig(t)
 	accesstest.Allow(t, cfg.Security.Access, "User:shop", access.Connector, "*", access.AlterConfigs)
 	s := New(cfg, &fakeWorker{isReady: true})

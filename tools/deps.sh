@@ -1,153 +1,191 @@
 #!/bin/bash
-# deps.sh demo|demo-iceberg|tests|browser|schemathesis|postgres|postgres-versions|opensearch|minio|iceberg|vault|packages   installs what the demo, or the tests, need: Debian packages, and servers by Maven into a cache
-# outside the tree: PENSTOCK_CACHE, else /var/cache/penstock for root (servers that run as nobody must reach it), else
-# ~/.cache/penstock. Everything comes by package name; nothing is started.
+# deps.sh NEED installs what the demo or a test needs. The functions whose names begin with need_ list the choices.
+#
+# Debian packages go into the system, and everything else into a cache outside the tree: PENSTOCK_CACHE, else
+# /var/cache/penstock for root (servers that run as nobody must reach it), else ~/.cache/penstock. No service is left running.
 set -euo pipefail
-what=${1:?demo or tests}
 here=$(cd "$(dirname "$0")/.." && pwd)
+parts=$here/internal/testenv/parts
 own=${XDG_CACHE_HOME:-$HOME/.cache}/penstock
 [ "$(id -u)" != 0 ] || own=/var/cache/penstock
 cache=${PENSTOCK_CACHE:-$own}
+PATH=$PATH:/usr/sbin:$cache/debian/usr/bin:$cache/debian/usr/sbin # as testenv.Lookup searches
+sudo=()
+[ "$(id -u)" = 0 ] || sudo=(sudo)
 
-if [ "$what" = schemathesis ]; then
-  [ ! -x "$cache/schemathesis/bin/schemathesis" ] || exit 0
-  python3 -m venv "$cache/schemathesis"
-  exec "$cache/schemathesis/bin/pip" install -q --disable-pip-version-check schemathesis==4.32.5
-fi
+has() { command -v "$1" > /dev/null; }
 
-if [ "$what" = opensearch ]; then
-  OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" exec bash "$here/internal/testenv/parts/opensearch/start.sh" "$cache/opensearch" 0
-fi
-
-if [ "$what" = postgres-versions ]; then # beside the system's own
-  fetch=$here/internal/testenv/parts/postgres/fetch.sh
-  bash "$fetch" "$cache/postgres/17" trixie 17 postgresql-17-pgvector postgresql-17-postgis-3 postgresql-17-postgis-3-scripts
-  exec bash "$fetch" "$cache/postgres/18" sid 18
-fi
-
-if [ "$what" = minio ]; then # Debian has no MinIO
-  [ ! -x "$cache/minio/bin/minio" ] || exit 0
-  if ! command -v micromamba > /dev/null; then
-    echo "please install micromamba, which gets MinIO from conda-forge, or put the program at $cache/minio/bin/minio" >&2; exit 1
+update_apt() { # update_apt PACKAGE...
+  if ! has apt-get || { [ ${#sudo[@]} -gt 0 ] && ! has sudo; }; then
+    echo "please install: $*" >&2
+    exit 1
   fi
-  echo "installing MinIO into $cache/minio"
-  exec micromamba create -q -y -p "$cache/minio" -c conda-forge minio-server=2025.01.20.14.49.07
-fi
-
-if [ "$what" = iceberg ]; then # it needs Maven, which "tests" installs
-  [ ! -e "$cache/iceberg/.ok" ] || exit 0
-  echo "fetching Apache Iceberg's libraries into $cache/iceberg"
-  mvn -q -B -f "$here/internal/testenv/parts/iceberg/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/iceberg/lib"
-  exec touch "$cache/iceberg/.ok"
-fi
-
-if [ "$what" = vault ]; then # Debian has no Vault
-  [ ! -x "$cache/vault/bin/vault" ] || exit 0
-  if ! command -v micromamba > /dev/null; then
-    echo "please install micromamba, which gets Vault from conda-forge, or put the program at $cache/vault/bin/vault" >&2; exit 1
-  fi
-  echo "installing Vault into $cache/vault"
-  exec micromamba create -q -y -p "$cache/vault" -c conda-forge vault=2.0.1
-fi
-
-packages=()
-need() { # need COMMAND PACKAGE
-  command -v "$1" > /dev/null || [ -x "/usr/sbin/$1" ] || packages+=("$2")
+  [ -n "${is_apt_updated:-}" ] || "${sudo[@]}" apt-get -qq update
+  is_apt_updated=1
 }
-if [ "$what" = packages ]; then
-  need crun crun
-  need umoci umoci
-  need lintian lintian
-  need systemd-analyze systemd
-  need ip iproute2
-fi
-need mariadbd mariadb-server-core
-need mariadb mariadb-client-core
-if [ "$what" = tests ]; then
-  need kcat kcat
-  need logrotate logrotate
-  need sqlite3 sqlite3
-  need prometheus prometheus
-  # Until Debian 12, promtool is a part of that package.
-  if apt-cache show promtool > /dev/null 2>&1; then need promtool promtool; fi
-  need strace strace
-  need javac default-jdk-headless
-  need mvn maven
-  need unzip unzip
-  need curl curl
-  need gcc gcc # go test -race
-  [ -e /usr/include/pthread.h ] || packages+=(libc6-dev)
-  need node nodejs
-  need npm npm
-fi
-if [ "$what" = browser ]; then
-  need chromium chromium
-  [ -d /usr/share/fonts/truetype/wqy ] || packages+=(fonts-wqy-microhei) # for the pictures in Chinese
-fi
-if [ "$what" = tests ] || [ "$what" = postgres ]; then
-  ls /usr/lib/postgresql/*/bin/initdb > /dev/null 2>&1 || packages+=(postgresql)
-fi
-if [ "$what" != demo ]; then
-  need python3 python3
-  python3 -c 'import ensurepip' > /dev/null 2>&1 || packages+=(python3-venv)
-fi
-if [ ${#packages[@]} -gt 0 ]; then
-  sudo=(); [ "$(id -u)" = 0 ] || sudo=(sudo)
-  if ! command -v apt-get > /dev/null || { [ ${#sudo[@]} -gt 0 ] && ! command -v sudo > /dev/null; }; then
-    echo "please install: ${packages[*]}" >&2; exit 1
-  fi
-  echo "installing ${packages[*]}"
-  "${sudo[@]}" apt-get -qq update
-  DEBIAN_FRONTEND=noninteractive "${sudo[@]}" apt-get -qq -y --no-install-recommends install "${packages[@]}" > /dev/null
-fi
-if [ "$what" = packages ] && [ ! -x "$cache/kubernetes-validate/bin/kubernetes-validate" ]; then
-  python3 -m venv "$cache/kubernetes-validate"
-  "$cache/kubernetes-validate/bin/pip" install -q --disable-pip-version-check kubernetes-validate==1.37.0
-fi
-if [ "$what" = packages ] && [ ! -x "$cache/helm/bin/helm" ]; then # Debian has no Helm
-  if ! command -v micromamba > /dev/null; then
-    echo "please install micromamba, which gets Helm from conda-forge, or put the program at $cache/helm/bin/helm" >&2; exit 1
-  fi
-  micromamba create -q -y -p "$cache/helm" -c conda-forge kubernetes-helm=4.2.0
-fi
-duckdb=(duckdb==1.5.5 duckdb-extension-iceberg==1.5.5 duckdb-extension-avro==1.5.5)
-if [ "$what" = demo-iceberg ] && ! "$cache/venv/bin/python" -c 'import duckdb_extension_iceberg, pyarrow' 2> /dev/null; then
-  echo "installing DuckDB into $cache/venv"
-  [ -x "$cache/venv/bin/python" ] || python3 -m venv "$cache/venv"
-  "$cache/venv/bin/pip" install -q --disable-pip-version-check pyarrow==26.0.1 "${duckdb[@]}"
-fi
-[ "$what" = tests ] || exit 0
 
+install_packages() { # install_packages PACKAGE...
+  [ $# -gt 0 ] || return 0
+  update_apt "$@"
+  echo "installing $*"
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o DPkg::Lock::Timeout=600 --no-install-recommends install "$@" > /dev/null
+}
+
+install_commands() { # install_commands COMMAND:PACKAGE... installs the packages whose commands are missing
+  local pair missing=()
+  for pair in "$@"; do
+    has "${pair%%:*}" || missing+=("${pair#*:}")
+  done
+  install_packages ${missing[@]+"${missing[@]}"}
+}
+
+unpack_package() { # unpack_package PACKAGE puts a package into the cache, since its installation would start a service
+  update_apt "$1"
+  echo "unpacking $1 into $cache/debian"
+  local folder
+  folder=$(mktemp -d)
+  (cd "$folder" && apt-get -qq -o APT::Sandbox::User="$(id -un)" download "$1" && dpkg-deb -x ./*.deb "$cache/debian")
+  rm -r "$folder"
+}
+
+install_conda() { # install_conda COMMAND PACKAGE, for programs that Debian lacks
+  [ ! -x "$cache/$1/bin/$1" ] || return 0
+  if ! has micromamba; then
+    echo "please install micromamba, which gets $1 from conda-forge, or put the program at $cache/$1/bin/$1" >&2
+    exit 1
+  fi
+  echo "installing $2 into $cache/$1"
+  micromamba create -q -y -p "$cache/$1" -c conda-forge "$2"
+}
+
+install_python() { # install_python FOLDER REQUIREMENT... installs into a virtual environment in the cache
+  local venv=$cache/$1
+  shift
+  ! grep -qsxF -- "$*" "$venv/.has" || return 0
+  install_commands python3:python3
+  python3 -c 'import ensurepip' > /dev/null 2>&1 || install_packages python3-venv
+
+  echo "installing $* into $venv"
+  [ -x "$venv/bin/python" ] || python3 -m venv "$venv"
+  "$venv/bin/pip" install -q --disable-pip-version-check "$@"
+  echo "$*" >> "$venv/.has"
+}
+
+install_jars() { # install_jars NAME fetches what parts/NAME/pom.xml lists
+  [ ! -e "$cache/$1/.ok" ] || return 0
+  install_commands javac:default-jdk-headless mvn:maven
+  echo "fetching the jars of $1 into $cache/$1"
+  mvn -q -B -f "$parts/$1/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/$1/lib"
+  touch "$cache/$1/.ok"
+}
+
+pyarrow=pyarrow==26.0.1
+duckdb=(duckdb==1.5.5 duckdb-extension-iceberg==1.5.5 duckdb-extension-avro==1.5.5)
+
+need_demo() { install_commands mariadbd:mariadb-server-core mariadb:mariadb-client-core; }
+
+need_demo_iceberg() {
+  need_demo
+  install_python venv $pyarrow "${duckdb[@]}"
+}
+
+need_tests() { # what many tests need; make deps installs it
+  need_demo
+  need_postgres
+  install_commands kcat:kcat sqlite3:sqlite3 strace:strace javac:default-jdk-headless mvn:maven unzip:unzip curl:curl \
+    node:nodejs npm:npm gcc:gcc
+  [ -e /usr/include/pthread.h ] || install_packages libc6-dev # with gcc, for go test -race
+
+  install_jars kafka
+  if ! ls "$cache"/elasticsearch/elasticsearch-*/.ok > /dev/null 2>&1; then
+    echo "fetching Elasticsearch into $cache/elasticsearch"
+    ES_ONLY_FETCH=1 ES_CACHE="$cache/elasticsearch" bash "$parts/elasticsearch/start.sh" "$cache/elasticsearch" 0
+  fi
+  for flavor in mysql mariadb; do
+    bash "$parts/debezium/fetch.sh" "$cache" $flavor > /dev/null
+  done
+  "$here/connectors/java/fetch-libraries.sh" "$cache/java-libraries"
+
+  # pyarrow reads what the lake connector wrote; the others are Kafka clients and their codecs.
+  local python=("$pyarrow" "confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0
+    python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
+  python+=("pyiceberg[sql-sqlite]==0.12.0" "${duckdb[@]}") # they read what the Iceberg connector wrote
+  mapfile -t -O ${#python[@]} python < "$here/examples/plugin-python/requirements.txt"
+  install_python venv "${python[@]}"
+
+  local javascript=(kafkajs@2.2.4 @kafkajs/confluent-schema-registry@4.1.0)
+  if [ "$(cat "$cache/javascript/.has" 2> /dev/null)" != "${javascript[*]}" ]; then
+    echo "installing ${javascript[*]} into $cache/javascript"
+    mkdir -p "$cache/javascript"
+    npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$cache/javascript" "${javascript[@]}"
+    echo "${javascript[*]}" > "$cache/javascript/.has"
+  fi
+}
+
+need_postgres() {
+  ! ls /usr/lib/postgresql/*/bin/initdb > /dev/null 2>&1 || return 0
+
+  # Debian would create a cluster and start it. The setting that prevents this is there only during the installation.
+  local setting=/etc/postgresql-common/createcluster.d/penstock.conf
+  install_packages postgresql-common
+  "${sudo[@]}" mkdir -p "$(dirname $setting)"
+  echo 'create_main_cluster = false' | "${sudo[@]}" tee $setting > /dev/null
+  install_packages postgresql
+  "${sudo[@]}" rm $setting
+}
+
+need_postgres_versions() { # beside the system's own
+  bash "$parts/postgres/fetch.sh" "$cache/postgres/17" trixie 17 \
+    postgresql-17-pgvector postgresql-17-postgis-3 postgresql-17-postgis-3-scripts
+  bash "$parts/postgres/fetch.sh" "$cache/postgres/18" sid 18
+}
+
+need_pg_repack() { # for the system's newest PostgreSQL
+  need_postgres
+  local servers=(/usr/lib/postgresql/*/bin/initdb)
+  local bin=${servers[-1]%/initdb}
+  [ -x "$bin/pg_repack" ] || install_packages "postgresql-$(basename "${bin%/bin}")-repack"
+}
+
+need_percona_toolkit() { install_commands pt-online-schema-change:percona-toolkit; }
+
+need_prometheus() {
+  has prometheus || unpack_package prometheus
+  has promtool || unpack_package promtool # until Debian 12 it is a part of the first package
+}
+
+need_logrotate() {
+  ! has logrotate || return 0
+  install_packages libpopt0
+  unpack_package logrotate
+}
+
+need_browser() {
+  install_commands chromium:chromium
+  [ -d /usr/share/fonts/truetype/wqy ] || install_packages fonts-wqy-microhei # for the pictures in Chinese
+}
+
+need_packages() { # what checks the Debian package, the container image and the Helm chart
+  need_demo
+  install_commands crun:crun umoci:umoci lintian:lintian systemd-analyze:systemd ip:iproute2
+  install_python kubernetes-validate kubernetes-validate==1.37.0
+  install_conda helm kubernetes-helm=4.2.0
+}
+
+need_opensearch() { OS_ONLY_FETCH=1 OS_CACHE="$cache/opensearch" bash "$parts/opensearch/start.sh" "$cache/opensearch" 0; }
+need_schemathesis() { install_python schemathesis schemathesis==4.32.5; }
+need_iceberg() { install_jars iceberg; }
+need_minio() { install_conda minio minio-server=2025.01.20.14.49.07; }
+need_vault() { install_conda vault vault=2.0.1; }
+
+name=${1:-}
+if ! declare -F "need_${name//-/_}" > /dev/null; then
+  echo "usage: $0 $(declare -F | sed -n 's/.* need_//p' | tr _ - | paste -sd '|' -)" >&2
+  exit 2
+fi
+
+# The tests of several packages may need something at the same time.
 mkdir -p "$cache"
-if [ ! -e "$cache/kafka/.ok" ]; then
-  echo "fetching Apache Kafka's clients and tools into $cache/kafka"
-  mkdir -p "$cache/kafka"
-  mvn -q -B -f "$here/internal/testenv/parts/kafka/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/kafka/lib"
-  touch "$cache/kafka/.ok"
-fi
-if ! ls "$cache"/elasticsearch/elasticsearch-*/.ok > /dev/null 2>&1; then
-  echo "fetching Elasticsearch into $cache/elasticsearch"
-  ES_ONLY_FETCH=1 ES_CACHE="$cache/elasticsearch" bash "$here/internal/testenv/parts/elasticsearch/start.sh" "$cache/elasticsearch" 0
-fi
-for flavor in mysql mariadb; do
-  bash "$here/internal/testenv/parts/debezium/fetch.sh" "$cache" $flavor > /dev/null
-done
-"$here/connectors/java/fetch-libraries.sh" "$cache/java-libraries"
-# What the tests need of Python: pyarrow reads what the lake connector wrote; the others are Kafka clients and their codecs.
-python=(pyarrow==26.0.1 "confluent-kafka[schemaregistry,avro,json,protobuf]==2.16.1" kafka-python==3.0.12 cramjam==2.14.0 python-snappy==0.7.3 lz4==4.4.5 zstandard==0.25.0)
-python+=("pyiceberg[sql-sqlite]==0.12.0" "${duckdb[@]}") # they read what the Iceberg connector wrote
-mapfile -t -O ${#python[@]} python < "$here/examples/plugin-python/requirements.txt" # and what the plugin in Python needs
-if [ "$(cat "$cache/venv/.has" 2> /dev/null)" != "${python[*]}" ]; then
-  echo "installing ${python[*]} into $cache/venv"
-  [ -x "$cache/venv/bin/python" ] || python3 -m venv "$cache/venv"
-  "$cache/venv/bin/pip" install -q --disable-pip-version-check "${python[@]}"
-  echo "${python[*]}" > "$cache/venv/.has"
-fi
-# Of JavaScript they need a Kafka client and a client for schema registries.
-javascript=(kafkajs@2.2.4 @kafkajs/confluent-schema-registry@4.1.0)
-if [ "$(cat "$cache/javascript/.has" 2> /dev/null)" != "${javascript[*]}" ]; then
-  echo "installing ${javascript[*]} into $cache/javascript"
-  mkdir -p "$cache/javascript"
-  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$cache/javascript" "${javascript[@]}"
-  echo "${javascript[*]}" > "$cache/javascript/.has"
-fi
+exec 9> "$cache/.lock"
+! has flock || flock 9
+"need_${name//-/_}" 9>&-

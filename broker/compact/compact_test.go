@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 type rec struct{ key, value string } // "-": null
@@ -207,6 +208,7 @@ func TestKeysAreBounded(t *testing.T) {
 // TestPassesAgainstModel: random batches and passes with few keys at a time; in the end the last value of each key is
 // left, and nothing that was not there.
 func TestPassesAgainstModel(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	rng := rand.New(rand.NewPCG(testenv.Seed(t), 2))
 	for round := range testenv.Rounds(10, 50) {
 		var log []batch.Batch

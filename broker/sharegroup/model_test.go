@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // modelMessage is a message in the model, which has one for each offset.
@@ -29,6 +30,7 @@ const modelLimit = 3
 // TestAgainstModel does random things to a group, and to a list of messages that says what must come of them. The
 // power is cut right after an answer, so all that was answered must be durable.
 func TestAgainstModel(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	m := &model{machine: newMachine(t, nil), random: rand.New(rand.NewPCG(testenv.Seed(t), 1))}
 	m.create("g", map[string]string{
 		"share.delivery.count.limit":    "3",

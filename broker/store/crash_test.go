@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // client is an idempotent producer of numbered records into one queue. It has up to four batches in flight.
@@ -155,6 +156,7 @@ func checkClients(t testing.TB, s *Store, q queue.ID, clients []*client) {
 // TestPowerCuts crashes the disk under load at random moments: writes that were not synced are kept or lost
 // at random.
 func TestPowerCuts(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	rng := rand.New(rand.NewPCG(testenv.Seed(t), 1))
 	d, indexFS := disk.NewMem(), vfs.NewCrashableMem()
 	clients := []*client{newClient(1, 100), newClient(1, 101), newClient(2, 102), newClient(2, 103)}
@@ -228,6 +230,7 @@ func waitForAcks(ctx context.Context, t *testing.T, s *Store, clients []*client,
 // TestPowerCutsKeepAppendsWhole crashes the disk under appends of two batches and a metadata record. After each start
 // all three have come equally far.
 func TestPowerCutsKeepAppendsWhole(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	rng := rand.New(rand.NewPCG(testenv.Seed(t), 3))
 	d, indexFS := disk.NewMem(), vfs.NewCrashableMem()
 	acked := 0

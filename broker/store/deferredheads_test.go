@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/broker/index"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // queueHeads returns the state of all queues as the store has it in memory.
@@ -42,6 +43,7 @@ func deferredEntries(t *testing.T, s *Store) (n int) {
 // TestPowerCutsWithDeferredHeads flushes the index at random moments: while some heads are deferred, others are due, and
 // the usage of segments is behind. After each power cut, the store has the state that it had before.
 func TestPowerCutsWithDeferredHeads(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	rng := rand.New(rand.NewPCG(testenv.Seed(t), 5))
 	d, indexFS := disk.NewMem(), vfs.NewCrashableMem()
 	startAgain := func() *Store { return startWith(t, smallSegments(memOptions(d, indexFS)), &names{}) }

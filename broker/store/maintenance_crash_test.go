@@ -14,11 +14,13 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestPowerCutsWhileMaintained crashes the disk while batches are compacted, deleted and relocated, with
 // readers beside it. Sometimes the index is lost, too. What was acknowledged is compared with a model.
 func TestPowerCutsWhileMaintained(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	rng := rand.New(rand.NewPCG(testenv.Seed(t), 4))
 	d, indexFS := disk.NewMem(), vfs.NewCrashableMem()
 	startAgain := func() *Store {

@@ -22,6 +22,7 @@ import (
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/broker/statemachine"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // names is a state machine that keeps the log position of the last record with each name.
@@ -122,6 +123,7 @@ func checkSameKeys(t testing.TB, old, rebuilt map[string]string) {
 // TestRebuiltIndexIsEqual writes everything that a log can hold, at random and over restarts. Then the index is
 // deleted, and the one built from the log equals it key by key.
 func TestRebuiltIndexIsEqual(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	o := memOptions(disk.NewMem(), vfs.NewMem())
 	o.FlushLogBytes = 64 << 10
 	w := &randomWriter{

@@ -21,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/broker/store/relocation"
 	"github.com/penstockio/penstock/broker/store/snapshot"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // smallSegments makes the log begin a new segment after a few batches.
@@ -33,6 +34,7 @@ func smallSegments(o Options) Options {
 // restarts. Then the index is deleted, and the one built from a snapshot, the segments that are left and the
 // cold log equals the old one.
 func TestRebuildWithoutOldSegments(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	o := smallSegments(memOptions(disk.NewMem(), vfs.NewMem()))
 	o.FlushLogBytes = 300 << 10
 	machine := &names{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/queue"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // model is what transactions do, in the simplest way: it has each record with the number of its transaction,
@@ -101,6 +102,7 @@ var modelQueues = []queue.ID{1, 2, 3, 4}
 // TestTransactionsAgainstModel runs random transactions of several producers, which take over from each
 // other. Some transactions time out. The broker restarts now and then, with and without its index.
 func TestTransactionsAgainstModel(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Seeds)
 	test := &modelTest{
 		t:      t,
 		rng:    rand.New(rand.NewPCG(testenv.Seed(t), 4)),

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 var person = connectapi.NewStruct("person").
 	Field("id", connectapi.Int32Schema).
 	Field("name", connectapi.OptionalStringSchema).

@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 // worker is what a task needs of a worker in these tests.
 type worker struct {
 	connectapi.SourceContext

@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestFaultsAreSurvived: whatever the server does for a while, all is written in the end, no record fails, and nothing is
@@ -410,10 +411,11 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// TestStormOf429IsWaitedOut rejects all requests: until the task sends one at a time, and with PENSTOCK_SLOW=1 for 30 seconds.
+// TestStormOf429IsWaitedOut rejects all requests: until the task sends one at a time, and in make oracle for 30 seconds.
 func TestStormOf429IsWaitedOut(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	isOver, earliestEnd := atomic.Bool{}, time.Now()
-	if isSlow() {
+	if tier.IsLong() {
 		earliestEnd = earliestEnd.Add(30 * time.Second)
 	}
 	f := newFake(t, func(int) fault {
@@ -525,7 +527,7 @@ func TestTaskThatLostItsPartitionChangesNothing(t *testing.T) {
 
 // TestStalledServerKeepsTheHeapSmall offers 20,000 records of 50 KB to a task with the default budget.
 func TestStalledServerKeepsTheHeapSmall(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	f := newFake(t, nil)
 	f.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/_bulk" {

@@ -1,26 +1,17 @@
 package elasticsearch
 
 import (
-	"os"
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // realServer returns the server for a test. It is an Elasticsearch, except during TestOpenSearch.
 var realServer = testenv.SharedElasticsearch
 
-func isSlow() bool { return os.Getenv("PENSTOCK_SLOW") == "1" }
-
-func skipUnlessSlow(t *testing.T) {
-	t.Helper()
-	if !isSlow() {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
-}
-
 func TestOpenSearch(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	server, err := testenv.StartOpenSearch()
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestIDsOnARealServer: what goes in as a key is the id, byte for byte; what cannot be fails alone.
@@ -236,9 +237,7 @@ func TestCircuitBreakerIsWaitedFor(t *testing.T) {
 
 // TestSmallSecuredServer: one with passwords, API keys, small requests and a short queue.
 func TestSmallSecuredServer(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("starts a second Elasticsearch; make oracle runs it")
-	}
+	tier.In(t, tier.Oracle)
 	testenv.NeedServers(t)
 	const user, password = "penny", "correct-horse-battery"
 	es, err := testenv.StartElasticsearch("http.max_content_length: 16kb\nthread_pool.write.size: 1\nthread_pool.write.queue_size: 1", "ES_USER="+user+":"+password)

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
@@ -93,7 +94,7 @@ func TestUpsertsWithoutASchemaCountAsRowsUntilAMemberComesBack(t *testing.T) {
 }
 
 func TestAReloadWithdrawsTheWarningOfStaleFieldsOnce(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	es := realServer(t)
 	for name, c := range map[string]struct {
 		source   string

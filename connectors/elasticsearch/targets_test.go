@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestDataStreamTakesEachRecordOnce(t *testing.T) {
@@ -191,7 +192,7 @@ func heap() int64 {
 
 // A real server takes minutes and gigabytes for so many indices.
 func TestMemoryIsBoundedWithManyIndices(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	r := newRun(t, "", newFake(t, nil).URL, nil)
 	before := heap()
 

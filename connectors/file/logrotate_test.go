@@ -17,13 +17,7 @@ import (
 // copy and the truncation. With create it does not open the log during the rotation: if both create the file, logrotate
 // sometimes fails, or overwrites an earlier file.
 func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs logrotate")
-	}
-	logrotate, err := testenv.Lookup("logrotate")
-	if err != nil {
-		t.Fatal(err)
-	}
+	logrotate := testenv.Program(t, "logrotate", "logrotate")
 
 	for _, c := range []struct {
 		option         string

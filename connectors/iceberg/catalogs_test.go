@@ -22,6 +22,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // changeAndRead writes changes, and reads the table with pyiceberg's own client for the catalog.
@@ -116,7 +117,7 @@ func TestDuckDBReadsTheFolderOfATable(t *testing.T) {
 }
 
 func TestCatalogInPostgreSQL(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	uri := fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/postgres", testenv.StartPostgres(t))
 	l := newLake(t, config{
 		"iceberg.catalog.type":          "jdbc",

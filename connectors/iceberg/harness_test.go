@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:slowrace Compiling this module a second time takes minutes.
+
 func TestMain(m *testing.M) { testenv.Main(m) }
 
 type config = map[string]string

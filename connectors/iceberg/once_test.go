@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // numbers returns records that are appended, whose values are their offsets.
@@ -199,6 +200,7 @@ func TestPropertiesKeepTheirFormat(t *testing.T) {
 // Each task has a partition, with keys of its own. Tasks crash, and some go on as if they had not. All the while another
 // goroutine compacts the table, and lets its snapshots expire.
 func TestTasksZombiesAndCompactionAgainstAModel(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	forBothDeleteModes(t, (*lake).compareWithModel)
 }
 
@@ -333,7 +335,7 @@ func (l *lake) dataFiles() []string {
 }
 
 func TestTenThousandTablesTakeLittleMemory(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	const tableCount, limit = 10_000, 128 << 20
 	l := newLake(t, nil)
 	task := l.start()

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func (s *sinkTask) wantNoWarning() {
@@ -124,6 +125,7 @@ func TestOffsetsDecideWithinAPartition(t *testing.T) {
 
 // The topic grows twice, so some keys return to their first partition. Then tasks read its partitions at random speeds.
 func TestTopicThatHasGrownAgainstAModel(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	changes := testenv.Rounds(300, 3000)
 	model, partitions := map[int]string{}, make([][]record, 4)

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // Readers skip files by their partitions, so a row in the wrong one is lost to queries with a filter. The numbers count from
@@ -66,7 +67,7 @@ func TestRowsAreInTheRightPartitions(t *testing.T) {
 
 // Rows for 200 values in each of 8 hours come in turn. They are four times as large as the budget.
 func TestManyOpenPartitionsStayWithinTheBudget(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	const budget, rowCount = 32 << 20, 8 * 1600
 	l := newLake(t, config{"iceberg.buffer.bytes": fmt.Sprint(budget), "iceberg.tables.default-partition-by": "shop, hour(at)"})
 	schema := structOf("", "shop", integer, "at", connectapi.NewTimestamp().MustBuild(), "filler", text)

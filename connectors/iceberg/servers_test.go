@@ -2,25 +2,19 @@ package iceberg
 
 import (
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // The tests in this file use the servers and libraries of others.
 
-func skipUnlessSlow(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("runs in make oracle")
-	}
-}
-
 func TestApacheRESTCatalog(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	start := func(t *testing.T) *lake {
 		return newLake(t, config{"iceberg.catalog.type": "rest", "iceberg.catalog.uri": testenv.StartIcebergCatalog(t)})
 	}
@@ -35,7 +29,7 @@ func TestApacheRESTCatalog(t *testing.T) {
 }
 
 func TestMinIO(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	server := testenv.StartMinIO(t, "lake")
 	start := func(t *testing.T) *lake { return newS3Lake(t, server.URL, server.AccessKey, server.SecretKey) }
 
@@ -79,7 +73,7 @@ func newS3Lake(t *testing.T, endpoint, accessKey, secret string) *lake {
 }
 
 func TestJavaReadsAnUpsertedAndCompactedTable(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	forBothDeleteModes(t, func(l *lake) {
 		l.config["iceberg.tables.default-partition-by"] = "bucket(id, 2)"
 		wantInJava := func(rows map[int]string) {
@@ -111,7 +105,7 @@ func TestJavaReadsAnUpsertedAndCompactedTable(t *testing.T) {
 
 // DuckDB 1.5.5 crashes on such a table, and pyiceberg reads no equality deletes.
 func TestJavaReadsNoRowThatWasDeletedUnderAnotherPartitionSpec(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	for _, before := range []string{"", "bucket(id, 2)"} {
 		l := newLake(t, config{"iceberg.tables.delete-mode": "equality", "iceberg.tables.default-partition-by": before})
 		l.start().commit(numbered(0, fruit.insert(1, "old"), fruit.insert(2, "old"), fruit.insert(3, "old"))...)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,13 +15,6 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 )
-
-func skipUnlessSlow(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
-}
 
 // fakeHost is what a task sees of its host.
 type fakeHost struct {

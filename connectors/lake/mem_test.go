@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // heap is what is in use after a collection.
@@ -22,7 +23,7 @@ func heap() int64 {
 
 // Many open files take no more memory than is accounted for: rows of a wide event in one file each.
 func TestMemoryOfOpenFiles(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	const files = 100
 	for _, each := range []int{1, 50, 1000} {
 		h := newHarness(t, "location", t.TempDir(), "partitioner.max.open.files", "-1", "buffer.bytes", "1073741824")
@@ -89,7 +90,7 @@ func TestTenThousandTopicsStayWithinTheBudget(t *testing.T) {
 
 // TestEightHoursOfTwoHundredPartitionsStayWithinTheBudget writes to 1,600 folders by turns, with no limit on open files.
 func TestEightHoursOfTwoHundredPartitionsStayWithinTheBudget(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	const partitions, hours, rounds, budget = 200, 8, 3, 32 << 20
 	dir := t.TempDir()
 	h := newHarness(t, "location", dir, "partitioner.class", "HourlyPartitioner", "timestamp.extractor", "Record",

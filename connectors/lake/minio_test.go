@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // realBucket is a bucket of a MinIO. Unlike gofakes3, that checks signatures and has an STS.
@@ -27,7 +28,7 @@ type realBucket struct {
 
 func newRealBucket(t *testing.T) *realBucket {
 	t.Helper()
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	server := testenv.StartMinIO(t, "lake-bucket")
 	return &realBucket{bucket: bucket{url: server.URL}, server: server}
 }

@@ -2,7 +2,6 @@ package mysql_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // All versions of this table look the same in the log, so a wrong definition puts values under wrong columns.
@@ -28,13 +28,14 @@ func insertRow(id int) string {
 
 // TestOffsets runs its cases one after the other, because they need a log that nobody else writes to.
 func TestOffsets(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	t.Run("mariadb", func(t *testing.T) { runOffsetCases(t, mysqltest.SharedServer(t, mysqltest.MariaDB)) })
+	if !tier.IsLong() {
+		return // the other cases need servers of their own
+	}
 
 	for _, mode := range []string{"ON", "OFF"} {
 		t.Run("mysql with GTIDs "+mode, func(t *testing.T) {
-			if os.Getenv("PENSTOCK_SLOW") != "1" {
-				t.Skip("needs a server of its own; set PENSTOCK_SLOW=1 to run it")
-			}
 			t.Parallel()
 			runOffsetCases(t, mysqltest.StartServer(t, mysqltest.MySQL, "--gtid-mode="+mode))
 		})

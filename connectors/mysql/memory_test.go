@@ -14,12 +14,11 @@ import (
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestGigabyteTransactionTakesLittleMemory(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	const rows, updates, maxMB = 1000, 140, 150 // each update logs two images of 4000 bytes for each row
 
 	database := mysqltest.StartServer(t, mysqltest.MySQL)

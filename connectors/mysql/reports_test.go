@@ -2,13 +2,13 @@ package mysql_test
 
 import (
 	"hash/crc32"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const reportsDir = "testdata/reports"
@@ -17,7 +17,10 @@ const reportsDir = "testdata/reports"
 //
 // The cases of a flavor run one after the other on a server that no other test uses, so that they can change its global
 // variables and purge its log.
+//
+//tier:slowrace It takes minutes with the race detector.
 func TestReports(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	reports := cdctest.ReadSituations(t, reportsDir)
 
 	for _, flavor := range mysqltest.Flavors {
@@ -26,26 +29,21 @@ func TestReports(t *testing.T) {
 			server := mysqltest.StartServer(t, flavor)
 
 			for _, report := range reports {
-				if !runsOn(report, flavor) {
+				if !runsOn(report, flavor) || isSlow(report) && !tier.IsLong() {
 					continue
 				}
-				t.Run(report.Name, func(t *testing.T) {
-					if isSlow(report) && os.Getenv("PENSTOCK_SLOW") != "1" {
-						t.Skip("is slow or depends on timing; set PENSTOCK_SLOW=1 to run it")
-					}
-					newReportRun(t, report, server).run()
-				})
+				t.Run(report.Name, func(t *testing.T) { newReportRun(t, report, server).run() })
 			}
 		})
 	}
 }
 
-// runsOn reports whether a case is run on a flavor. To save time, make test runs each on one of them only.
+// runsOn reports whether a case is run on a flavor. To save time, CI runs each on one of them only.
 func runsOn(r cdctest.Situation, flavor mysqltest.Flavor) bool {
 	if only, ok := r.Find("only"); ok {
 		return only == string(flavor)
 	}
-	return os.Getenv("PENSTOCK_SLOW") == "1" || flavor == mysqltest.Flavors[crc32.ChecksumIEEE([]byte(r.Name))%2]
+	return tier.IsLong() || flavor == mysqltest.Flavors[crc32.ChecksumIEEE([]byte(r.Name))%2]
 }
 
 // isSlow reports whether a case takes long or depends on timing.

@@ -1,7 +1,6 @@
 package mysql_test
 
 import (
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // findingCase is a server or a configuration with exactly one flaw.
@@ -163,9 +163,7 @@ func TestValidateNamesEachFlawAndWhatMendsIt(t *testing.T) {
 }
 
 func TestValidateNamesFlawsThatNeedARestart(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("needs many servers; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 
 	for option, c := range map[string]findingCase{
 		"--skip-log-bin":          {want: "error database.hostname.*log_bin=OFF"},

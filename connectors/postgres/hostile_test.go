@@ -3,6 +3,8 @@ package postgres_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestOperatorsOfOtherUsersAreNotCalled(t *testing.T) {
@@ -71,7 +73,7 @@ func TestMigrationDoesNotUncoverAnExcludedColumn(t *testing.T) {
 }
 
 func TestAnswerOfTheServerIsBounded(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	c := connectorFor(t, settings{
 		"heartbeat.interval.ms":  "50",
 		"heartbeat.action.query": "SELECT repeat('x', 1 << 20) FROM generate_series(1, 300)",

@@ -19,6 +19,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -30,10 +31,8 @@ const (
 // TestReplicaSurvivesKills runs DML and DDL from eight sessions, and snapshots of all kinds, while Penstock and the
 // database are killed. A replica that is built from the topics must equal the source. It is part of make chaos.
 func TestReplicaSurvivesKills(t *testing.T) {
-	kills, _ := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
-	if kills == 0 {
-		t.Skip("set PENSTOCK_KILLS to run it")
-	}
+	tier.In(t, tier.Chaos)
+	kills := tier.Kills(100, 100)
 
 	for _, exactlyOnce := range []string{"disabled", "enabled"} {
 		t.Run("exactly-once-"+exactlyOnce, func(t *testing.T) {

@@ -17,15 +17,9 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 )
-
-func skipUnlessSlow(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
-}
 
 func ownDatabase(t *testing.T, serverSettings ...string) *pgtest.Database {
 	return pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{Settings: serverSettings}))
@@ -68,7 +62,7 @@ func pluginMegabytes(t *testing.T, penstock *testenv.Penstock, field string) (mo
 }
 
 func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t, "log_statement=all", "log_line_prefix=[%p] ")
 	db.Exec(keyedTable)
 	penstock := startPenstockFor(t, db, "", nil)
@@ -101,7 +95,7 @@ func TestIdleConnectorKeepsNoLogAndNeedsLittle(t *testing.T) {
 }
 
 func TestTransactionOfAGigabyteNeedsLittleMemory(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t, "max_wal_size=4GB")
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
 	penstock := startPenstockFor(t, db, "", nil)
@@ -122,10 +116,10 @@ func TestTransactionOfAGigabyteNeedsLittleMemory(t *testing.T) {
 	}
 }
 
-// stallTime returns how long a connector is held up. PENSTOCK_STALL sets it, such as to 10m.
+// stallTime returns how long a connector is held up.
 func stallTime() time.Duration {
-	if stall, err := time.ParseDuration(os.Getenv("PENSTOCK_STALL")); err == nil {
-		return stall
+	if tier.IsSelected(tier.Chaos) {
+		return 10 * time.Minute
 	}
 	return 25 * time.Second
 }
@@ -144,7 +138,7 @@ func awaitCommittedChange(t *testing.T, db *pgtest.Database) {
 
 // The worker's group is on another broker than the topic, so that only the records stand still.
 func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Chaos, tier.Oracle)
 	t.Parallel()
 	db := ownDatabase(t, "wal_sender_timeout=10s")
 	db.Exec(creationOf("t", 1))
@@ -168,7 +162,7 @@ func TestConnectorKeepsItsStreamWhileTheBrokerTakesNoRecords(t *testing.T) {
 
 // Such a worker can't tell whether its task was given to another one, which then needs the slot.
 func TestWorkerWithoutItsGroupFreesTheSlotAndLosesNothing(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	db := ownDatabase(t)
 	db.Exec(creationOf("t", 1))
@@ -189,7 +183,7 @@ func TestWorkerWithoutItsGroupFreesTheSlotAndLosesNothing(t *testing.T) {
 }
 
 func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Chaos, tier.Oracle)
 	t.Parallel()
 	db := ownDatabase(t, "wal_sender_timeout=10s", "max_slot_wal_keep_size=200MB")
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
@@ -218,7 +212,7 @@ func TestPausedConnectorKeepsItsStreamAndWatchesItsSlot(t *testing.T) {
 }
 
 func TestPausedConnectorLetsTheServerShutDown(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t)
 	db.Exec(keyedTable)
 	penstock := startPenstockFor(t, db, "", settings{"slot.check.interval.ms": "1000"})
@@ -244,7 +238,7 @@ func awaitStatus(t *testing.T, penstock *testenv.Penstock, text string) {
 }
 
 func TestValueAndRowThatAreTooLargeAreNamed(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t)
 	db.Exec("CREATE TABLE t (id int PRIMARY KEY, body text)")
 	penstock := startPenstockFor(t, db, "", nil)
@@ -262,7 +256,7 @@ func TestValueAndRowThatAreTooLargeAreNamed(t *testing.T) {
 }
 
 func TestTablesWhoseTopicsCollideAreExplained(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t)
 	db.Exec(creationOf("a_b", 1))
 	penstock := startPenstockFor(t, db, "", nil)
@@ -274,7 +268,7 @@ func TestTablesWhoseTopicsCollideAreExplained(t *testing.T) {
 }
 
 func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	var columns []string
 	for i := range 1599 {
 		columns = append(columns, fmt.Sprintf("c%d smallint DEFAULT %[1]d", i))
@@ -298,7 +292,7 @@ func TestManyTablesAndColumnsAndLargeValues(t *testing.T) {
 }
 
 func TestRowsReachASinkAndDeletionCleansUp(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db := ownDatabase(t)
 	target := pgtest.NewDatabase(t, db.Server)
 	db.Exec(creationOf("t", 30))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func (r *reportRun) runCheck(directive, argument string) error {
@@ -249,7 +250,7 @@ func (r *reportRun) checkEnd() error {
 	}
 
 	got, err := r.buildReplica(r.connector.Records())
-	if err != nil || !runsSlowReports() { // a second connector would take a third of the time
+	if err != nil || !tier.IsLong() { // a second connector would take a third of the time
 		return err
 	}
 

@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -24,10 +24,13 @@ const (
 //
 // Each server runs one case at a time, so that a case can create roles and keep transactions open.
 func TestReports(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	reports := cdctest.ReadSituations(t, reportsDir)
 	queue := make(chan cdctest.Situation, len(reports))
 	for _, report := range reports {
-		queue <- report
+		if tier.IsLong() || !isSlowReport(report) {
+			queue <- report
+		}
 	}
 	close(queue)
 
@@ -37,21 +40,10 @@ func TestReports(t *testing.T) {
 		server := testenv.StartPostgresWith(t, testenv.PostgresOptions{HBA: []string{trustSuperuser}})
 		runners.Go(func() {
 			for report := range queue {
-				t.Run(report.Name, func(t *testing.T) { runReport(t, report, server) })
+				t.Run(report.Name, func(t *testing.T) { newReportRun(t, report, server).run() })
 			}
 		})
 	}
-}
-
-func runReport(t *testing.T, report cdctest.Situation, server *testenv.Postgres) {
-	if isSlowReport(report) && !runsSlowReports() {
-		t.Skip("is slow or depends on timing; set PENSTOCK_SLOW=1 to run it")
-	}
-	newReportRun(t, report, server).run()
-}
-
-func runsSlowReports() bool {
-	return os.Getenv("PENSTOCK_SLOW") == "1"
 }
 
 // isSlowReport reports whether a case takes long or depends on timing.

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const keyedTable = "CREATE TABLE t (id int PRIMARY KEY)"
@@ -250,6 +251,7 @@ func TestSlotThatACrashHasMovedBackRepeatsNothing(t *testing.T) {
 }
 
 func TestFailoverWithAListOfHosts(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17, Settings: []string{"synchronized_standby_slots=standby"}},
 		settings{"slot.failover": "true"}, keyedTable)
 	primary := c.Database.Server
@@ -279,6 +281,7 @@ func TestFailoverWithAListOfHosts(t *testing.T) {
 }
 
 func TestStandbyThatIsPromotedWhileItIsRead(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR TABLE t")
 	standby := c.Database.Server.StartStandby(t, "hot_standby_feedback=on")
 	c.Config["database.port"] = strconv.Itoa(standby.Port)
@@ -299,6 +302,7 @@ func TestStandbyThatIsPromotedWhileItIsRead(t *testing.T) {
 }
 
 func TestUpgradeNeedsTrustInTheSlotOnce(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE TABLE log AS SELECT 1 AS n")
 	c.Start()
 	c.MustCatchUp()

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // startWriter changes random rows of the table t, which has the columns id and n, until the result is called.
@@ -266,6 +267,7 @@ func TestNewTableIsReadAfterItsEarlierWriters(t *testing.T) {
 }
 
 func TestIncrementalSnapshotOnAStandby(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, settings{"snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "100"},
 		numberedRows, "CREATE PUBLICATION dbz_publication FOR TABLE t")
 	standby := c.Database.Server.StartStandby(t, "hot_standby_feedback=on")
@@ -285,6 +287,7 @@ func TestIncrementalSnapshotOnAStandby(t *testing.T) {
 }
 
 func TestNewTableOnAStandbyIsReadAfterItsEarlierWriters(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 17}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR TABLE t")
 	standby := c.Database.Server.StartStandby(t, "hot_standby_feedback=on")
 	c.Config["database.port"] = strconv.Itoa(standby.Port)

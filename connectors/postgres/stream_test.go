@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // settings are the keys that a test adds to the configuration.
@@ -435,6 +436,7 @@ func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
 }
 
 func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{Version: 18}, nil,
 		"CREATE TABLE t (k int UNIQUE); INSERT INTO t VALUES (NULL); ALTER TABLE t ADD NOT NULL k NOT VALID")
 
@@ -542,6 +544,7 @@ func TestKeyIsNeverGuessedFromAnotherColumn(t *testing.T) {
 
 // Since version 18, the server refuses updates if a publication leaves out a generated column of the replica identity.
 func TestGeneratedColumnsDoNotMakeUpdatesFail(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	const table = `CREATE TABLE t (id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) %s);
 		ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 1); `
 	const asAfterAnUpgrade = "CREATE PUBLICATION dbz_publication FOR TABLE t; COMMENT ON PUBLICATION dbz_publication IS 'Made by Penstock'"

@@ -24,18 +24,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/alerts"
 )
 
 // alertSpeed makes two seconds of each minute in the rules.
 const alertSpeed = 30
-
-func skipUnlessAlertsAreTried(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
-}
 
 // watched is a node with a Prometheus that has the same rules.
 type watched struct {
@@ -152,7 +147,7 @@ func TestEveryAlertHasAProvocation(t *testing.T) {
 }
 
 func TestAlertsAreProvoked(t *testing.T) {
-	skipUnlessAlertsAreTried(t)
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	for name, p := range provocations {
 		t.Run(name, func(t *testing.T) {
@@ -374,7 +369,7 @@ func provokeLostBroker(t *testing.T) watched {
 }
 
 func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
-	skipUnlessAlertsAreTried(t)
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	const mariaDBClass = "io.debezium.connector.mariadb.MariaDbConnector"
 	db := testenv.SharedMariaDB(t)

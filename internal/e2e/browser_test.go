@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/bench/process"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -30,14 +31,9 @@ func inBrowser(t *testing.T, s *testenv.Penstock, file string, env ...string) {
 	}
 }
 
-func needBrowser(t *testing.T) {
-	if os.Getenv("PENSTOCK_BROWSER") == "" {
-		t.Skip("make console-test runs it")
-	}
-}
-
 func TestConsoleInABrowser(t *testing.T) {
-	needBrowser(t)
+	tier.In(t, tier.Browser)
+	testenv.Need(t, "browser")
 	s := newServer(t, "mysql", "jdbc", "datagen", "file", "elasticsearch", "lake")
 	password := filepath.Join(s.Dir, "password")
 	write(t, password, "admin-password")
@@ -84,7 +80,8 @@ func controlDatabases(source *testenv.MariaDB, targetPort int) http.Handler {
 
 // The connectors are stopped, but for a few: 1,000 plugin processes would not fit on a small machine.
 func TestConsoleIsQuickWithManyConnectors(t *testing.T) {
-	needBrowser(t)
+	tier.In(t, tier.Browser)
+	testenv.Need(t, "browser")
 	s := server(t, "datagen")
 	want(t, s, 200, "GET", "/ui/", "")
 	if idle, err := process.ResidentMB(s.PID()); err != nil || idle > 100 {

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestBursts sends bursts of contradicting calls for the same connectors through random workers; whatever was decided while one
 // call overtook the work of another, the last word holds.
 func TestBursts(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
 	ws := workers(t, 3)
 	seed := testenv.Seed(t)

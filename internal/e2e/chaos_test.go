@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // What the suite moves, and how often it kills the server.
@@ -171,6 +172,7 @@ func history(t *testing.T, recs []*kgo.Record) map[string][]event {
 // TestChangesKilled moves a shop database through MySQL's log, topics, Elasticsearch and the lake, while the server is killed:
 // in the snapshot, and while rows change, each time after something new has come through.
 func TestChangesKilled(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
 	const name = "chaos"
 	db := testenv.SharedMariaDB(t)

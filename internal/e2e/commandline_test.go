@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -106,9 +107,7 @@ func TestCommandLineOnPenstock(t *testing.T) {
 }
 
 func TestCommandLineOnKafkaConnect(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	kafka := testenv.StartKafka(t)
 	connect := testenv.NewJavaConnect(t, kafka)
@@ -125,9 +124,7 @@ func TestCommandLineOnKafkaConnect(t *testing.T) {
 }
 
 func TestDoctorFindsThatKafkaHasNoTransactions(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	kafka := testenv.StartKafka(t, "transaction.state.log.replication.factor=3")
 	sh := newShell(t, "127.0.0.1:1", kafka)

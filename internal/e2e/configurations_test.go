@@ -23,6 +23,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // configurationCase is a connector's configuration, and what should come of it.
@@ -70,6 +71,7 @@ func TestConfigurationsOfJavaConnectors(t *testing.T) {
 
 // TestPublishedConfigurations runs the configurations that testdata/configurations/README.md lists.
 func TestPublishedConfigurations(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	dir := os.Getenv("PENSTOCK_CONFIGURATIONS")
 	if dir == "" {
 		t.Skip("set PENSTOCK_CONFIGURATIONS to a folder of cases; see testdata/configurations/README.md")

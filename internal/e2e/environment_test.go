@@ -1,18 +1,16 @@
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestSinksUseTheAWSVariablesOfTheServer(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("needs MinIO; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	store := testenv.StartMinIO(t, "bucket")
 	s := newServer(t, "lake", "iceberg")
 	s.Env = []string{"AWS_ACCESS_KEY_ID=" + store.AccessKey, "AWS_SECRET_ACCESS_KEY=" + store.SecretKey, "AWS_REGION=us-east-1"}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -211,9 +211,7 @@ func produceUntil(ctx context.Context, client *kgo.Client, topic string, acknowl
 
 // TestAClientKeepsItsThroughputWhileAllLimitsAreReached compares turns with and without attacks. It needs an idle machine.
 func TestAClientKeepsItsThroughputWhileAllLimitsAreReached(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1, as make chaos does")
-	}
+	tier.In(t, tier.Chaos)
 	s := startFlooded(t)
 	uncompressed := kgo.ProducerBatchCompression(kgo.NoCompression())
 	ordinary, noisy := s.clientOf(t, "admin", uncompressed), s.clientOf(t, "mallory", uncompressed)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestFranzGoOwn runs franz-go's own integration tests against the broker: groups with every balancer, static and not,
@@ -16,14 +17,19 @@ import (
 // two tests that need a topic __consumer_offsets: this broker has none.
 // KGO_TEST_RECORDS sets how many records the longest of them move.
 func TestFranzGoOwn(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	b := testenv.NewBroker(t)
 	b.Start(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Minute)
 	defer cancel()
+	records := "5000"
+	if tier.IsLong() {
+		records = "20000"
+	}
 	cmd := exec.CommandContext(ctx, "go", "test", "-trimpath", "-vet=off", "-count", "1", "-timeout", "5m", "-skip", "TestConsumeRegex$|TestConsumeRegexShareSkipsInternal|Fuzz", "github.com/twmb/franz-go/pkg/kgo")
 	cmd.Dir = testenv.Root()
-	cmd.Env = append(os.Environ(), "KGO_SEEDS="+b.Addr, "KGO_TEST_RF=1", "KGO_TEST_RECORDS="+cmp.Or(os.Getenv("KGO_TEST_RECORDS"), "5000"))
+	cmd.Env = append(os.Environ(), "KGO_SEEDS="+b.Addr, "KGO_TEST_RF=1", "KGO_TEST_RECORDS="+cmp.Or(os.Getenv("KGO_TEST_RECORDS"), records))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("franz-go's tests: %v\n%s", err, tail(out, 20_000))
 	}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -30,6 +30,7 @@ const (
 // TestGrowthSkipsNothing lets a topic grow under load. Four kinds of clients consume it, each from "earliest" and from
 // "latest". Two of them also do so in share groups, from "latest".
 func TestGrowthSkipsNothing(t *testing.T) {
+	tier.In(t, tier.Clients)
 	for _, f := range growUnderLoad(t) {
 		if f.skipped > 0 || f.misplaced > 0 {
 			t.Errorf("%s has skipped %d records, and got %d out of order", f.name, f.skipped, f.misplaced)
@@ -39,6 +40,7 @@ func TestGrowthSkipsNothing(t *testing.T) {
 
 // TestGrowthSkipsRecordsWithoutSeeding shows that the test above can fail, and what seeding is for.
 func TestGrowthSkipsRecordsWithoutSeeding(t *testing.T) {
+	tier.In(t, tier.Clients)
 	file := filepath.Join(t.TempDir(), "penstock.properties")
 	write(t, file, "broker.partition.growth.seed.offsets=false\n")
 
@@ -56,9 +58,6 @@ func TestGrowthSkipsRecordsWithoutSeeding(t *testing.T) {
 
 // growUnderLoad returns what the consumers have got when all of them are at the end of the grown topic.
 func growUnderLoad(t *testing.T, brokerArgs ...string) []*follower {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make clients")
-	}
 	b := testenv.NewBroker(t, brokerArgs...)
 	b.Start(t)
 	producer := clientOfBroker(t, b, kgo.DefaultProduceTopic(growthTopic), kgo.MetadataMinAge(10*time.Millisecond))

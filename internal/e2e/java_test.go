@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // scriptedClasses compiles the connectors in testdata/java, and returns the class files by their paths in a jar.
@@ -282,6 +283,7 @@ func TestAllTypesGoFromJavaToJava(t *testing.T) {
 }
 
 func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	s := scriptedServer(t)
 	good, goodCalls := scripted(t, "Numbers", "good", nil)

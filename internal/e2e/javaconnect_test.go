@@ -2,17 +2,18 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestJavaConnect runs Apache Kafka's own Connect worker on the broker. Its subtests share it, since it starts slowly.
 func TestJavaConnect(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	b := testenv.NewBroker(t)
 	b.Start(t)
@@ -20,15 +21,14 @@ func TestJavaConnect(t *testing.T) {
 	c.Start(t)
 
 	t.Run("calls", func(t *testing.T) { compareCalls(t, c.REST) })
-	t.Run("kills", func(t *testing.T) { killUnderJavaConnect(t, b, c) })
+	if tier.IsLong() {
+		t.Run("kills", func(t *testing.T) { killUnderJavaConnect(t, b, c) })
+	}
 }
 
 // killUnderJavaConnect runs a FileStream source and sink while the broker is killed twice and the worker once: every line
 // arrives, and the topic has them in order.
 func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnect) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("restarts a JVM; make clients runs it")
-	}
 
 	in, out := filepath.Join(b.Dir, "in"), filepath.Join(b.Dir, "out")
 	n := 0
@@ -98,9 +98,7 @@ func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnec
 // TestJavaWorkerIsRefusedInOurGroup starts a Java Connect worker with the group.id of a running worker of ours. It ends with a
 // reason, both logs name it, and ours works on.
 func TestJavaWorkerIsRefusedInOurGroup(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("starts a JVM; make clients runs it")
-	}
+	tier.In(t, tier.Clients)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // toolRun is one command of Apache Kafka's tools and what it must say.
@@ -171,6 +172,7 @@ var clusterTools = []toolRun{
 
 // TestJavaTools runs Apache Kafka's command line tools, right input and wrong, and reads what they say.
 func TestJavaTools(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	s := server(t)
 	live := client(t, s, kgo.ConsumerGroup("live"), kgo.ConsumeTopics("live-topic"), kgo.InstanceID("i1"), kgo.AllowAutoTopicCreation(),

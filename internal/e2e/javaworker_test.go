@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // The tests in this file run unmodified connectors in the Java host and in a worker of Kafka Connect, and compare what they write.
@@ -29,12 +29,6 @@ type twins struct {
 	ours   *testenv.Penstock
 	theirs *testenv.JavaConnect
 	sides  [2]*testenv.Penstock // for clients: ours, and the broker of theirs
-}
-
-func skipUnlessSlow(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
 }
 
 func startTwins(t *testing.T, jars ...string) *twins {
@@ -144,7 +138,7 @@ func (w *twins) topicReader(mask string, topics ...string) func(side int) []stri
 }
 
 func TestFileStreamWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	w := startTwins(t, testenv.KafkaJars(t, "connect-file")...)
 	dir := t.TempDir()
 	write(t, dir+"/in", "")
@@ -162,7 +156,7 @@ func TestFileStreamWritesTheSameAsInKafkaConnect(t *testing.T) {
 }
 
 func TestMirrorMakerWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	w := startTwins(t, testenv.KafkaJars(t, "connect-mirror", "connect-mirror-client")...)
 	broker := testenv.NewBroker(t)
 	broker.Start(t)
@@ -269,7 +263,7 @@ func binlogConfig(class string, port int) config {
 }
 
 func TestDebeziumForMySQLWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	w := startTwins(t, testenv.DebeziumPlugin(t, "mysql", "3.6.1.Final")...)
 	db := testenv.SharedMySQL(t)
 	exec := func(statement string) { t.Helper(); must(0, db.Exec(statement)) }
@@ -280,7 +274,7 @@ func TestDebeziumForMySQLWritesTheSameAsInKafkaConnect(t *testing.T) {
 }
 
 func TestDebeziumForMariaDBWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	w := startTwins(t, testenv.DebeziumPlugin(t, "mariadb", "3.5.0.Final")...)
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "DROP DATABASE IF EXISTS shop; CREATE DATABASE shop CHARACTER SET utf8mb4")
@@ -297,7 +291,7 @@ func openPostgres(t *testing.T) (db *sql.DB, port int) {
 }
 
 func TestDebeziumForPostgreSQLWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db, port := openPostgres(t)
 	w := startTwins(t, testenv.DebeziumPlugin(t, "postgres", "3.6.1.Final")...)
 	exec := func(statement string) { must(db.ExecContext(context.Background(), statement)) }
@@ -317,7 +311,7 @@ func TestDebeziumForPostgreSQLWritesTheSameAsInKafkaConnect(t *testing.T) {
 }
 
 func TestDebeziumJDBCSinkWritesTheSameAsInKafkaConnect(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db, port := openPostgres(t)
 	w := startTwins(t, testenv.DebeziumPlugin(t, "jdbc", "3.5.0.Final")...)
 	w.create("sink", config{

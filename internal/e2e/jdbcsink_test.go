@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/sink"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestPagesListTheKeysOfTheJDBCSink(t *testing.T) {
@@ -24,9 +24,7 @@ func TestPagesListTheKeysOfTheJDBCSink(t *testing.T) {
 }
 
 func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("it starts two databases; set PENSTOCK_SLOW")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	source, err := testenv.StartMariaDB()
 	if err != nil {
@@ -125,10 +123,8 @@ func removeRecordsBefore(t *testing.T, s *testenv.Penstock, topic string, offset
 // TestJDBCSinkSurvivesKills kills the server or the database while three tasks write exactly once into a table without
 // a key. PENSTOCK_KILLS is the number of kills. The tests of the connector kill its plugin.
 func TestJDBCSinkSurvivesKills(t *testing.T) {
-	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
-	if err != nil {
-		t.Skip("set PENSTOCK_KILLS")
-	}
+	tier.In(t, tier.Chaos)
+	kills := tier.Kills(100, 100)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	db, err := testenv.StartMariaDB("--innodb-flush-log-at-trx-commit=1", "--sync-binlog=1")

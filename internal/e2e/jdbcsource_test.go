@@ -3,10 +3,8 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/jdbc/source"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestPagesListTheKeysOfTheJDBCSource(t *testing.T) {
@@ -23,9 +22,7 @@ func TestPagesListTheKeysOfTheJDBCSource(t *testing.T) {
 }
 
 func TestJDBCSourceExampleRunsAndFindsNewTables(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("it builds another plugin; set PENSTOCK_SLOW")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	s := server(t, "jdbc", "datagen")
 	sh := newShell(t, s.REST, s.Broker)
@@ -54,10 +51,8 @@ func TestJDBCSourceExampleRunsAndFindsNewTables(t *testing.T) {
 // TestJDBCSourceSurvivesKills kills the plugin, the server or the database while rows are read. PENSTOCK_KILLS is the
 // number of kills.
 func TestJDBCSourceSurvivesKills(t *testing.T) {
-	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
-	if err != nil {
-		t.Skip("set PENSTOCK_KILLS")
-	}
+	tier.In(t, tier.Chaos)
+	kills := tier.Kills(100, 100)
 	t.Parallel()
 	const rowsPerKill = 3000
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // onKafka are the settings by which a new group's first round waits for nobody, as on the bundled broker.
@@ -75,6 +76,7 @@ func TestWorkersOnKafka(t *testing.T) {
 // TestTakeOverFromJava stops a Java Kafka Connect worker and starts ours on its three topics and group.id, and back again:
 // FileStream connectors go on from where they were.
 func TestTakeOverFromJava(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	addr := testenv.StartKafka(t, onKafka)
 	j := testenv.NewJavaConnect(t, addr)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var clientCodecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
@@ -21,6 +22,7 @@ var clientCodecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 // acks=all and acks=0, read in groups what franz-go wrote, look up and commit offsets, and administer topics, settings, groups
 // and records. franz-go then reads what they wrote, byte for byte.
 func TestOtherLanguagesClients(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	s := server(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)

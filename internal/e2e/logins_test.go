@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // loginBroker is a broker with a listener for each protocol, and the user shop, who may write to the topic shop. Clients of
@@ -125,9 +125,7 @@ func (b *loginBroker) attempts() []loginAttempt {
 // TestOtherClientsLogIn runs each client with each mechanism, with and without TLS, and with the right and a wrong secret. The
 // same for franz-go is in package broker.
 func TestOtherClientsLogIn(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1, as make clients does")
-	}
+	tier.In(t, tier.Clients)
 	b := startLoginBroker(t)
 	b.addShop(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -188,9 +186,7 @@ func TestKcatLogsInWithSCRAM(t *testing.T) {
 }
 
 func TestJavaToolsManageRulesPasswordsAndQuotas(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1, as make clients does")
-	}
+	tier.In(t, tier.Clients)
 	b := startLoginBroker(t)
 	const acls, configs = "org.apache.kafka.tools.AclCommand", "kafka.admin.ConfigCommand"
 

@@ -19,6 +19,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:norace What these tests check runs in other processes.
+
 func TestMain(m *testing.M) { testenv.Main(m) }
 
 type config = map[string]string

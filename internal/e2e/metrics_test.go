@@ -34,6 +34,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest"
 	"github.com/penstockio/penstock/rest/alerts"
 	"github.com/penstockio/penstock/rest/series"
@@ -193,6 +194,7 @@ func jsonFileSink(file, topic string, more config) config {
 var withDeadLetters = config{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead"}
 
 func TestMetricsAreDocumentedAndEndWithTheirSubjects(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
 	s := server(t, "file")
 	admin := kadm.NewClient(client(t, s))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -25,9 +26,7 @@ func isStreaming(_ api.StateInfo, task api.TaskState) bool {
 }
 
 func TestChangedSourceWarnsUntilTheSnapshotIsDone(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("waits for several reports of the status; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE grown; CREATE TABLE grown.t (id INT PRIMARY KEY, ssn TEXT); CREATE TABLE grown.u LIKE grown.t")
@@ -59,9 +58,7 @@ func TestChangedSourceWarnsUntilTheSnapshotIsDone(t *testing.T) {
 }
 
 func TestChangedSourceWaitsForAServerThatIsAway(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("stops and starts a server; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	testenv.NeedServers(t)
 	db, err := testenv.StartMariaDB()

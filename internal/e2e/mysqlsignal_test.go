@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestOneCallReloadsAMySQLTable(t *testing.T) {
@@ -51,9 +51,7 @@ func TestOneCallReloadsAMySQLTable(t *testing.T) {
 }
 
 func TestSnapshotCommandTellsWhetherTablesAreCaptured(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("waits for several reports of the status; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE asked; CREATE TABLE asked.t (id INT PRIMARY KEY)")

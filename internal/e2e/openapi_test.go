@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // openAPI is the document that a server has of itself.
@@ -81,9 +81,8 @@ func (d *openAPI) validate(responseRef, body string) error {
 }
 
 func TestSchemathesisFindsNoViolation(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "schemathesis")
 	s := server(t, "file")
 	produce(t, s, value("t", "no JSON"))
 	cfg := fileSink(filepath.Join(s.Dir, "out"), "t")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func operationGuide(t *testing.T) string {
@@ -31,9 +32,7 @@ func runFromGuide(sh shell, beginning string) {
 }
 
 func TestTheDocumentedBackupCanBeRestored(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE saved; CREATE TABLE saved.t (v CHAR(20) PRIMARY KEY); INSERT INTO saved.t VALUES ('row 1')")

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestTopicShrinksUnderAPipeline closes partitions between a running source and a running sink, and then makes the topic a
@@ -123,9 +123,7 @@ func TestPartitionsOfACompactedTopicChangeOnlyByForce(t *testing.T) {
 
 // TestSinkTaskStartsAfterPartitionsWereHidden has the leader of a sink's group assign partitions that a new task can't see.
 func TestSinkTaskStartsAfterPartitionsWereHidden(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make clients")
-	}
+	tier.In(t, tier.Clients)
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)
 	sh.expect(0, "topic create lines --partitions 6")

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // registered is what the registry has answered for a schema.
@@ -52,11 +51,9 @@ func postSchema(ctx context.Context, url, subject, field string) (registered, er
 // TestSchemasSurviveKills registers schemas while the server is killed again and again. Every schema that was registered
 // must be there in the end with its id, and no id may belong to two schemas. PENSTOCK_KILLS is the number of kills.
 func TestSchemasSurviveKills(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
-	kills := 5
-	if n, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS")); err == nil {
-		kills = n
-	}
+	kills := tier.Kills(5, 50)
 	s := testenv.NewPenstock(t, nil)
 	s.Start(t)
 
@@ -111,6 +108,7 @@ func TestSchemasSurviveKills(t *testing.T) {
 
 // TestManySchemas starts a registry with up to 100,000 schemas in its topic, as Confluent's registry has written them.
 func TestManySchemas(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
 	s := testenv.NewPenstock(t, nil)
 	s.Start(t)

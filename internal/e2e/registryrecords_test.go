@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // The tests in this file let other clients read what converters of Penstock have written, and the other way round. The
@@ -29,6 +30,7 @@ func runRegistryRecords(t *testing.T, s *testenv.Penstock, what string, topics .
 }
 
 func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, `
@@ -124,6 +126,7 @@ func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
 }
 
 func TestASinkReadsWhatOtherClientsWrite(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Clients)
 	t.Parallel()
 	s := server(t, "lake")
 	runRegistryRecords(t, s, "write", "ids_avro", "headers_avro", "ids_json", "headers_json", "ids_protobuf", "headers_protobuf")

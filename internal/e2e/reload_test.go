@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // searchAll returns the answer to a search, or why there is none.
@@ -125,9 +126,7 @@ func produceInTransaction(t *testing.T, s *testenv.Penstock, records ...*kgo.Rec
 }
 
 func TestReloadMendsAnIndexAfterAColumnHasChanged(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("takes several reloads; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
 	db.Exec(t, `CREATE DATABASE stock; CREATE TABLE stock.items (shop INT, id INT, qty INT, PRIMARY KEY (shop, id));
@@ -182,9 +181,7 @@ func TestReloadMendsAnIndexAfterAColumnHasChanged(t *testing.T) {
 }
 
 func TestReloadMendsAnIndexAfterThePrimaryKeyHasChanged(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE rekeyed; CREATE TABLE rekeyed.k (id INT PRIMARY KEY, r INT, n INT); INSERT INTO rekeyed.k VALUES (1, 1, 0)")
@@ -225,9 +222,7 @@ func TestReloadMendsAnIndexAfterThePrimaryKeyHasChanged(t *testing.T) {
 }
 
 func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
 	db.Exec(t, `CREATE DATABASE shards; CREATE TABLE shards.t (id INT PRIMARY KEY); CREATE TABLE shards.t2 LIKE shards.t;
@@ -289,9 +284,7 @@ func TestReloadFromASnapshotOfRoutedTables(t *testing.T) {
 }
 
 func TestReloadRightAfterARestoreKeepsTheLargerIndex(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	const topic = "restored"
 	es, s := testenv.SharedElasticsearch(t), server(t, "elasticsearch")
@@ -317,9 +310,7 @@ func TestReloadRightAfterARestoreKeepsTheLargerIndex(t *testing.T) {
 }
 
 func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")
@@ -350,9 +341,7 @@ func TestReloadThatCannotSwapLetsTheSinkGoOn(t *testing.T) {
 
 // Updates have no versions, so nothing but the offsets keeps a change from being lost in the swap.
 func TestReloadLosesNoChangeThatComesMeanwhile(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")
@@ -384,9 +373,7 @@ func TestReloadLosesNoChangeThatComesMeanwhile(t *testing.T) {
 }
 
 func TestReloadFromASnapshotMendsAChangedTypeAndEndsALastingWarning(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	const index, status, stale = "retyped.retyped.t", "/connectors/search/status", "keeps the old values of gone"
 	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
@@ -422,9 +409,7 @@ func TestReloadFromASnapshotMendsAChangedTypeAndEndsALastingWarning(t *testing.T
 }
 
 func TestReloadLeavesNoDeadLetterToReplay(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 	t.Parallel()
 	es, db := testenv.SharedElasticsearch(t), testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE moot; CREATE TABLE moot.t (id INT PRIMARY KEY, n INT); INSERT INTO moot.t VALUES (1, 1)")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // passwordOf returns the password that a user has in these tests. No command may print it.
@@ -227,9 +228,7 @@ func TestCommandsLogInWithTokensAndCertificates(t *testing.T) {
 }
 
 func TestWorkersOnKafkaShareTheirUsers(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
+	tier.In(t, tier.Oracle)
 	broker, sh := testenv.StartKafka(t), shellAt(t, t.TempDir())
 	open := testenv.NewWorker(t, broker, nil)
 	open.Start(t)

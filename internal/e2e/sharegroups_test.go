@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // work joins the share group mailers, takes some messages, and leaves. It rejects those that begin with "bad".
@@ -91,9 +91,7 @@ func TestShareGroupOnTheCommandLine(t *testing.T) {
 }
 
 func TestJavaShareConsumer(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make clients")
-	}
+	tier.In(t, tier.Clients)
 	s := server(t)
 	sh := newShell(t, s.REST, s.Broker)
 	sh.expect(0, "topic create jobs --partitions 1")

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func icebergSink(s *testenv.Penstock, topic string) config {
@@ -176,16 +177,16 @@ func TestIcebergKeepsTheNewerChangeOfAnotherPartition(t *testing.T) {
 }
 
 // TestSinksEqualTheSourceAfterKills changes the rows and the columns of a table at random, while plugins, the server and the
-// databases are killed in turn. PENSTOCK_KILLS is the number of kills. Without it, the databases are shared and not killed.
+// databases are killed in turn. Except in make chaos, the databases are shared and not killed.
 func TestSinksEqualTheSourceAfterKills(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	t.Parallel()
-	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
-	hasOwnServers := err == nil
+	kills, hasOwnServers := tier.Kills(3, 50), tier.IsLong()
 	w := &sinkWorkload{T: t, random: rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	if hasOwnServers {
 		w.startServers()
 	} else {
-		kills, w.db, w.search = 3, testenv.SharedMariaDB(t), testenv.SharedElasticsearch(t)
+		w.db, w.search = testenv.SharedMariaDB(t), testenv.SharedElasticsearch(t)
 	}
 
 	w.db.Exec(t, `DROP DATABASE IF EXISTS sinks; CREATE DATABASE sinks; USE sinks;

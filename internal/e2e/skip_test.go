@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,12 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestSkipBringsAllTasksBackAndLeavesOutOneRecord(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("it waits for several rebalances: set PENSTOCK_SLOW=1")
-	}
+	tier.In(t, tier.Oracle)
 
 	for stage, bad := range map[string]string{"VALUE_CONVERTER": `{oops`, "TASK_PUT": `{"oops":"no time"}`} {
 		t.Run(stage, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // createFlatSink creates a sink that gets the rows of change events.
@@ -64,7 +65,7 @@ func TestListOfUnavailableFieldsReachesASinkAfterFlattening(t *testing.T) {
 }
 
 func TestListOfUnavailableFieldsFitsNamesThatAConverterHasScrubbed(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	db, port := openPostgres(t)
 	must(db.Exec(`CREATE TABLE t (id int PRIMARY KEY, n int, "my größen" float8[], "2020" float8[]);
 		INSERT INTO t SELECT 1, 0, array_agg(random()), array_agg(random()) FROM generate_series(1, 2000)`))
@@ -102,7 +103,7 @@ var largeColumns = []struct{ name, declaration, value string }{
 }
 
 func TestSinksKeepLargeValuesThatTheSourceLeavesOut(t *testing.T) {
-	skipUnlessSlow(t)
+	tier.In(t, tier.Oracle)
 	for _, plugin := range []string{"postgres", "java"} {
 		t.Run(plugin, func(t *testing.T) { checkSinksKeepLargeValues(t, plugin) })
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // docs/security.md states these sizes.
@@ -160,9 +161,7 @@ func memoryAttacks() []memoryAttack {
 }
 
 func TestUserAtAllLimitsLeavesOthersRunning(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1: it takes more than a minute")
-	}
+	tier.In(t, tier.Oracle)
 	const duration = 10 * time.Second // of each attack
 	s, attacks := startTenants(t), memoryAttacks()
 	for _, a := range attacks {

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -50,15 +51,24 @@ type chaos struct {
 
 // TestWorkersChaos runs checking sources and sinks on three workers that are killed, stopped, terminated and started again
 // while connectors are made, deleted, paused and changed. PENSTOCK_CHAOS says how long, PENSTOCK_TEST_SEED which way.
-func TestWorkersChaos(t *testing.T) { runChaos(t, false) }
+func TestWorkersChaos(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
+	runChaos(t, false)
+}
 
 // TestWorkersChaosExactlyOnce is the same with positions in the records' transactions: no number is there twice.
-func TestWorkersChaosExactlyOnce(t *testing.T) { runChaos(t, true) }
+func TestWorkersChaosExactlyOnce(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
+	runChaos(t, true)
+}
 
 func runChaos(t *testing.T, exactlyOnce bool) {
 	testenv.NeedServers(t)
 	seed := testenv.Seed(t)
 	length := chaosLength
+	if tier.IsLong() {
+		length = 10 * time.Minute
+	}
 	if v := os.Getenv("PENSTOCK_CHAOS"); v != "" {
 		var err error
 		if length, err = time.ParseDuration(v); err != nil {

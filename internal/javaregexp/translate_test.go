@@ -10,7 +10,10 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
+
+//tier:slowrace These tests mostly compute in one goroutine.
 
 var names = slices.Concat(
 	strings.Split("aAbBcekKsSzZ019_-.&^$[]{}\\ \t\n\r\véÉßſİı\u212a\u00a0\u0085\u2028٣表", ""),
@@ -50,6 +53,7 @@ var validPatterns = strings.Fields(`
 var invalidPatterns = strings.Fields(`*.a a** a) a)(b (a [a [] [b-a] a{ a{,2} a{2,1} a\ \y \E (?#a) (?P<n>a) [\b]`)
 
 func TestPatternsMatchAsInJava(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	patterns := slices.Concat(validPatterns, invalidPatterns)
 	random := generator{rand.New(rand.NewPCG(testenv.Seed(t), 0))}
 	for range testenv.Rounds(2000, 30_000) {

@@ -5,8 +5,8 @@
 // The functions whose names begin with Shared return a server that all tests of a package use; Main stops it after the
 // last one. The other functions say who stops their servers.
 //
-// If a server is not installed, the test fails and says "run make deps". With go test -short, tests that need servers are
-// skipped.
+// If one of the common servers is not installed, the test fails and says "run make deps". Tests install the others
+// themselves, with Need. With go test -short, tests that need servers are skipped.
 //
 // Only tests, benchmarks and the demo use this package.
 package testenv

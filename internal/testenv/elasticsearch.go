@@ -43,12 +43,11 @@ func StartElasticsearch(extra string, env ...string) (*Elasticsearch, error) {
 
 // StartOpenSearch starts an OpenSearch, which has the API of Elasticsearch. The caller has to stop it.
 func StartOpenSearch() (*Elasticsearch, error) {
-	cache := filepath.Join(Cache(), "opensearch")
-	if ok, _ := filepath.Glob(filepath.Join(cache, "opensearch-*", ".ok")); len(ok) == 0 {
-		return nil, fmt.Errorf("OpenSearch is not in %s: run tools/deps.sh opensearch", cache)
+	if err := install("opensearch"); err != nil {
+		return nil, err
 	}
 
-	return startSearchServer("opensearch", []string{"OS_CACHE=" + cache})
+	return startSearchServer("opensearch", []string{"OS_CACHE=" + filepath.Join(Cache(), "opensearch")})
 }
 
 func startSearchServer(product string, env []string) (*Elasticsearch, error) {

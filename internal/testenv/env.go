@@ -95,12 +95,14 @@ func TempDir(prefix string) string {
 	return dir
 }
 
-// Lookup returns the path of an installed program. It also looks in the sbin folders.
+// Lookup returns the path of an installed program. It also looks in the sbin folders, and among the Debian
+// packages that tools/deps.sh has unpacked.
 func Lookup(name string) (string, error) {
 	if p, err := exec.LookPath(name); err == nil {
 		return p, nil
 	}
-	for _, d := range []string{"/usr/sbin", "/usr/local/sbin"} {
+	unpacked := filepath.Join(Cache(), "debian", "usr")
+	for _, d := range []string{"/usr/sbin", "/usr/local/sbin", filepath.Join(unpacked, "bin"), filepath.Join(unpacked, "sbin")} {
 		if p := filepath.Join(d, name); fileExists(p) {
 			return p, nil
 		}

@@ -14,11 +14,8 @@ import (
 // icebergJava returns the command for a program in parts/iceberg, which uses Apache Iceberg's own libraries.
 func icebergJava(t testing.TB, program string, args ...string) *exec.Cmd {
 	t.Helper()
-	NeedServers(t)
+	Need(t, "iceberg")
 	folder := filepath.Join(Cache(), "iceberg")
-	if !fileExists(filepath.Join(folder, ".ok")) {
-		t.Fatalf("Iceberg's libraries are not in %s: run tools/deps.sh iceberg", folder)
-	}
 
 	source := filepath.Join(Root(), "internal/testenv/parts/iceberg", program)
 	options := []string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-cp", filepath.Join(folder, "lib", "*"), source}

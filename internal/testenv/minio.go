@@ -22,11 +22,8 @@ type MinIO struct {
 // StartMinIO starts a MinIO that has these buckets. It is stopped when the test ends.
 func StartMinIO(t testing.TB, buckets ...string) *MinIO {
 	t.Helper()
-	NeedServers(t)
+	Need(t, "minio")
 	program := filepath.Join(Cache(), "minio", "bin", "minio")
-	if !fileExists(program) {
-		t.Fatalf("there is no %s: run tools/deps.sh minio", program)
-	}
 
 	dir := TempDir("psminio")
 	data := filepath.Join(dir, "data")

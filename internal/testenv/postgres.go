@@ -56,7 +56,7 @@ func SharedPostgres(t testing.TB) *Postgres {
 // SharedPostgresVersion returns a server of a major version that all tests of a package share.
 //
 // Version 0 is the default: the one in the variable PENSTOCK_POSTGRES, or else the system's. With any other version than
-// the default, the test is skipped unless PENSTOCK_SLOW is 1. Version 17 has PostGIS and pgvector.
+// the default, the test must be in the tier Oracle. Version 17 has PostGIS and pgvector.
 func SharedPostgresVersion(t testing.TB, version int) *Postgres {
 	t.Helper()
 	programs := findPostgres(t, version)

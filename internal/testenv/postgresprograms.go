@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // nobodyID is the user and the group that run PostgreSQL if the tests run as root, which it refuses.
@@ -60,8 +62,9 @@ func findPostgres(t testing.TB, version int) *postgresPrograms {
 	t.Helper()
 	defaultVersion := DefaultPostgresVersion(t)
 	version = cmp.Or(version, defaultVersion)
-	if version != defaultVersion && os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skipf("needs PostgreSQL %d; set PENSTOCK_SLOW=1 to run it", version)
+	if version != defaultVersion {
+		tier.In(t, tier.Oracle)
+		Need(t, "postgres-versions")
 	}
 
 	programs, err := programsOfPostgres(version)

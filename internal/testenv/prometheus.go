@@ -41,13 +41,13 @@ func StartPrometheus(t testing.TB, rules string, nodes ...*Penstock) *Prometheus
 	}
 
 	address := "127.0.0.1:" + strconv.Itoa(FreePort())
-	cmd := exec.Command("prometheus",
+	cmd := exec.Command(Program(t, "prometheus", "prometheus"),
 		"--config.file", filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path", filepath.Join(dir, "data"),
 		"--web.listen-address", address)
 	server, err := start(filepath.Join(dir, "log"), cmd)
 	if err != nil {
-		t.Fatalf("starting Prometheus, which make deps installs: %v", err)
+		t.Fatalf("starting Prometheus: %v", err)
 	}
 	t.Cleanup(server.kill)
 

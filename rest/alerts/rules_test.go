@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/series"
 )
 
@@ -182,9 +183,7 @@ func TestRulesFireInTheirFirstCaseOnly(t *testing.T) {
 type object = map[string]any
 
 func TestPrometheusAgreesInEveryCase(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("slow: set PENSTOCK_SLOW=1, or run make oracle")
-	}
+	tier.In(t, tier.Oracle)
 	var tests []object
 	for _, r := range rules {
 		for i, h := range cases[r.name] {
@@ -199,9 +198,10 @@ func TestPrometheusAgreesInEveryCase(t *testing.T) {
 		}
 	}
 
-	output, err := exec.Command("promtool", "test", "rules", filepath.Join(dir, "tests.yml")).CombinedOutput()
+	promtool := testenv.Program(t, "prometheus", "promtool")
+	output, err := exec.Command(promtool, "test", "rules", filepath.Join(dir, "tests.yml")).CombinedOutput()
 	if err != nil {
-		t.Errorf("promtool, which make deps installs: %v\n%s", err, output)
+		t.Errorf("promtool: %v\n%s", err, output)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // fakeVault has one secret, in the namespace shop, and a login for Kubernetes.
@@ -165,9 +165,8 @@ func TestLongPathDoesNotMakeVaultUnreachableForOthers(t *testing.T) {
 }
 
 func TestRealVault(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1, after tools/deps.sh vault")
-	}
+	tier.In(t, tier.Oracle)
+	testenv.Need(t, "vault")
 	address := fmt.Sprint("127.0.0.1:", testenv.FreePort())
 	server := exec.CommandContext(t.Context(), filepath.Join(testenv.Cache(), "vault", "bin", "vault"),
 		"server", "-dev", "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address="+address)

@@ -18,6 +18,8 @@ func numbered(text, separator string, count int) string {
 }
 
 // A large part of one schema can be compared with many small parts of the other. That takes few steps, and much work.
+//
+//tier:slowrace It takes minutes with the race detector.
 func TestAllWorkOfAComparisonCounts(t *testing.T) {
 	const large, many = 3000, 1000
 	list := func(text string) string { return numbered(text, ",", large) }
@@ -66,6 +68,7 @@ func TestAllWorkOfAComparisonCounts(t *testing.T) {
 		`{"patternProperties":{"(a|b){900}c":true}}`, `{"properties":{"`+strings.Repeat("x", 200)+`":true}}`))
 }
 
+//tier:slowrace It takes minutes with the race detector.
 func TestLargeSchemasCanBeCompared(t *testing.T) {
 	const n = 5000
 	for schemaType, text := range map[schemas.Type]string{

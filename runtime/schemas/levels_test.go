@@ -14,6 +14,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -62,11 +63,9 @@ func TestLevelsDecideWhatIsCompared(t *testing.T) {
 }
 
 // TestAgainstApicurio asks Apicurio's registry the same, and prints what it answers differently. It fails if no reason for
-// that is known. It needs Java and Maven, and runs only if PENSTOCK_APICURIO is set.
+// that is known. It needs Java and Maven.
 func TestAgainstApicurio(t *testing.T) {
-	if os.Getenv("PENSTOCK_APICURIO") == "" {
-		t.Skip("set PENSTOCK_APICURIO=1 to compare with Apicurio's registry")
-	}
+	tier.In(t, tier.Oracle)
 	theirs := newApicurio(t)
 
 	agreements := map[schemas.Type]int{}

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // numbered returns a list of n elements, in which # stands for the number of each.
@@ -169,9 +169,7 @@ func TestEachClassHasAHostileSetup(t *testing.T) {
 }
 
 func TestNoRecordTakesMuchMemory(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1")
-	}
+	tier.In(t, tier.Oracle)
 	// All allocations count. A slice that grows by appending allocates five times its final size.
 	const size, maxAllocated = 8 << 20, 400 << 20
 	records := hostileRecords(size)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/convert"
 )
 
@@ -47,9 +47,7 @@ type javaHeader struct {
 }
 
 func TestGoldenFilesAreWhatJavaComputes(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("it downloads Groovy and JavaScript for Debezium's scripts; make oracle runs it")
-	}
+	tier.In(t, tier.Oracle)
 	o := newOracle(t)
 
 	for _, name := range caseFiles {

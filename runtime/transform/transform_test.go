@@ -12,6 +12,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func newChain(t testing.TB, setup string) *Chain {
 	t.Helper()
 	chain, err := New(configOf(setup))

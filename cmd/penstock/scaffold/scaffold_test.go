@@ -8,10 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
-// Without PENSTOCK_SLOW only the imports are resolved: the same tests run in the folders of the templates.
+// Except in make oracle, only the imports are resolved: the same tests run in the folders of the templates.
 func TestNewModuleWorksAsItIs(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	for _, pluginType := range []string{"source", "sink"} {
 		parent := t.TempDir()
 		if err := (Plugin{Name: "journal", Type: pluginType, SDK: FindSDK()}).Write(parent); err != nil {
@@ -19,7 +22,7 @@ func TestNewModuleWorksAsItIs(t *testing.T) {
 		}
 
 		command := exec.Command("go", "list", "-test", "-deps")
-		if os.Getenv("PENSTOCK_SLOW") != "" {
+		if tier.IsLong() {
 			command = exec.Command("go", "test", "-trimpath", "-vet=off")
 		}
 		command.Dir = filepath.Join(parent, "journal")
@@ -31,6 +34,7 @@ func TestNewModuleWorksAsItIs(t *testing.T) {
 }
 
 func TestExistingFolderIsRefused(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	parent, name := filepath.Split(t.TempDir())
 
 	err := Plugin{Name: name, Type: "sink", SDK: FindSDK()}.Write(parent)
@@ -41,6 +45,7 @@ func TestExistingFolderIsRefused(t *testing.T) {
 }
 
 func TestWrongDescriptionsAreRefused(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	for _, p := range []Plugin{
 		{Name: "../journal", Type: "sink", SDK: FindSDK()},
 		{Name: "journal", Type: "transform", SDK: FindSDK()},
@@ -53,6 +58,7 @@ func TestWrongDescriptionsAreRefused(t *testing.T) {
 }
 
 func TestGuideShowsTheCodeOfANewSource(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	guide, err := os.ReadFile("../../../docs/writing-connectors.md")
 	if err != nil {
 		t.Fatal(err)

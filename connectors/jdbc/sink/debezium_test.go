@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/jsonvalue"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // debezium is a task of Debezium's JDBC sink that has records in its memory; see testdata/Put.java.
@@ -129,9 +130,7 @@ func newTableName() string {
 // Our sink writes twice: into a table that it creates, and into one that Debezium has created.
 // docs/connectors/jdbc-sink.md explains the differences.
 func TestTablesEqualThoseOfDebezium(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("it needs PENSTOCK_SLOW=1")
-	}
+	tier.In(t, tier.Oracle)
 
 	onEach(t, func(t *testing.T, theirs *database) {
 		isMySQL := theirs.Dialect.IsMySQL()

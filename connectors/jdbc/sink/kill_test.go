@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"syscall"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var buildPlugin = sync.OnceValues(func() (string, error) {
@@ -106,10 +106,8 @@ func isBad(id int64) bool { return id%997 == 500 }
 // The table has no key, so it would take any record twice. Each process begins at an offset that is at most the
 // durable one, as after a worker that was killed before its commit.
 func TestExactlyOnceSurvivesKills(t *testing.T) {
-	kills, err := strconv.Atoi(os.Getenv("PENSTOCK_KILLS"))
-	if err != nil {
-		kills = 5
-	}
+	tier.In(t, tier.Quick, tier.Chaos)
+	kills := tier.Kills(5, 200)
 
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT, v TEXT NOT NULL)")

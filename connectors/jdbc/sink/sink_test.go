@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -69,6 +70,7 @@ func TestEachCombinationOfModesWorksOrIsRefused(t *testing.T) {
 
 // The model applies one record after the other. The table has a second unique key, which the records compete for.
 func TestBatchesEndLikeSingleRecords(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	onEach(t, func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE t (id BIGINT PRIMARY KEY, v VARCHAR(30) UNIQUE, n BIGINT)")
 		r := db.start(replica + "truncate.enabled=true")

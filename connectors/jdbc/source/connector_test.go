@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // findings returns the errors and warnings of a configuration, each on a line as "key: error: text".
@@ -32,6 +33,7 @@ func (db *database) findings(settings ...string) string {
 }
 
 func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.exec("CREATE TABLE loose (id int, changed timestamp NULL)", "CREATE VIEW recent AS SELECT * FROM events")

@@ -20,7 +20,10 @@ import (
 	"github.com/penstockio/penstock/connect-api/serve"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
+
+//tier:slowrace These tests go through long lists of cases.
 
 const patience = time.Minute
 
@@ -43,9 +46,9 @@ var (
 	databaseCount atomic.Int32
 )
 
-// oneMySQL leaves MySQL out of a test for which MariaDB is enough, unless PENSTOCK_SLOW is set.
+// oneMySQL leaves MySQL out of a test for which MariaDB is enough, except in make oracle.
 func oneMySQL(dialects []sqldb.Dialect) []sqldb.Dialect {
-	isLeftOut := func(d sqldb.Dialect) bool { return d == sqldb.MySQL && os.Getenv("PENSTOCK_SLOW") == "" }
+	isLeftOut := func(d sqldb.Dialect) bool { return d == sqldb.MySQL && !tier.IsLong() }
 	return slices.DeleteFunc(slices.Clone(dialects), isLeftOut)
 }
 

@@ -2,13 +2,13 @@ package source
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -65,6 +65,7 @@ func TestWritersAreFoundInTheStatusOfInnoDB(t *testing.T) {
 }
 
 func TestATransactionThatOnlyReadsIsNoWriter(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
 		db.createEvents()
 		var reader, writer string
@@ -93,9 +94,6 @@ func newLoneMariaDB(t *testing.T, args ...string) *database {
 }
 
 func startLoneMariaDB(t *testing.T, args ...string) (*database, *testenv.MariaDB) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW to run this test, which starts a server of its own")
-	}
 	t.Parallel()
 	server, err := testenv.StartMariaDB(args...)
 	if err != nil {
@@ -108,6 +106,7 @@ func startLoneMariaDB(t *testing.T, args ...string) (*database, *testenv.MariaDB
 }
 
 func TestGlobalVariablesCutNoResult(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	db := newLoneMariaDB(t)
 	db.createEvents()
 	db.insert(1, 5, "2020-01-01 00:00:00")
@@ -118,6 +117,7 @@ func TestGlobalVariablesCutNoResult(t *testing.T) {
 }
 
 func TestTheStatusStaysTheSameDuringALongTransaction(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	db := newLoneMariaDB(t)
 	db.createEvents()
 	db.begin("INSERT INTO events () VALUES ()")
@@ -135,6 +135,7 @@ func TestTheStatusStaysTheSameDuringALongTransaction(t *testing.T) {
 }
 
 func TestNoRowsAreReadWhileTheListOfTransactionsIsCut(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	db := newLoneMariaDB(t, "--innodb-status-output-locks")
 	db.createEvents()
 	db.insert(1, 1, "2020-01-01 00:00:00")
@@ -155,6 +156,7 @@ func TestNoRowsAreReadWhileTheListOfTransactionsIsCut(t *testing.T) {
 }
 
 func TestAPreparedTransactionHoldsRowsBackAfterARestartOfTheServer(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	db, server := startLoneMariaDB(t)
 	db.SetMaxIdleConns(0)
 	db.createEvents()

@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestAcceptance(t *testing.T) {
@@ -74,6 +75,7 @@ func receive(t testing.TB, s *host.Source, rows int, use func(*host.SourceBatch)
 }
 
 func TestAKillAmongRowsWithOneTimestampLosesNone(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		const last = 10_010
 		db.createEvents()
@@ -150,6 +152,7 @@ func (p *proxy) serve(client net.Conn, address string) {
 }
 
 func TestBrokenConnectionsAreWaitedForAndRepeatNoRow(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(servers), func(t *testing.T, db *database) {
 		const last = 10_000
 		db.createEvents()
@@ -189,9 +192,7 @@ func (db *database) createLarge() {
 }
 
 func TestMemoryDoesNotGrowWithTheTable(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("it takes a minute; set PENSTOCK_SLOW")
-	}
+	tier.In(t, tier.Oracle)
 	for _, d := range allEngines { // not beside other tests, which would wait for these long transactions
 		db := newDatabase(t, d)
 		db.createLarge()

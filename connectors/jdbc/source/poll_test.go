@@ -13,6 +13,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var incrementalModes = []string{"mode=incrementing", "mode=timestamp", "mode=timestamp+incrementing"}
@@ -43,6 +44,7 @@ func TestEachModeReadsEachRowOnceAndResumes(t *testing.T) {
 }
 
 func TestBulkReadsAllRowsInEachLoad(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(1, 3, "2020-01-01 00:00:00")
@@ -85,6 +87,7 @@ func TestAQueryMayBeAnySelect(t *testing.T) {
 }
 
 func TestALimitLosesNoRowsWithTheSameID(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(1, 5, "2020-01-01 00:00:00.5")
@@ -106,6 +109,7 @@ func TestALimitLosesNoRowsWithTheSameID(t *testing.T) {
 }
 
 func TestTheFirstTimestampThatIsNotNullCounts(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE a (id int, created timestamp NOT NULL, updated timestamp NULL)",
 			"INSERT INTO a VALUES (1, '2020-01-01 00:00:00', '2020-01-03 00:00:00'), (2, '2020-01-02 00:00:00', NULL)")
@@ -185,6 +189,7 @@ func TestADateWithoutADayDoesNotMoveThePositionBack(t *testing.T) {
 }
 
 func TestOffsetsOfJavaWorkersAreContinued(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	const offset = `{"incrementing":2,"timestamp":1593590400123,"timestamp_nanos":123000000}`
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
@@ -298,6 +303,7 @@ func TestTheStatusNamesALongTransaction(t *testing.T) {
 }
 
 func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(1, 1, "2020-01-01 00:00:00")
@@ -311,6 +317,7 @@ func TestNewRowsAreSeenIfSessionsBeginWithoutAutocommit(t *testing.T) {
 }
 
 func TestAChangeOfTheZoneSkipsNoRows(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(1, 1, "2020-01-01 00:00:00")
@@ -337,6 +344,7 @@ func TestTextIsReadAsUTF8WhateverTheSessionHas(t *testing.T) {
 }
 
 func TestLimitsOfTheSessionCutNoResult(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(1, 5, "2020-01-01 00:00:00")
@@ -348,6 +356,7 @@ func TestLimitsOfTheSessionCutNoResult(t *testing.T) {
 }
 
 func TestAnIDThatNeverComesIsPassed(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.insert(5, 5, "2020-01-01 00:00:00")
@@ -389,6 +398,7 @@ func TestAStoredOffsetNeverLiesBehindItsPosition(t *testing.T) {
 }
 
 func TestChangedColumnsAreFollowed(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE a (id int NOT NULL, v int NOT NULL)", "INSERT INTO a VALUES (1, 1)")
 		r := db.start(nil, "mode=incrementing", "incrementing.column.name=id", noWait)
@@ -407,6 +417,7 @@ func TestChangedColumnsAreFollowed(t *testing.T) {
 }
 
 func TestAChangedDeclarationIsFollowedAtOnce(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	type change struct{ from, to, value, want string }
 	ofMySQL := []change{
 		{"tinyint(1)", "tinyint", "7", "int8 optional | 7"},
@@ -467,6 +478,7 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 }
 
 func TestRowsBeforeTheOldestAreNoticed(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE a (id int NOT NULL PRIMARY KEY)", "INSERT INTO a VALUES (5), (6)")
 		r := db.start(nil, "mode=incrementing", "incrementing.column.name=id", "table.poll.interval.ms=1", noWait)
@@ -539,6 +551,7 @@ func TestAFileThatReplacesTheDatabaseIsRead(t *testing.T) {
 }
 
 func TestOneBrokenTableDoesNotStopTheOthers(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL(allEngines), func(t *testing.T, db *database) {
 		db.createEvents()
 		db.exec("CREATE TABLE plain (a int)", "CREATE TABLE gone (a int)")
@@ -606,6 +619,7 @@ func TestAPollThatNobodyReadsReleasesItsLocks(t *testing.T) {
 }
 
 func TestAnyStatementThatWaitsBeforeItWritesHoldsTheHorizon(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
 		waits := fmt.Sprintf("GET_LOCK('%s', 60) + RELEASE_LOCK('%[1]s')", db.name)
 		insert, inner := "INSERT INTO events (note) SELECT "+waits, "DECLARE n int; SELECT "+waits+" INTO n;"
@@ -693,6 +707,7 @@ func TestTransactionsThatPostgreSQLDoesNotTrackHoldTheHorizon(t *testing.T) {
 }
 
 func TestFloatsKeepAllTheirDigits(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	onEach(t, oneMySQL([]sqldb.Dialect{sqldb.MySQL, sqldb.MariaDB}), func(t *testing.T, db *database) {
 		db.exec("CREATE TABLE events (id int PRIMARY KEY, weight float)", "INSERT INTO events VALUES (1, 16777215)")
 

@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/avro"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func encode(t testing.TB, s *connectapi.Schema, v any) connectapi.Value {
 	t.Helper()
 	encoded, err := connectapi.Encode(s, v)

@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/jsonschema"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func read(t testing.TB, text string, dependencies ...schemas.Dependency) *connectapi.Schema {
 	t.Helper()
 	parsed, err := jsonschema.Parse(text, dependencies)

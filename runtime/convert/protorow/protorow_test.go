@@ -16,6 +16,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas/protobuf"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func parse(t testing.TB, text string) *protobuf.Schema {
 	t.Helper()
 	s, err := protobuf.Parse(text, nil)

@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 // TestCanonicalTextIsThatOfJava has texts that Avro's Java library 1.12 writes for the same schemas.
 func TestCanonicalTextIsThatOfJava(t *testing.T) {
 	for text, want := range map[string]string{

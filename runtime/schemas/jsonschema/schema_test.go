@@ -9,6 +9,8 @@ import (
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func mustParse(t *testing.T, text string, dependencies ...schemas.Dependency) *Schema {
 	t.Helper()
 	s, err := Parse(text, dependencies)

@@ -3,7 +3,6 @@ package protobuf
 import (
 	"encoding/base64"
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 	"syscall"
@@ -14,8 +13,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
+
+//tier:slowrace These tests mostly compute in one goroutine.
 
 // numbered repeats a text, with the numbers from 20,000 on in the place of each #.
 func numbered(text string, count int) string {
@@ -340,9 +342,7 @@ func usage() (time.Duration, uint64) {
 
 // The costliest schema is one just below a limit, so this tries several sizes.
 func TestNoSchemaTakesLong(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") == "" {
-		t.Skip("set PENSTOCK_SLOW=1")
-	}
+	tier.In(t, tier.Oracle)
 
 	for name, costly := range costlyTexts {
 		for _, n := range []int{3000, 6000, 15_000, 25_000, 50_000} {

@@ -14,7 +14,10 @@ import (
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
+
+//tier:slowrace These tests mostly compute in one goroutine.
 
 var shouldGenerate = flag.Bool("generate", false, "write differences.txt")
 
@@ -23,6 +26,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestEveryCharacterIsConvertedAsByTheServer(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	for _, flavor := range mysqltest.Flavors {
 		session := mysqltest.SharedServer(t, flavor).Session(t)
 		for _, row := range session.Query("SHOW CHARACTER SET") {
@@ -116,12 +120,12 @@ func convertOnServer(t *testing.T, session *mysqltest.Session, name string, char
 	return converted
 }
 
-// allCharacters returns the characters of a set. Unless PENSTOCK_SLOW is set, it returns only a sample of those beyond
+// allCharacters returns the characters of a set. Except in make oracle, it returns only a sample of those beyond
 // the Basic Multilingual Plane.
 func allCharacters(name string) [][]byte {
 	var chars [][]byte
 	count := 0
-	isComplete := *shouldGenerate || os.Getenv("PENSTOCK_SLOW") != ""
+	isComplete := *shouldGenerate || tier.IsLong()
 	add := func(char []byte) {
 		if count++; isComplete || count < 1<<16 || count%101 == 0 {
 			chars = append(chars, slices.Clone(char))

@@ -13,17 +13,19 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
-var runsSlowTests = os.Getenv("PENSTOCK_SLOW") == "1"
+//tier:slowrace These tests go through long lists of cases.
 
 func TestMain(m *testing.M) {
 	testenv.Main(m)
 }
 
 func TestAgainstDebezium(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	seed, scriptsPerFlavor := testenv.Seed(t), 10
-	if runsSlowTests {
+	if tier.IsLong() {
 		scriptsPerFlavor = 150
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var recordsAgain = flag.Bool("record", false, "run Debezium to write the files in testdata/takeover again")
@@ -21,9 +22,7 @@ var recordsAgain = flag.Bool("record", false, "run Debezium to write the files i
 // TestTakesOverAtEveryOffset lets Debezium read a script. Each of its offsets is a place where it could have stopped.
 // Started there, our connector must send exactly the records that Debezium has sent afterwards.
 func TestTakesOverAtEveryOffset(t *testing.T) {
-	if !runsSlowTests {
-		t.Skip("slow; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 
 	servers := map[string]struct {
 		flavor mysqltest.Flavor

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func TestMain(m *testing.M) {
 	schema.DecodeTableMap = values.DecodeTableMap
 	testenv.Main(m)

@@ -18,14 +18,14 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // DecodeTableMap is that of the package values, which imports this one. TestMain sets it.
 var DecodeTableMap func(body []byte, isMariaDB bool) (*replication.TableMapEvent, error)
 
-var isSlow = os.Getenv("PENSTOCK_SLOW") != ""
-
 func TestCatalogFollowsRealServers(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	for _, flavor := range mysqltest.Flavors {
 		t.Run(string(flavor), func(t *testing.T) {
 			t.Parallel()
@@ -37,7 +37,7 @@ func TestCatalogFollowsRealServers(t *testing.T) {
 			}
 
 			seeds := 4
-			if isSlow {
+			if tier.IsLong() {
 				seeds = 400
 			}
 			for seed := range seeds {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -116,9 +116,7 @@ func TestConnectionsAreProtectedAsConfigured(t *testing.T) {
 }
 
 func TestLoginWithEd25519(t *testing.T) {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("downloads MariaDB's plugins; set PENSTOCK_SLOW=1 to run it")
-	}
+	tier.In(t, tier.Oracle)
 
 	dir := writeStores(t)
 	download := exec.Command("sh", "-c", "apt-get download mariadb-server && dpkg -x *.deb unpacked")

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func compileSelector(pattern string) (func(string) bool, error) {
@@ -105,7 +106,7 @@ func (c *typeCase) add(e example) {
 // randomExpressions returns copies of a template in which each ? is a random number. The seed is fixed.
 func randomExpressions(template string) []string {
 	count := 40
-	if os.Getenv("PENSTOCK_SLOW") != "" {
+	if tier.IsLong() {
 		count = 1000
 	}
 
@@ -120,6 +121,7 @@ func randomExpressions(template string) []string {
 }
 
 func TestEveryTypeIsTheSameInSnapshotAndLog(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	forEachFlavor(t, func(t *testing.T, flavor mysqltest.Flavor) {
 		for _, c := range readTypeCases(t) {
 			c.sql = strings.TrimPrefix(c.sql, string(flavor)+": ")
@@ -227,6 +229,7 @@ func showSchema(s *connectapi.Schema) string {
 }
 
 func TestTemporalTypesAreReadInEveryPrecisionAndFormat(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Oracle)
 	body, row := "(id SERIAL", "(NULL"
 	for digits := range maxTimeDigits + 1 {
 		body += strings.ReplaceAll(", a# TIME(#), b# DATETIME(#), c# TIMESTAMP(#) NULL", "#", fmt.Sprint(digits))

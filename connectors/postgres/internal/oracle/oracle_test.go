@@ -3,7 +3,6 @@ package oracle
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -13,7 +12,10 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
+
+//tier:norace What these tests check runs in other processes.
 
 type (
 	record     = debeziumtest.Record
@@ -25,8 +27,9 @@ func TestMain(m *testing.M) {
 }
 
 func TestAgainstDebezium(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	const scripts, scriptsPerTask = 300, 10
-	debezium, seed := startDebezium(t), testenv.Seed(t)
+	debezium, seed := debeziumtest.Start(t, "postgres"), testenv.Seed(t)
 
 	records := 0
 	for first := 0; first < scripts; first += scriptsPerTask {
@@ -64,13 +67,6 @@ func compareScripts(t *testing.T, debezium *debeziumtest.Process, db *database, 
 
 	want, got := withoutExtraRecords(theirs.Records, ours.Config), debeziumtest.Describe(t, db.awaitMark(ours))
 	return debeziumtest.Compare(t, rules, ours.Config, sortSnapshot(want), sortSnapshot(got))
-}
-
-func startDebezium(t *testing.T) *debeziumtest.Process {
-	if os.Getenv("PENSTOCK_SLOW") != "1" {
-		t.Skip("slow; set PENSTOCK_SLOW=1 to run it")
-	}
-	return debeziumtest.Start(t, "postgres")
 }
 
 // database has the table zz.marks, whose rows show how far a connector has read. It is the last table of a snapshot.

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // In these tests, the first connector reads the whole workload and leaves its slot where it was made. Each of its offsets
@@ -62,7 +63,8 @@ var takeOverVariants = []variant{
 
 // TestTakesOverFromDebezium shows that nothing is lost, and that only records from the offset's own position are repeated.
 func TestTakesOverFromDebezium(t *testing.T) {
-	debezium := startDebezium(t)
+	tier.In(t, tier.Oracle)
+	debezium := debeziumtest.Start(t, "postgres")
 
 	for _, v := range takeOverVariants {
 		t.Run(v.name, func(t *testing.T) {
@@ -138,7 +140,8 @@ func mayRepeat(sent []record) int {
 
 // TestDebeziumTakesOver shows that nothing is lost, and that records are repeated only inside a transaction.
 func TestDebeziumTakesOver(t *testing.T) {
-	debezium := startDebezium(t)
+	tier.In(t, tier.Oracle)
+	debezium := debeziumtest.Start(t, "postgres")
 
 	for _, v := range takeOverVariants[:2] {
 		t.Run(v.name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -29,7 +30,13 @@ func TestDatabaseIsDroppedWithItsSlots(t *testing.T) {
 }
 
 func TestRowsSurviveKillAndPromotion(t *testing.T) {
-	for _, version := range []int{0, 17, 18} {
+	tier.In(t, tier.Quick, tier.Oracle)
+	versions := []int{0}
+	if tier.IsLong() {
+		versions = append(versions, 17, 18)
+	}
+
+	for _, version := range versions {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
 			db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{Version: version}))
 			db.Exec("CREATE TABLE t AS SELECT 1 AS id")

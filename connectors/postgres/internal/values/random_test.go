@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // randomCase compares the values of a type with what the server computes from them.
@@ -90,6 +91,7 @@ func newRandomSession(t *testing.T) *session {
 }
 
 func TestRandomValuesAgreeWithTheServersArithmetic(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	s := newRandomSession(t)
 	for _, c := range randomCases {
 		c.want = "to_json(" + c.want + ")"
@@ -106,6 +108,7 @@ func TestRandomValuesAgreeWithTheServersArithmetic(t *testing.T) {
 }
 
 func TestRandomFloatsKeepAllBits(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	s := newRandomSession(t)
 	for _, c := range []randomCase{
 		{sql: "float4", value: "(random() - 0.5) * 10 ^ (random() * 60 - 30)", want: "float4send(c)"},
@@ -127,6 +130,7 @@ func TestRandomFloatsKeepAllBits(t *testing.T) {
 }
 
 func TestRandomDecimalsKeepAllDigits(t *testing.T) {
+	tier.In(t, tier.Quick, tier.Chaos)
 	s := newRandomSession(t)
 	for _, c := range []randomCase{
 		{sql: "numeric", value: randomNumeric, want: "min_scale(c), round(c * ('1e' || min_scale(c))::numeric)"},

@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:slowrace These tests mostly compute in one goroutine.
+
 func TestMain(m *testing.M) {
 	testenv.Main(m)
 }

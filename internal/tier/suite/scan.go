@@ -1,0 +1,153 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/penstockio/penstock/internal/tier"
+)
+
+// raceMode says which suite runs a test with the race detector.
+type raceMode int
+
+const (
+	raceInFull raceMode = iota
+	raceInChaos
+	raceNever
+)
+
+var raceDirectives = map[string]raceMode{"//tier:slowrace": raceInChaos, "//tier:norace": raceNever}
+
+// A test is a function that go test runs: a test, an example or a fuzz test.
+type test struct {
+	name  string
+	tiers []tier.Tier
+	race  raceMode
+}
+
+// A testPackage is a folder with tests.
+type testPackage struct {
+	folder string
+	race   raceMode // for the tests that don't have a stricter one
+	tests  []test
+}
+
+// scan returns the tests of all packages of the project.
+func scan(project fs.FS) ([]*testPackage, error) {
+	var packages []*testPackage
+	byFolder := map[string]*testPackage{}
+	err := fs.WalkDir(project, ".", func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && file != "." && isIgnored(entry.Name()):
+			return fs.SkipDir
+		case !strings.HasSuffix(file, "_test.go"):
+			return nil
+		}
+
+		folder := path.Dir(file)
+		if byFolder[folder] == nil {
+			byFolder[folder] = &testPackage{folder: folder}
+			packages = append(packages, byFolder[folder])
+		}
+		return byFolder[folder].addFile(project, file)
+	})
+	return packages, err
+}
+
+func isIgnored(folder string) bool {
+	isHiddenFromGo := strings.HasPrefix(folder, ".") || strings.HasPrefix(folder, "_") || folder == "testdata"
+	return isHiddenFromGo || slices.Contains([]string{"bin", "node_modules", "penstock-data"}, folder)
+}
+
+func (p *testPackage) addFile(project fs.FS, name string) error {
+	source, err := fs.ReadFile(project, name)
+	if err != nil {
+		return err
+	}
+	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.ParseComments|parser.SkipObjectResolution)
+	if err != nil {
+		return err
+	}
+
+	isDocOfTest := map[*ast.CommentGroup]bool{}
+	for _, declaration := range file.Decls {
+		function, ok := declaration.(*ast.FuncDecl)
+		if !ok || !isTest(function) {
+			continue
+		}
+		tiers, err := declaredTiers(function)
+		if err != nil {
+			return fmt.Errorf("%s: %s: %w", name, function.Name.Name, err)
+		}
+		p.tests = append(p.tests, test{function.Name.Name, tiers, declaredRaceMode(function.Doc)})
+		isDocOfTest[function.Doc] = true
+	}
+
+	for _, comments := range file.Comments {
+		if !isDocOfTest[comments] {
+			p.race = max(p.race, declaredRaceMode(comments))
+		}
+	}
+	return nil
+}
+
+func isTest(function *ast.FuncDecl) bool {
+	name := function.Name.Name
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return function.Recv == nil && name != "TestMain" && slices.ContainsFunc([]string{"Test", "Example", "Fuzz"}, hasPrefix)
+}
+
+// declaredTiers returns the arguments of the function's call of [tier.In], or else the tier Quick.
+func declaredTiers(function *ast.FuncDecl) ([]tier.Tier, error) {
+	for _, statement := range function.Body.List {
+		expression, ok := statement.(*ast.ExprStmt)
+		if !ok {
+			continue
+		}
+		call, ok := expression.X.(*ast.CallExpr)
+		if !ok || nameInPackageTier(call.Fun) != "In" {
+			continue
+		}
+
+		var tiers []tier.Tier
+		for _, argument := range call.Args[1:] {
+			t := tier.Tier(strings.ToLower(nameInPackageTier(argument)))
+			if !slices.Contains(tier.All, t) {
+				return nil, errors.New("the arguments of tier.In must be constants of its package, such as tier.Full")
+			}
+			tiers = append(tiers, t)
+		}
+		return tiers, nil
+	}
+	return []tier.Tier{tier.Quick}, nil
+}
+
+// nameInPackageTier returns Name for the expression tier.Name, and "" for any other.
+func nameInPackageTier(expression ast.Expr) string {
+	if selector, ok := expression.(*ast.SelectorExpr); ok {
+		if pkg, ok := selector.X.(*ast.Ident); ok && pkg.Name == "tier" {
+			return selector.Sel.Name
+		}
+	}
+	return ""
+}
+
+func declaredRaceMode(comments *ast.CommentGroup) raceMode {
+	mode := raceInFull
+	if comments != nil {
+		for _, comment := range comments.List {
+			directive, _, _ := strings.Cut(comment.Text, " ")
+			mode = max(mode, raceDirectives[directive])
+		}
+	}
+	return mode
+}
