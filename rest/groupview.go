@@ -37,8 +37,9 @@ type groupView struct {
 	at        time.Time
 	summaries []api.ConnectorSummary       // sorted by name
 	tasks     map[string][]api.TaskTraffic // by connector, sorted by task
+	groupLags map[string]int64             // of the sinks that have no running task to tell their lag
 	workers   []string                     // the others that have a running or a failed task
-	warnings  []string                     // about workers that have not answered
+	warnings  []string                     // about numbers that are missing
 
 	byTopic func() map[string][]*api.ConnectorSummary
 }
@@ -90,6 +91,7 @@ func (s *Server) newView() *groupView {
 			v.summaries[i].Add(task.Traffic)
 		}
 	}
+	s.addGroupLags(v)
 
 	v.byTopic = sync.OnceValue(func() map[string][]*api.ConnectorSummary {
 		byTopic := map[string][]*api.ConnectorSummary{}
@@ -103,6 +105,38 @@ func (s *Server) newView() *groupView {
 	})
 	v.at = time.Now()
 	return v
+}
+
+// lagMeasurer is a [Worker] that can tell the lag of sinks without their tasks.
+type lagMeasurer interface {
+	SinkLags(ctx context.Context, sinks []string) map[string]int64
+}
+
+// addGroupLags sets the lag of the sinks whose tasks tell none, since they have failed, are stopped, or wait for their target.
+func (s *Server) addGroupLags(v *groupView) {
+	var sinks []string
+	for _, summary := range v.summaries {
+		if summary.Type == "sink" && summary.Lag == nil && summary.Verdict != api.Healthy && summary.Verdict != api.Starting {
+			sinks = append(sinks, summary.Name)
+		}
+	}
+	worker, canMeasure := s.worker.(lagMeasurer)
+	if !canMeasure || len(sinks) == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(s.running, peerViewTimeout)
+	defer cancel()
+	v.groupLags = worker.SinkLags(ctx, sinks)
+
+	for i := range v.summaries {
+		if lag, isKnown := v.groupLags[v.summaries[i].Name]; isKnown {
+			v.summaries[i].Lag = &lag
+		}
+	}
+	if len(v.groupLags) < len(sinks) {
+		v.warnings = append(v.warnings, "the lag of some sinks that do not run is not known")
+	}
 }
 
 // visibleTo returns a new list of the connectors that a session may see.

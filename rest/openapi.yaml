@@ -856,10 +856,11 @@ paths:
         - $ref: "#/components/parameters/pageOffset"
         - $ref: "#/components/parameters/pageLimit"
         - {name: health, in: query, schema: {$ref: "#/components/schemas/Condition"}}
+        - {name: verdict, in: query, schema: {$ref: "#/components/schemas/Verdict"}}
         - {name: plugin, in: query, schema: {type: string, minLength: 1}}
         - {name: worker, in: query, schema: {type: string, minLength: 1}}
         - {name: owner, in: query, schema: {type: string, minLength: 1}}
-        - {name: sort, in: query, schema: {enum: [name, plugin, health, rate, lag, delay, skipped]}}
+        - {name: sort, in: query, schema: {enum: [name, plugin, health, verdict, rate, lag, delay, skipped]}}
       responses:
         <<: *errors
         "200":
@@ -1325,6 +1326,7 @@ components:
         state: {$ref: "#/components/schemas/State"}
         worker_id: {type: string}
         restart_attempts: {type: integer}
+        recent_failures: {type: integer, description: "How often it has failed after it ran, with less than ten minutes in between and since"}
         version: {type: string}
         trace: {type: string}
         next_restart: {type: string}
@@ -1704,6 +1706,10 @@ components:
 
     Condition: {enum: [UNHEALTHY, DEGRADED, STALLED, IDLE, STARTING, HEALTHY, PAUSED, STOPPED]}
 
+    Verdict:
+      description: The same as the health, except that a healthy connector with a warning has WARNING
+      enum: [UNHEALTHY, DEGRADED, STALLED, IDLE, WARNING, STARTING, HEALTHY, PAUSED, STOPPED]
+
     Session:
       type: object
       required: [needs_login, logged_in, methods, rights, may_create, has_schemas]
@@ -1736,6 +1742,7 @@ components:
         plugin: {type: string}
         state: {$ref: "#/components/schemas/State"}
         health: {$ref: "#/components/schemas/Condition"}
+        verdict: {$ref: "#/components/schemas/Verdict"}
         reason: {type: string}
         since: {type: string, format: date-time}
         next_try: {type: string, format: date-time}
@@ -1751,6 +1758,7 @@ components:
         items: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
         total: {type: integer}
         counts: {type: object, additionalProperties: {type: integer}}
+        verdicts: {type: object, additionalProperties: {type: integer}}
         warnings: {type: array, items: {type: string}}
 
     TaskTraffic:
@@ -1803,6 +1811,7 @@ components:
       required: [connectors, rate_in, rate_out, lag, troubled, behind, events]
       properties:
         connectors: {type: object, additionalProperties: {type: integer}}
+        verdicts: {type: object, additionalProperties: {type: integer}}
         rate_in: {type: number}
         rate_out: {type: number}
         lag: {type: integer}

@@ -59,6 +59,9 @@ var summaryOrders = map[string]func(a, b *api.ConnectorSummary) int{
 	"health": func(a, b *api.ConnectorSummary) int {
 		return slices.Index(api.Conditions, a.Health) - slices.Index(api.Conditions, b.Health)
 	},
+	"verdict": func(a, b *api.ConnectorSummary) int {
+		return slices.Index(api.Verdicts, a.Verdict) - slices.Index(api.Verdicts, b.Verdict)
+	},
 	"rate":    func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Rate), orZero(a.Rate)) },
 	"lag":     func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Lag), orZero(a.Lag)) },
 	"delay":   func(a, b *api.ConnectorSummary) int { return cmp.Compare(orZero(b.Delay), orZero(a.Delay)) },
@@ -75,25 +78,32 @@ func orZero[T any](pointer *T) (value T) {
 // connectorList is the answer to GET /api/v1/connectors.
 type connectorList struct {
 	api.Page[*api.ConnectorSummary]
-	Counts map[api.Condition]int `json:"counts"` // without the filter by health
+
+	// These count by health and by verdict, without the filters by those.
+	Counts   map[api.Condition]int `json:"counts"`
+	Verdicts map[api.Condition]int `json:"verdicts"`
 }
 
 func (s *Server) listSummaries(c *gin.Context) (response, error) {
-	selection, err := parseSelection(c, "health", "plugin", "worker", "owner", "sort")
+	selection, err := parseSelection(c, "health", "verdict", "plugin", "worker", "owner", "sort")
 	if err != nil {
 		return response{}, err
 	}
 	order, isKnown := summaryOrders[c.DefaultQuery("sort", "name")]
 	if !isKnown {
-		return response{}, api.Errorf(http.StatusBadRequest, "sort must be name, plugin, health, rate, lag, delay or skipped")
+		return response{}, api.Errorf(http.StatusBadRequest, "sort must be name, plugin, health, verdict, rate, lag, delay or skipped")
 	}
 	health, plugin, worker := api.Condition(c.Query("health")), c.Query("plugin"), c.Query("worker")
 	if health != "" && !slices.Contains(api.Conditions, health) {
 		return response{}, api.Errorf(http.StatusBadRequest, "health must be one of %v", api.Conditions)
 	}
+	verdict := api.Condition(c.Query("verdict"))
+	if verdict != "" && !slices.Contains(api.Verdicts, verdict) {
+		return response{}, api.Errorf(http.StatusBadRequest, "verdict must be one of %v", api.Verdicts)
+	}
 
 	view, session, owner := s.currentView(), sessionOf(c), c.Query("owner")
-	list := connectorList{Counts: map[api.Condition]int{}}
+	list := connectorList{Counts: map[api.Condition]int{}, Verdicts: map[api.Condition]int{}}
 	list.Items = slices.DeleteFunc(view.visibleTo(session), func(summary *api.ConnectorSummary) bool {
 		if owner != "" && shownOwner(session, summary) != owner {
 			return true
@@ -103,7 +113,8 @@ func (s *Server) listSummaries(c *gin.Context) (response, error) {
 			return true
 		}
 		list.Counts[summary.Health]++
-		return health != "" && summary.Health != health
+		list.Verdicts[summary.Verdict]++
+		return health != "" && summary.Health != health || verdict != "" && summary.Verdict != verdict
 	})
 
 	slices.SortStableFunc(list.Items, order)
@@ -114,9 +125,15 @@ func (s *Server) listSummaries(c *gin.Context) (response, error) {
 func (s *Server) getOverview(c *gin.Context) (response, error) {
 	view := s.currentView()
 	visible := view.visibleTo(sessionOf(c))
-	overview := api.Overview{Connectors: map[api.Condition]int{}, Events: []api.Event{}, Warnings: view.warnings}
+	overview := api.Overview{
+		Connectors: map[api.Condition]int{},
+		Verdicts:   map[api.Condition]int{},
+		Events:     []api.Event{},
+		Warnings:   view.warnings,
+	}
 	for _, summary := range visible {
 		overview.Connectors[summary.Health]++
+		overview.Verdicts[summary.Verdict]++
 		overview.Lag += orZero(summary.Lag)
 		if summary.Type == "sink" {
 			overview.RateOut += orZero(summary.Rate)
@@ -166,6 +183,9 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 	details.TaskTraffic, details.Warnings = append([]api.TaskTraffic{}, view.tasks[name]...), view.warnings
 	for _, task := range details.TaskTraffic {
 		details.Add(task.Traffic)
+	}
+	if lag, isKnown := view.groupLags[name]; isKnown {
+		details.Lag = &lag
 	}
 	details.Rights = rightsOn(session, access.Connector, name)
 	details.ShownOwner = shownOwner(session, &details.ConnectorSummary)

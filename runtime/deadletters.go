@@ -123,6 +123,9 @@ func (d *DeadLetters) Replay(ctx context.Context, request deadletter.ReplayReque
 	}
 	if d.isSink {
 		target.HasSeveralTopics = mayReadSeveralTopics(cfg)
+		target.ListTopics = func(ctx context.Context) ([]string, error) {
+			return sink.ListTopics(ctx, d.rt.clientsFor(cfg), cfg, d.rights.mayRead)
+		}
 		target.Cluster = d.rt.clientsFor(cfg).OfConsumers(kafka.Overrides(cfg, "consumer"))
 	} else {
 		account, err := d.openAccount(stop)

@@ -40,6 +40,22 @@ func (r *Runtime) Offsets(ctx context.Context, connector string, cfg map[string]
 	return store.Committed(ctx, connector)
 }
 
+// SinkLag returns the number of records that follow the committed offsets of a sink, whose configuration may hold references.
+func (r *Runtime) SinkLag(ctx context.Context, connector string, cfg map[string]string) (_ int64, err error) {
+	resolved, err := r.resolveFrameworkKeys(cfg)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = resolved.HideInError(err) }()
+
+	group, err := r.openGroup(connector, resolved.Values)
+	if err != nil {
+		return 0, err
+	}
+	defer group.Admin.Close()
+	return group.Lag(ctx)
+}
+
 // OffsetsEdit is a change of a connector's offsets.
 type OffsetsEdit struct {
 	Connector string

@@ -87,6 +87,7 @@ func (r *Runtime) newRunner(connector string, callbacks Callbacks) *Runner {
 		statuses: statusReporter{
 			connector: connector,
 			reported:  map[int]Status{},
+			streaks:   map[int]failureStreak{},
 			callback:  callbacks.Status,
 			metrics:   r.metrics,
 			log:       log,

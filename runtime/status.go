@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
@@ -38,6 +39,10 @@ type Status struct {
 	// FailedRecord is the id of the record at which a sink task has failed, if it has.
 	FailedRecord string
 
+	// Of a task: how often it has failed after it ran, with less than [FailureStreakGap] in between, and when it last did (Unix ms).
+	Failures    int
+	LastFailure int64
+
 	// Of a running task that makes no progress:
 	WaitingFor   string
 	WaitingSince int64 // Unix ms
@@ -50,6 +55,7 @@ type statusReporter struct {
 	version   string         // of the plugin that was started last
 	warnings  string         // about the configuration
 	reported  map[int]Status // the last one of each unit
+	streaks   map[int]failureStreak
 	callback  func(Status)
 	metrics   *metrics
 	log       *slog.Logger
@@ -71,8 +77,9 @@ func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) 
 
 // setOutdated reports that a running task is being replaced. Its state stays until the new task reports one.
 func (s *statusReporter) setOutdated(task int) {
+	delete(s.streaks, task)
 	if status := s.reported[task]; status.State == Running {
-		status.IsOutdated = true
+		status.IsOutdated, status.Failures, status.LastFailure = true, 0, 0
 		s.report(status)
 	}
 }
@@ -106,6 +113,12 @@ func (s *statusReporter) report(status Status) {
 	}
 
 	last := s.reported[status.Task]
+	if status.Task != ConnectorUnit && status.State == Failed && last.State == Running {
+		s.streaks[status.Task] = s.streaks[status.Task].add(time.Now())
+	}
+	if streak, exists := s.streaks[status.Task]; exists {
+		status.Failures, status.LastFailure = streak.count, streak.last.UnixMilli()
+	}
 	if status == last {
 		return
 	}
@@ -132,6 +145,7 @@ func (s *statusReporter) clearLastReport(unit int) { delete(s.reported, unit) }
 // forget forgets a unit that does not belong here any more.
 func (s *statusReporter) forget(unit int) {
 	delete(s.reported, unit)
+	delete(s.streaks, unit)
 	s.metrics.forgetUnit(s.connector, unit)
 }
 

@@ -225,7 +225,7 @@ func (v *Validation) warnOfAnonymousDeadLetters(cfg map[string]string) {
 	if hasQueue && !policy.Is(cfg[policy.ContextHeadersKey], "true") && mayReadSeveralTopics(cfg) {
 		item := v.item(policy.ContextHeadersKey)
 		item.Value.Warnings = append(item.Value.Warnings, "without "+policy.ContextHeadersKey+"=true, a dead letter "+
-			"names neither its error nor its topic, and can only be replayed to a topic that you name for it")
+			"names neither its error nor its topic, so a replay works only as long as that topic has the record")
 	}
 }
 

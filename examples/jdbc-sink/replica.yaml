@@ -29,3 +29,4 @@ config:
   delivery.guarantee: exactly_once
   errors.tolerance: all
   errors.deadletterqueue.topic.name: replica.failed
+  errors.deadletterqueue.context.headers.enable: true

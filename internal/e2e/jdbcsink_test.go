@@ -24,7 +24,6 @@ func TestPagesListTheKeysOfTheJDBCSink(t *testing.T) {
 }
 
 func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
-	tier.In(t, tier.Oracle)
 	t.Parallel()
 	source, err := testenv.StartMariaDB()
 	if err != nil {
@@ -67,6 +66,12 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 	await("SELECT string_agg(name, ' ' ORDER BY id) FROM customers", "Ada Grace Edsger Barbara Alan")
 	await("SELECT string_agg(p::text, ' ') FROM products p", "(1,Fig,1.10,5)")
 	sh.await("topic consume replica.failed", "Twin")
+
+	if _, err := target.Exec("ALTER TABLE customers DROP CONSTRAINT customers_email_key"); err != nil {
+		t.Fatal(err)
+	}
+	sh.expect(0, "dlq replay replica --all --yes", "replayed shop.shop.customers")
+	await("SELECT string_agg(name, ' ' ORDER BY id) FROM customers", "Ada Grace Edsger Barbara Twin Alan")
 }
 
 func TestSinkThatAsksForRemovedRecordsGoesOnWithAWarning(t *testing.T) {

@@ -24,6 +24,13 @@ const (
 // Conditions has all conditions, the worst one first.
 var Conditions = []Condition{Unhealthy, Degraded, Stalled, Idle, Starting, Healthy, IsPaused, IsStopped}
 
+// HasWarnings is the verdict on a connector that is Healthy, but has a warning: it has skipped records, for example, or keeps
+// failing and being restarted. It is never the Health of a connector.
+const HasWarnings Condition = "WARNING"
+
+// Verdicts has all values of [ConnectorSummary.Verdict], the worst one first.
+var Verdicts = []Condition{Unhealthy, Degraded, Stalled, Idle, HasWarnings, Starting, Healthy, IsPaused, IsStopped}
+
 // ConnectorHealth is the condition of a connector, with its reason.
 type ConnectorHealth struct {
 	Health  Condition `json:"health"`

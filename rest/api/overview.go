@@ -18,6 +18,9 @@ type ConnectorSummary struct {
 	ConnectorHealth
 	Traffic
 
+	// Verdict is the same as Health, except that a healthy connector with a warning has [HasWarnings].
+	Verdict Condition `json:"verdict"`
+
 	Tasks        int `json:"tasks"`
 	RunningTasks int `json:"running_tasks"`
 	FailedTasks  int `json:"failed_tasks"`
@@ -116,7 +119,8 @@ type Event struct {
 
 // Overview is the answer to GET /api/v1/overview. It counts only the connectors that the caller may see.
 type Overview struct {
-	Connectors map[Condition]int  `json:"connectors"`
+	Connectors map[Condition]int  `json:"connectors"` // by health
+	Verdicts   map[Condition]int  `json:"verdicts"`
 	RateIn     float64            `json:"rate_in"`  // records a second of all sources
 	RateOut    float64            `json:"rate_out"` // and of all sinks
 	Lag        int64              `json:"lag"`

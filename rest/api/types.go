@@ -87,6 +87,9 @@ type TaskState struct {
 	RestartAttempts int    `json:"restart_attempts,omitempty"`
 	NextRestart     string `json:"next_restart,omitempty"`
 
+	// Not in Kafka Connect: how often the task has failed after it ran, with less than ten minutes in between and since.
+	RecentFailures int `json:"recent_failures,omitempty"`
+
 	// Not in Kafka Connect: the record at which a sink task has failed, in the form that errors.skip.records takes.
 	FailedRecord string `json:"failed_record,omitempty"`
 

@@ -62,6 +62,7 @@ type Queue struct {
 	admin      *kadm.Client
 	partitions int32
 	replayed   *replayedLetters
+	origins    *originSearch // of a replay; nil: there was none
 }
 
 // Open opens a queue. One whose topic does not exist yet is empty.
@@ -97,6 +98,10 @@ var errEnough = errors.New("enough records were read")
 func (q *Queue) scan(ctx context.Context, from ID, end int64, each func(Letter, *kgo.Record) error) error {
 	part := kafka.TopicPart{Topic: q.Topic, Partition: from.Partition, Start: from.Offset, End: end}
 	return q.cluster.ReadPart(ctx, q.admin, part, func(record *kgo.Record) error {
+		if origin, isFound := q.origins.originOf(record); isFound {
+			record.Headers = append(record.Headers, Failure{Origin: origin, Connector: q.connector}.Headers()...)
+		}
+
 		letter := Letter{ID: ID{record.Partition, record.Offset}, Timestamp: record.Timestamp, Failure: FailureOf(record)}
 		if owner := letter.Failure.Connector; owner != "" && owner != q.connector {
 			return nil

@@ -52,6 +52,9 @@ type Target struct {
 	// HasSeveralTopics is set if dead letters that do not name their topic may be from different ones.
 	HasSeveralTopics bool
 
+	// ListTopics returns the topics in which to look for the origin of a dead letter that names none. It is nil for a source.
+	ListTopics func(ctx context.Context) ([]string, error)
+
 	Cluster *kafka.Clients // that has the original topics
 	Produce func(ctx context.Context, record *kgo.Record) error
 }
@@ -80,6 +83,13 @@ type Outcome struct {
 // Replay produces dead letters again, in the order of their ids, and returns an outcome for each.
 func (q *Queue) Replay(ctx context.Context, request ReplayRequest, target Target) ([]Outcome, error) {
 	request.IDs = slices.Compact(slices.SortedFunc(slices.Values(request.IDs), ID.compare))
+
+	if request.Topic == "" && target.ListTopics != nil {
+		var err error
+		if q.origins, err = q.findOrigins(ctx, request.IDs, target); err != nil {
+			return nil, fmt.Errorf("nothing was replayed: looking for the origins of dead letters without context headers: %w", err)
+		}
+	}
 
 	var found verdicts
 	if !request.Force {
@@ -137,7 +147,7 @@ func (o Outcome) shortened() Outcome {
 }
 
 var errUnknownTopic = errors.New("the dead letter does not say from which of the connector's topics it came " +
-	"(errors.deadletterqueue.context.headers.enable=true would): name the topic")
+	"(errors.deadletterqueue.context.headers.enable=true would), and none or several of them have its record: name the topic")
 
 var errMixedTopics = errors.New("the dead letter does not name its topic, and the connector reads several. In the wrong " +
 	"topic it would reach all sinks of that one. Replay one at a time, or use the option force if all are of this topic")

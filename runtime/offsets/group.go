@@ -53,6 +53,29 @@ func (g *Group) Committed(ctx context.Context) ([]connectapi.Position, error) {
 	return positions, err
 }
 
+// Lag returns the number of records in the connector's topics that its tasks would read if they started now.
+func (g *Group) Lag(ctx context.Context) (int64, error) {
+	committed, err := g.fetch(ctx)
+	if err != nil {
+		return 0, err
+	}
+	topics, err := g.ListTopics(ctx)
+	if err != nil || len(topics) == 0 {
+		return 0, err
+	}
+	logs, err := g.listLogsOfTopics(ctx, topics)
+
+	var lag int64
+	for tp, log := range logs {
+		offset, hasOffset := committed[tp]
+		if !hasOffset {
+			offset = noOffset
+		}
+		lag += log.end - g.firstRead(log, offset)
+	}
+	return lag, err
+}
+
 func (g *Group) fetch(ctx context.Context) (connectapi.Offsets, error) {
 	fetched, err := g.Admin.FetchOffsets(ctx, g.Name)
 	if err = cmp.Or(err, fetched.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -186,12 +209,15 @@ func (g *Group) listLogs(ctx context.Context, of connectapi.Offsets) (map[connec
 	for tp := range of {
 		partitions.Add(tp.Topic, tp.Partition)
 	}
+	return g.listLogsOfTopics(ctx, partitions.Topics())
+}
 
-	starts, err := listed(g.Admin.ListStartOffsets(ctx, partitions.Topics()...))
+func (g *Group) listLogsOfTopics(ctx context.Context, topics []string) (map[connectapi.TopicPartition]logRange, error) {
+	starts, err := listed(g.Admin.ListStartOffsets(ctx, topics...))
 	if err != nil {
 		return nil, err
 	}
-	ends, err := listed(g.Admin.ListEndOffsets(ctx, partitions.Topics()...))
+	ends, err := listed(g.Admin.ListEndOffsets(ctx, topics...))
 
 	logs := map[connectapi.TopicPartition]logRange{}
 	for tp, end := range ends {

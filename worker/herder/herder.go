@@ -68,6 +68,7 @@ type Herder struct {
 	queueReaders *semaphore.Weighted // calls that read dead letters
 	replaying    wait.Mutexes        // by connector
 	reloads      *reloadTracker
+	groupLags    *groupLags
 
 	unsealedWarning sync.Once
 	configCache     configCache
@@ -104,6 +105,7 @@ func New(log *slog.Logger) *Herder {
 // Open gives the herder what it needs.
 func (h *Herder) Open(cfg Config) {
 	h.cfg = cfg
+	h.groupLags = &groupLags{measure: h.measureGroupLag, last: map[string]measuredLag{}}
 	h.peers = peer.NewClient(cfg.PeerTLS)
 	h.membership.askBroker = cfg.Configs.ReadToEnd
 	h.writeGate = newWriteGate(h.loop.ctx, cfg, h.membership, h.log)

@@ -126,11 +126,12 @@ func (h *Herder) states(name string, connector topics.Connector, status topics.S
 			Trace:           textOf(task.Trace),
 			RestartAttempts: task.RestartAttempts,
 			NextRestart:     formatTime(task.NextRestart),
+			RecentFailures:  recentFailures(task.Status),
 			FailedRecord:    task.FailedRecord,
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
-			Warning:         task.Warning,
+			Warning:         withFlappingWarning(name, task.Status),
 			IsOutdated:      task.IsOutdated || isOutdated,
 		})
 	}

@@ -88,6 +88,9 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 	if lacksStates && (summary.Health == api.Healthy || summary.Health == api.Idle) {
 		summary.ConnectorHealth = api.ConnectorHealth{Health: api.Starting}
 	}
+	if summary.Verdict = summary.Health; summary.Health == api.Healthy && summary.Warning != "" {
+		summary.Verdict = api.HasWarnings
+	}
 	summary.Reason = policy.CutAtWord(summary.Reason, maxSummaryReason)
 	if at := h.cfg.Statuses.LastEventTime(name); summary.Since == "" && !at.IsZero() {
 		summary.Since = formatTime(at.UnixMilli())

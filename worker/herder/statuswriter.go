@@ -117,6 +117,8 @@ func (w *statusWriter) put(s runtime.Status) {
 		Generation:      w.generation,
 		RestartAttempts: s.Attempts,
 		NextRestart:     s.NextRestart,
+		Failures:        s.Failures,
+		LastFailure:     s.LastFailure,
 		FailedRecord:    s.FailedRecord,
 		WaitingFor:      shortenForStatus(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,

@@ -5,11 +5,34 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/topics"
 )
+
+// flappingFailures is the number of recent failures from which a task that runs has a warning.
+const flappingFailures = 3
+
+// recentFailures returns the length of a task's streak of failures, or 0 if that has ended.
+func recentFailures(task topics.Status) int {
+	if time.Since(time.UnixMilli(task.LastFailure)) > runtime.FailureStreakGap {
+		return 0
+	}
+	return task.Failures
+}
+
+// withFlappingWarning returns the warnings of a task, with one more if it runs but keeps failing.
+func withFlappingWarning(connector string, task topics.Status) string {
+	failures := recentFailures(task)
+	if failures < flappingFailures || task.State != string(api.Running) {
+		return task.Warning
+	}
+
+	return strings.TrimSpace(fmt.Sprintf("the task keeps failing: it was restarted %d times, last after a failure at %s. "+
+		"For the reasons, run penstock connector logs %s\n%s", failures, formatTime(task.LastFailure), connector, task.Warning))
+}
 
 // earlierWarnings returns the lasting warnings of a connector that none of its tasks shows now.
 func (h *Herder) earlierWarnings(name string, tasks []api.TaskState) (texts []string) {

@@ -41,6 +41,10 @@ type Status struct {
 	RestartAttempts int   `json:"restart_attempts,omitempty"`
 	NextRestart     int64 `json:"next_restart_ms,omitempty"`
 
+	// For a task: how often it has failed in a streak, and when it last did (Unix ms); see [runtime.Status].
+	Failures    int   `json:"failures,omitempty"`
+	LastFailure int64 `json:"last_failure_ms,omitempty"`
+
 	// For a sink task that has failed at a record: the id of that.
 	FailedRecord string `json:"failed_record,omitempty"`
 

@@ -26,6 +26,7 @@ func (s *session) statusCommand() *cobra.Command {
 	command := s.commandForConnectors("status [CONNECTOR...]",
 		"Show the states of connectors and tasks; exit with 1 if one is unhealthy, 3 if one is missing", cobra.ArbitraryArgs)
 	watches := command.Flags().BoolP("watch", "w", false, "print every change until you press Ctrl-C")
+	isStrict := command.Flags().Bool("strict", false, "also exit with 1 for a warning of a task, as when it has skipped records or keeps failing")
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
 		if *watches {
@@ -42,7 +43,7 @@ func (s *session) statusCommand() *cobra.Command {
 
 		var unhealthy []string
 		for _, status := range statuses {
-			if problemOf(status) != "" {
+			if problemOf(status) != "" || *isStrict && len(taskWarnings(status)) > 0 {
 				unhealthy = append(unhealthy, status.Name)
 			}
 		}

@@ -391,7 +391,7 @@ test('the group of a deleted sink is moved and deleted', async () => {
   await see('connect-brief was deleted.');
 });
 
-test('dead letters that may come from several topics are not replayed to one', async () => {
+test('dead letters without context headers go back to their own topics', async () => {
   await api('PUT', '/connectors/mixed/config', {
     'connector.class': 'blackhole',
     topics: 'shop.shop.customers,shop.shop.products',
@@ -403,9 +403,11 @@ test('dead letters that may come from several topics are not replayed to one', a
 
   await visit('connectors/mixed/dead-letters');
   await keyboard.button('Replay all');
-  await see('Left out, since they do not name their topic');
+  assert.equal(await page.getByRole('dialog').getByLabel('Topic').count(), 0);
+  const ids = (await api('GET', '/api/v1/connectors/mixed/dlq')).items.map(({ id }) => id);
+  const { items } = await api('POST', '/api/v1/connectors/mixed/dlq/replay', { ids, dry_run: true, force: true });
+  assert.deepEqual([...new Set(items.map(({ topic }) => topic))].sort(), ['shop.shop.customers', 'shop.shop.products']);
 
-  assert.deepEqual(await page.getByRole('dialog').getByRole('button').allInnerTexts(), ['Close']);
   await keyboard.keys('Escape');
   await visit('connectors');
   await api('DELETE', '/connectors/mixed');

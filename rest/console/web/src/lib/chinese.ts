@@ -100,6 +100,7 @@ export const chinese = {
   Groups: '消费者组',
   'Have the source read its tables again (from-snapshot)': '让源端重新读取其表（from-snapshot）',
   Header: '消息头',
+  'Has warnings': '有警告',
   Health: '健康状况',
   Healthy: '正常',
   History: '历史',
@@ -136,8 +137,6 @@ export const chinese = {
   'Leave it empty for a user with a certificate or a token.': '使用证书或令牌的用户请留空。',
   'Leave it empty for the default.': '留空表示使用默认值。',
   'Leave it empty to keep it.': '留空表示不修改。',
-  'Left out, since they do not name their topic: {count}. Replay those one at a time, or move the position back. With errors.deadletterqueue.context.headers.enable=true, later ones name it.':
-    '因未注明来源主题而被略过：{count}。请逐条重放，或将位置回退。设置 errors.deadletterqueue.context.headers.enable=true 后，之后的死信会注明来源。',
   Level: '级别',
   Light: '浅色',
   'Line {number}': '第 {number} 行',
@@ -178,7 +177,7 @@ export const chinese = {
   'No record has failed.': '没有失败的记录。',
   'No record has passed yet.': '还没有记录经过。',
   'No record was found.': '没有找到记录。',
-  'No running sink is behind.': '运行中的目标端都没有积压。',
+  'No sink is behind.': '所有目标端都没有积压。',
   'No schema that you may see is registered yet.': '还没有注册你可见的 Schema。',
   'No tasks': '无任务',
   'Not replayed': '未重放',
@@ -307,8 +306,8 @@ export const chinese = {
   'The last reload was cancelled.': '上一次重新加载已取消。',
   'The newest, backwards': '从最新往前',
   'The old target may then be deleted. Messages call this a reload.': '之后旧目标可能被删除。消息中将此称为 reload。',
-  'The origin is not known. A record in the wrong topic reaches all sinks of that topic.':
-    '来源未知。写入错误主题的记录会到达该主题的所有目标端。',
+  'Leave it empty to have the record looked for in the topics of the sink. A record in the wrong topic reaches all sinks of that topic.':
+    '留空则在目标端的主题中查找该记录。写入错误主题的记录会到达该主题的所有目标端。',
   'The position was moved.': '位点已调整。',
   'The records of an internal topic are not shown, since they may have secrets.':
     '内部主题的记录可能包含机密，因此不予显示。',

@@ -3,7 +3,10 @@
 export type Config = Record<string, string>;
 export type Health = 'UNHEALTHY' | 'DEGRADED' | 'STALLED' | 'IDLE' | 'STARTING' | 'HEALTHY' | 'PAUSED' | 'STOPPED';
 export type State = 'RUNNING' | 'FAILED' | 'PAUSED' | 'UNASSIGNED' | 'RESTARTING' | 'STOPPED';
-export type Counts = Partial<Record<Health, number>>;
+/** Verdict is the health, except that a healthy connector with a warning has WARNING. */
+export type Verdict = Health | 'WARNING';
+
+export type Counts = Partial<Record<Verdict, number>>;
 
 export interface Page<T> {
   items: T[];
@@ -35,6 +38,7 @@ export interface Summary extends Traffic {
   plugin: string;
   state: State;
   health: Health;
+  verdict: Verdict;
   reason?: string;
   since?: string;
   next_try?: string;

@@ -26,7 +26,7 @@ export function ConnectorPage({ name, tab }: { name: string; tab: string }) {
       <Title
         text={name}
         parent={[t('Connectors'), link('connectors')]}
-        badge={details.data && <HealthBadge of={details.data.health} />}
+        badge={details.data && <HealthBadge of={details.data.verdict} />}
       >
         {details.data && <Actions connector={details.data} />}
       </Title>

@@ -37,15 +37,15 @@ export const NewConnectorLink = () =>
 
 export function ConnectorsPage() {
   const { q, health, plugin, worker, sort, offset } = route.value.parameters;
-  const list = usePoll<Page<Summary> & { counts: Counts }>(
-    '/api/v1/connectors' + query({ q, health, plugin, worker, sort, offset }),
+  const list = usePoll<Page<Summary> & { verdicts: Counts }>(
+    '/api/v1/connectors' + query({ q, verdict: health, plugin, worker, sort, offset }),
     2000,
   );
   const [chosen, setChosen] = useState<string[]>([]);
   const names = list.data?.items.map(({ name }) => name) ?? [];
   const selected = chosen.filter((name) => names.includes(name)); // nothing is changed that the user does not see
 
-  const counts = list.data?.counts ?? {};
+  const counts = list.data?.verdicts ?? {};
   const total = Object.values(counts).reduce((sum, n) => sum + n, 0);
   const options = healths
     .filter((h) => counts[h] || h === health)
@@ -137,10 +137,10 @@ const columns = (): Column<Summary>[] => [
   },
   {
     title: t('Health'),
-    sort: 'health',
+    sort: 'verdict',
     cell: (c) => (
       <span title={reasonOf(c)}>
-        <HealthBadge of={c.health} /> <span class={c.reason ? '' : 'verdict warn'}>{reasonOf(c)}</span>
+        <HealthBadge of={c.verdict} /> <span class={c.reason ? '' : 'verdict warn'}>{reasonOf(c)}</span>
       </span>
     ),
   },

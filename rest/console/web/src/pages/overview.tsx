@@ -3,7 +3,7 @@ import { count, duration } from '../lib/format';
 import { t } from '../lib/language';
 import { usePoll } from '../lib/poll';
 import { link } from '../lib/route';
-import type { Alerts, Counts, Health, StateEvent, Summary } from '../lib/types';
+import type { Alerts, Counts, StateEvent, Summary, Verdict } from '../lib/types';
 import { Card, Empty, Figure, Loaded, Notice, Title, Warnings } from '../parts/basics';
 import { ConnectorName, Events, HealthBadge, textOf, toneOf } from '../parts/health';
 import { Plots } from '../parts/plots';
@@ -11,7 +11,7 @@ import { Table } from '../parts/table';
 import { NewConnectorLink, reasonOf } from './connectors';
 
 interface Overview {
-  connectors: Counts;
+  verdicts: Counts;
   rate_in: number;
   rate_out: number;
   lag: number;
@@ -35,7 +35,7 @@ export function OverviewPage() {
       <Warnings of={[...(node.data?.warnings ?? []), ...(overview.data?.warnings ?? [])]} />
       <Loaded from={overview}>
         {(data) =>
-          Object.keys(data.connectors).length ? <Pipelines overview={data} alerts={alerts.data} /> : <Welcome />
+          Object.keys(data.verdicts).length ? <Pipelines overview={data} alerts={alerts.data} /> : <Welcome />
         }
       </Loaded>
     </>
@@ -61,10 +61,10 @@ function Welcome() {
 }
 
 function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }) {
-  const { connectors } = overview;
+  const connectors = overview.verdicts;
   const total = Object.values(connectors).reduce((sum, n) => sum + n);
   const firing = alerts?.firing.filter((alert) => !alert.silenced_until).length;
-  const figureOf = (health: Health) => (
+  const figureOf = (health: Verdict) => (
     <Figure
       label={textOf(health)}
       value={count(connectors[health] ?? 0)}
@@ -77,7 +77,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
     <>
       <div class="figures">
         <Figure label={t('Connectors')} value={count(total)} href={link('connectors')} />
-        {(['HEALTHY', 'STALLED', 'DEGRADED', 'UNHEALTHY'] as const).map(figureOf)}
+        {(['HEALTHY', 'WARNING', 'STALLED', 'DEGRADED', 'UNHEALTHY'] as const).map(figureOf)}
         <Figure label={t('Alerts')} value={count(firing)} tone={firing ? 'bad' : undefined} href={link('alerts')} />
       </div>
 
@@ -96,7 +96,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
           empty={t('No connector has a problem.')}
           columns={[
             { title: t('Connector'), width: '22%', cell: (c) => <ConnectorName name={c.name} /> },
-            { title: t('Health'), width: '9rem', cell: (c) => <HealthBadge of={c.health} /> },
+            { title: t('Health'), width: '9rem', cell: (c) => <HealthBadge of={c.verdict} /> },
             { title: t('Reason'), cell: reasonOf },
           ]}
         />
@@ -110,7 +110,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
         <Table
           rows={overview.behind}
           keyOf={(c) => c.name}
-          empty={t('No running sink is behind.')}
+          empty={t('No sink is behind.')}
           columns={[
             { title: t('Connector'), cell: (c) => <ConnectorName name={c.name} /> },
             { title: t('Records/s'), width: '9rem', kind: 'number', cell: (c) => count(c.rate) },

@@ -1,14 +1,15 @@
 import { t, type Text } from '../lib/language';
 import { link } from '../lib/route';
-import type { Health, State, StateEvent } from '../lib/types';
+import type { State, StateEvent, Verdict } from '../lib/types';
 import { Badge, Time, type Tone } from './basics';
 import { type Column, Name, Table } from './table';
 
-const looks: Record<Health | State, [Text, Tone]> = {
+const looks: Record<Verdict | State, [Text, Tone]> = {
   UNHEALTHY: ['Failed', 'bad'],
   DEGRADED: ['Partly failed', 'bad'],
   STALLED: ['Waiting', 'warn'],
   IDLE: ['No tasks', 'warn'],
+  WARNING: ['Has warnings', 'warn'],
   STARTING: ['Starting', 'busy'],
   HEALTHY: ['Healthy', 'good'],
   PAUSED: ['Paused', 'quiet'],
@@ -20,13 +21,13 @@ const looks: Record<Health | State, [Text, Tone]> = {
 };
 
 /** healths has the worst one first. */
-export const healths = Object.keys(looks).slice(0, 8) as Health[];
+export const healths = Object.keys(looks).slice(0, 9) as Verdict[];
 
-export const textOf = (health: Health | State) => (looks[health] ? t(looks[health][0]) : health);
+export const textOf = (health: Verdict | State) => (looks[health] ? t(looks[health][0]) : health);
 
-export const toneOf = (health: Health | State) => looks[health]?.[1] ?? 'quiet';
+export const toneOf = (health: Verdict | State) => looks[health]?.[1] ?? 'quiet';
 
-export const HealthBadge = ({ of }: { of: Health | State }) => <Badge tone={toneOf(of)}>{textOf(of)}</Badge>;
+export const HealthBadge = ({ of }: { of: Verdict | State }) => <Badge tone={toneOf(of)}>{textOf(of)}</Badge>;
 
 export const typeOf = ({ type }: { type: string }) =>
   type === 'source' ? t('Source') : type === 'sink' ? t('Sink') : t('Unknown');

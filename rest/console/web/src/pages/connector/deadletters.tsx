@@ -168,15 +168,13 @@ interface Outcome {
 }
 
 /**
- * ReplayDialog replays letters to where they came from. For those that don't say, the user names the topic, but one letter
- * at a time unless the sink has only one: a record in the wrong topic reaches all sinks of that topic.
+ * ReplayDialog replays letters to where they came from. The server looks for the origin of those that don't say. The user may
+ * name their topic, but one letter at a time unless the sink has only one: a record in the wrong topic reaches all its sinks.
  */
 function ReplayDialog({ queuePath, letters, onlyTopic }: { queuePath: string; letters: Letter[]; onlyTopic?: string }) {
-  const withOrigin = letters.filter((letter) => letter.topic);
-  const asksForTopic = withOrigin.length === 0 && (letters.length === 1 || Boolean(onlyTopic));
-  const chosen = asksForTopic ? letters : withOrigin;
+  const asksForTopic = letters.every((letter) => !letter.topic) && (letters.length === 1 || Boolean(onlyTopic));
 
-  const [ids, setIDs] = useState(chosen.map(({ id }) => id));
+  const [ids, setIDs] = useState(letters.map(({ id }) => id));
   const [force, setForce] = useState(false);
   const [refused, setRefused] = useState<Outcome[]>([]);
   const [topic, setTopic] = useState(asksForTopic ? (onlyTopic ?? '') : '');
@@ -198,25 +196,18 @@ function ReplayDialog({ queuePath, letters, onlyTopic }: { queuePath: string; le
   }
 
   return (
-    <Dialog title={t('Replay')} action={chosen.length ? action : undefined} onSubmit={submit}>
+    <Dialog title={t('Replay')} action={action} onSubmit={submit}>
       <p>
         {t('Dead letters: {count}. They are written to their topics again, where all readers get them.', {
           count: ids.length,
         })}
       </p>
-      {chosen.length < letters.length && (
-        <Notice tone="warn">
-          {t(
-            'Left out, since they do not name their topic: {count}. Replay those one at a time, or move the position back. With errors.deadletterqueue.context.headers.enable=true, later ones name it.',
-            { count: letters.length - chosen.length },
-          )}
-        </Notice>
-      )}
       {asksForTopic && (
         <Input
           label={t('Topic')}
-          hint={t('The origin is not known. A record in the wrong topic reaches all sinks of that topic.')}
-          required
+          hint={t(
+            'Leave it empty to have the record looked for in the topics of the sink. A record in the wrong topic reaches all sinks of that topic.',
+          )}
           value={topic}
           onChange={setTopic}
         />

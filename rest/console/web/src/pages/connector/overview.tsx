@@ -46,7 +46,7 @@ function Flow({ connector }: { connector: Details }) {
     <li key={c.name} class={c.name === name ? 'self' : ''}>
       {c.name === name ? <span class="name">{name}</span> : <ConnectorName name={c.name} />}
       <small>{c.plugin}</small>
-      <HealthBadge of={c.health} />
+      <HealthBadge of={c.verdict} />
     </li>
   );
 
