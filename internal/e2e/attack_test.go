@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // These tests attack a server over TCP while an ordinary client uses it. They measure the most memory that its process had
@@ -192,6 +193,7 @@ func (a *attacked) dial() *attacker {
 }
 
 func TestServerWithstandsAttacks(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	a := startAttacked(t)
 	a.createTopic("wide", 100)

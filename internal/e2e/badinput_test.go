@@ -17,11 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestBadConfigurations posts what people get wrong: each is refused with a text that says what, which key, and what to do;
 // the server keeps running and what runs in it is not touched.
 func TestBadConfigurations(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE bad; CREATE TABLE bad.t (id INT PRIMARY KEY); CREATE USER 'poor'@'127.0.0.1' IDENTIFIED BY 'right-password'; GRANT SELECT ON bad.* TO 'poor'@'127.0.0.1'")
@@ -101,6 +103,7 @@ func startMariaDB(t *testing.T, args ...string) *testenv.MariaDB {
 
 // TestDatabaseGoesAway kills the database under a connector: the task says so, and goes on when it is back.
 func TestDatabaseGoesAway(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t)
 	db.Exec(t, "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
@@ -131,6 +134,7 @@ func TestDatabaseGoesAway(t *testing.T) {
 // TestBadPlugins puts files into plugin.path that are no plugins: the others are found all the same, and the answer to a
 // class that a file's name speaks of says what is wrong with it.
 func TestBadPlugins(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	for name, script := range map[string]string{
@@ -191,6 +195,7 @@ func TestBadPlugins(t *testing.T) {
 
 // TestPluginAdded drops a plugin into the folder of a running server.
 func TestPluginAdded(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t)
 	in := filepath.Join(s.Dir, "in")
@@ -210,6 +215,7 @@ func TestPluginAdded(t *testing.T) {
 
 // TestStartRefused starts servers that cannot work: each ends with a text that names the reason.
 func TestStartRefused(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	first := server(t)
 	bin, err := testenv.Build()
@@ -272,6 +278,7 @@ func TestStartRefused(t *testing.T) {
 // TestPluginKilled kills a plugin's process: its task says why within two seconds and runs again by itself; another
 // connector's records flow on without a gap or a repeat.
 func TestPluginKilled(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
@@ -349,6 +356,7 @@ func TestPluginKilled(t *testing.T) {
 // TestKeysWithoutEffect gives a connector keys that it does not have: one that should protect data refuses it, another is a
 // warning in the answer of validate, in the log and in the status.
 func TestKeysWithoutEffect(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file", "mysql")
 	in := filepath.Join(s.Dir, "in")
@@ -380,6 +388,7 @@ func TestKeysWithoutEffect(t *testing.T) {
 }
 
 func TestANameThatTheGroupCouldNotCarryIsRefused(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out, longest := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out"), strings.Repeat("n", 199)

@@ -16,11 +16,13 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestBrokerAway kills the broker under three workers whose source writes in transactions: calls are answered in bounded time and
 // say what may have been done, nobody spins, a worker stops, and when the broker is back all goes on and no line is lost or twice.
 func TestBrokerAway(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	b := testenv.NewBroker(t)
 	b.Start(t)

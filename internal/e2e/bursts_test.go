@@ -13,7 +13,7 @@ import (
 // TestBursts sends bursts of contradicting calls for the same connectors through random workers; whatever was decided while one
 // call overtook the work of another, the last word holds.
 func TestBursts(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	t.Parallel()
 	ws := workers(t, 3)
 	seed := testenv.Seed(t)

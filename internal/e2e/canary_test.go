@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // canary matches each secret of TestNoSecretIsShownOrStored. The rest of its text says where it was planted.
@@ -128,6 +129,7 @@ func (s *canaryServer) plantedKeys() config {
 }
 
 func TestNoSecretIsShownOrStored(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := startCanaryServer(t)
 	write(t, s.shell.path("password"), "canary-of-user")
@@ -259,6 +261,7 @@ func (s *canaryServer) checkDataDirectory() {
 }
 
 func TestTheCommandInATraceGivesAConnectorTheRightThatItLacks(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := startCanaryServer(t)
 	write(t, s.shell.path("password"), "canary-of-user")

@@ -58,7 +58,7 @@ func (d *digest) sum() string {
 // TestClients has Apache Kafka's Java clients, librdkafka (kcat) and franz-go write with every codec, with acks=all and
 // acks=0, and each read back, byte for byte, what the others wrote.
 func TestClients(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	s := server(t)
 	var javaMakes, javaReads []string

@@ -9,9 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestWorkerStartsWhileABootstrapServerIsDown(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	broker := testenv.NewBroker(t)
 	broker.Start(t)
@@ -27,6 +29,7 @@ func TestWorkerStartsWhileABootstrapServerIsDown(t *testing.T) {
 }
 
 func TestSinkBeginsAtTheAgeInAutoOffsetReset(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	file := filepath.Join(s.Dir, "out")

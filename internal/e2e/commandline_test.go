@@ -207,6 +207,7 @@ func changeAndPruneFilePipeline(sh shell) {
 }
 
 func TestCommandsForTopicsAndGroups(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	useTopicsAndGroups(newShell(t, s.REST, s.Broker))
@@ -255,6 +256,7 @@ func useTopicsAndGroups(sh shell) {
 }
 
 func TestDoctorFindsPlantedFaults(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)
@@ -282,6 +284,7 @@ func TestDoctorFindsPlantedFaults(t *testing.T) {
 }
 
 func TestLogsComeFromAllWorkersOnceAndWithoutSecrets(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	group := workers(t, 2)
 	sh := newShell(t, group[0].REST, "127.0.0.1:1")
@@ -333,6 +336,7 @@ func TestLogsComeFromAllWorkersOnceAndWithoutSecrets(t *testing.T) {
 }
 
 func TestStatusShowsWarningsInLinesAndGoesOnAfterAMissingName(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.Client().Base, s.Broker)

@@ -65,6 +65,7 @@ var sampleRecords = map[string]struct{ key, value string }{
 }
 
 func TestConfigurationsOfJavaConnectors(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	runConfigurations(t, "testdata/configurations")
 }
@@ -80,6 +81,7 @@ func TestPublishedConfigurations(t *testing.T) {
 }
 
 func TestConfigurationsOnConnectorPages(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	cases := map[string]configurationCase{
 		"blackhole.md":     {Input: "row", Awaited: `"kafka_offset":1`},

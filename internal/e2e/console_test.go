@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // searchToTheEnd returns the keys of all records that the steps of a search find.
@@ -34,6 +35,7 @@ func searchToTheEnd(t *testing.T, s *testenv.Penstock, topic string, search api.
 }
 
 func TestASearchFindsEachRecordOnce(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t)
 	want(t, s, 201, "POST", "/api/v1/topics/t", `{"partitions": 4}`)
@@ -65,6 +67,7 @@ func TestASearchFindsEachRecordOnce(t *testing.T) {
 }
 
 func TestTheCallsOfTheConsoleShowOnlyWhatTheCallerMaySee(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	password := filepath.Join(s.Dir, "password")
@@ -116,6 +119,7 @@ func TestTheCallsOfTheConsoleShowOnlyWhatTheCallerMaySee(t *testing.T) {
 }
 
 func TestAnyWorkerShowsTheTrafficOfAll(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	all := workers(t, 2)
 	s, in := all[0], filepath.Join(all[0].Dir, "in")

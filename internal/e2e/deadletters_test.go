@@ -12,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // dlq runs `penstock dlq` and checks a part of what it prints.
@@ -64,6 +65,7 @@ func TestDeadLettersOfASinkAreWrittenOnceAndReplayedOnce(t *testing.T) {
 }
 
 func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	for _, exactlyOnce := range []string{"disabled", "enabled"} {
 		t.Run(exactlyOnce, func(t *testing.T) {
@@ -94,6 +96,7 @@ func TestDeadLettersOfASourceAreReplayedThroughItsTransforms(t *testing.T) {
 }
 
 func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s, &kgo.Record{Topic: "t", Value: []byte("no JSON")})
@@ -114,6 +117,7 @@ func TestSkippedRecordIsLoggedIfThereIsNoDeadLetterQueue(t *testing.T) {
 }
 
 func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	now := time.Now()
@@ -140,6 +144,7 @@ func TestReplayDoesNotBringAnOldStateOfARowBack(t *testing.T) {
 }
 
 func TestDeadLettersOfSeveralTopicsAreNotReplayedToOne(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s, &kgo.Record{Topic: "t", Value: []byte("bad")}, &kgo.Record{Topic: "u", Value: []byte("bad")})
@@ -155,6 +160,7 @@ func TestDeadLettersOfSeveralTopicsAreNotReplayedToOne(t *testing.T) {
 }
 
 func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s, now := server(t, "file"), time.Now()
 	produce(t, s,
@@ -179,6 +185,7 @@ func TestReplayBringsADeleteEventAndThenItsTombstone(t *testing.T) {
 }
 
 func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db, s := testenv.SharedMariaDB(t), server(t, "mysql")
 	db.Exec(t, "CREATE OR REPLACE DATABASE replays; CREATE TABLE replays.t (id INT PRIMARY KEY, n TEXT); "+
@@ -201,6 +208,7 @@ func TestReplayOfASourceKnowsTheOrderWithinATransaction(t *testing.T) {
 }
 
 func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	for topic, queue := range map[string]string{"a": "b", "b": "c", "c": "d"} {
@@ -217,6 +225,7 @@ func TestSinksMayNotFeedEachOtherWithDeadLetters(t *testing.T) {
 }
 
 func TestADeadLetterThatIsTooLargeFailsAtItsRecord(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	s.Create(t, "out", config{

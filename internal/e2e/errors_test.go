@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestDeadLetters has one record of three that is not valid JSON: skipped into the dead letter queue, all three
 // without a schema, and failing the task.
 func TestDeadLetters(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s,
@@ -90,6 +92,7 @@ func TestDeadLetters(t *testing.T) {
 // TestNullsReachSinks writes a null value, the text null and an envelope of nulls; a sink sees nulls: a transform that drops
 // tombstones drops them all, and without it each is a line that says null.
 func TestNullsReachSinks(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	for _, c := range []struct {
@@ -127,6 +130,7 @@ func TestNullsReachSinks(t *testing.T) {
 
 // TestTombstonesStayNull deletes a row: the topic has a null value in both modes, so that compaction can take the key away.
 func TestTombstonesStayNull(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	s := server(t, "mysql")
@@ -151,6 +155,7 @@ func TestTombstonesStayNull(t *testing.T) {
 }
 
 func TestPlainJSONIsReadAsLenientlyAsInKafkaConnect(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	envelope := []byte(`{"schema":{"type":"int32"},"payload":1}`)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // leads tells whether a worker led its last round.
@@ -51,6 +52,7 @@ func awaitNewOffsets(t *testing.T, s *testenv.Penstock, dir string, sources int)
 // TestStoppedWorkerIsFenced stops the leader with SIGSTOP for longer than its session, so that others take its work, and lets
 // it go on. No position, state or configuration of its earlier life may be accepted from then on.
 func TestStoppedWorkerIsFenced(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	stoppedWorkerIsFenced(t, workers(t, 3))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // lines splits a file's content; a last line without an end counts.
@@ -108,6 +109,7 @@ func anyPrefix(all []string, p string) bool {
 // TestFileLineEnds is a file with CRLF, an empty line, characters at buffers' edges and a last line that is finished after
 // a crash.
 func TestFileLineEnds(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "c076.txt")
@@ -161,6 +163,7 @@ func TestFileLineEnds(t *testing.T) {
 
 // TestFileRecreated keeps Kafka Connect's rule: offsets belong to the name and outlive the connector.
 func TestFileRecreated(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "c047.txt")
@@ -190,6 +193,7 @@ func TestFileRecreated(t *testing.T) {
 }
 
 func TestNumbersInAConfigurationMayHaveBlanksAroundThem(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")

@@ -13,11 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestFormatDocumentsSufficeToReadTheLog runs a reader of the commit log that was written in Python from docs/formats alone. It must
 // find every batch, also behind a second start of the broker.
 func TestFormatDocumentsSufficeToReadTheLog(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 // two tests that need a topic __consumer_offsets: this broker has none.
 // KGO_TEST_RECORDS sets how many records the longest of them move.
 func TestFranzGoOwn(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	b := testenv.NewBroker(t)
 	b.Start(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func awaitOverview(t *testing.T, s *testenv.Penstock, what string, ok func(api.Overview) bool) (overview api.Overview) {
@@ -24,6 +25,7 @@ func awaitOverview(t *testing.T, s *testenv.Penstock, what string, ok func(api.O
 }
 
 func TestOverviewHasTheLagOfSinksThatDoNotRun(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s, value("t", "1"), value("t", "2"))
@@ -53,6 +55,7 @@ func TestOverviewHasTheLagOfSinksThatDoNotRun(t *testing.T) {
 }
 
 func TestSinkThatDropsRecordsHasAWarningAsItsVerdict(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)
@@ -75,6 +78,7 @@ func TestSinkThatDropsRecordsHasAWarningAsItsVerdict(t *testing.T) {
 }
 
 func TestTaskThatKeepsFailingHasAWarningWhileItRuns(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	s.Create(t, "out", jsonFileSink(filepath.Join(s.Dir, "out"), "t", nil))
@@ -97,6 +101,7 @@ func TestTaskThatKeepsFailingHasAWarningWhileItRuns(t *testing.T) {
 }
 
 func TestDeadLettersWithoutContextHeadersGoBackToTheirTopics(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s, now := server(t, "file"), time.Now()
 	record := func(topic, key, value string) *kgo.Record {

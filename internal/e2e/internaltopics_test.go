@@ -14,11 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestADeletedInternalTopicIsTold deletes the topic of connectors' configurations under a worker. The worker says so, keeps its
 // connectors running, and neither spins nor floods its log.
 func TestADeletedInternalTopicIsTold(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, topic := filepath.Join(s.Dir, "in"), "lines"

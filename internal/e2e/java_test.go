@@ -132,6 +132,7 @@ func scriptedServer(t *testing.T, settings ...string) *testenv.Penstock {
 }
 
 func TestJavaSourceLearnsWhereItsRecordsWentAndResumes(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	moreTasks := filepath.Join(s.Dir, "more")
@@ -163,6 +164,7 @@ func TestJavaSourceLearnsWhereItsRecordsWentAndResumes(t *testing.T) {
 }
 
 func TestJavaSourceGetsNoCommitForRecordsThatAStopLeavesBehind(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t, "offset.flush.interval.ms=600000") // so that only the first commit and those of the stop are made
 	cfg, calls := scripted(t, "Numbers", "flood", config{"floods": "yes", "count": "2000000000"})
@@ -185,6 +187,7 @@ func TestJavaSourceGetsNoCommitForRecordsThatAStopLeavesBehind(t *testing.T) {
 }
 
 func TestJavaSourceEndsItsOwnTransactions(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t, "exactly.once.source.support=enabled")
 	cfg, calls := scripted(t, "Numbers", "numbers", config{"transaction.boundary": "connector"})
@@ -201,6 +204,7 @@ func TestJavaSourceEndsItsOwnTransactions(t *testing.T) {
 }
 
 func TestJavaSinkUsesItsContext(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	var records []*kgo.Record
@@ -229,6 +233,7 @@ func TestJavaSinkUsesItsContext(t *testing.T) {
 }
 
 func TestJavaSinkThatRewindsToRemovedRecordsGoesOn(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	produce(t, s, value("notes", "removed"), value("notes", "rewind"), value("notes", "last"))
@@ -242,6 +247,7 @@ func TestJavaSinkThatRewindsToRemovedRecordsGoesOn(t *testing.T) {
 }
 
 func TestJavaFailuresThatComeLateOrWithPausesAreNotLost(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	produce(t, s, value("notes", "swallowed"))
@@ -261,6 +267,7 @@ func TestJavaFailuresThatComeLateOrWithPausesAreNotLost(t *testing.T) {
 }
 
 func TestAllTypesGoFromJavaToJava(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	withSchemas := config{
@@ -283,7 +290,7 @@ func TestAllTypesGoFromJavaToJava(t *testing.T) {
 }
 
 func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	s := scriptedServer(t)
 	good, goodCalls := scripted(t, "Numbers", "good", nil)
@@ -316,6 +323,7 @@ func TestJavaConnectorsThatMisbehaveHurtOnlyThemselves(t *testing.T) {
 }
 
 func TestJavaTaskThatNeverStopsIsKilled(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := scriptedServer(t)
 	cfg, calls := scripted(t, "Numbers", "hangs", config{"in.stop": "hang"})
@@ -333,6 +341,7 @@ func TestJavaTaskThatNeverStopsIsKilled(t *testing.T) {
 }
 
 func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "java", "file")
 	classes, err := scriptedClasses()
@@ -370,6 +379,7 @@ func TestJavaPluginsThatCannotRunSayWhy(t *testing.T) {
 }
 
 func TestWithoutJavaOtherConnectorsRun(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "java", "file")
 	s.Env = []string{"PATH=/nowhere", "JAVA_HOME="}

@@ -75,6 +75,7 @@ func TestJDBCSinkExampleKeepsACopy(t *testing.T) {
 }
 
 func TestSinkThatAsksForRemovedRecordsGoesOnWithAWarning(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "jdbc")
 	sh := newShell(t, s.REST, s.Broker)

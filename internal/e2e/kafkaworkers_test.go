@@ -16,6 +16,7 @@ const onKafka = "group.initial.rebalance.delay.ms=0"
 
 // TestWorkersOnKafka runs the group over Apache Kafka: work is shared, handed over and fenced as on the bundled broker.
 func TestWorkersOnKafka(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	addr := testenv.StartKafka(t, onKafka)
 	ws := workersOn(t, addr, 3)
@@ -76,7 +77,7 @@ func TestWorkersOnKafka(t *testing.T) {
 // TestTakeOverFromJava stops a Java Kafka Connect worker and starts ours on its three topics and group.id, and back again:
 // FileStream connectors go on from where they were.
 func TestTakeOverFromJava(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	addr := testenv.StartKafka(t, onKafka)
 	j := testenv.NewJavaConnect(t, addr)

@@ -3,9 +3,12 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestLakeRefusesKeysThatCannotWorkByName(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "lake")
 	const role = "arn:aws:iam::123456789012:role/lake"

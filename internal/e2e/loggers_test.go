@@ -9,11 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestLoggers changes levels on one worker and on all, by a call and by the record a Java worker writes, and looks at what is
 // logged and what must never be.
 func TestLoggers(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const secret = "hunter2-of-the-sink"
 	ws := workers(t, 2, "log.level=info", "config.storage.topic=configs", "inter.worker.key.ttl.ms=1000")
@@ -98,6 +100,7 @@ func TestLoggers(t *testing.T) {
 }
 
 func TestDebugShowsTheBatchesAndOffsetsOfAConnector(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")

@@ -171,6 +171,7 @@ func TestOtherClientsLogIn(t *testing.T) {
 
 // Debian's kcat has a librdkafka that repeats its nonce.
 func TestKcatLogsInWithSCRAM(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	b := startLoginBroker(t)
 	b.addShop(t)

@@ -194,7 +194,7 @@ func jsonFileSink(file, topic string, more config) config {
 var withDeadLetters = config{"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead"}
 
 func TestMetricsAreDocumentedAndEndWithTheirSubjects(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	t.Parallel()
 	s := server(t, "file")
 	admin := kadm.NewClient(client(t, s))

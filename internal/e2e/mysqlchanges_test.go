@@ -102,6 +102,7 @@ func TestChangedSourceWaitsForAServerThatIsAway(t *testing.T) {
 }
 
 func TestAWarningOutlastsAStopRightAfterItsCause(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE emptied; CREATE TABLE emptied.t (id INT PRIMARY KEY); INSERT INTO emptied.t VALUES (1)")

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestOffsetsOfMySQLAreMovedOverASchemaChange(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE moved; CREATE TABLE moved.t (a INT PRIMARY KEY, b INT); INSERT INTO moved.t VALUES (1, 10)")

@@ -8,10 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestMySQLSourceOfEmptyDatabaseRestarts also deletes the history, since older versions wrote none without tables.
 func TestMySQLSourceOfEmptyDatabaseRestarts(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t) // the history also has the tables of other databases
 	db.Exec(t, "CREATE DATABASE empty_at_first")
@@ -50,6 +52,7 @@ func TestMySQLSourceOfEmptyDatabaseRestarts(t *testing.T) {
 // TestMySQLTablesThatTheHistoryDoesNotKnow creates tables without logging that. The server's present schema is used for their
 // rows if no later statement changed it, and then the next statement is applied once. Otherwise the task fails.
 func TestMySQLTablesThatTheHistoryDoesNotKnow(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	const swap = "ALTER TABLE %s RENAME COLUMN a TO x; ALTER TABLE %s RENAME COLUMN b TO a; ALTER TABLE %s RENAME COLUMN x TO b; "
@@ -89,6 +92,7 @@ func TestMySQLTablesThatTheHistoryDoesNotKnow(t *testing.T) {
 // TestMySQLNewTablesHaveTheirDatabasesCharacterSet creates tables in databases that a source knows from the snapshot, from the
 // log, and from before a restart.
 func TestMySQLNewTablesHaveTheirDatabasesCharacterSet(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE charset_old CHARACTER SET latin1; CREATE TABLE charset_old.first (id INT PRIMARY KEY); INSERT INTO charset_old.first VALUES (1)")
@@ -118,6 +122,7 @@ func TestMySQLNewTablesHaveTheirDatabasesCharacterSet(t *testing.T) {
 
 // TestMySQLRenamesWhileTheSourceIsAway renames columns of a table whose types the parser does not know.
 func TestMySQLRenamesWhileTheSourceIsAway(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE away; CREATE TABLE away.other (id INT PRIMARY KEY); INSERT INTO away.other VALUES (1)")

@@ -13,6 +13,7 @@ import (
 )
 
 func TestOneCallReloadsAMySQLTable(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE again; CREATE TABLE again.t (id INT PRIMARY KEY); INSERT INTO again.t VALUES (1), (2)")

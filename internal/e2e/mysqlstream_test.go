@@ -13,11 +13,13 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestMySQLWritesDuringSnapshot changes rows while they are read, with several delays: replayed by key the topic is the
 // table; no key goes back to a snapshot's row once it was changed; no inserted row is both read and streamed.
 func TestMySQLWritesDuringSnapshot(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	s := server(t, "mysql")
@@ -97,6 +99,7 @@ func TestMySQLWritesDuringSnapshot(t *testing.T) {
 // TestMySQLRestarts kills the server after a snapshot and before any change, and stops it after changes: no snapshot is
 // taken again, and after the clean stop nothing comes twice.
 func TestMySQLRestarts(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE c033; USE c033; CREATE TABLE c033.quiet (id INT PRIMARY KEY, v VARCHAR(10)); INSERT INTO c033.quiet SELECT seq, CONCAT('v', seq) FROM seq_1_to_500")
@@ -149,6 +152,7 @@ func TestMySQLRestarts(t *testing.T) {
 // TestMySQLPurgedLog loses the log a stored position needs: the task fails and says what to do; with
 // snapshot.mode=when_needed it takes a new snapshot.
 func TestMySQLPurgedLog(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t)
 	db.Exec(t, "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
@@ -196,6 +200,7 @@ func TestMySQLPurgedLog(t *testing.T) {
 // TestMySQLSessionsThatLogTooLittle changes rows in sessions with other settings of the log than the server's. The log does not hold
 // those rows, so the task fails and makes up none, and the way out that it names works.
 func TestMySQLSessionsThatLogTooLittle(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t)
 	s := server(t, "mysql")
@@ -233,6 +238,7 @@ func TestMySQLSessionsThatLogTooLittle(t *testing.T) {
 // TestMySQLSameServerID runs two connectors with one server id: one of them says so by name and does not reconnect in a
 // tight loop; without the key both stream.
 func TestMySQLSameServerID(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t)
 	db.Exec(t, "CREATE DATABASE c036; CREATE TABLE c036.twin (id INT PRIMARY KEY); INSERT INTO c036.twin VALUES (1)")
@@ -270,6 +276,7 @@ func TestMySQLSameServerID(t *testing.T) {
 
 // TestMySQLSchemas looks at what schemas say of columns: labels, scales, defaults.
 func TestMySQLSchemas(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	s := server(t, "mysql")
@@ -348,6 +355,7 @@ func TestMySQLSchemas(t *testing.T) {
 }
 
 func TestMySQLDeliversWhatComesBeforeAFailure(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t)
 	db.Exec(t, "CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); INSERT INTO d.t VALUES (1);"+

@@ -15,6 +15,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // sections splits a case's SQL at its markers.
@@ -94,6 +95,7 @@ func orNull(b []byte) string {
 // TestMySQLTypes runs the cases: rows that were there before the connector, and the same rows and changes while it streams.
 // testdata/mysql/*.want holds what must come out, table by table in order.
 func TestMySQLTypes(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := startMariaDB(t) // of its own: other tests use databases of the same names
 	s := server(t, "mysql")

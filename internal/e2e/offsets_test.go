@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // expect makes a call, given as "METHOD path body", and checks the status and some parts of the answer.
@@ -44,6 +45,7 @@ func awaitContent(t testing.TB, file, lines string) {
 }
 
 func TestOffsetsOfOneTopicAreMoved(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s, value("skipped", "a"), value("kept", "b"))
@@ -62,6 +64,7 @@ func TestOffsetsOfOneTopicAreMoved(t *testing.T) {
 }
 
 func TestOffsetsOfASinkAreMoved(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	start := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
@@ -103,6 +106,7 @@ func TestOffsetsOfASinkAreMoved(t *testing.T) {
 }
 
 func TestASinkThatMayHaveMissedTombstonesWarns(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)
@@ -144,6 +148,7 @@ func removeRecords(t *testing.T, s *testenv.Penstock, topic string, below int64)
 }
 
 func TestOffsetsOfASourceAreMoved(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	for _, place := range []string{"shared topic", "own topic", "other cluster"} {
 		t.Run(place, func(t *testing.T) {
@@ -185,6 +190,7 @@ func TestOffsetsOfASourceAreMoved(t *testing.T) {
 }
 
 func TestSourceKeepsItsPlaceWhenItsOffsetTopicChanges(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
@@ -208,6 +214,7 @@ func TestSourceKeepsItsPlaceWhenItsOffsetTopicChanges(t *testing.T) {
 }
 
 func TestTopicsRegexIsReadAsInJava(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	out := filepath.Join(s.Dir, "out")

@@ -20,11 +20,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestCleanStopRepeatsNothing stops the server with SIGTERM while lines flow: all that was read is committed, so that after
 // the next start no line comes twice, at either end.
 func TestCleanStopRepeatsNothing(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	s.Args = nil // the usual interval of 5 s: only draining can have committed what is new
@@ -71,6 +73,7 @@ func TestCleanStopRepeatsNothing(t *testing.T) {
 
 // TestStopHasADeadline stops a server whose plugin does not end: it is killed after its time, and the server ends.
 func TestStopHasADeadline(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")
@@ -98,6 +101,7 @@ func TestStopHasADeadline(t *testing.T) {
 
 // TestNoOrphans looks for plugin processes and socket folders after a clean stop and after SIGKILL.
 func TestNoOrphans(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in")
@@ -149,6 +153,7 @@ func sockets(t *testing.T, pid int) []string {
 // TestStartsAndStops starts and stops a server with two connectors sixteen times: no process, socket folder or other file is
 // left, and the data directory does not grow with each start.
 func TestStartsAndStops(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
@@ -205,6 +210,7 @@ func TestStartsAndStops(t *testing.T) {
 
 // TestLogs reads the log as JSON: every line about a connector names it, and its task; levels are kept.
 func TestLogs(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	s.Args = append(s.Args, "--log-format", "json", "--log-level", "debug")
@@ -260,6 +266,7 @@ func TestLogs(t *testing.T) {
 
 // TestVersion runs the command.
 func TestVersion(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	testenv.NeedServers(t)
 	bin, err := testenv.Build()
@@ -274,6 +281,7 @@ func TestVersion(t *testing.T) {
 
 // TestMetrics reads /metrics after records went through a source and a sink.
 func TestMetrics(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
@@ -308,6 +316,7 @@ func TestMetrics(t *testing.T) {
 // TestHealth asks a worker that cannot reach its broker, and then loses one it had: health says so, with the reason, and is
 // well again when the broker is back.
 func TestHealth(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	testenv.NeedServers(t)
 	bin, err := testenv.Build("file")
@@ -410,6 +419,7 @@ func TestHealth(t *testing.T) {
 // TestSinkBeforeItsTopic makes a sink whose topics are not there yet, by name and by pattern: it waits, and reads them when
 // they come.
 func TestSinkBeforeItsTopic(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	byName, byPattern := filepath.Join(s.Dir, "name"), filepath.Join(s.Dir, "pattern")
@@ -433,6 +443,7 @@ func TestSinkBeforeItsTopic(t *testing.T) {
 // TestStopOfAPluginThatReceivesNothing: a frozen plugin with records backed up in front of it can be stopped, deleted and made
 // again.
 func TestStopOfAPluginThatReceivesNothing(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	out := filepath.Join(s.Dir, "out")

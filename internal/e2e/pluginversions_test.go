@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestConnectorChoosesAmongVersionsOfItsPlugin(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	original := filepath.Join(s.PluginPath, "penstock-connector-file")
@@ -37,6 +39,7 @@ func TestConnectorChoosesAmongVersionsOfItsPlugin(t *testing.T) {
 }
 
 func TestPluginMustMatchItsChecksumFile(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	binary := filepath.Join(s.PluginPath, "penstock-connector-file")
@@ -73,6 +76,7 @@ plugin.path=%s,/no/such/folder,
 `
 
 func TestPropertiesOfKafkaConnectStartAWorkerWithTheBundledConnectors(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	broker := testenv.NewBroker(t)
 	broker.Start(t)

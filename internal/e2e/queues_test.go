@@ -18,6 +18,7 @@ import (
 // TestTopicShrinksUnderAPipeline closes partitions between a running source and a running sink, and then makes the topic a
 // transit topic.
 func TestTopicShrinksUnderAPipeline(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	add(t, filepath.Join(s.Dir, "penstock.properties"), "broker.log.transit.check.interval.ms=100\n")
@@ -84,6 +85,7 @@ func TestTopicShrinksUnderAPipeline(t *testing.T) {
 }
 
 func TestTopicCommandsCountShareGroups(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)
@@ -106,6 +108,7 @@ func TestTopicCommandsCountShareGroups(t *testing.T) {
 }
 
 func TestPartitionsOfACompactedTopicChangeOnlyByForce(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	sh := newShell(t, s.REST, s.Broker)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // recreateTopic deletes a topic and creates it again, as an operator does who wants it empty.
@@ -44,6 +45,7 @@ func numberedLines(prefix string, from, to int) string {
 // TestSourceGoesOnInARecreatedTopic proves that a source's records reach a topic that was deleted and created again
 // under it, also when errors.tolerance=all lets bad records pass: a topic that changed is no bad record.
 func TestSourceGoesOnInARecreatedTopic(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	for _, tolerance := range []string{"none", "all"} {
@@ -106,6 +108,7 @@ func awaitLines(t testing.TB, file, want string) {
 // TestSinkGoesOnInAChangedTopic proves that a sink reads all that a topic holds after the topic was changed under it, while
 // it ran and while its worker was down. What was there before and after stands in the file once.
 func TestSinkGoesOnInAChangedTopic(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
@@ -160,6 +163,7 @@ func TestSinkGoesOnInAChangedTopic(t *testing.T) {
 // TestRecordsAfterARestoredBackupReachTheLake brings back an old backup of the broker's data. Records that are written then
 // have the offsets of others, which the lake holds already.
 func TestRecordsAfterARestoredBackupReachTheLake(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "lake")
 	const topic = "restored"
@@ -212,6 +216,7 @@ func TestRecordsAfterARestoredBackupReachTheLake(t *testing.T) {
 
 // A task drops a deleted topic that its pattern has matched, without failing. It then reads the new one from its start.
 func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "lake")
 	const topic = "matched"
@@ -249,6 +254,7 @@ func TestASinkWithAPatternGetsAllOfARecreatedTopic(t *testing.T) {
 // TestRestartsInALaterEpochRepeatNothing restarts a sink after the topic's leader epoch has changed, here because the broker's data was copied.
 // The group's offsets belong to the new epoch then, and the sink goes on behind them.
 func TestRestartsInALaterEpochRepeatNothing(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	const topic = "epochs"

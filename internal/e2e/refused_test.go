@@ -4,10 +4,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestARefusedWorkerStops: a worker that the broker will never let in ends, and says which key is wrong and what is allowed.
 func TestARefusedWorkerStops(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	write(t, filepath.Join(s.Dir, "penstock.properties"), "session.timeout.ms=5000\n")

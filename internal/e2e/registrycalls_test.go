@@ -21,14 +21,14 @@ import (
 // The tests in this file make the calls of other projects' clients for schema registries.
 
 func TestRegistryAnswersPythonsClient(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	s := server(t)
 	runPython(t, "registrycalls.py", s.REST)
 }
 
 func TestRegistryAnswersJavaScriptsClient(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	s := server(t)
 	runJavaScript(t, "registrycalls.js", s.REST)
@@ -112,7 +112,7 @@ func newFranzGoRegistryClient(t *testing.T, url string) (context.Context, *sr.Cl
 // TestRegistryAnswersFranzGoLikeItsFake makes the calls that franz-go's own fake of a registry answers, too. Both have to
 // give the expected answers, so that these do not only fit to Penstock.
 func TestRegistryAnswersFranzGoLikeItsFake(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	fake := srfake.New()
 	defer fake.Close()
@@ -195,7 +195,7 @@ func checkAnswersToFranzGo(t *testing.T, url string) {
 
 // TestRegistryRefusesLikeConfluents checks the error codes by which users of franz-go's client know what was wrong.
 func TestRegistryRefusesLikeConfluents(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	ctx, client := newFranzGoRegistryClient(t, server(t).REST)
 	register := func(subject string, s sr.Schema) (any, error) { return client.RegisterSchema(ctx, subject, s, -1, -1) }
@@ -235,6 +235,7 @@ func TestRegistryRefusesLikeConfluents(t *testing.T) {
 // TestContextInTheAddressOfTheRegistry is about contexts as most clients use them: below /contexts/NAME, all calls are about
 // that context.
 func TestContextInTheAddressOfTheRegistry(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	ctx, client := newFranzGoRegistryClient(t, server(t).REST)
 	inLab := sr.InContext(ctx, ".lab")

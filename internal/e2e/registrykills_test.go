@@ -51,7 +51,7 @@ func postSchema(ctx context.Context, url, subject, field string) (registered, er
 // TestSchemasSurviveKills registers schemas while the server is killed again and again. Every schema that was registered
 // must be there in the end with its id, and no id may belong to two schemas. PENSTOCK_KILLS is the number of kills.
 func TestSchemasSurviveKills(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	t.Parallel()
 	kills := tier.Kills(5, 50)
 	s := testenv.NewPenstock(t, nil)
@@ -108,7 +108,7 @@ func TestSchemasSurviveKills(t *testing.T) {
 
 // TestManySchemas starts a registry with up to 100,000 schemas in its topic, as Confluent's registry has written them.
 func TestManySchemas(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	t.Parallel()
 	s := testenv.NewPenstock(t, nil)
 	s.Start(t)
@@ -152,6 +152,7 @@ func TestManySchemas(t *testing.T) {
 }
 
 func TestIDsAreNotGivenAgainAfterTheSchemaTopicIsLost(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := testenv.NewPenstock(t, nil)
 	s.Start(t)

@@ -30,7 +30,7 @@ func runRegistryRecords(t *testing.T, s *testenv.Penstock, what string, topics .
 }
 
 func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, `
@@ -126,7 +126,7 @@ func TestOtherClientsReadWhatASourceWrites(t *testing.T) {
 }
 
 func TestASinkReadsWhatOtherClientsWrite(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	t.Parallel()
 	s := server(t, "lake")
 	runRegistryRecords(t, s, "write", "ids_avro", "headers_avro", "ids_json", "headers_json", "ids_protobuf", "headers_protobuf")

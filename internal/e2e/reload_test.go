@@ -49,6 +49,7 @@ func plainSearchSink(es *testenv.Elasticsearch, topic string) map[string]string 
 }
 
 func TestReloadRebuildsAnIndexFromItsTopic(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := newSealingServer(t, "elasticsearch")
@@ -75,6 +76,7 @@ func TestReloadRebuildsAnIndexFromItsTopic(t *testing.T) {
 }
 
 func TestReloadSkipsBadRecordsOnlyIfAskedTo(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")

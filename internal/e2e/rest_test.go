@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // failure is the body of every error.
@@ -139,6 +140,7 @@ func TestRESTContract(t *testing.T) {
 
 // TestRESTShapes compares whole bodies.
 func TestRESTShapes(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in.txt")
@@ -207,6 +209,7 @@ func TestRESTShapes(t *testing.T) {
 
 // TestRESTStates follows a connector through pause, resume and stop.
 func TestRESTStates(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in.txt")
@@ -267,6 +270,7 @@ func TestRESTStates(t *testing.T) {
 
 // TestRESTRestart has a sink whose task cannot read its record: states and restarts as people expect them.
 func TestRESTRestart(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	produce(t, s, value("c046", "{bad"))
@@ -316,6 +320,7 @@ func TestRESTRestart(t *testing.T) {
 
 // TestRESTOtherClass replaces a connector's configuration by one of another class, and deletes it.
 func TestRESTOtherClass(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in, out := filepath.Join(s.Dir, "in"), filepath.Join(s.Dir, "out")
@@ -355,6 +360,7 @@ func TestRESTOtherClass(t *testing.T) {
 
 // TestRESTValidate looks at the answer of validate: shape, errors under their keys, secrets hidden.
 func TestRESTValidate(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file", "mysql")
 	type infos struct {

@@ -14,10 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestSearchUnreachable points a sink at no Elasticsearch, and then loses one.
 func TestSearchUnreachable(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "elasticsearch", "file")
 	url := fmt.Sprintf("http://127.0.0.1:%d", testenv.FreePort())
@@ -105,6 +107,7 @@ func (g *gate) set(shut bool) {
 
 // TestSearchComesBack breaks the way to Elasticsearch for a while: nothing is lost, nothing needs a hand.
 func TestSearchComesBack(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	g := newGate(t, strings.TrimPrefix(es.URL, "http://"))
@@ -149,6 +152,7 @@ func TestSearchComesBack(t *testing.T) {
 }
 
 func TestSearchSinkReportsDroppedRecordsAndADeletedIndex(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")
@@ -179,6 +183,7 @@ func TestSearchSinkReportsDroppedRecordsAndADeletedIndex(t *testing.T) {
 }
 
 func TestSearchSinkReportsAnIndexThatWasDeletedWhileTheWorkerWasDown(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es := testenv.SharedElasticsearch(t)
 	s := server(t, "elasticsearch")
@@ -205,6 +210,7 @@ func TestSearchSinkReportsAnIndexThatWasDeletedWhileTheWorkerWasDown(t *testing.
 }
 
 func TestSearchSinkWarnsOfATopicThatHasGotMorePartitions(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	es, s := testenv.SharedElasticsearch(t), server(t, "elasticsearch")
 	row := func(key string) *kgo.Record {

@@ -15,11 +15,13 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/worker/peer"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestReferences runs connectors whose configurations hold references (KIP-297), in a worker whose own does, and looks that what
 // they stand for is where it is needed and nowhere else; beside it, what the status topic says of the topics they use.
 func TestReferences(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in-5ecret"), filepath.Join(dir, "out-5ecret")
@@ -133,6 +135,7 @@ value.converter=${dir:`+dir+`:converter}
 
 // TestLargeConfigurationsAreRefused sends configurations that took gigabytes, or minutes of a core, to validate.
 func TestLargeConfigurationsAreRefused(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	cfg := config{"connector.class": "file-source", "topic": "x", "file": "f", "transforms": strings.Repeat("a,", 100_000)}
@@ -160,6 +163,7 @@ func newSealingServer(t *testing.T, plugins ...string) *testenv.Penstock {
 }
 
 func TestASealedSaltReachesThePluginAndNothingElse(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE DATABASE salted; CREATE TABLE salted.t (id INT PRIMARY KEY, a VARCHAR(64)); INSERT INTO salted.t VALUES (1, 'x')")

@@ -54,6 +54,7 @@ func auditLogIn(t *testing.T, dir string) (lines string) {
 }
 
 func TestAServerGetsUsersAndATenantWorksThroughASecondWorker(t *testing.T) {
+	tier.In(t, tier.Full)
 	first := testenv.NewPenstock(t, []string{"file"}, "--data-dir", "penstock-data")
 	first.Start(t)
 	sh := shellAt(t, first.Dir)
@@ -176,6 +177,7 @@ func checkSubjectsHaveTheRightsOfTopics(t *testing.T, s *testenv.Penstock) {
 }
 
 func TestWorkersForwardOverTLS(t *testing.T) {
+	tier.In(t, tier.Full)
 	authority, sh := testenv.NewAuthority(t), shellAt(t, t.TempDir())
 	write(t, sh.path("https.properties"), "rest.advertised.listener=https\nlisteners.https.ssl.client.auth=required\n"+
 		"listeners.https.ssl.keystore.location="+authority.Issue("localhost").File+"\nlisteners.https.ssl.truststore.location="+authority.File+"\n")
@@ -204,6 +206,7 @@ func TestWorkersForwardOverTLS(t *testing.T) {
 }
 
 func TestCommandsLogInWithTokensAndCertificates(t *testing.T) {
+	tier.In(t, tier.Full)
 	authority, issuer, sh := testenv.NewAuthority(t), testenv.NewIssuer(t), shellAt(t, t.TempDir())
 	settings := "super.users=User:ann;User:CN=robot\nbroker.ssl.client.auth=requested\n" +
 		"broker.ssl.keystore.location=" + authority.Issue("localhost").File + "\nbroker.ssl.truststore.location=" + authority.File + "\n"
@@ -250,6 +253,7 @@ func TestWorkersOnKafkaShareTheirUsers(t *testing.T) {
 }
 
 func TestUsersAndRulesOfABrokerAloneAreManagedThroughItsSocket(t *testing.T) {
+	tier.In(t, tier.Full)
 	sh := shellAt(t, t.TempDir())
 	write(t, sh.path("broker.properties"), "bootstrap.user=admin\nbootstrap.password.file=admin.password\n")
 	broker := sh.command("broker --broker-listen 127.0.0.1:0 --config broker.properties")

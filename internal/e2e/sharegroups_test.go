@@ -39,6 +39,7 @@ func work(t *testing.T, s *testenv.Penstock, want ...string) {
 }
 
 func TestShareGroupOnTheCommandLine(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t)
 	sh := newShell(t, s.REST, s.Broker)

@@ -68,6 +68,7 @@ func snapshotsOf(t *testing.T, table icebergTable) []icebergSnapshot {
 
 // A table leaves out what lies below its offsets, so it must not pass a record that is not in the dead letter queue yet.
 func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "iceberg")
 	sh := newShell(t, s.REST, s.Broker)
@@ -92,6 +93,7 @@ func TestIcebergLosesNoRecordThatItsDeadLetterQueueRefuses(t *testing.T) {
 
 // It holds case C063. Then the table is dropped and filled again, as the remedies of the sink say.
 func TestIcebergTakesOldAndNewRecords(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "iceberg")
 	sh := newShell(t, s.REST, s.Broker)
@@ -145,6 +147,7 @@ func TestIcebergTakesOldAndNewRecords(t *testing.T) {
 
 // Each partition has the older change of one key and the newer one of another, so neither order of reading them is right.
 func TestIcebergKeepsTheNewerChangeOfAnotherPartition(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "iceberg")
 	sh := newShell(t, s.REST, s.Broker)

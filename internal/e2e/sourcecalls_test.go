@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // These tests check the calls on which a source with a replication slot depends, and their order.
@@ -81,6 +82,7 @@ func (s slotSource) expectHandOver() {
 }
 
 func TestPositionsWithoutRecordsAreStoredAndThenAcknowledged(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	for _, boundary := range []string{"", "poll", "interval", "connector"} {
 		t.Run("transaction.boundary="+boundary, func(t *testing.T) {
@@ -111,6 +113,7 @@ func TestPositionsWithoutRecordsAreStoredAndThenAcknowledged(t *testing.T) {
 }
 
 func TestSourceIsClosedBeforeItsNextVersionOpensAndReportsWhilePaused(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "checker")
 	original := filepath.Join(s.PluginPath, "penstock-connector-checker")
@@ -146,6 +149,7 @@ func TestSourceIsClosedBeforeItsNextVersionOpensAndReportsWhilePaused(t *testing
 }
 
 func TestSourceCleansUpOnlyWhenAUserDeletesIt(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "checker")
 	secrets := filepath.Join(s.Dir, "secrets.properties")
@@ -189,6 +193,7 @@ func TestSourceCleansUpOnlyWhenAUserDeletesIt(t *testing.T) {
 }
 
 func TestDeletionSaysWhatASourceLeavesBehind(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "checker")
 	sh := newShell(t, s.REST, s.Broker)

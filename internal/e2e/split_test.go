@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestBrokerKilled kills the broker under a worker of its own: the tasks wait for it, none fails, and lines go on.
 func TestBrokerKilled(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := testenv.NewSplit(t, []string{"file"})
 	s.StartBroker(t)
@@ -49,6 +51,7 @@ func TestBrokerKilled(t *testing.T) {
 // TestBrokerRestartsUnderWorkers restarts the broker of three workers: within the session no task as much as pauses, after a
 // longer time each runs again where it was.
 func TestBrokerRestartsUnderWorkers(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const tasks = 9
 	b := testenv.NewBroker(t)

@@ -10,12 +10,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestOnlyRecordsAtFaultAreSkipped proves that errors.tolerance=all skips the one record that a topic does not
 // take, and none of its neighbours: a broker refuses whole batches. Kafka's default of 1 MB for a batch once made a
 // busy source lose everything in silence.
 func TestOnlyRecordsAtFaultAreSkipped(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	const limit = 50_000
@@ -52,6 +55,7 @@ func TestOnlyRecordsAtFaultAreSkipped(t *testing.T) {
 }
 
 func TestSmallRecordsFitTheirTopicWhenLargeCompressedOnesAreAllowed(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	settings := map[string]*string{"max.message.bytes": new("20000")}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // collector receives spans by OTLP.
@@ -90,6 +91,7 @@ func parentOf(span *tracepb.Span) string {
 }
 
 func TestATraceLeadsThroughSourceTopicAndSink(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	spans := &collector{}
@@ -145,6 +147,7 @@ func TestATraceLeadsThroughSourceTopicAndSink(t *testing.T) {
 }
 
 func TestAnExactlyOnceSourceBeginsTraces(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // What each client's script leaves in its topic: transactions of two producers, interleaved, one of them aborting, and one
@@ -42,6 +43,7 @@ var (
 // TestTransactionsOfAllClients: Apache Kafka's Java clients, librdkafka and franz-go each write transactions and read what
 // all three wrote; what was aborted is invisible under read_committed and there under read_uncommitted.
 func TestTransactionsOfAllClients(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
@@ -201,6 +203,7 @@ func readLevels(ctx context.Context, t *testing.T, s *testenv.Penstock, topic st
 }
 
 func TestAnExactlyOnceSourceFollowsItsConfiguration(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	write(t, filepath.Join(s.Dir, "penstock.properties"), "exactly.once.source.support=enabled\n")
@@ -220,6 +223,7 @@ func TestAnExactlyOnceSourceFollowsItsConfiguration(t *testing.T) {
 }
 
 func TestSinksLeaveOutAbortedRecordsWithExactlyOnce(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := newServer(t, "file")
 	write(t, filepath.Join(s.Dir, "penstock.properties"), "exactly.once.source.support=enabled\n")

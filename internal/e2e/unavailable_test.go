@@ -40,6 +40,7 @@ func awaitQuery(t *testing.T, db *sql.DB, query, want string) {
 
 // The header converter parses the list, and could take some names for numbers or dates.
 func TestListOfUnavailableFieldsReachesASinkAfterFlattening(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "jdbc")
 	file := filepath.Join(s.Dir, "shop.db")

@@ -220,6 +220,7 @@ func TestUserAtAllLimitsLeavesOthersRunning(t *testing.T) {
 }
 
 func TestAllClientsOfATaskCountForItsOwner(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := startTenants(t)
 	charged := func() (bytes float64) {
@@ -254,6 +255,7 @@ func TestAllClientsOfATaskCountForItsOwner(t *testing.T) {
 }
 
 func TestARuleCanDenyASinkItsOwnGroup(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := startTenants(t)
 	shellAt(t, s.Dir).expect(0, "acl add --deny --user mallory --group connect-mallory-x --op all")

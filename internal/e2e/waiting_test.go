@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // gauge returns the value of a metric's series that has all these labels; -1 if there is none.
@@ -35,6 +36,7 @@ func gauge(t testing.TB, s *testenv.Penstock, name string, labels ...string) flo
 // TestAHangingSinkIsSeen lets a sink write into a pipe that nobody reads. The task runs, and its status, the log, the metrics and
 // /health say that it does not come on, until somebody reads.
 func TestAHangingSinkIsSeen(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	pipe := filepath.Join(s.Dir, "pipe")
@@ -84,6 +86,7 @@ type discard struct{}
 func (discard) Write(b []byte) (int, error) { return len(b), nil }
 
 func TestSinkSaysThatItWaitsForItsOwnCluster(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s, other := server(t, "file"), testenv.NewBroker(t)
 	cfg := fileSink(filepath.Join(s.Dir, "out"), "t")

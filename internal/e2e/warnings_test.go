@@ -9,9 +9,11 @@ import (
 
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/rest/api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in.txt")
@@ -59,6 +61,7 @@ func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T
 }
 
 func TestAnswersAndStatusesSayWhatAConfigurationLeavesBehind(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	s := server(t, "file")
 	in := filepath.Join(s.Dir, "in.txt")

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/runtime/kafka"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // startBrokerWithLogins starts a broker in this process, with the super user admin. It returns the addresses of its listeners
@@ -54,6 +55,7 @@ func startBrokerWithLogins(t *testing.T, authority *testenv.Authority, issuer *t
 }
 
 func TestAWorkersClientsLogIn(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	authority, issuer, dir := testenv.NewAuthority(t), testenv.NewIssuer(t), t.TempDir()
 	withSASL, withCertificate := startBrokerWithLogins(t, authority, issuer)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // session is the workers' session timeout in these tests: the least brokers allow by default.
@@ -91,6 +92,7 @@ func sinkOf(tasks int, file string) string {
 
 // TestEveryWorkerAnswers sends every call to every worker, whoever leads and whoever runs the connector.
 func TestEveryWorkerAnswers(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	ws := workers(t, 3, "inter.worker.key.generation.algorithm=HmacSHA512", "inter.worker.signature.algorithm=HmacSHA384",
 		"inter.worker.verification.algorithms=HmacSHA256,HmacSHA384")
@@ -156,6 +158,7 @@ func TestEveryWorkerAnswers(t *testing.T) {
 
 // TestCallsWhileWorkersComeAndGo keeps calling while the group changes: no call may fail because of that.
 func TestCallsWhileWorkersComeAndGo(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	ws := workers(t, 3)
 	stay := ws[0]
@@ -288,6 +291,7 @@ func moved(t testing.TB, s *testenv.Penstock, name string, tasks int, on ...*tes
 // TestRollingRestart restarts three workers with 30 tasks one after the other. A task moves away with its worker and back to
 // it, no other task as much as pauses.
 func TestRollingRestart(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const tasks = 30
 	ws := workers(t, 3)
@@ -332,6 +336,7 @@ func onlyThese(t *testing.T, changes []stateRecord, at map[string]string, may fu
 // TestWorkerKilled kills a worker: its tasks run elsewhere when its session is over, the others run through; then it takes its
 // own back.
 func TestWorkerKilled(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const tasks = 9
 	ws := workers(t, 3)
@@ -357,6 +362,7 @@ func TestWorkerKilled(t *testing.T) {
 
 // TestCrashWithDelay keeps the work of a worker that crashed for it.
 func TestCrashWithDelay(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	const tasks = 6
 	ws := workers(t, 3, "scheduled.rebalance.max.delay.ms=60000")

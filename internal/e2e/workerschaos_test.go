@@ -52,13 +52,13 @@ type chaos struct {
 // TestWorkersChaos runs checking sources and sinks on three workers that are killed, stopped, terminated and started again
 // while connectors are made, deleted, paused and changed. PENSTOCK_CHAOS says how long, PENSTOCK_TEST_SEED which way.
 func TestWorkersChaos(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	runChaos(t, false)
 }
 
 // TestWorkersChaosExactlyOnce is the same with positions in the records' transactions: no number is there twice.
 func TestWorkersChaosExactlyOnce(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	runChaos(t, true)
 }
 

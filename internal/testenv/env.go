@@ -21,6 +21,7 @@ var (
 
 // Main runs the tests of a package and stops the servers that they share. Call it from TestMain.
 func Main(m *testing.M) {
+	killServersOnInterrupt()
 	code := m.Run()
 	StopAll()
 	os.Exit(code)
@@ -136,7 +137,12 @@ func start(logFile string, cmd *exec.Cmd) (*process, error) {
 		return nil, err
 	}
 	p := &process{cmd: cmd, log: logFile, done: make(chan struct{})}
-	go func() { _ = cmd.Wait(); close(p.done) }()
+	liveProcesses.Store(p, true)
+	go func() {
+		_ = cmd.Wait()
+		liveProcesses.Delete(p)
+		close(p.done)
+	}()
 	return p, nil
 }
 

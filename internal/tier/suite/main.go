@@ -38,7 +38,7 @@ func main() {
 	flag.BoolVar(&o.onlyList, "list", false, "print the tests that would run")
 	flag.Parse()
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := runSuite(ctx, flag.Arg(0), o)
 	stop()
 	if err != nil {

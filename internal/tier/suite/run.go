@@ -70,7 +70,10 @@ func (j job) command(ctx context.Context, timeout string) *exec.Cmd {
 		"-count="+strconv.Itoa(max(j.pass.count, 1)), "-run=^("+strings.Join(j.tests, "|")+")$")
 	cmd.Dir, cmd.Stderr = j.folder, os.Stderr
 	cmd.Env = append(os.Environ(), tier.Variable+"="+string(j.pass.tier), "AWS_EC2_METADATA_DISABLED=true")
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }
+
+	// go test does not pass a signal on to the tests.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 
 	if j.pass.hasRace {
 		cmd.Args, cmd.Env = append(cmd.Args, "-race"), append(cmd.Env, "CGO_ENABLED=1", raceOptions)
