@@ -187,6 +187,11 @@ func testOverRenamesOfSecret(f *fixture) {
 		to := f.endAfter()
 		f.session.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, 'secret')", c.table, id))
 
+		if !c.isPurged { // the mask follows the statements that were skipped
+			f.wantRowsFrom(to, fmt.Sprintf("c%d %s='***'", id, c.column))
+			continue
+		}
+
 		got, err := f.readFrom(to)
 		if got != "" {
 			f.t.Errorf("after %s: got the events %q", c.rename, got)

@@ -20,6 +20,9 @@ type definitions struct {
 	databases map[string]string // their character sets
 	locales   server.Locales
 
+	// ancestries come from the schema history, since the server does not know what its tables were called.
+	ancestries []schema.Ancestry
+
 	// changed are the tables that have changed since that position. They are missing from tables.
 	changed []schema.TableID
 
@@ -35,6 +38,7 @@ func (d *definitions) catalog(dialect schema.Dialect) *schema.Catalog {
 	for _, definition := range d.tables {
 		catalog.Put(definition.Table)
 	}
+	catalog.PutAncestries(d.ancestries...)
 	return catalog
 }
 
@@ -94,14 +98,16 @@ func (t *task) useDefinitions(ctx context.Context, d definitions) error {
 
 // correctDefinition puts a definition into the catalog and the history, unless it is there already.
 func (t *task) correctDefinition(table *schema.Table) {
-	if known := t.tables.catalog.Table(table.ID); table.Equal(known) && len(table.Indexes) == len(known.Indexes) {
+	known := t.tables.catalog.Table(table.ID)
+	if table.Equal(known) && len(table.Indexes) == len(known.Indexes) {
 		return
 	}
 
 	t.tables.catalog.Put(table)
 	t.history.add(&schema.Record{
-		Database: table.ID.Database,
-		Changes:  []schema.Change{{Type: schema.Alter, ID: table.ID, Table: table}},
+		Database:   table.ID.Database,
+		Changes:    []schema.Change{{Type: schema.Alter, ID: table.ID, Table: table}},
+		Ancestries: t.tables.followCorrection(known, table),
 	})
 }
 
@@ -153,6 +159,9 @@ func (t *task) recoverCatalog(ctx context.Context) error {
 
 	d, err := t.readDefinitions(ctx, request.From, t.settings.wantsDefinition)
 	if err != nil {
+		return err
+	}
+	if d.ancestries, err = t.earlierAncestries(ctx); err != nil {
 		return err
 	}
 	t.log.Warn("the schema history is made again from the server's tables", "changed_since_offset", d.changed)

@@ -18,8 +18,11 @@
 // when an unlogged change was made, so there is a warning whenever both definitions fit the rows.
 //
 // An offset that a user gives is checked against the log (alteroffsets.go). It names no record of the schema history, so
-// the task first finds out which definitions are valid there (movedoffset.go), and whether a rename in between
-// uncovers a masked column (skippedrenames.go).
+// the task first finds out which definitions are valid there (movedoffset.go), and which renames lie in between
+// (skippedrenames.go).
+//
+// Masks and exclusions follow renames and copies of tables and columns (ancestry.go). The work tables of migration tools
+// are not captured (worktables.go).
 //
 // The packages under internal are these:
 //

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,13 @@ const (
 	// columnsPerRecord keeps the records at the beginning of a chain well below Kafka's limit of 1 MB.
 	columnsPerRecord = 400
 
-	// maxStatementBytes does the same for statements, which are only there for people to read.
+	// ancestriesPerRecord does the same for ancestries.
+	ancestriesPerRecord = 10
+
+	// ancestryRetention is how long a name without a table keeps its ancestry at least.
+	ancestryRetention = 30 * 24 * time.Hour
+
+	// maxStatementBytes limits statements, which are only there for people to read.
 	maxStatementBytes = 100_000
 )
 
@@ -103,8 +110,38 @@ func (h *history) beginChain(ctx context.Context, catalog *schema.Catalog) error
 	}
 
 	h.add(record)
+
+	catalog.ExpireAncestries(time.Now().Add(-ancestryRetention))
+	for ancestries := range slices.Chunk(catalog.Ancestries(), ancestriesPerRecord) {
+		h.add(&schema.Record{Ancestries: ancestries})
+		if err := h.out.FlushIfFull(ctx); err != nil {
+			return err
+		}
+	}
+
 	h.length = 0
 	return nil
+}
+
+// earlierAncestries returns the ancestries in all chains of the history, oldest first. With them, a renamed table keeps
+// its masks when the offset is moved or reset.
+func (t *task) earlierAncestries(ctx context.Context) (ancestries []schema.Ancestry, err error) {
+	if !t.settings.HidesColumns() {
+		return nil, nil
+	}
+
+	err = t.history.visit(ctx, t.host, func(_, _ string, value []byte) error {
+		if !bytes.Contains(value, []byte(`"penstockAncestries"`)) {
+			return nil
+		}
+
+		record, err := t.conn.Dialect.ParseRecord(value)
+		if err == nil && record.Server == t.settings.Prefix {
+			ancestries = append(ancestries, record.Ancestries...)
+		}
+		return err
+	})
+	return ancestries, err
 }
 
 // load returns the catalog of the chain that ends with a record. Without a lastID, it returns that of Debezium's

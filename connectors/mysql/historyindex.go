@@ -75,7 +75,9 @@ func (x *historyIndex) add(id, previousID string, record *schema.Record) {
 	// There is no anchor between the records of one transaction, or between those with which a chain begins.
 	if n := len(x.anchors) - 1; n >= 0 && x.anchors[n].id == previousID && x.anchors[n].fingerprint == fingerprint {
 		isSameTransaction := before.position.IsBefore(x.anchors[n].position)
-		isBeginning := record.DDL == "" && len(record.Changes) > 0 && record.Changes[0].Type == schema.Create
+		hasOnlyAncestries := len(record.Changes) == 0 && len(record.Ancestries) > 0
+		hasNewTables := len(record.Changes) > 0 && record.Changes[0].Type == schema.Create
+		isBeginning := record.DDL == "" && (hasNewTables || hasOnlyAncestries)
 		if isSameTransaction || isBeginning {
 			x.anchors[n].id = id
 			return

@@ -69,7 +69,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		database.port database.user database.password database.ssl.mode database.ssl.ca database.ssl.truststore
 		database.initial.statements connect.timeout.ms database.query.timeout.ms binlog.net.write.timeout
 		binlog.net.read.timeout topic.prefix topic.delimiter topic.naming.strategy schema.name.adjustment.mode
-		field.name.adjustment.mode table.include.list table.exclude.list column.include.list column.exclude.list
+		field.name.adjustment.mode table.include.list table.exclude.list table.independent.list column.include.list column.exclude.list
 		message.key.columns column.propagate.source.type datatype.propagate.source.type provide.transaction.metadata
 		extended.headers.enabled heartbeat.interval.ms snapshot.select.statement.overrides snapshot.max.threads
 		snapshot.delay.ms signal.enabled.channels notification.enabled.channels`

@@ -30,6 +30,7 @@ const (
 	heartbeatQueryFails
 	negativeValue
 	logWasLost
+	workTablesSkipped
 )
 
 // retentionInterval is how often the server is asked how long it keeps its log.

@@ -29,6 +29,9 @@ func (t *task) rebuildCatalog(ctx context.Context, anchors []anchor) error {
 	if err != nil {
 		return err
 	}
+	if present.ancestries, err = t.earlierAncestries(ctx); err != nil {
+		return err
+	}
 	chosen, err := t.chooseAnchors(ctx, slices.Clone(anchors), present)
 	if err != nil {
 		return err
@@ -41,7 +44,7 @@ func (t *task) rebuildCatalog(ctx context.Context, anchors []anchor) error {
 		}
 	}
 	if len(anchors) > 0 {
-		if err := t.checkSkippedRenames(ctx, anchors[len(anchors)-1], catalog); err != nil {
+		if err := t.followSkippedRenames(ctx, anchors[len(anchors)-1], catalog); err != nil {
 			return err
 		}
 	}

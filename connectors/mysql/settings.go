@@ -123,7 +123,12 @@ func (s *settings) capturesDatabase(database string) bool {
 
 // captures reports whether the changes of a table are sent.
 func (s *settings) captures(id schema.TableID) bool {
-	return s.capturesDatabase(id.Database) && s.Tables(id.String())
+	return s.capturesDatabase(id.Database) && s.CapturesTable(toCDC(id))
+}
+
+// skipsWorkTable reports whether a table is not captured only because it is named like a migration tool's work table.
+func (s *settings) skipsWorkTable(id schema.TableID) bool {
+	return s.SkipsWorkTable(toCDC(id)) && s.capturesDatabase(id.Database)
 }
 
 // needsDefinition reports whether the rows of a table are read, to be sent or as signals.

@@ -1,67 +1,13 @@
 package mysql
 
 import (
-	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
-
-// checkRenames returns an error if a statement, which was just applied, has given a masked or excluded column a name or
-// a table that its pattern does not match.
-func (t *tables) checkRenames(statement *schema.Statement, changes []schema.Change) error {
-	origins := map[schema.TableID]schema.TableID{} // the names that tables had before the statement
-	for _, change := range changes {
-		previous := cmp.Or(change.PreviousID, change.ID)
-		origin := cmp.Or(origins[previous], previous)
-		delete(origins, previous)
-		origins[change.ID] = origin
-
-		isFinal := change.Type == schema.Alter && t.catalog.Table(change.ID) == change.Table
-		if !isFinal || !t.settings.captures(change.ID) {
-			continue
-		}
-		if err := t.checkColumnNames(statement, origin, change.Table); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (t *tables) checkColumnNames(statement *schema.Statement, origin schema.TableID, table *schema.Table) error {
-	// Tools such as gh-ost put a copy in the place of a table, and keep the old one only to drop it.
-	isRetired := origin != table.ID && t.catalog.Table(origin) != nil && retiredName.MatchString(table.ID.Name)
-
-	for _, column := range table.Columns {
-		old := statement.OldName(column.Name)
-		if old == "" {
-			continue
-		}
-		before, now := origin.String()+"."+old, table.ID.String()+"."+column.Name
-
-		key := t.settings.ProtectingKey(toCDC(origin), old)
-		isSentNow := t.settings.Sends(toCDC(table.ID), column.Name)
-		if key != "" && isSentNow && t.settings.ProtectingKey(toCDC(table.ID), column.Name) == "" && !isRetired {
-			return connectapi.ConfigError(key, fmt.Errorf("column %s was renamed to %s, and would be sent in clear. "+
-				"Add the new name to %s, or take the old one out if it may be seen; the connector then goes on from here",
-				before, now, key))
-		}
-
-		if t.settings.Hides(toCDC(origin), old) && !t.settings.Hides(toCDC(table.ID), column.Name) {
-			t.status.WarnOfData("a column that was hidden or truncated has another name now, and is sent in clear: %s is now %s",
-				before, now)
-		}
-	}
-	return nil
-}
-
-// retiredName matches what gh-ost and pt-online-schema-change call a table that they have replaced.
-var retiredName = regexp.MustCompile(`^_.+_(del|old)$`)
 
 // warnOfUnloggedRows warns of a schema change after which a copy of a captured table may differ from it.
 func (t *tables) warnOfUnloggedRows(statement *schema.Statement, before *schema.Table, change schema.Change) {
@@ -174,8 +120,9 @@ func (s *sender) warnIfRewritten(statement *schema.Statement, before *schema.Tab
 
 // droppedColumns returns the columns that a table has lost, and that consumers were sent.
 func (s *sender) droppedColumns(before, after *schema.Table) (names []string) {
+	rules := s.tables.rulesOf(before)
 	for _, column := range before.Columns {
-		if after.Column(column.Name) < 0 && s.settings.Sends(toCDC(after.ID), column.Name) {
+		if after.Column(column.Name) < 0 && rules.Sends(column.Name) {
 			names = append(names, column.Name)
 		}
 	}

@@ -11,16 +11,17 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// checkSkippedRenames returns an error if the offset was moved over a rename that uncovers a masked or excluded column.
-// last is where the history ends, and now has the definitions at the offset.
+// followSkippedRenames makes masks and exclusions follow the renames that the offset was moved over. last is where the
+// history ends, and now has the definitions at the offset.
 //
-// It goes by the statements that were skipped. If these can't be read, it goes by the names before and after.
-func (t *task) checkSkippedRenames(ctx context.Context, last anchor, now *schema.Catalog) error {
+// It goes by the statements that were skipped. If these can't be read, it returns an error if the names before and after
+// suggest that a hidden column was uncovered.
+func (t *task) followSkippedRenames(ctx context.Context, last anchor, now *schema.Catalog) error {
 	before, err := t.history.load(ctx, t.host, t.conn, last.id)
 	if errors.Is(err, errHistoryLost) {
 		return nil
 	}
-	if err != nil || !slices.ContainsFunc(before.Tables(), t.settings.protectsColumnOf) {
+	if err != nil || !t.settings.hidesColumnIn(before) {
 		return err
 	}
 
@@ -41,16 +42,21 @@ func (t *task) checkSkippedRenames(ctx context.Context, last anchor, now *schema
 
 	replay := &tables{catalog: before, settings: t.settings, status: t.status}
 	for _, statement := range skipped {
+		definitions := replay.definitionsOf(statement)
 		changes, _ := before.Apply(statement) // as in the stream, its tables are forgotten if it fails
-		if err := replay.checkRenames(statement, changes); err != nil {
+		ancestries, err := replay.followStatement(statement, definitions, changes)
+		if err != nil {
 			return err
 		}
+		now.PutAncestries(ancestries...)
 	}
 	return nil
 }
 
-func (s *settings) protectsColumnOf(table *schema.Table) bool {
-	return slices.ContainsFunc(table.Columns, func(c schema.Column) bool { return s.ProtectingKey(toCDC(table.ID), c.Name) != "" })
+func (s *settings) hidesColumnIn(catalog *schema.Catalog) bool {
+	return s.HidesColumns() && slices.ContainsFunc(catalog.Tables(), func(table *schema.Table) bool {
+		return slices.ContainsFunc(table.ColumnNames(), s.rulesIn(catalog, table).Hides)
+	})
 }
 
 // columnID names a column.
@@ -63,13 +69,13 @@ func (c columnID) String() string {
 	return c.table.String() + "." + c.name
 }
 
-// checkVanishedColumns returns an error if a protected column is gone, and no column that may be its successor is hidden.
+// checkVanishedColumns returns an error if a hidden column is gone, and no column that may be its successor is hidden.
 // That is a new column in the same table, or one of the same name in a new table.
 func (s *settings) checkVanishedColumns(before, now *schema.Catalog) error {
 	added := slices.DeleteFunc(columnsOnlyIn(now, before), func(c columnID) bool { return !s.captures(c.table) })
 
 	for _, gone := range columnsOnlyIn(before, now) {
-		key := s.ProtectingKey(toCDC(gone.table), gone.name)
+		key := s.rulesIn(before, before.Table(gone.table)).HidingKey(gone.name)
 		if key == "" {
 			continue
 		}
@@ -80,13 +86,15 @@ func (s *settings) checkVanishedColumns(before, now *schema.Catalog) error {
 			}
 			return c.name == gone.name && before.Table(c.table) == nil
 		}
-		isHiddenSuccessor := func(c columnID) bool { return mayBeSuccessor(c) && s.Hides(toCDC(c.table), c.name) }
+		isHiddenSuccessor := func(c columnID) bool {
+			return mayBeSuccessor(c) && s.rulesIn(now, now.Table(c.table)).Hides(c.name)
+		}
 
 		if i := slices.IndexFunc(added, isHiddenSuccessor); i >= 0 {
 			added = slices.Delete(added, i, i+1) // it stands for one column only
 		} else if i := slices.IndexFunc(added, mayBeSuccessor); i >= 0 {
 			return connectapi.ConfigError(key, fmt.Errorf("at the new offset, column %s may be called %s, which would be "+
-				"sent in clear. Add its name there to %s, or take the old one out if it was dropped or may be seen",
+				"sent in clear. Make %s hide that name, or stop hiding the old one if it was dropped or may be seen",
 				gone, added[i], key))
 		}
 	}

@@ -35,11 +35,20 @@ func (t *task) runSnapshot(ctx context.Context, snapshot func(context.Context) e
 func (t *task) takeFirstSnapshot(ctx context.Context) error {
 	t.warnOfEarlierRun(ctx)
 	t.pause(ctx, "snapshot.delay.ms", t.settings.SnapshotDelay)
+	ancestries, err := t.earlierAncestries(ctx)
+	if err != nil {
+		return err
+	}
+	if err := t.showWorkTables(); err != nil {
+		return err
+	}
+
 	v, err := t.openFirstView(ctx)
 	if err != nil {
 		return err
 	}
 	defer v.close()
+	v.definitions.ancestries = ancestries
 
 	first, err := t.firstOffset(ctx, v)
 	if err != nil {

@@ -175,6 +175,10 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 	if err != nil {
 		return nil, err
 	}
+	if record.Ancestries, err = s.tables.followStatement(query.Statement, before, record.Changes); err != nil {
+		return nil, err
+	}
+	s.observeWorkTables(query.Statement)
 	clear(s.tableMaps)
 	s.incremental.observeStatement(query.Statement)
 
@@ -192,6 +196,7 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 		}
 		s.reloadIfRewritten(query.Statement, before[change.ID], change)
 	}
+	s.dropJobsOfWorkTables()
 
 	if !s.wasSentByDebezium() {
 		s.publishStatement(s.origin, query.Statement, record.Changes)
@@ -199,7 +204,7 @@ func (s *sender) handleDefinition(ctx context.Context, query binlog.Query) ([]sc
 		s.publishStatement(s.origin, query.Statement, record.Changes[1:])
 	}
 
-	if len(record.Changes) > 0 || len(record.Databases) > 0 {
+	if len(record.Changes) > 0 || len(record.Databases) > 0 || len(record.Ancestries) > 0 {
 		after := offset{position: s.commit.End, gtids: s.offset.gtids, seconds: int64(s.commit.Seconds)}
 		after.serverID = s.commit.ServerID
 		record.Position = after.logFields()
@@ -229,5 +234,5 @@ func (s *sender) applyDefinition(ctx context.Context, query binlog.Query) (*sche
 		s.log.Warn("a schema statement could not be applied; its tables are looked up when their next rows come",
 			"tables", fmt.Sprint(query.Tables), "position", s.origin.position.String(), "error", err)
 	}
-	return record, s.tables.checkRenames(query.Statement, record.Changes)
+	return record, nil
 }

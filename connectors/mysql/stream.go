@@ -54,9 +54,10 @@ type stream struct {
 	heartbeatAt   time.Time
 	flushedOffset connectapi.Offset // at the last report
 
-	searchedTablesAt  time.Time // see findUnseenTables
-	heartbeatLockedAt time.Time // when a lock last kept heartbeat.action.query from running
-	domains           []uint32  // of MariaDB's GTIDs before the current file, or before the start of the stream
+	areWorkTablesShown bool      // no statement has named one since
+	searchedTablesAt   time.Time // see findUnseenTables
+	heartbeatLockedAt  time.Time // when a lock last kept heartbeat.action.query from running
+	domains            []uint32  // of MariaDB's GTIDs before the current file, or before the start of the stream
 }
 
 // followLog follows the log until a signal asks for a blocking snapshot.
@@ -245,6 +246,12 @@ func (s *stream) doPeriodicWork(ctx context.Context) error {
 	}
 	if err := s.reportLag(); err != nil {
 		return err
+	}
+	if !s.areWorkTablesShown {
+		if err := s.showWorkTables(); err != nil {
+			return err
+		}
+		s.areWorkTablesShown = true
 	}
 	if err := s.findUnseenTables(ctx, now); err != nil {
 		return err

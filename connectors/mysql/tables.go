@@ -68,9 +68,17 @@ func (t *tables) captureOf(definition *schema.Table) (*capture, error) {
 		return c, nil
 	}
 
-	c, err := newCapture(t.settings, definition, t.options, t.source)
+	if err := t.checkSuccessor(definition, t.catalog.Ancestry(definition.ID)); err != nil {
+		return nil, err
+	}
+	rules := t.rulesOf(definition)
+	c, err := newCapture(t.settings, definition, rules, t.options, t.source)
 	if err != nil {
 		return nil, err
+	}
+
+	if text := rules.DescribeInherited(); text != "" {
+		t.status.WarnOfData("%s", text)
 	}
 	for _, text := range c.events.Warnings {
 		t.status.Log().Warn(text)
@@ -145,14 +153,10 @@ func (t *tables) forget(statement *schema.Statement) *schema.Record {
 	return record
 }
 
-func newCapture(s *settings, definition *schema.Table, options *values.Options, source *connectapi.Schema) (*capture, error) {
-	names := make([]string, len(definition.Columns))
-	for i, column := range definition.Columns {
-		if !column.IsHidden {
-			names[i] = column.Name
-		}
-	}
-	selection := s.Select(toCDC(definition.ID), names, definition.Key)
+func newCapture(
+	s *settings, definition *schema.Table, rules *cdc.ColumnRules, options *values.Options, source *connectapi.Schema,
+) (*capture, error) {
+	selection := rules.Select(definition.Key)
 
 	reader, err := values.NewTable(definition, selection.Columns, options)
 	if err != nil {

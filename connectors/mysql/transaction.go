@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -230,6 +231,8 @@ func (s *sender) handleRows(ctx context.Context, index int, e *binlog.Event) err
 
 	switch {
 	case err == nil || ctx.Err() != nil || server.IsTransient(err):
+		return err
+	case connectapi.KindOf(err) == connectapi.Config: // no mode for failures makes up for the configuration
 		return err
 	case errors.Is(err, values.ErrIncompleteImage):
 		err = fmt.Errorf("a session logged only some columns of table %s: %w; "+

@@ -386,7 +386,8 @@ func (c *checker) checkTable(id schema.TableID) (sql string) {
 	definition, err := c.conn.DefinitionOf(id)
 	var table *capture
 	if err == nil {
-		table, err = newCapture(c.settings, definition.Table, c.valueOptions(c.conn.Dialect), connectapi.StringSchema)
+		rules := c.RulesFor(toCDC(id), definition.Table.ColumnNames(), cdc.Lineage{})
+		table, err = newCapture(c.settings, definition.Table, rules, c.valueOptions(c.conn.Dialect), connectapi.StringSchema)
 	}
 	if err == nil && c.ReadsRows {
 		err = c.conn.Exec("SELECT " + table.values.SelectList() + " FROM " + server.QuoteTable(id) + " LIMIT 0")

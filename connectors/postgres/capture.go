@@ -107,7 +107,7 @@ func (c *captureFactory) typeOf(oid uint32) *values.Type {
 }
 
 // newCapture returns the capture for a shape. It may read types over conn.
-func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, error) {
+func (c *captureFactory) newCapture(conn *server.Conn, sh shape, rules *cdc.ColumnRules) (*capture, error) {
 	r, details := sh.relation, sh.details()
 	id := idOf(r)
 	if err := c.readTypes(conn, r); err != nil {
@@ -115,7 +115,7 @@ func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, erro
 	}
 
 	result := &capture{key: sh.key(details), settings: c.settings, status: c.status}
-	selection := c.settings.Select(id, c.sendableNames(r, result.key), result.key)
+	selection := rules.Limit(c.sendableNames(r, result.key)).Select(result.key)
 	result.layout = fmt.Sprintf("%s %q", id, result.key)
 
 	described := make([]cdc.Column, len(selection.Columns))
@@ -128,7 +128,7 @@ func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, erro
 			details:      details[index],
 			isNullable:   column.IsNullable,
 			isInIdentity: r.Columns[index].IsInIdentity,
-			isHidden:     c.settings.Hides(id, column.Name),
+			isHidden:     rules.Hides(column.Name),
 		})
 
 		described[i] = result.columns[i].Describe()
@@ -145,14 +145,18 @@ func (c *captureFactory) newCapture(conn *server.Conn, sh shape) (*capture, erro
 
 // captureFor is like newCapture, and tells the user what is wrong with the table.
 func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
-	if err := t.checkHiddenColumns(sh); err != nil {
+	rules, err := t.rulesFor(conn, sh)
+	if err != nil {
 		return nil, err
 	}
-	result, err := t.factory.newCapture(conn, sh)
+	result, err := t.factory.newCapture(conn, sh, rules)
 	if err != nil {
 		return nil, err
 	}
 
+	if text := rules.DescribeInherited(); text != "" {
+		t.status.WarnOfData("%s", text)
+	}
 	t.factory.warnOfTypes(result, sh.relation)
 	t.factory.warnOf(result.events)
 	t.factory.warnOfMigration(result)
@@ -165,7 +169,7 @@ func (t *task) captureFor(conn *server.Conn, sh shape) (*capture, error) {
 func (c *captureFactory) warnOfTypes(result *capture, r *pgoutput.Relation) {
 	id, sent := result.events.ID, result.names()
 	for _, column := range r.Columns {
-		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && c.settings.Sends(id, column.Name) {
+		if t := c.typeOf(column.Type); !slices.Contains(sent, column.Name) && result.events.Rules.Sends(column.Name) {
 			w := cdc.Warning{Subject: id.String() + "." + column.Name, Message: "a column is left out, since its type has no mapping"}
 			c.status.Warn(w, "type", t.Name, "advice", "to send its text, set include.unknown.datatypes=true")
 		}

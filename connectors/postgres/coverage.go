@@ -161,6 +161,17 @@ func (c *coverage) refusingUpdates() []*server.Table {
 	return c.tablesWhere(func(t *server.Table) bool { return !t.IsPartitioned && !t.HasIdentity() && c.main.Covers(t) })
 }
 
+// describeWorkTables returns a warning about the tables that are skipped as work tables, or "" if there are none.
+func (c *coverage) describeWorkTables() string {
+	var skipped []cdc.TableID
+	for _, t := range c.Tables {
+		if c.settings.skipsWorkTable(t.ID) {
+			skipped = append(skipped, t.ID)
+		}
+	}
+	return cdc.DescribeWorkTables(skipped)
+}
+
 // resolve returns the table of a job, or nil if it is gone or no longer captured. It makes the job follow a table that was renamed,
 // unless another one has its name now.
 func (c *coverage) resolve(job *cdc.Job) *server.Table {

@@ -11,6 +11,8 @@
 // (view.go, snapshot.go). The first view comes with the slot. A later one comes with a temporary slot, and the stream is
 // followed up to it before its rows are read. So an event never carries an older state of a row than the one before it.
 //
+// Masks and exclusions follow renames, copies and partitions of tables (lineage.go, hidden.go).
+//
 // A second goroutine watches the slot over a connection of its own, also while the task is paused (monitor.go).
 //
 // The packages under internal are these:

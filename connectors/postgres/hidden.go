@@ -1,23 +1,24 @@
 package postgres
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
-// Patterns go by names, so a rename can uncover a column that is excluded or masked. The offset remembers such columns
-// by their numbers, which stay.
+// Patterns go by names, so a rename could uncover a hidden column. The offset remembers the names of such columns by their
+// numbers, which stay.
 
-// maxHiddenColumns limits the columns that an offset remembers.
-const maxHiddenColumns = 200
+const (
+	// maxHiddenColumns limits the names of columns that an offset remembers.
+	maxHiddenColumns = 200
 
-const tooManyHidden = "more than 200 columns are excluded or masked. If one of the others is renamed, it is sent in clear"
+	// maxHiddenTables is the limit for the first column under each name of a table. One is enough to follow the table.
+	maxHiddenTables = 1000
+)
 
+// hiddenColumn is one name of a column that is excluded, masked, hashed or truncated.
 type hiddenColumn struct {
 	Table  uint32    `json:"table"`
 	Number int64     `json:"number"`
@@ -28,74 +29,137 @@ type hiddenColumn struct {
 	Type  uint32 `json:"type"`
 }
 
+func (c hiddenColumn) tableID() cdc.TableID {
+	return cdc.TableID{Namespace: c.Name[0], Name: c.Name[1]}
+}
+
+// placeIn returns the index of the column in a shape, or -1. details are those of the shape.
+func (c hiddenColumn) placeIn(sh shape, details []*server.Column) int {
+	if c.Table != sh.relation.OID {
+		return -1
+	}
+	if i := slices.IndexFunc(details, func(d *server.Column) bool { return d != nil && d.Number == c.Number }); i >= 0 {
+		return i
+	}
+
+	fits := c.Place >= 0 && c.Place < len(details) && sh.relation.Columns[c.Place].Type == c.Type
+	if fits && (details[c.Place] == nil || c.Number == 0) {
+		return c.Place
+	}
+	return -1
+}
+
+// hiddenColumns is never changed in place, since copies of the offset share its memory.
 type hiddenColumns []hiddenColumn
 
-// within returns the columns of the tables that still exist.
-func (h hiddenColumns) within(c *coverage) hiddenColumns {
-	return slices.DeleteFunc(slices.Clone(h), func(column hiddenColumn) bool { return c.Table(column.Table) == nil })
-}
-
-// find returns the index of a column of the stream, or -1. details are those of all columns of its table.
-func (h hiddenColumns) find(column hiddenColumn, details []*server.Column) int {
-	return slices.IndexFunc(h, func(known hiddenColumn) bool {
-		switch own := details[column.Place]; {
-		case known.Table != column.Table:
-			return false
-		case own != nil && known.Number != 0:
-			return own.Number == known.Number
+// of returns the names of the columns of one table.
+func (h hiddenColumns) of(table uint32) (own hiddenColumns) {
+	for _, column := range h {
+		if column.Table == table {
+			own = append(own, column)
 		}
-
-		isAnother := slices.ContainsFunc(details, func(other *server.Column) bool { return other != nil && other.Number == known.Number })
-		return known.Place == column.Place && known.Type == column.Type && !isAnother
-	})
+	}
+	return own
 }
 
-func (s *settings) keyThatHides(name [3]string) string {
-	return s.ProtectingKey(cdc.TableID{Namespace: name[0], Name: name[1]}, name[2])
+// tables returns the OIDs of the tables, sorted.
+func (h hiddenColumns) tables() (oids []uint32) {
+	for _, column := range h {
+		oids = append(oids, column.Table)
+	}
+	slices.Sort(oids)
+	return slices.Compact(oids)
 }
 
-// checkHiddenColumns returns an error if a table has a column that only a rename has uncovered.
-func (t *task) checkHiddenColumns(sh shape) error {
-	r, hidden := sh.relation, slices.Clone(t.offset.Hidden)
-	details := sh.details()
+// without returns the columns of all other tables.
+func (h hiddenColumns) without(tables []uint32) hiddenColumns {
+	return slices.DeleteFunc(slices.Clone(h), func(column hiddenColumn) bool { return slices.Contains(tables, column.Table) })
+}
 
-	for i, streamed := range r.Columns {
-		column := hiddenColumn{Table: r.OID, Name: [3]string{r.Schema, r.Name, streamed.Name}, Place: i, Type: streamed.Type}
-		known := hidden.find(column, details)
-		switch {
-		case details[i] != nil:
-			column.Number = details[i].Number
-		case known >= 0:
-			column.Number = hidden[known].Number
-		}
-
-		switch isHidden := t.settings.keyThatHides(column.Name) != ""; {
-		case isHidden && known >= 0:
-			hidden[known] = column
-		case isHidden && len(hidden) < maxHiddenColumns:
-			hidden = append(hidden, column)
-		case isHidden:
-			t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: tooManyHidden})
-		case !isHidden && known >= 0:
-			if err := t.settings.checkRename(hidden[known].Name, column.Name); err != nil {
-				return err
+// lineage returns the lineage of the one table that h has the columns of. It takes the last name of each column for the
+// present one.
+func (h hiddenColumns) lineage() (lineage cdc.Lineage) {
+	for i, column := range h {
+		lineage = lineage.WithTables(column.tableID())
+		for _, earlier := range h[:i] {
+			if earlier.Number == column.Number && column.Number != 0 {
+				lineage = lineage.WithColumn(column.Name[2], earlier.Name[2])
 			}
-			hidden = slices.Delete(hidden, known, known+1)
+		}
+	}
+	return lineage
+}
+
+// lineageIn returns the names that the table of a shape and its columns have had.
+func (h hiddenColumns) lineageIn(sh shape) (lineage cdc.Lineage) {
+	details := sh.details()
+	for _, column := range h.of(sh.relation.OID) {
+		lineage = lineage.WithTables(column.tableID())
+		if i := column.placeIn(sh, details); i >= 0 {
+			lineage = lineage.WithColumn(sh.relation.Columns[i].Name, column.Name[2])
+		}
+	}
+	return lineage
+}
+
+// locate notes where the columns are in a shape, and removes those that the configuration no longer hides.
+func (h hiddenColumns) locate(sh shape, rules *cdc.ColumnRules) (located hiddenColumns) {
+	details := sh.details()
+	for _, column := range h {
+		if i := column.placeIn(sh, details); i >= 0 {
+			streamed := sh.relation.Columns[i]
+			if !rules.Hides(streamed.Name) {
+				continue
+			}
+
+			column.Place, column.Type = i, streamed.Type
+			if details[i] != nil {
+				column.Number = details[i].Number
+			}
+		}
+		located = append(located, column)
+	}
+	return located
+}
+
+// remember adds the names under which the columns of a shape are hidden, followed by their present ones. It reports
+// whether there was room for all.
+func (h hiddenColumns) remember(sh shape, rules *cdc.ColumnRules) (_ hiddenColumns, isComplete bool) {
+	r, details := sh.relation, sh.details()
+	tables := rules.Inheritance().Tables
+	h, isComplete = slices.Clip(h), true
+
+	add := func(place int, table cdc.TableID, name string) {
+		column := hiddenColumn{Table: r.OID, Name: [3]string{table.Namespace, table.Name, name}, Place: place, Type: r.Columns[place].Type}
+		if details[place] != nil {
+			column.Number = details[place].Number
+		}
+
+		own := h.of(r.OID)
+		hasTable := slices.ContainsFunc(own, func(known hiddenColumn) bool { return known.tableID() == table })
+		hasName := slices.ContainsFunc(own, func(known hiddenColumn) bool {
+			return known.Name[2] == name && known.placeIn(sh, details) == place
+		})
+
+		switch {
+		case hasTable && hasName:
+		case len(h) < maxHiddenColumns, !hasTable && len(h) < maxHiddenTables:
+			h = append(h, column)
+		default:
+			isComplete = false
 		}
 	}
 
-	t.offset.Hidden = hidden
-	return nil
-}
-
-// checkRename returns an error if the old name of a column that is not hidden now still would be.
-func (s *settings) checkRename(from, to [3]string) error {
-	key := s.keyThatHides(from)
-	if key == "" {
-		return nil
+	for i, column := range r.Columns {
+		if len(tables) == 0 || !rules.Hides(column.Name) {
+			continue
+		}
+		for _, table := range tables {
+			for _, name := range rules.HidingNames(table, column.Name) {
+				add(i, table, name)
+			}
+		}
+		add(i, idOf(r), column.Name)
 	}
-
-	key, _, _ = strings.Cut(key, ".with.salt.")
-	return connectapi.ConfigError(key, fmt.Errorf("column %s is now called %s, and would be sent in clear. Add the new name to %s. "+
-		"If it need not be hidden, remove the old one", strings.Join(from[:], "."), strings.Join(to[:], "."), key))
+	return h, isComplete
 }

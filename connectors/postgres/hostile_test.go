@@ -67,7 +67,7 @@ func TestMigrationDoesNotUncoverAnExcludedColumn(t *testing.T) {
 
 			c.Database.Exec("ALTER TABLE t RENAME secret TO old; " + migration)
 
-			wantError(t, c.CatchUp(), "public.t.secret public.t.old in clear")
+			c.WantEvents("r t id=1", "u t id=1")
 		})
 	}
 }

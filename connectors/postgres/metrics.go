@@ -39,6 +39,7 @@ const (
 	tablesRefuseUpdates
 	viewFails
 	heartbeatQueryFails
+	workTablesSkipped
 )
 
 // streamCounts count what a task has read from the slot.

@@ -25,6 +25,9 @@ func (t *task) syncTables() error {
 		return err
 	}
 	t.monitor.noteSurvey()
+	if err := t.surveyHiddenColumns(t.conn, c); err != nil {
+		return err
+	}
 	if err := t.noteTables(c); err != nil {
 		return err
 	}
@@ -69,6 +72,7 @@ func (t *task) showCoverage() {
 func (t *task) noteTables(c *coverage) (err error) {
 	t.warnOfDroppedTables(c)
 	t.warnIfOperationsWereMissing(c)
+	t.status.SetHint(workTablesSkipped, c.describeWorkTables())
 	t.coverage = c
 
 	before := t.offset.Tables

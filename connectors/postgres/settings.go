@@ -156,7 +156,12 @@ func (s *settings) readIdentities() error {
 // captures reports whether the changes of a table are sent.
 func (s *settings) captures(id cdc.TableID) bool {
 	isBuiltin := s.IgnoresBuiltin && id.Name == "spatial_ref_sys"
-	return !isBuiltin && s.schemas(id.Namespace) && s.Tables(id.String())
+	return !isBuiltin && s.schemas(id.Namespace) && s.CapturesTable(id)
+}
+
+// skipsWorkTable reports whether a table is not captured only because it is named like a migration tool's work table.
+func (s *settings) skipsWorkTable(id cdc.TableID) bool {
+	return s.SkipsWorkTable(id) && s.schemas(id.Namespace)
 }
 
 // insertPublication returns the name of the publication for tables without a replica identity.

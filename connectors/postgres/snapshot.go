@@ -36,6 +36,9 @@ func (t *task) takeFirstSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := t.surveyHiddenColumns(v.readers[0], c); err != nil {
+		return err
+	}
 	o.position, o.micros, o.history, o.Publications = v.position, time.Now().UnixMicro(), v.history, v.publications
 	if err := t.noteTables(c); err != nil {
 		return err

@@ -55,6 +55,7 @@ type stream struct {
 	surveyedEnd   pgoutput.LSN // of the log, before the last survey
 
 	areNamesChecked bool // against that survey
+	dropped         droppedTables
 }
 
 // followLog follows the log until it is time for a view.
@@ -358,12 +359,11 @@ func (s *stream) surveyTables() (err error) {
 
 	s.surveyedAt = time.Now()
 	s.forgetDroppedTables()
-	s.offset.Hidden = s.offset.Hidden.within(s.coverage)
 	if len(s.offset.ConsistentJobs) == 0 {
 		s.status.ClearHint(viewFails)
 	}
 	s.areNamesChecked = false
-	return nil
+	return s.forgetDroppedColumns()
 }
 
 func (s *stream) sendHeartbeat() error {

@@ -202,9 +202,7 @@ func TestRenameDoesNotUncoverAMaskedColumn(t *testing.T) {
 			c.Database.Exec("ALTER TABLE t "+rename, "INSERT INTO "+strings.Split(newName, ".")[1]+" VALUES (1, 'hush')")
 
 			c.Start()
-			wantError(t, c.CatchUp(), "public.t.secret "+newName+" "+key)
-			c.Config[key] += "," + newName
-			c.Restart()
+			awaitActivity(t, c, "stay hidden "+newName+" "+key)
 			c.MustCatchUp()
 
 			if got := c.Events(); len(got) != 1 || !strings.HasSuffix(got[0], "='***'") {

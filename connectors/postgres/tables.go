@@ -30,6 +30,10 @@ func (s *stream) describeTable(r *pgoutput.Relation) {
 	id := idOf(r)
 	table := &streamedTable{shape: shape{relation: r}, id: id, isCaptured: s.settings.captures(id), isSignal: s.settings.IsSignalTable(id)}
 
+	if s.settings.skipsWorkTable(id) {
+		s.status.WarnOfWorkTable(id)
+	}
+
 	before := s.tables[r.OID]
 	s.tables[r.OID] = table
 	if before == nil {

@@ -32,6 +32,8 @@ type task struct {
 	factory  *captureFactory
 	counts   streamCounts
 
+	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
+
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
 	earlierWriters []uint32
 

@@ -104,7 +104,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		provide.transaction.metadata extended.headers.enabled heartbeat.interval.ms snapshot.select.statement.overrides
 		snapshot.max.threads snapshot.delay.ms signal.enabled.channels notification.enabled.channels decimal.handling.mode
 		time.precision.mode binary.handling.mode hstore.handling.mode interval.handling.mode money.fraction.digits
-		include.unknown.datatypes text.fallback date.infinity.mode`
+		table.independent.list include.unknown.datatypes text.fallback date.infinity.mode`
 	s := &settings{Settings: &cdc.Settings{}, target: &server.Target{}}
 
 	undecided, err := idlekeys.Undecided[Config](s.keyConditions(), always)

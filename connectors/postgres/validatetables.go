@@ -188,14 +188,16 @@ func (t *tableChecker) checkColumns(table *server.Table, d *server.Definition, f
 	}
 
 	relation := d.Relation(table, publication)
-	c, err := t.factory.newCapture(t.conn, shape{relation: relation, definition: d})
+	sh := shape{relation: relation, definition: d}
+	rules := t.RulesFor(table.ID, sh.names(), cdc.Lineage{Relatives: t.coverage.relativesOf(table.OID)})
+	c, err := t.factory.newCapture(t.conn, sh, rules)
 	if err != nil {
 		t.refuse("table.include.list", "%w", err)
 		return
 	}
 
 	t.checkNames(c.events)
-	weakKey := shape{relation: relation, definition: d}.describeWeakKey(c)
+	weakKey := sh.describeWeakKey(c)
 	if weakKey != "" && t.Streams && t.admit("weak key") {
 		t.checker.warn("message.key.columns", "%s", weakKey)
 	}
@@ -232,7 +234,7 @@ func (t *tableChecker) checkTypes(c *capture, r *pgoutput.Relation, d *server.De
 		isStreamed := slices.ContainsFunc(r.Columns, func(other pgoutput.Column) bool { return other.Name == column.Name })
 
 		switch {
-		case !t.Sends(id, column.Name) || slices.Contains(c.names(), column.Name):
+		case !c.events.Rules.Sends(column.Name) || slices.Contains(c.names(), column.Name):
 		case isStreamed:
 			t.warn("include.unknown.datatypes", "column %s.%s is left out, since its type %s has no mapping. To send its text, set "+
 				"include.unknown.datatypes=true", id, column.Name, t.factory.typeOf(column.Type).Name)

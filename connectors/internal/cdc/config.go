@@ -22,6 +22,7 @@ type Config struct {
 
 	TableInclude      string `connect:"table.include.list,old_name=table.whitelist,default=,selects,importance=high,affects=rows" doc:"Regular expressions of the tables to capture. A table is named database.table in MySQL, and schema.table in PostgreSQL."`
 	TableExclude      string `connect:"table.exclude.list,old_name=table.blacklist,default=,selects,affects=rows" doc:"Regular expressions of the tables not to capture."`
+	IndependentTables string `connect:"table.independent.list,default=,selects,importance=low,affects=rows" doc:"Regular expressions of tables that only resemble a work table of a migration tool, or a copy of another table. They are captured like any other, and take over no masks from other tables."`
 	ColumnInclude     string `connect:"column.include.list,old_name=column.whitelist,default=,selects,affects=columns" doc:"Regular expressions of the columns to send in values. A column is named as its table, followed by a dot and its own name."`
 	ColumnExclude     string `connect:"column.exclude.list,old_name=column.blacklist,default=,selects,affects=columns" doc:"Regular expressions of the columns not to send in values."`
 	KeyColumns        string `connect:"message.key.columns,default=,selects,affects=keys" doc:"Keys in place of the primary keys, as table:column,column;table:column."`

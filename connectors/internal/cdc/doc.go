@@ -5,6 +5,9 @@
 // each definition of a table it makes a [Table]. It reads values into a [Row], and passes each [Change] to the
 // [Writer], which makes the records and hands them to the task's Read. A [RetryLoop] connects again after a failure.
 //
+// Masks and exclusions go by names, which migrations change. So a connector keeps the [Lineage] of each table, and
+// [ColumnRules] applies the patterns to all names in it. The work tables of migration tools are not captured at all.
+//
 // Snapshots are planned as [Jobs], which are stored in the offset so that they survive a restart. [ReadChunks] reads
 // the chunks of a consistent snapshot in parallel. A [Window] keeps the chunk of an incremental snapshot up to date
 // until the log has reached it. Users start and stop snapshots with a [Signal].

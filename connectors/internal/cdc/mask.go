@@ -109,6 +109,17 @@ func (s *Settings) maskRuleFor(table TableID, column string) *maskRule {
 	return nil
 }
 
+// showsLessThan reports whether a rule shows less of a value than another one, which may be nil.
+func (r *maskRule) showsLessThan(other *maskRule) bool {
+	if other == nil {
+		return true
+	}
+	if r.kind == maskByTruncating && other.kind == maskByTruncating {
+		return r.length < other.length
+	}
+	return r.kind < other.kind
+}
+
 // apply returns the mask for a column, and notes it in the column's schema. It returns nil if the values stay as they
 // are.
 func (r *maskRule) apply(column *Column, schema *connectapi.Builder) mask {

@@ -36,6 +36,8 @@ type Settings struct {
 	propagatesColumn Matcher
 	propagatesType   Matcher
 	includedTables   []Matcher // one for each pattern of table.include.list
+	includedColumns  []Matcher // one for each pattern of column.include.list
+	isIndependent    Matcher
 	keyRules         []keyRule
 	maskRules        []maskRule
 	namespace        string // see NewSettings
@@ -62,17 +64,29 @@ type keyRule struct {
 // schema.
 func NewSettings(cfg Config, namespace string) (*Settings, error) {
 	s := &Settings{Config: cfg, namespace: namespace}
-	s.Tables = s.NewFilter("table.include.list", "table.exclude.list")
+	s.compileTableLists()
 	s.columns = s.NewFilter("column.include.list", "column.exclude.list")
 	s.snapshotTables = s.NewFilter("snapshot.include.collection.list", "")
 	s.propagatesColumn = s.NewMatcher("column.propagate.source.type", cfg.PropagatedColumns)
 	s.propagatesType = s.NewMatcher("datatype.propagate.source.type", cfg.PropagatedTypes)
-	for _, pattern := range SplitPatterns(cfg.TableInclude) {
-		s.includedTables = append(s.includedTables, s.NewMatcher("table.include.list", pattern))
-	}
+	s.includedColumns = s.newMatchers(columnIncludeKey)
 
 	err := errors.Join(s.readKeyRules(), s.readMaskRules(), s.checkTopicNames(), s.checkSelects())
 	return s, errors.Join(s.Err(), err)
+}
+
+func (s *Settings) compileTableLists() {
+	s.Tables = s.NewFilter("table.include.list", "table.exclude.list")
+	s.includedTables = s.newMatchers("table.include.list")
+	s.isIndependent = s.NewMatcher(independentKey, s.Raw[independentKey])
+}
+
+// newMatchers compiles each pattern of a key by itself.
+func (s *Settings) newMatchers(key string) (matchers []Matcher) {
+	for _, pattern := range SplitPatterns(s.Raw[key]) {
+		matchers = append(matchers, s.NewMatcher(key, pattern))
+	}
+	return matchers
 }
 
 // Err returns the first problem with a pattern: it could not be compiled, or took too long for a name. Matchers and
@@ -133,27 +147,9 @@ func (s *Settings) RankInIncludeList(id TableID) int {
 	return slices.IndexFunc(s.includedTables, func(matches Matcher) bool { return matches(id.String()) })
 }
 
-// Hides reports whether a column is left out of values, masked or truncated.
-func (s *Settings) Hides(id TableID, column string) bool {
-	return !s.Sends(id, column) || s.maskRuleFor(id, column) != nil
-}
-
-// Sends reports whether a column passes the include and exclude lists.
+// Sends reports whether a column passes the include and exclude lists under one name. See also [ColumnRules].
 func (s *Settings) Sends(id TableID, column string) bool {
 	return s.columns(id.String() + "." + column)
-}
-
-// ProtectingKey returns the key that excludes, masks or hashes a column, or "" if there is none.
-func (s *Settings) ProtectingKey(id TableID, column string) string {
-	const excludeKey = "column.exclude.list"
-	if s.Raw[excludeKey] != "" && !s.Sends(id, column) {
-		return excludeKey
-	}
-
-	if rule := s.maskRuleFor(id, column); rule != nil && rule.kind != maskByTruncating {
-		return rule.key
-	}
-	return ""
 }
 
 // IsSignalTable reports whether new rows of a table are signals.

@@ -17,6 +17,8 @@ type Selection struct {
 	ID       TableID
 	KeyNames []string // the columns in the keys of events
 
+	Rules *ColumnRules
+
 	// Columns are the indexes of the table's columns that a Row must have, in ascending order.
 	Columns []int
 
@@ -26,15 +28,18 @@ type Selection struct {
 	primaryKey []int
 }
 
-// Select applies the column filters and message.key.columns to a table. Columns without a name are never selected.
+// Select is [ColumnRules.Select] for a table without a lineage.
 func (s *Settings) Select(id TableID, columns, primaryKey []string) Selection {
-	key := s.keyOf(id, columns)
-	if len(key) == 0 {
-		key = primaryKey
-	}
+	return s.RulesFor(id, columns, Lineage{}).Select(primaryKey)
+}
+
+// Select applies the column filters and message.key.columns to the table. Columns without a name are never selected.
+func (r *ColumnRules) Select(primaryKey []string) Selection {
+	columns, key := r.columns, r.key(primaryKey)
 
 	selection := Selection{
-		ID:         id,
+		ID:         r.id,
+		Rules:      r,
 		KeyNames:   key,
 		key:        make([]int, len(key)),
 		primaryKey: make([]int, len(primaryKey)),
@@ -44,7 +49,7 @@ func (s *Settings) Select(id TableID, columns, primaryKey []string) Selection {
 			return name == other || strings.EqualFold(name, other) && !slices.Contains(columns, other)
 		}
 		inKey, inPrimaryKey := slices.IndexFunc(key, isSame), slices.IndexFunc(primaryKey, isSame)
-		isInValue := name != "" && s.columns(id.String()+"."+name)
+		isInValue := name != "" && r.Sends(name)
 		if !isInValue && inKey < 0 && inPrimaryKey < 0 {
 			continue
 		}
@@ -64,16 +69,34 @@ func (s *Settings) Select(id TableID, columns, primaryKey []string) Selection {
 	return selection
 }
 
-// keyOf returns the columns that message.key.columns names for a table.
-func (s *Settings) keyOf(id TableID, columns []string) []string {
+// key returns the columns in the keys of events. Keys are never masked, so if message.key.columns has kept a hidden
+// primary key out of them under a former name, it goes on doing so.
+func (r *ColumnRules) key(primaryKey []string) []string {
+	key := r.configuredKey(r.id, Lineage{})
+	if len(key) == 0 && slices.ContainsFunc(primaryKey, r.Hides) {
+		for _, table := range append([]TableID{r.id}, r.others...) {
+			if key = r.configuredKey(table, r.lineage); len(key) > 0 {
+				break
+			}
+		}
+	}
+
+	if len(key) == 0 {
+		return primaryKey
+	}
+	return key
+}
+
+// configuredKey returns the columns that message.key.columns names for one name of the table.
+func (r *ColumnRules) configuredKey(table TableID, lineage Lineage) []string {
 	var key []string
-	for _, rule := range s.keyRules {
-		if !rule.table(id.String()) {
+	for _, rule := range r.settings.keyRules {
+		if !rule.table(table.String()) {
 			continue
 		}
 		for _, matches := range rule.columns {
-			for _, column := range columns {
-				if column != "" && matches(column) && !slices.Contains(key, column) {
+			for _, column := range r.columns {
+				if column != "" && slices.ContainsFunc(lineage.NamesOf(column), matches) && !slices.Contains(key, column) {
 					key = append(key, column)
 				}
 			}
@@ -166,7 +189,7 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 		column := &columns[i]
 		f := field{column: i, isOptional: column.Schema.Optional()}
 		builder := s.schemaOf(t, column)
-		if rule := s.maskRuleFor(t.ID, column.Name); rule != nil {
+		if rule := t.Rules.maskRule(column.Name); rule != nil {
 			f.mask = rule.apply(column, builder)
 			t.isWholeRow = false
 			t.warnIfVisible(rule, column, i)

@@ -17,6 +17,9 @@ type TableLists struct {
 // TableLists returns the lists of the configuration.
 func (s *Settings) TableLists() TableLists {
 	keys := []string{s.namespace + ".include.list", s.namespace + ".exclude.list", "table.include.list", "table.exclude.list"}
+	if strings.TrimSpace(s.IndependentTables) != "" { // otherwise the checksum stays that of offsets without this key
+		keys = append(keys, independentKey)
+	}
 
 	lists := TableLists{Texts: map[string]string{}}
 	var values []string
@@ -38,10 +41,10 @@ func (s *Settings) TableLists() TableLists {
 
 // ListedBy returns a function that reports whether a table passes the lists of another configuration.
 func (s *Settings) ListedBy(lists TableLists) func(TableID) bool {
-	other := &Settings{}
+	other := &Settings{namespace: s.namespace}
 	other.Raw = lists.Texts
 	namespaces := other.NewFilter(s.namespace+".include.list", s.namespace+".exclude.list")
-	tables := other.NewFilter("table.include.list", "table.exclude.list")
+	other.compileTableLists()
 
-	return func(id TableID) bool { return namespaces(id.Namespace) && tables(id.String()) }
+	return func(id TableID) bool { return namespaces(id.Namespace) && other.CapturesTable(id) }
 }

@@ -40,9 +40,10 @@ type Catalog struct {
 	dialect Dialect
 
 	// The keys of these maps are folded.
-	tables    map[TableID]*Table
-	databases map[string]string // character sets
-	forgotten map[TableID]bool  // tables that may exist, so that CREATE TABLE IF NOT EXISTS says nothing about them
+	tables     map[TableID]*Table
+	databases  map[string]string // character sets
+	forgotten  map[TableID]bool  // tables that may exist, so that CREATE TABLE IF NOT EXISTS says nothing about them
+	ancestries map[TableID]Ancestry
 
 	// lastImported is the last record of another program that was replayed.
 	lastImported *Record
@@ -51,10 +52,11 @@ type Catalog struct {
 // NewCatalog returns an empty catalog.
 func NewCatalog(d Dialect) *Catalog {
 	return &Catalog{
-		dialect:   d,
-		tables:    map[TableID]*Table{},
-		databases: map[string]string{},
-		forgotten: map[TableID]bool{},
+		dialect:    d,
+		tables:     map[TableID]*Table{},
+		databases:  map[string]string{},
+		forgotten:  map[TableID]bool{},
+		ancestries: map[TableID]Ancestry{},
 	}
 }
 

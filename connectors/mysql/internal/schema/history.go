@@ -22,12 +22,19 @@ type Record struct {
 	// Databases contains the character sets that have changed. That of a dropped database is empty.
 	Databases map[string]string
 
+	// Ancestries contains those that have changed.
+	Ancestries []Ancestry
+
 	// isImported marks a record of Debezium or of Penstock's first connector, whose Changes are approximate.
 	isImported bool
 }
 
-// recordVersion is the version of the members that Penstock adds to Debezium's records.
-const recordVersion = 1
+// These are the versions of the members that Penstock adds to Debezium's records. Only a record with ancestries has the
+// second, since a reader that ignored them would send hidden columns.
+const (
+	firstRecordVersion = 1
+	recordVersion      = 2
+)
 
 // recordJSON is Debezium's history record, with more members that Debezium ignores.
 type recordJSON struct {
@@ -40,8 +47,9 @@ type recordJSON struct {
 	DDL      string         `json:"ddl"`
 	Changes  []changeJSON   `json:"tableChanges"`
 
-	Version   int               `json:"penstockVersion"`
-	Databases map[string]string `json:"penstockDatabases,omitempty"`
+	Version    int               `json:"penstockVersion"`
+	Databases  map[string]string `json:"penstockDatabases,omitempty"`
+	Ancestries []Ancestry        `json:"penstockAncestries,omitempty"`
 }
 
 type changeJSON struct {
@@ -58,12 +66,16 @@ type changeJSON struct {
 // Marshal returns the record as JSON.
 func (r *Record) Marshal() []byte {
 	record := recordJSON{
-		Position:  r.Position,
-		Database:  r.Database,
-		DDL:       r.DDL,
-		Changes:   []changeJSON{},
-		Version:   recordVersion,
-		Databases: r.Databases,
+		Position:   r.Position,
+		Database:   r.Database,
+		DDL:        r.DDL,
+		Changes:    []changeJSON{},
+		Version:    firstRecordVersion,
+		Databases:  r.Databases,
+		Ancestries: r.Ancestries,
+	}
+	if len(r.Ancestries) > 0 {
+		record.Version = recordVersion
 	}
 	record.Source.Server = r.Server
 	if !r.Time.IsZero() {
@@ -108,6 +120,7 @@ func (d Dialect) ParseRecord(data []byte) (*Record, error) {
 		Database:   record.Database,
 		DDL:        record.DDL,
 		Databases:  record.Databases,
+		Ancestries: record.Ancestries,
 		isImported: record.Version == 0,
 	}
 	if record.Millis != 0 {
@@ -187,6 +200,7 @@ func (c *Catalog) Replay(r *Record) error {
 		return nil
 	}
 
+	c.PutAncestries(r.Ancestries...)
 	for name, charset := range r.Databases {
 		c.SetDatabase(name, charset)
 	}

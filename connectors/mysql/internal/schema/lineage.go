@@ -19,6 +19,67 @@ func (s *Statement) OldName(column string) string {
 	return column
 }
 
+// RenamedColumns returns the new names of the columns that an ALTER TABLE renames, by their old ones.
+func (s *Statement) RenamedColumns() map[string]string {
+	a, renamed := s.alteration(), map[string]string{}
+	for _, spec := range a.columns {
+		if spec.oldName != "" && !isSameName(spec.oldName, spec.Name) {
+			renamed[spec.oldName] = spec.Name
+		}
+	}
+
+	for _, rename := range a.renamedColumns {
+		renamed[rename.from] = rename.to
+	}
+	return renamed
+}
+
+// DroppedColumns returns the columns that an ALTER TABLE drops.
+func (s *Statement) DroppedColumns() (names []string) {
+	for _, drop := range s.alteration().droppedColumns {
+		names = append(names, drop.name)
+	}
+	return names
+}
+
+// Move is a step of a statement that gives the rows or the columns of a table another name.
+type Move struct {
+	From, To TableID
+	IsCopy   bool // the table From stays
+}
+
+// Moves returns the renames and copies of a statement, in their order. If it exchanges a partition, or is unreadable,
+// each of its tables counts as a copy of the others.
+func (s *Statement) Moves() (moves []Move) {
+	if s.err != nil || s.DropsRows {
+		for _, from := range s.Tables {
+			for _, to := range s.Tables {
+				if from != to {
+					moves = append(moves, Move{From: from, To: to, IsCopy: true})
+				}
+			}
+		}
+		return moves
+	}
+
+	for _, operation := range s.operations {
+		var move Move
+		switch o := operation.(type) {
+		case renameTable:
+			move = Move{From: o.from, To: o.to}
+		case alterTable:
+			move = Move{From: o.id, To: o.alteration.newID}
+		case createTable:
+			move = Move{From: o.like, To: o.id, IsCopy: true}
+		}
+
+		if move.From.Name != "" && move.To.Name != "" && move.From != move.To {
+			moves = append(moves, move)
+		}
+	}
+	return moves
+}
+
 // ComputesColumn reports whether an ALTER TABLE adds or changes a generated column.
 func (s *Statement) ComputesColumn() bool {
 	return slices.ContainsFunc(s.alteration().columns, func(spec columnSpec) bool { return spec.IsGenerated })

@@ -126,6 +126,21 @@ func (t *Table) Column(name string) int {
 	return -1
 }
 
+// ColumnNames returns the name of each column, with an empty one for a hidden column. The table may be nil.
+func (t *Table) ColumnNames() []string {
+	if t == nil {
+		return nil
+	}
+
+	names := make([]string, len(t.Columns))
+	for i, column := range t.Columns {
+		if !column.IsHidden {
+			names[i] = column.Name
+		}
+	}
+	return names
+}
+
 // Equal reports whether two tables have the same name, columns, key, character set and comment, so that their events
 // are the same. It does not compare indexes and engines. Either table may be nil.
 //

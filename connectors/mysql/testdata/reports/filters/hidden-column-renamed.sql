@@ -7,7 +7,6 @@ CREATE TABLE t (id INT PRIMARY KEY, secret INT);
 
 ALTER TABLE t RENAME COLUMN secret TO other;
 INSERT INTO t VALUES (1, 7);
--- @refused clear shop.t.other column.exclude.list
--- @config column.exclude.list=shop.t.secret,shop.t.other
--- @start
 -- @expect c t id=1
+-- @warning stay hidden shop.t.other column.exclude.list
+-- @config column.exclude.list=shop.t.secret,shop.t.other

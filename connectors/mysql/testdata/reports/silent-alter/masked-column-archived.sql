@@ -9,8 +9,5 @@ INSERT INTO t VALUES (1, 'secret', 'open');
 -- @expect r t id=1 a='***' b='open'
 ALTER TABLE t CHANGE a old VARCHAR(20), ADD a VARCHAR(20);
 UPDATE t SET b = 'x';
--- @refused clear shop.t.old column.mask.with.3.chars
--- @config column.mask.with.3.chars=shop.t.a,shop.t.old
--- @start
 -- @expect u t id=1 old='***' b='x' a='***'
--- @warning shop.t
+-- @warning stay hidden shop.t.old

@@ -9,7 +9,4 @@ INSERT INTO t VALUES (1, 'secret', 'open');
 -- @expect r t id=1 a='***' b='open'
 ALTER TABLE t RENAME COLUMN a TO b, RENAME COLUMN b TO a;
 UPDATE t SET a = 'x';
--- @refused clear shop.t.b column.mask.with.3.chars
--- @config column.mask.with.3.chars=shop.t.a,shop.t.b
--- @start
 -- @expect u t id=1 b='***' a='***'

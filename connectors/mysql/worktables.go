@@ -1,0 +1,44 @@
+package mysql
+
+import (
+	"slices"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
+)
+
+// showWorkTables names the server's tables that are skipped as work tables, since one may be an ordinary table.
+func (t *task) showWorkTables() error {
+	ids, err := t.conn.Tables(t.settings.skipsWorkTable)
+	if err != nil {
+		return err
+	}
+
+	var skipped []cdc.TableID
+	for _, id := range ids {
+		skipped = append(skipped, toCDC(id))
+	}
+	t.status.SetHint(workTablesSkipped, cdc.DescribeWorkTables(skipped))
+	return nil
+}
+
+// observeWorkTables logs the work tables that a statement names. They may be gone before the status shows them.
+func (s *stream) observeWorkTables(statement *schema.Statement) {
+	for _, id := range statement.Tables {
+		if s.settings.skipsWorkTable(id) {
+			s.status.WarnOfWorkTable(toCDC(id))
+			s.areWorkTablesShown = false
+		}
+	}
+
+	if isAboutDatabase := len(statement.Tables) == 0; isAboutDatabase {
+		s.areWorkTablesShown = false
+	}
+}
+
+// dropJobsOfWorkTables removes the jobs that have followed a table to the name under which a tool retires it.
+func (t *task) dropJobsOfWorkTables() {
+	isSkipped := func(job cdc.Job) bool { return t.settings.skipsWorkTable(fromCDC(job.Table)) }
+	t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, isSkipped)
+	t.offset.IncrementalJobs = slices.DeleteFunc(t.offset.IncrementalJobs, isSkipped)
+}

@@ -1,0 +1,215 @@
+package postgres
+
+import (
+	"slices"
+
+	"github.com/penstockio/penstock/connectors/internal/cdc"
+	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
+	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+)
+
+// The WAL has no DDL. So the lineage of a table comes from the hidden columns in the offset: its own, those of the tables
+// that had its name before, and those of the tables that it may be a copy of.
+
+const tooManyHidden = "more than 200 columns are hidden. If one of the others is renamed, it is sent in clear; " +
+	"add the new name to the patterns first"
+
+// lineageFinder finds the lineages of tables.
+type lineageFinder struct {
+	*task
+	survey *coverage
+	conn   *server.Conn
+
+	originals map[uint32]*server.Definition // of the tables with hidden columns; nil until they are needed
+}
+
+// rulesFor returns the rules for the columns of a shape, and remembers the hidden ones in the offset.
+func (t *task) rulesFor(conn *server.Conn, sh shape) (*cdc.ColumnRules, error) {
+	if !t.settings.HidesColumns() {
+		return t.settings.RulesFor(idOf(sh.relation), sh.names(), cdc.Lineage{}), nil
+	}
+
+	f := &lineageFinder{task: t, survey: t.coverage, conn: conn}
+	rules, err := f.rules(sh)
+	if err != nil {
+		return nil, err
+	}
+
+	t.offset.Hidden = t.offset.Hidden.locate(sh, rules)
+	t.rememberHidden(sh, rules)
+	return rules, nil
+}
+
+func (t *task) rememberHidden(sh shape, rules *cdc.ColumnRules) {
+	var isComplete bool
+	if t.offset.Hidden, isComplete = t.offset.Hidden.remember(sh, rules); !isComplete {
+		t.status.Warn(cdc.Warning{Subject: t.settings.target.Database, Message: tooManyHidden})
+	}
+}
+
+// surveyHiddenColumns remembers the hidden columns of the captured tables that are new or renamed. A table may be renamed
+// again, or replaced, before the stream has any change of it.
+func (t *task) surveyHiddenColumns(conn *server.Conn, c *coverage) error {
+	if !t.settings.HidesColumns() {
+		return nil
+	}
+
+	names := map[uint32]cdc.TableID{}
+	var oids []uint32
+	for _, table := range c.readable() {
+		if names[table.OID] = table.ID; t.surveyedNames[table.OID] != table.ID {
+			oids = append(oids, table.OID)
+		}
+	}
+	slices.Sort(oids) // an original comes before its copies
+
+	definitions, err := conn.Definitions(oids...)
+	if err != nil {
+		return err
+	}
+
+	f := &lineageFinder{task: t, survey: c, conn: conn}
+	for _, oid := range oids {
+		d := definitions[oid]
+		if d == nil {
+			continue
+		}
+
+		sh := shape{relation: d.Relation(c.Table(oid), c.main), definition: d}
+		rules, err := f.rules(sh)
+		if err != nil {
+			return err
+		}
+		t.rememberHidden(sh, rules)
+		if f.originals != nil {
+			f.originals[oid] = d
+		}
+	}
+
+	t.surveyedNames = names
+	return nil
+}
+
+// droppedTables are tables with hidden columns that a survey has lacked. The stream may still have their changes.
+type droppedTables struct {
+	oids   []uint32
+	before pgoutput.LSN // they were dropped before this position
+}
+
+// forgetDroppedColumns removes the hidden columns of dropped tables once the stream has passed their end.
+func (s *stream) forgetDroppedColumns() (err error) {
+	if s.offset.position < s.dropped.before {
+		return nil
+	}
+	exists := func(oid uint32) bool { return s.coverage.Table(oid) != nil }
+	s.offset.Hidden = s.offset.Hidden.without(slices.DeleteFunc(s.dropped.oids, exists))
+
+	s.dropped = droppedTables{oids: slices.DeleteFunc(s.offset.Hidden.tables(), exists)}
+	if len(s.dropped.oids) > 0 {
+		s.dropped.before, err = s.conn.LogEnd()
+	}
+	return err
+}
+
+// rules returns the rules for a shape, or an error if it may have a hidden column of its predecessor under a new name.
+func (f *lineageFinder) rules(sh shape) (*cdc.ColumnRules, error) {
+	id, oid, hidden := idOf(sh.relation), sh.relation.OID, f.offset.Hidden
+	own := hidden.of(oid)
+
+	lineage := hidden.lineageIn(sh)
+	lineage.Relatives = f.survey.relativesOf(oid)
+	for _, relative := range lineage.Relatives {
+		lineage = lineage.WithTables(hidden.of(f.survey.TableNamed(relative).OID).lineage().Tables...)
+	}
+
+	var earlierColumns []string
+	for _, predecessor := range f.predecessorsOf(sh) {
+		lineage = lineage.Merge(predecessor.lineage())
+		for _, column := range predecessor {
+			name := column.Name[2]
+			hadColumn := slices.ContainsFunc(own, func(known hiddenColumn) bool { return known.Name[2] == name })
+			if wasDropped := hadColumn && !slices.Contains(sh.names(), name); !wasDropped && !slices.Contains(earlierColumns, name) {
+				earlierColumns = append(earlierColumns, name)
+			}
+		}
+	}
+
+	newestFirst := f.offset.Tables.NewestFirst
+	if isNew := newestFirst != 0 && oid > newestFirst; isNew && len(own) == 0 {
+		var err error
+		if lineage, err = f.inheritFromLookalikes(sh, lineage); err != nil {
+			return nil, err
+		}
+	}
+
+	rules := f.settings.RulesFor(id, sh.names(), lineage)
+	return rules, rules.CheckSuccessor(earlierColumns)
+}
+
+// predecessorsOf returns the hidden columns of each older table that has had the name of a shape's table.
+func (f *lineageFinder) predecessorsOf(sh shape) (predecessors []hiddenColumns) {
+	var namesakes hiddenColumns
+	for _, column := range f.offset.Hidden {
+		if column.Table < sh.relation.OID && column.tableID() == idOf(sh.relation) {
+			namesakes = append(namesakes, column)
+		}
+	}
+
+	for _, oid := range namesakes.tables() {
+		predecessors = append(predecessors, f.offset.Hidden.of(oid))
+	}
+	return predecessors
+}
+
+// inheritFromLookalikes adds the lineages of the older tables that a new one may be a copy of. It returns an error if
+// the new one may have a hidden column of theirs under another name.
+func (f *lineageFinder) inheritFromLookalikes(sh shape, lineage cdc.Lineage) (_ cdc.Lineage, err error) {
+	id, columns, oids := idOf(sh.relation), sh.names(), f.offset.Hidden.tables()
+	if f.originals == nil {
+		if f.originals, err = f.conn.Definitions(oids...); err != nil {
+			return lineage, err
+		}
+	}
+
+	for _, oid := range oids {
+		original, d := f.survey.Table(oid), f.originals[oid]
+		if oid >= sh.relation.OID || original == nil || d == nil {
+			continue
+		}
+
+		other := shape{relation: d.Relation(original, nil), definition: d}
+		rules := f.settings.RulesFor(original.ID, other.names(), f.offset.Hidden.lineageIn(other))
+		resemblance := rules.ResemblanceOf(id, columns)
+		if resemblance == cdc.Unrelated {
+			continue
+		}
+
+		inheritance := rules.Inheritance()
+		if resemblance == cdc.AlteredCopy {
+			if err := f.settings.RulesFor(id, columns, lineage.Merge(inheritance)).CheckSuccessor(other.names()); err != nil {
+				return lineage, err
+			}
+		}
+		if f.settings.RulesFor(id, columns, lineage).HidesMoreWith(inheritance) {
+			lineage = lineage.Merge(inheritance)
+		}
+	}
+	return lineage, nil
+}
+
+// relativesOf returns the tables that a table is a partition of, and its own partitions. Their rows are the same.
+func (c *coverage) relativesOf(oid uint32) (relatives []cdc.TableID) {
+	table := c.Table(oid)
+	if table == nil {
+		return nil
+	}
+
+	for ancestor := range table.Parent.Lineage() {
+		relatives = append(relatives, ancestor.ID)
+	}
+	for partitions := slices.Clone(table.Partitions); len(partitions) > 0; partitions = partitions[1:] {
+		relatives = append(relatives, partitions[0].ID)
+		partitions = append(partitions, partitions[0].Partitions...)
+	}
+	return relatives
+}
