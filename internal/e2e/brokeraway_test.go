@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // TestBrokerAway kills the broker under three workers whose source writes in transactions: calls are answered in bounded time and

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // searchToTheEnd returns the keys of all records that the steps of a search find.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 func awaitOverview(t *testing.T, s *testenv.Penstock, what string, ok func(api.Overview) bool) (overview api.Overview) {

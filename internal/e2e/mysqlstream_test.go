@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 // TestMySQLWritesDuringSnapshot changes rows while they are read, with several delays: replayed by key the topic is the

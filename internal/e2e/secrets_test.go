@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/worker/peer"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/worker/peer"
 )
 
 // TestReferences runs connectors whose configurations hold references (KIP-297), in a worker whose own does, and looks that what

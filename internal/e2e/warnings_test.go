@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/rest/api"
 )
 
 func TestAWarningOfLostRecordsOutlastsARestartUntilItIsAcknowledged(t *testing.T) {

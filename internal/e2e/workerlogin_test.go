@@ -18,8 +18,8 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/broker"
 	"github.com/penstockio/penstock/internal/testenv"
-	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/internal/tier"
+	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 // startBrokerWithLogins starts a broker in this process, with the super user admin. It returns the addresses of its listeners
