@@ -93,12 +93,35 @@ type Log struct {
 	isClosed  bool
 }
 
-// noteKey has what equal events have in common. Their source is the client's address, or else the owner of a connector.
+// noteKey has what equal events have in common. One line stands for all of them, so that is everything it says about them.
 type noteKey struct {
-	kind                                  Kind
-	source, who, operation, resource, why string
-	ok                                    bool
+	kind                         Kind
+	through, listener, address   string // through is the interface
+	who, owner, mechanism        string
+	request, operation, resource string
+	why                          string
+	ok                           bool
 }
+
+func keyOf(e Event) noteKey {
+	return noteKey{
+		kind:      e.Kind,
+		through:   e.Interface,
+		listener:  e.Listener,
+		address:   e.Source,
+		who:       e.Who,
+		owner:     e.Owner,
+		mechanism: e.Mechanism,
+		request:   e.Request,
+		operation: e.Operation,
+		resource:  e.Resource,
+		why:       e.Why,
+		ok:        e.OK,
+	}
+}
+
+// source returns whose limits the events count for: the client's address, or else the owner of a connector.
+func (k noteKey) source() string { return cmp.Or(k.address, k.owner) }
 
 type noteClass struct {
 	source string
@@ -106,7 +129,7 @@ type noteClass struct {
 	ok     bool
 }
 
-func (k noteKey) class() noteClass { return noteClass{k.source, k.kind, k.ok} }
+func (k noteKey) class() noteClass { return noteClass{k.source(), k.kind, k.ok} }
 
 type note struct {
 	key       noteKey
@@ -166,7 +189,7 @@ func (l *Log) Note(event Event, complete func(*Event)) {
 	const maxTextBytes = 400 // a client may have chosen these texts
 	event.Resource, event.Why = shorten.End(event.Resource, maxTextBytes), shorten.End(event.Why, maxTextBytes)
 	event.Who = shorten.End(event.Who, maxTextBytes)
-	key := noteKey{event.Kind, cmp.Or(event.Source, event.Owner), event.Who, event.Operation, event.Resource, event.Why, event.OK}
+	key := keyOf(event)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -203,13 +226,14 @@ func (l *Log) takeShare(n *note, now time.Time) bool {
 		return true
 	}
 
-	if l.shares[n.key.source] == nil {
+	source := n.key.source()
+	if l.shares[source] == nil {
 		if len(l.shares) >= 2*maxNotes {
 			clear(l.shares)
 		}
-		l.shares[n.key.source] = rate.NewLimiter(shareBytesPerSecond, shareBytes)
+		l.shares[source] = rate.NewLimiter(shareBytesPerSecond, shareBytes)
 	}
-	return l.shares[n.key.source].AllowN(now, n.size)
+	return l.shares[source].AllowN(now, n.size)
 }
 
 func (l *Log) writeDueNotes() {
