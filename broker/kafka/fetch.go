@@ -357,10 +357,20 @@ func (f *fetchRequest) readOnce() (fetchResult, bool) {
 	return result, true
 }
 
-// fill fills in the response with what was read.
+// fill fills in the response with what was read. It leaves out topics whose ACL was removed while the request waited.
+// That is checked after reading, so the client gets no record that was produced after the removal.
 func (f *fetchRequest) fill(result *store.Result) {
+	isAllowed := false
 	for i := range result.Parts {
 		part, respPartition := &result.Parts[i], f.partitions[i]
+		if i == 0 || f.topics[i] != f.topics[i-1] {
+			isAllowed = f.request.isStillAllowed(access.Read, access.Topic, f.topics[i].Name)
+		}
+		if !isAllowed {
+			f.refuse(respPartition, kerr.TopicAuthorizationFailed.Code)
+			continue
+		}
+
 		if part.Err != nil {
 			respPartition.ErrorCode = errorCode(part.Err)
 			wasDeleted := respPartition.ErrorCode == kerr.UnknownTopicOrPartition.Code // while the request waited

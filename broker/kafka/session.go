@@ -32,6 +32,11 @@ func (r *request) isAllowed(op access.Operation, t access.ResourceType, name str
 	return false
 }
 
+// isStillAllowed is isAllowed for a request that was allowed before it waited. Only a denial goes into the audit log.
+func (r *request) isStillAllowed(op access.Operation, t access.ResourceType, name string) bool {
+	return r.session.IsAllowed(op, t, name) || r.isAllowed(op, t, name)
+}
+
 // isAllowedOnCluster is isAllowed for the cluster.
 func (r *request) isAllowedOnCluster(op access.Operation) bool {
 	return r.isAllowed(op, access.Cluster, access.ClusterName)

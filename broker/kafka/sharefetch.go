@@ -83,18 +83,8 @@ func (s *Server) beginShareCall(r *request, request *sharegroup.Request) (*share
 		return nil, err
 	}
 
-	var last *topic.Topic // most partitions are of the same topic as the one before
-	var lastErr error
 	request.User = r.session.limitedUser()
-	request.CheckTopic = func(t *topic.Topic) error {
-		if t != last {
-			last, lastErr = t, nil
-			if !r.isAllowed(access.Read, access.Topic, t.Name) { // the client may not know the name
-				lastErr = fmt.Errorf("topic %s: %w", t.ID, kerr.TopicAuthorizationFailed)
-			}
-		}
-		return lastErr
-	}
+	request.CheckTopic = r.newTopicCheck()
 
 	call, err := s.shareGroups.Begin(request)
 	if err == nil && request.Epoch == sharegroup.OpeningEpoch {
@@ -104,8 +94,35 @@ func (s *Server) beginShareCall(r *request, request *sharegroup.Request) (*share
 	return call, err
 }
 
+// newTopicCheck returns a function that returns an error if the sender of a request may not read a topic now. It is
+// called for each partition, and again whenever a waiting fetch finds messages.
+func (r *request) newTopicCheck() func(*topic.Topic) error {
+	var last *topic.Topic // most partitions are of the same topic as the one before, and need no audit event of their own
+	var lastErr error
+
+	return func(t *topic.Topic) error {
+		var isAllowed bool
+		switch {
+		case t != last:
+			isAllowed = r.isAllowed(access.Read, access.Topic, t.Name)
+		case lastErr != nil:
+			return lastErr
+		default:
+			isAllowed = r.isStillAllowed(access.Read, access.Topic, t.Name)
+		}
+
+		last, lastErr = t, nil
+		if !isAllowed { // the client may not know the name
+			lastErr = fmt.Errorf("topic %s: %w", t.ID, kerr.TopicAuthorizationFailed)
+		}
+		return lastErr
+	}
+}
+
 // acquire waits until a call has acquired messages, until the client's time is up, or until other connections need its
-// memory. It returns the function that releases the memory of the messages.
+// memory. It acquires nothing once the group's ACL is gone; the client's next request gets the error.
+//
+// It returns the function that releases the memory of the messages.
 func (s *Server) acquire(r *request, req *kmsg.ShareFetchRequest, call *sharegroup.Call) (release func()) {
 	maxWait := time.Duration(max(req.MaxWaitMillis, 0)) * time.Millisecond
 	waiting, stopWaiting := context.WithDeadline(r.ctx, r.startedAt.Add(maxWait))
@@ -118,7 +135,7 @@ func (s *Server) acquire(r *request, req *kmsg.ShareFetchRequest, call *sharegro
 		turns := s.shareTurns.of(r.session.User)
 		turns <- struct{}{}
 		defer func() { <-turns }()
-		if r.ctx.Err() != nil {
+		if r.ctx.Err() != nil || !r.isStillAllowed(access.Read, access.Group, stringOrEmpty(req.GroupID)) {
 			return sharegroup.Progress{}
 		}
 
