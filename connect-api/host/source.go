@@ -178,11 +178,12 @@ func (s *Source) handleBatch(f *connectpb.Frame) error {
 	s.emptyMessage, f.Msg = f.Msg, nil
 	b.memory = f.MemorySize()
 
-	largestBatch := max(s.process.opts.MaxMessageBytes, s.opts.MaxBatchBytes)
+	largestBatch := max(s.process.opts.MaxMessageBytes, s.opts.MaxBatchBytes) + messageOverhead
 	limit := s.opts.Credit + largestBatch // since the last batch may take more credit than there is
 	if s.credit.addReceived(b.memory) > limit {
 		f.Release()
-		return s.protocolError(fmt.Errorf("it sent more than its credit of %d bytes", s.opts.Credit))
+		return s.protocolError(fmt.Errorf("it sent more than its credit of %d bytes: upgrade the plugin, or configure "+
+			"the connector to read fewer records at a time", s.opts.Credit))
 	}
 	return s.queue(b)
 }

@@ -7,7 +7,8 @@
 //   - The read loop calls Read and adds the rows to a queue (source.go, sendqueue.go). When there are enough rows for a
 //     large batch, it also sends it, since passing batches to another goroutine would cost time.
 //   - The send loop sends small batches after a few milliseconds, and those that had to wait for credit
-//     (sendbatches.go). It runs on the goroutine of the stream, which closes the task in the end.
+//     (sendbatches.go). It runs on the goroutine of the stream, which closes the task in the end. A batch that is too
+//     large for a message goes in parts, each of which waits for credit (dividedbatch.go).
 //   - The receive loop handles the worker's messages.
 //   - The ack loop passes acknowledgements on to the task (acks.go).
 //

@@ -2,10 +2,8 @@ package serve
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
@@ -52,20 +50,23 @@ func (t *sourceTask) sendLoop() error {
 	}
 }
 
-// sendDueBatch sends the queued batch if it is due. Otherwise it returns how long to wait before the next
-// attempt. A delay of 0 means to wait until the queue changes.
+// sendDueBatch sends the queued batch if it is due, or as many of its parts as there is credit for. Otherwise it returns
+// how long to wait before the next attempt. A delay of 0 means to wait until the queue changes.
 func (t *sourceTask) sendDueBatch() (wasSent bool, delay time.Duration, err error) {
-	if t.worker.isSilent() {
-		return false, livenessCheckInterval, nil
-	}
 	t.sendingBatch.Lock()
 	defer t.sendingBatch.Unlock()
 
-	b, delay := t.queue.take()
-	if b == nil {
-		return false, delay, nil
+	for !t.worker.isSilent() {
+		b, delay := t.queue.take()
+		if b == nil {
+			return wasSent, delay, nil
+		}
+		if err := t.sendQueuedBatch(b); err != nil || !b.hasNextPart {
+			return true, 0, err
+		}
+		wasSent = true
 	}
-	return true, 0, t.sendQueuedBatch(b)
+	return wasSent, livenessCheckInterval, nil
 }
 
 // sendQueuedBatch announces new schemas and routes, and sends the batch. The caller holds the lock sendingBatch.
@@ -83,83 +84,15 @@ func (t *sourceTask) sendQueuedBatch(b *queuedBatch) error {
 		}
 	}
 
-	if len(b.rows) <= t.maxMessageBytes && len(b.marks) <= connectpb.MaxPositions {
-		return t.sendBatch(b.rows, b.rowCount, b.baseTime, b.marks)
-	}
-	return t.sendInParts(b)
-}
-
-// sendInParts divides a batch that has too many bytes or positions for one message.
-func (t *sourceTask) sendInParts(b *queuedBatch) error {
-	rows, marks := b.rows, b.marks // that are not sent yet
-	for {
-		size, rowCount := t.nextPart(rows, marks)
-		markCount := 0
-		for markCount < len(marks) && marks[markCount].RowsBefore <= rowCount {
-			markCount++
-		}
-
-		partRows := *connectpb.Buffers.Get(size)
-		copy(partRows, rows[:size])
-		if err := t.sendPart(partRows, rowCount, b.baseTime, marks[:markCount]); err != nil {
-			return err
-		}
-
-		rows, marks = rows[size:], marks[markCount:]
-		if len(rows) == 0 {
-			return nil
-		}
-		for i := range marks {
-			marks[i].RowsBefore -= rowCount
-		}
-	}
-}
-
-// nextPart returns how many bytes and rows go into the next message: one row at least, and then as many as fit into the
-// message with their positions.
-func (t *sourceTask) nextPart(rows []byte, marks []connectapi.Mark) (size, rowCount int) {
-	const manyMarks = connectpb.MaxPositions / 2
-	r := connectapi.NewReader(rows)
-	for r.Len() > 0 {
-		r.SkipRow()
-		isTooLong := r.Offset() > t.maxMessageBytes
-		hasManyMarks := len(marks) > manyMarks && marks[manyMarks].RowsBefore <= rowCount
-		if rowCount > 0 && (isTooLong || hasManyMarks) {
-			break
-		}
-		size = r.Offset()
-		rowCount++
-	}
-	return size, rowCount
-}
-
-// sendPart sends rows with their positions. Positions that are too many for one message follow in batches
-// without rows.
-func (t *sourceTask) sendPart(rows []byte, rowCount int, baseTime int64, marks []connectapi.Mark) error {
-	for len(marks) > connectpb.MaxPositions {
-		if err := t.sendBatch(rows, rowCount, baseTime, marks[:connectpb.MaxPositions]); err != nil {
-			return err
-		}
-		rows, rowCount = nil, 0
-		marks = slices.Clone(marks[connectpb.MaxPositions:])
-		for i := range marks {
-			marks[i].RowsBefore = 0
-		}
-	}
-	return t.sendBatch(rows, rowCount, baseTime, marks)
-}
-
-// sendBatch sends one batch. The caller holds the lock sendingBatch.
-func (t *sourceTask) sendBatch(rows []byte, rowCount int, baseTime int64, marks []connectapi.Mark) error {
 	t.lastBatchID++
-	t.acks.addSent(t.lastBatchID, marks) // before it is sent, since the acknowledgement may come at once
+	t.acks.addSent(t.lastBatchID, b.marks) // before it is sent, since the acknowledgement may come at once
 	return t.sendFrame(&connectpb.Frame{
 		Field:         connectpb.SourceBatchField,
 		IsBatch:       true,
 		ID:            t.lastBatchID,
-		Count:         uint32(rowCount),
-		BaseTimestamp: baseTime,
-		Positions:     wire.EncodeMarks(marks),
-		Rows:          rows,
+		Count:         uint32(b.rowCount),
+		BaseTimestamp: b.baseTime,
+		Positions:     wire.EncodeMarks(b.marks),
+		Rows:          b.rows,
 	})
 }

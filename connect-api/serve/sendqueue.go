@@ -17,11 +17,13 @@ const maxBatchAge = 5 * time.Millisecond
 // sendQueue collects the rows of a source task into a batch, and holds it until the worker has granted
 // credit. So small reads become one batch, and the task can read on while a batch waits.
 type sendQueue struct {
-	maxBatchBytes int
-	countsBatches bool // the worker limits their number too
+	maxBatchBytes   int
+	maxMessageBytes int  // a larger batch is divided
+	countsBatches   bool // the worker limits their number too
 
 	mu          sync.Mutex
 	batch       *connectapi.Batch // waits to be sent
+	divided     *dividedBatch     // what is left of a batch that is sent in parts; nil: none
 	batchStart  time.Time         // when its first row came; not set for a large batch, whose age does not matter
 	schemas     []connectapi.AnnouncedSchema
 	routes      []connectapi.AnnouncedRoute
@@ -35,7 +37,7 @@ type sendQueue struct {
 }
 
 func (q *sendQueue) init(maxBatchBytes int) {
-	q.maxBatchBytes = maxBatchBytes
+	q.maxBatchBytes, q.maxMessageBytes = maxBatchBytes, connectpb.DefaultMaxMessage
 	q.batch = connectapi.NewBatch(nil) // it needs no catalog, since it only gets rows that are encoded
 	q.changed, q.taken = wait.NewSignal(), wait.NewSignal()
 }
@@ -50,12 +52,17 @@ func (q *sendQueue) hasCredit() bool {
 	return q.credit > 0 && (q.batchCredit > 0 || !q.countsBatches)
 }
 
+// hasBatch reports whether anything waits to be sent. The caller holds the lock.
+func (q *sendQueue) hasBatch() bool {
+	return q.divided != nil || !isEmpty(q.batch)
+}
+
 // addCredit allows more bytes of rows, and more batches, to be sent.
 func (q *sendQueue) addCredit(bytes, batches int) {
 	q.mu.Lock()
 	q.credit += bytes
 	q.batchCredit += batches
-	hasBatch := !isEmpty(q.batch)
+	hasBatch := q.hasBatch()
 	q.mu.Unlock()
 
 	if hasBatch { // otherwise the read loop looks at the credit when it has a batch
@@ -95,7 +102,7 @@ func (q *sendQueue) tryAdd(b *connectapi.Batch, catalog *connectapi.Catalog) (is
 	q.mu.Lock()
 	wasEmpty := isEmpty(q.batch)
 	hasRoom := wasEmpty || q.batch.Size()+b.Size() <= q.maxBatchBytes && len(q.batch.Marks()) < connectpb.MaxPositions
-	if !hasRoom || !q.batch.Merge(b) {
+	if !hasRoom || q.divided != nil || !q.batch.Merge(b) {
 		q.mu.Unlock()
 		return false, false
 	}
@@ -132,7 +139,7 @@ func (q *sendQueue) flush() {
 func (q *sendQueue) isEmpty() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return isEmpty(q.batch)
+	return !q.hasBatch()
 }
 
 // queuedBatch is what take returns: a batch, and the schemas and routes that have to be announced before it.
@@ -143,34 +150,53 @@ type queuedBatch struct {
 	rowCount int
 	baseTime int64
 	marks    []connectapi.Mark
+
+	hasNextPart bool // it is a part of a divided batch, and not the last one
 }
 
-// take returns the batch if it may be sent now. Otherwise it returns nil, and the time until the batch will
-// be old enough, or 0 if it has to wait for rows or credit.
+// take returns the batch, or its next part, if it may be sent now. Otherwise it returns nil, and the time until the
+// batch will be old enough, or 0 if it has to wait for rows or credit.
 func (q *sendQueue) take() (b *queuedBatch, delay time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if isEmpty(q.batch) || !q.hasCredit() {
+	if !q.hasBatch() || !q.hasCredit() {
 		return nil, 0
 	}
-	if !q.isFlushing && !q.isLarge() {
-		if age := time.Since(q.batchStart); age < maxBatchAge {
+
+	if q.divided == nil {
+		fitsMessage := q.batch.Size() <= q.maxMessageBytes && len(q.batch.Marks()) <= connectpb.MaxPositions
+		if age := time.Since(q.batchStart); fitsMessage && !q.isFlushing && !q.isLarge() && age < maxBatchAge {
 			return nil, maxBatchAge - age
 		}
+		if b = q.detachBatch(); !fitsMessage {
+			q.divided = &dividedBatch{rest: *b}
+		}
+	}
+	if q.divided != nil {
+		b = q.divided.cutPart(min(q.maxBatchBytes, q.maxMessageBytes))
 	}
 
-	size := q.batch.Size()
-	b = &queuedBatch{
+	q.credit -= len(b.rows)
+	q.batchCredit--
+	if !b.hasNextPart {
+		q.divided = nil
+		q.taken.Set()
+	}
+	return b, 0
+}
+
+// detachBatch empties the queue's batch, and returns what it had. The caller holds the lock.
+func (q *sendQueue) detachBatch() *queuedBatch {
+	b := &queuedBatch{
 		schemas:  q.schemas,
 		routes:   q.routes,
 		rowCount: q.batch.Len(),
 		baseTime: q.batch.Base(),
 		marks:    slices.Clone(q.batch.Marks()),
 	}
-	b.rows = q.batch.Detach(*connectpb.Buffers.Get(max(size, 1<<10))) // the next batch will probably be as large
+
+	nextSize := min(max(q.batch.Size(), 1<<10), q.maxMessageBytes) // the next batch will probably be as large
+	b.rows = q.batch.Detach(*connectpb.Buffers.Get(nextSize))
 	q.schemas, q.routes = nil, nil
-	q.credit -= size
-	q.batchCredit--
-	q.taken.Set()
-	return b, 0
+	return b
 }

@@ -83,6 +83,7 @@ func newSourceTask(maxBatchBytes, maxMessageBytes int) *sourceTask {
 		readingEnded:    make(chan struct{}),
 	}
 	t.queue.init(maxBatchBytes)
+	t.queue.maxMessageBytes = maxMessageBytes
 	t.acks.init()
 	t.produced.reported = wait.NewSignal()
 	t.topicReads.init(t)
@@ -159,6 +160,11 @@ func (t *sourceTask) openTask(stopReading context.CancelFunc) error {
 // Committed returns the source offsets that were committed when the task was opened.
 func (t *sourceTask) Committed() map[connectapi.Partition]connectapi.Offset {
 	return t.committed
+}
+
+// IsExactlyOnce reports whether the worker writes the task's rows in transactions, which it ends at positions.
+func (t *sourceTask) IsExactlyOnce() bool {
+	return t.options.GetExactlyOnce()
 }
 
 // receiveLoop handles the worker's messages until the stream ends.
