@@ -22,4 +22,6 @@
 //	I4  A sink's offsets are committed only as far as its preCommit says.
 //	I5  A source that stops with records which it has polled ahead, and which will not be written, gets no commit. Some
 //	    connectors take that as an acknowledgement of all that they have returned.
+//	I6  A large poll comes in parts. A position between them never has the offset of a later record of the poll, and with
+//	    exactly once there is none, so that the poll stays in one transaction.
 package java

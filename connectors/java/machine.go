@@ -15,7 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
 
-// maxMessageBytes bounds a message of the JVM. A poll may return any number of records.
+// maxMessageBytes bounds a message of the JVM. Large polls come in parts, but one record may have any size.
 const maxMessageBytes = 1 << 30
 
 // machine is a JVM that runs the Java half. It is safe for concurrent use.
@@ -49,6 +49,8 @@ type request struct {
 	Offsets   []topicOffset     `json:"offsets,omitempty"`
 	Topics    []string          `json:"topics,omitempty"`
 	announcements
+
+	ExactlyOnce bool `json:"exactlyOnce,omitempty"` // of a source: the worker writes in transactions
 
 	rows []byte
 }

@@ -143,7 +143,8 @@ func (p *process) wait() error {
 	case reason != nil:
 		return *reason
 	case strings.Contains(words, "OutOfMemoryError: Java heap space"):
-		return fmt.Errorf("the connector's Java heap of %s is full: raise %s in its configuration", p.heap, heapKey)
+		return fmt.Errorf("the connector's Java heap of %s is full: raise %s in its configuration, or let the "+
+			"connector hold fewer records, as Debezium does with max.queue.size.in.bytes", p.heap, heapKey)
 	case strings.Contains(words, "UnsupportedClassVersionError: io/penstock"):
 		return fmt.Errorf("%s is older than Java 17: install a newer one, or set the worker's java.home", p.cmd.Path)
 	case words == "":

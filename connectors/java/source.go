@@ -84,7 +84,8 @@ func (p *pool) openSource(
 	}
 
 	var result struct{ HasCommitRecord bool }
-	u, err := p.start(ctx, request{Kind: "source", Config: cfg, Positions: encodePositions(committed)}, &result, nil)
+	start := request{Kind: "source", Config: cfg, Positions: encodePositions(committed), ExactlyOnce: mayBeExactlyOnce(worker)}
+	u, err := p.start(ctx, start, &result, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -96,10 +97,17 @@ func (p *pool) openSource(
 	return task, nil
 }
 
+// mayBeExactlyOnce reports whether the worker writes in transactions, or does not say so.
+func mayBeExactlyOnce(worker connectapi.SourceContext) bool {
+	telling, ok := worker.(interface{ IsExactlyOnce() bool })
+	return !ok || telling.IsExactlyOnce()
+}
+
 func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 	t.reading.Store(&ctx)
 	var result struct {
 		announcements
+		Count int // of rows
 		Marks []position
 	}
 	// The call waits for records. If it returned without any, the worker would take a failing task for recovered.
@@ -111,24 +119,30 @@ func (t *sourceTask) Read(ctx context.Context, b *connectapi.Batch) error {
 		return err
 	}
 
-	// The last mark follows the last row.
 	rows, added := connectapi.NewRows(encoded, 0, t.directory), 0
 	defer func() { t.rows.Add(int64(added)) }()
-	var row connectapi.RawRow
-	for _, mark := range result.Marks {
-		for ; added < mark.Rows; added++ {
+	addRowsUpTo := func(count int) error {
+		var row connectapi.RawRow
+		for ; added < count; added++ {
 			if !rows.Next(&row) {
-				return fmt.Errorf("reading row %d of %d from Java: %w", added, mark.Rows, rows.Err())
+				return fmt.Errorf("reading row %d of %d from Java: %w", added, result.Count, rows.Err())
 			}
 			if err := addRow(b, &row); err != nil {
 				return err
 			}
 		}
+		return nil
+	}
+
+	for _, mark := range result.Marks {
+		if err := addRowsUpTo(mark.Rows); err != nil {
+			return err
+		}
 		if err := mark.addTo(b); err != nil {
 			return err
 		}
 	}
-	return nil
+	return addRowsUpTo(result.Count) // a part of a poll may end without a mark
 }
 
 func addRow(b *connectapi.Batch, row *connectapi.RawRow) error {

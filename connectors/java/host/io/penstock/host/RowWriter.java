@@ -20,6 +20,9 @@ final class RowWriter {
     /** Some connectors make a new schema for each record. */
     private static final int MAX_CACHED_SCHEMAS = 4096;
 
+    /** The next rows will probably be as large as the last ones, but a single large record says little. */
+    private static final int MAX_FIRST_CAPACITY = 4 << 20;
+
     private record Known(int id, Codec codec) {}
 
     private record Route(String topic, Integer partition, int keySchema, int valueSchema) {
@@ -160,8 +163,8 @@ final class RowWriter {
 
     /** Returns the rows, with marks and with what has to be announced, and begins anew. */
     Reply take(List<Object> marks) {
-        Reply reply = new Reply(Map.of("schemas", newSchemas, "routes", newRoutes, "marks", marks), rows);
-        rows = new Output(Math.max(rows.size(), 1024));
+        Reply reply = new Reply(Map.of("schemas", newSchemas, "routes", newRoutes, "count", count, "marks", marks), rows);
+        rows = new Output(Math.max(Math.min(rows.size(), MAX_FIRST_CAPACITY), 1024));
         count = 0;
         newSchemas = new ArrayList<>();
         newRoutes = new ArrayList<>();

@@ -84,6 +84,10 @@ final class SourceUnit extends Unit implements SourceTaskContext, OffsetStorageR
 
     private Reply start(Request request) throws ReflectiveOperationException {
         addCommitted(request);
+        if (Boolean.TRUE.equals(request.members().get("exactlyOnce"))) {
+            buffer.keepPollsWhole();
+        }
+
         task = loader.newInstance(config.get("task.class"), SourceTask.class);
         findCommitRecord();
         task.initialize(this);
