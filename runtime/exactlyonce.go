@@ -1,15 +1,19 @@
 package runtime
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/source"
 )
 
 // The keys of source connectors for exactly-once delivery (KIP-618).
@@ -58,8 +62,24 @@ func exactlyOnceKeys() []connectapi.ConfigKey {
 			Width:      connectapi.ShortWidth,
 			Display:    "Transaction boundary interval",
 			Doc: "With transaction.boundary=interval: the time (ms) between the ends of two transactions. " +
-				"If it is not set, the worker's offset.flush.interval.ms counts.",
+				"If it is not set, the worker's offset.flush.interval.ms counts. " +
+				"The transaction timeout follows it, unless " + transactionTimeoutKey + " is set.",
 		},
+	}
+}
+
+// exactlyOnce returns how the tasks of a source write exactly once, or nil if the worker lets them write at least once.
+func (r *Runtime) exactlyOnce(cfg map[string]string) *source.ExactlyOnce {
+	if !r.cfg.ExactlyOnce {
+		return nil
+	}
+
+	boundary := cmp.Or(cfg[transactionBoundaryKey], string(source.BoundaryPoll))
+	ms, _ := strconv.ParseInt(strings.TrimSpace(cfg[transactionIntervalKey]), 10, 64) // 0 if it is not set
+	interval := time.Duration(min(max(ms, 0), maxTransactionTimeout.Milliseconds())) * time.Millisecond
+	return &source.ExactlyOnce{
+		Boundary: source.Boundary(strings.ToLower(strings.TrimSpace(boundary))),
+		Interval: cmp.Or(interval, r.cfg.OffsetCommitInterval),
 	}
 }
 

@@ -143,6 +143,11 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 	}
 	b.onClose(producer.Close)
 
+	timeout, err := b.rt.transactionTimeout(b.connectorConfig)
+	if err != nil {
+		return nil, &permanentError{err}
+	}
+	overrides[kafka.TransactionTimeoutKey] = strconv.FormatInt(timeout.Milliseconds(), 10)
 	transactionalID := b.rt.taskIDPrefix(b.connector) + b.taskLabel()
 	transactional, err := clients.TransactionalProducer(
 		b.clientRole("connector-positions"), overrides, transactionalID, limits.Option())
@@ -187,7 +192,7 @@ func (b *taskBuilder) openSource(ctx context.Context) (runningTask, error) {
 
 		OffsetStore:    offsetStore,
 		CommitInterval: b.rt.cfg.OffsetCommitInterval,
-		ExactlyOnce:    b.exactlyOnce(),
+		ExactlyOnce:    b.rt.exactlyOnce(b.connectorConfig),
 		CheckLease:     b.rt.cfg.CheckLease,
 		DrainTimeout:   b.rt.drainTimeout,
 		OnTopicUsed:    func(topic string) { trackTopic(topic, [16]byte{}, 0) },
@@ -231,21 +236,6 @@ func (b *taskBuilder) newSourceTopics(producer *kgo.Client) (*sourceTopics, erro
 		producer: producer,
 		creator:  creator,
 	}, nil
-}
-
-// exactlyOnce returns how a source task writes exactly once, or nil if the worker lets its tasks write at least once.
-func (b *taskBuilder) exactlyOnce() *source.ExactlyOnce {
-	if !b.rt.cfg.ExactlyOnce {
-		return nil
-	}
-
-	boundary := cmp.Or(b.connectorConfig[transactionBoundaryKey], string(source.BoundaryPoll))
-	interval := strings.TrimSpace(b.connectorConfig[transactionIntervalKey])
-	ms, _ := strconv.ParseInt(interval, 10, 64) // it was validated; 0 if it is not set
-	return &source.ExactlyOnce{
-		Boundary: source.Boundary(strings.ToLower(strings.TrimSpace(boundary))),
-		Interval: time.Duration(ms) * time.Millisecond,
-	}
 }
 
 func (b *taskBuilder) openSink(ctx context.Context) (runningTask, error) {

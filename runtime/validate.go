@@ -196,6 +196,8 @@ func (r *Runtime) validateKeys(ctx context.Context, v *Validation, cfg map[strin
 	if v.Class.Sink {
 		v.addErrors(sinkProblems(cfg, r.cfg.Group))
 		v.warnOfAnonymousDeadLetters(cfg)
+	} else if _, err := r.transactionTimeout(cfg); err != nil {
+		v.addError(transactionIntervalKey, err.Error())
 	}
 	for _, key := range ownTopicKeys {
 		if err := r.checkOwnTopic(key, cfg[key]); err != nil {

@@ -37,9 +37,6 @@ const (
 // maxRequestBytes limits requests and their answers. It is Kafka's default of socket.request.max.bytes.
 const maxRequestBytes = 100 << 20
 
-// transactionTimeout is Kafka's default of transaction.timeout.ms.
-const transactionTimeout = time.Minute
-
 // Dialer opens a connection to a broker. Inside `penstock server` there is one that reaches the bundled broker without
 // the network.
 type Dialer func(ctx context.Context, network, host string) (net.Conn, error)
@@ -190,9 +187,10 @@ func (c *Clients) TransactionalProducer(
 	delete(settings, "acks") // transactions need all replicas, and idempotence
 	delete(settings, "enable.idempotence")
 
+	settings[TransactionTimeoutKey] = cmp.Or(settings[TransactionTimeoutKey], formatMillis(DefaultTransactionTimeout))
+
 	return c.newProducer(role, settings, append(opts,
 		kgo.TransactionalID(transactionalID),
-		kgo.TransactionTimeout(transactionTimeout),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 	)...)
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,14 +32,15 @@ func ProduceAll(ctx context.Context, client *kgo.Client, records ...*kgo.Record)
 // WriteTransaction acquires a transactional id, and writes either all records or none. Their keys choose their partitions.
 // It returns when readers of committed records can see them.
 func (c *Clients) WriteTransaction(ctx context.Context, transactionalID string, records []*kgo.Record) error {
-	client, err := c.Internal("write-"+transactionalID, kgo.WithContext(ctx), kgo.TransactionalID(transactionalID))
+	opts := []kgo.Opt{kgo.WithContext(ctx), kgo.TransactionalID(transactionalID), c.InternalTransactionTimeout()}
+	client, err := c.Internal("write-"+transactionalID, opts...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 
 	if err := client.BeginTransaction(); err != nil {
-		return err
+		return fmt.Errorf("taking the transactional id %s: %w", transactionalID, ExplainTransactionalID(err))
 	}
 	for _, err := range ProduceAll(ctx, client, records...) {
 		if err != nil {
@@ -51,7 +53,7 @@ func (c *Clients) WriteTransaction(ctx context.Context, transactionalID string, 
 	}
 
 	// Kafka answers a commit before it is complete, but gives the id to the next holder only afterwards.
-	next, err := c.Internal("write-"+transactionalID, kgo.WithContext(ctx), kgo.TransactionalID(transactionalID))
+	next, err := c.Internal("write-"+transactionalID, opts...)
 	if err != nil {
 		return err
 	}

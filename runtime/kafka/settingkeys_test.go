@@ -59,6 +59,8 @@ func TestEveryClientKeyHasAnEffect(t *testing.T) {
 		"max.request.size":    {"77000", kgo.ProducerBatchMaxBytes},
 		"buffer.memory":       {"77000", kgo.MaxBufferedBytes},
 
+		"transaction.timeout.ms": {"77000", kgo.TransactionTimeout},
+
 		"group.id":                  {"other", kgo.ConsumerGroup},
 		"auto.offset.reset":         {"latest", kgo.ConsumeStartOffset},
 		"isolation.level":           {"read_committed", kgo.FetchIsolationLevel},

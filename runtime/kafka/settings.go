@@ -49,6 +49,9 @@ var producerParsers = withCommonParsers(map[string]settingParser{
 	"delivery.timeout.ms": milliseconds(time.Second, longestSetting, kgo.RecordDeliveryTimeout),
 	"request.timeout.ms":  milliseconds(minTimeout, longestSetting, kgo.ProduceRequestTimeout),
 
+	TransactionTimeoutKey: number(1, math.MaxInt32, func(n int64) kgo.Opt {
+		return kgo.TransactionTimeout(time.Duration(n) * time.Millisecond)
+	}),
 	maxRequestSizeKey: number(minBatchLimit, math.MaxInt32, func(n int64) kgo.Opt {
 		return kgo.ProducerBatchMaxBytes(int32(min(n, maxBatchLimit)))
 	}),

@@ -15,6 +15,10 @@ func ExplainTransactionalID(err error) error {
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return fmt.Errorf("%w (the client's user needs the operations Write and Describe on that transactional id)", err)
 
+	case errors.Is(err, kerr.InvalidTransactionTimeout):
+		return fmt.Errorf("%w (raise transaction.max.timeout.ms of the brokers, or set the worker's producer.%s to at most that)",
+			err, TransactionTimeoutKey)
+
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.CoordinatorNotAvailable):
 		return fmt.Errorf("%w (a Kafka cluster with fewer than three brokers has no transactions unless "+
 			"transaction.state.log.replication.factor and transaction.state.log.min.isr are lowered)", err)

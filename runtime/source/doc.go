@@ -21,7 +21,7 @@
 //	    reads the committed offsets, so earlier instances of the task, on whatever worker, can't write offsets any
 //	    more.
 //	I6  An exactly-once task commits a transaction only where a source offset covers all of its records. There is one
-//	    exception: if a transaction is older than 30 seconds when a batch has been produced, the task commits it
-//	    nevertheless, since the broker would abort it soon. Its records are written again if the task stops before the
-//	    next source offset.
+//	    exception: if a transaction is past half of the time between its boundary and its timeout when a batch has been
+//	    produced, the task commits it nevertheless, since the broker would abort it soon. Its records are written again
+//	    if the task stops before the next source offset.
 package source

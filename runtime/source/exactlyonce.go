@@ -31,7 +31,8 @@ import (
 // A transaction is committed only while a source offset covers all of its records. Records after the last source
 // offset would be read and written again after a restart. Such a transaction stays open until the next source offset
 // comes, or is aborted when the task ends. There is one exception: the first batch after maxUncoveredTime is committed
-// without a source offset, because the broker would abort the transaction soon.
+// without a source offset, because the broker would abort the transaction soon. A transaction that is still open at its
+// timeout fails the task.
 
 // Boundary is where a task commits its transactions: the values of transaction.boundary.
 type Boundary string
@@ -49,15 +50,9 @@ type ExactlyOnce struct {
 	Interval time.Duration // between commits with BoundaryInterval; 0: the task's commit interval
 }
 
-const (
-	// maxUncoveredTime is how long a transaction waits for a source offset while batches come. The broker aborts it
-	// after a minute.
-	maxUncoveredTime = 30 * time.Second
-
-	// stopIdleTime is how long the plugin of a stopping task may send nothing until the task takes it to wait for
-	// acknowledgements.
-	stopIdleTime = 100 * time.Millisecond
-)
+// stopIdleTime is how long the plugin of a stopping task may send nothing until the task takes it to wait for
+// acknowledgements.
+const stopIdleTime = 100 * time.Millisecond
 
 // exactlyOnceLoop receives batches and writes them in transactions. Only the goroutine of Run uses it.
 type exactlyOnceLoop struct {
@@ -127,6 +122,12 @@ func (l *exactlyOnceLoop) run(ctx, work context.Context) error {
 				return err
 			}
 
+		case timedOut:
+			if l.boundary == BoundaryConnector {
+				return l.timeoutError("the connector has not ended it")
+			}
+			return l.timeoutError("the connector has given no source offset for its last records")
+
 		case inputEnded:
 			if err := l.commit(work); err != nil {
 				return err
@@ -164,6 +165,7 @@ type receiveEvent int
 const (
 	batchReceived receiveEvent = iota
 	commitDue                  // the interval is over, and no batch came
+	timedOut                   // the open transaction can't be committed yet, and its timeout is over
 	inputEnded                 // the plugin has nothing more to read; the task stays open
 	stopping                   // the task is to stop, and no batch came
 	pluginClosed               // the plugin has closed the task
@@ -187,8 +189,10 @@ func (l *exactlyOnceLoop) receive(ctx, work context.Context) (*host.SourceBatch,
 		return nil, 0, err
 	case ctx.Err() != nil:
 		return nil, stopping, nil
+	case l.commitsAfterInterval():
+		return nil, commitDue, nil
 	}
-	return nil, commitDue, nil
+	return nil, timedOut, nil
 }
 
 // receiveContext returns a context that ends when receive must return without a batch.
@@ -199,9 +203,12 @@ func (l *exactlyOnceLoop) receiveContext(ctx, work context.Context) (context.Con
 
 	var waiting context.Context
 	var cancel context.CancelFunc
-	if l.commitsAfterInterval() {
+	switch {
+	case l.commitsAfterInterval():
 		waiting, cancel = context.WithDeadline(work, l.lastCommitAt.Add(l.interval))
-	} else {
+	case l.isOpen:
+		waiting, cancel = context.WithDeadline(work, *l.timesOutAt.Load())
+	default:
 		waiting, cancel = context.WithCancel(work)
 	}
 	stopFollowing := context.AfterFunc(ctx, cancel)
@@ -316,7 +323,7 @@ func (l *exactlyOnceLoop) handleProduced(work context.Context, record *kgo.Recor
 		record.Key, record.Value = nil, nil // large ones must not stay as long as the memory of their batch
 	case errors.Is(err, kgo.ErrAborting): // abortTransaction has dropped it before it was sent
 	case work.Err() == nil:
-		l.fail(explainFencing(produceError(record, err)))
+		l.fail(l.explainRefusal(produceError(record, err)))
 	}
 }
 
@@ -326,8 +333,8 @@ func (l *exactlyOnceLoop) begin() error {
 		return nil
 	}
 
-	if err := l.cfg.TransactionalProducer.BeginTransaction(); err != nil {
-		return explainFencing(err)
+	if err := l.beginTransaction(); err != nil {
+		return err
 	}
 	l.isOpen, l.begunAt = true, time.Now()
 	return nil
@@ -351,6 +358,15 @@ func (l *exactlyOnceLoop) commitsAfterInterval() bool {
 	}
 }
 
+// maxUncoveredTime returns how long a transaction waits for a source offset while batches come: half of the time from when
+// it is due until it times out.
+func (l *exactlyOnceLoop) maxUncoveredTime() time.Duration {
+	if l.boundary == BoundaryInterval {
+		return (l.interval + l.transactionTimeout()) / 2
+	}
+	return l.transactionTimeout() / 2
+}
+
 // commitAtBoundary commits after a batch if the boundary is there.
 func (l *exactlyOnceLoop) commitAtBoundary(work context.Context) error {
 	if !l.isOpen && l.offsets.isEmpty() { // the batch has ended with a commit, or has nothing to commit
@@ -359,9 +375,9 @@ func (l *exactlyOnceLoop) commitAtBoundary(work context.Context) error {
 	}
 
 	isUncovered := l.isOpen && !l.isCovered
-	if isUncovered && time.Since(l.begunAt) > maxUncoveredTime {
+	if isUncovered && time.Since(l.begunAt) > l.maxUncoveredTime() {
 		l.cfg.Log.Warn("the source gives no position (a snapshot?): what it wrote so far is committed, "+
-			"and comes again if the task stops before its next position", "for", maxUncoveredTime)
+			"and comes again if the task stops before its next position", "for", l.maxUncoveredTime())
 		l.isCovered = true
 		return l.commit(work)
 	}
@@ -415,7 +431,7 @@ func (l *exactlyOnceLoop) commit(work context.Context) error {
 		l.topics[r.Topic] = true
 		producer.Produce(work, r, func(_ *kgo.Record, err error) {
 			if err != nil && work.Err() == nil {
-				l.fail(fmt.Errorf("writing source positions: %w", explainFencing(err)))
+				l.fail(fmt.Errorf("writing source positions: %w", l.explainRefusal(err)))
 			}
 		})
 	}
@@ -428,7 +444,7 @@ func (l *exactlyOnceLoop) commit(work context.Context) error {
 		return failure // a record was not written
 	}
 	if err := kafka.CommitTransaction(work, producer, slices.Collect(maps.Keys(l.topics))...); err != nil {
-		return fmt.Errorf("committing a transaction with %d source positions: %w", len(positions), explainFencing(err))
+		return fmt.Errorf("committing a transaction with %d source positions: %w", len(positions), l.explainRefusal(err))
 	}
 	l.cfg.Metrics.commit.Observe(time.Since(start).Seconds())
 	l.logCommitted(work, positions)

@@ -27,16 +27,24 @@ func (e *FencedError) Unwrap() error { return e.Err }
 // explainFencing returns a FencedError if the broker refused a request because of the producer's epoch, or else err
 // itself.
 func explainFencing(err error) error {
-	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
+	if isFenced(err) {
 		return &FencedError{err}
 	}
 	return err
 }
 
+func isFenced(err error) bool {
+	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
+}
+
 // fenceEarlierInstances takes the task's transactional id. The broker refuses every earlier instance of the task from
 // then on, and aborts what it had not committed.
 func (t *Task) fenceEarlierInstances(ctx context.Context) error {
-	if _, _, err := t.cfg.TransactionalProducer.ProducerID(ctx); err != nil {
+	_, _, err := t.cfg.TransactionalProducer.ProducerID(ctx)
+	if errors.Is(err, kerr.InvalidTransactionTimeout) {
+		return t.refusedTimeoutError(err)
+	}
+	if err != nil {
 		id := t.cfg.TransactionalProducer.OptValue(kgo.TransactionalID)
 		return fmt.Errorf("fencing earlier instances of the task, by taking the transactional id %v: %w",
 			id, kafka.ExplainTransactionalID(explainFencing(err)))

@@ -75,13 +75,13 @@ func (t *Task) writeOffsets(work context.Context, positions []connectapi.Positio
 	}
 
 	producer := t.cfg.TransactionalProducer
-	if err := producer.BeginTransaction(); err != nil {
-		return explainFencing(err)
+	if err := t.beginTransaction(); err != nil {
+		return err
 	}
 	if err := producer.ProduceSync(work, records...).FirstErr(); err != nil {
-		return explainFencing(errors.Join(err, t.abortTransaction()))
+		return t.explainRefusal(errors.Join(err, t.abortTransaction()))
 	}
-	return explainFencing(kafka.CommitTransaction(work, producer, kafka.TopicsOf(records)...))
+	return t.explainRefusal(kafka.CommitTransaction(work, producer, kafka.TopicsOf(records)...))
 }
 
 func (t *Task) logCommitted(work context.Context, positions []connectapi.Position) {

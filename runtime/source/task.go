@@ -90,7 +90,8 @@ type Task struct {
 	stopped             context.Context // of Run
 	failed              context.Context // ends with the first failure of a record or a commit, which is its cause
 	fail                context.CancelCauseFunc
-	isCutOff            atomic.Bool // the task did not stop within the drain timeout
+	isCutOff            atomic.Bool               // the task did not stop within the drain timeout
+	timesOutAt          atomic.Pointer[time.Time] // of the latest transaction
 	waits               waiting.Reasons
 	acknowledgedRecords atomic.Uint64
 	outgoing            outgoingRecords

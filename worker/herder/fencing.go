@@ -174,7 +174,7 @@ func (h *Herder) fenceTask(ctx context.Context, connector string, task int) erro
 	for {
 		request := kmsg.NewPtrInitProducerIDRequest()
 		request.TransactionalID = &transactionalID
-		request.TransactionTimeoutMillis = int32(time.Minute.Milliseconds())
+		request.TransactionTimeoutMillis = 1000 // no transaction follows, and every broker allows this
 
 		response, err := request.RequestWith(ctx, h.cfg.FencerClient)
 		if err == nil {

@@ -46,7 +46,7 @@ func (t *Table) AcquireWriter(
 ) (*ExclusiveWriter, error) {
 	client, err := clients.Internal("writer-"+t.topic,
 		kgo.TransactionalID(transactionalID),
-		kgo.TransactionTimeout(time.Minute),
+		clients.InternalTransactionTimeout(),
 	)
 	if err != nil {
 		return nil, err
