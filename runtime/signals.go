@@ -54,12 +54,7 @@ func produceSignal(ctx context.Context, cluster *kafka.Clients, record *kgo.Reco
 	}
 	defer client.Close()
 
-	// A worker may be allowed to write to the topic, but not to create it.
-	isMissing, err := kafka.IsTopicMissing(ctx, client, record.Topic)
-	if isMissing {
-		_, err = kafka.EnsureTopic(ctx, kadm.NewClient(client), kafka.TopicSpec{Name: record.Topic, Partitions: 1})
-	}
-	if err != nil {
+	if _, err := kafka.EnsureTopic(ctx, kadm.NewClient(client), kafka.TopicSpec{Name: record.Topic, Partitions: 1}); err != nil {
 		return err
 	}
 

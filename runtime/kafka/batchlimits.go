@@ -21,7 +21,8 @@ const (
 
 // BatchLimits is how large the batches of a source task may be in each topic. It is safe for concurrent use.
 type BatchLimits struct {
-	largest int // for any topic
+	largest      int  // for any topic
+	isConfigured bool // largest is the user's max.request.size
 
 	// ignoresTopicLimits is set if the user has set both max.request.size and a compression. A topic's limit counts
 	// compressed bytes, which are not known beforehand, so only the broker checks it then.
@@ -45,7 +46,7 @@ func (c *Clients) BatchLimits(overrides map[string]string) (*BatchLimits, error)
 		return nil, fmt.Errorf("invalid value %q for configuration %s: must be a whole number from %d to %d",
 			value, maxRequestSizeKey, minBatchLimit, math.MaxInt32)
 	}
-	limits.largest = int(min(n, maxBatchLimit))
+	limits.largest, limits.isConfigured = int(min(n, maxBatchLimit)), true
 	compression := settings["compression.type"]
 	limits.ignoresTopicLimits = compression != "" && compression != "none"
 	return limits, nil
@@ -57,6 +58,13 @@ func (l *BatchLimits) Set(topic string, maxBytes int) {
 	defer l.mu.Unlock()
 
 	l.byTopic[topic] = maxBytes
+}
+
+// SetRules is Set with the limit of a topic's rules. If that is only assumed, the user's max.request.size counts instead.
+func (l *BatchLimits) SetRules(topic string, rules *TopicRules) {
+	if !rules.isAssumed || !l.isConfigured {
+		l.Set(topic, rules.MaxBatchBytes)
+	}
 }
 
 // Of returns the size of the largest batch, and so of the largest record, for a topic.

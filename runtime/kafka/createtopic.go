@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +38,19 @@ func IsTopicMissing(ctx context.Context, client *kgo.Client, topic string) (bool
 
 // EnsureTopic creates a topic unless it exists. It returns the replication factor of a topic that was created, -1 if
 // that is the broker's default, and 0 for a topic that existed.
+//
+// It looks for the topic first. Brokers check the ACL Create before they check whether a topic exists, and workers
+// often lack that ACL.
 func EnsureTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (replication int16, err error) {
+	lookErr := lookUpTopic(ctx, admin, spec.Name)
+	if lookErr == nil {
+		return 0, nil
+	}
+	isHidden := IsDenied(lookErr) // an admin client may have the ACL Create without Describe
+	if !isHidden && !errors.Is(lookErr, kerr.UnknownTopicOrPartition) {
+		return 0, fmt.Errorf("looking for topic %s: %w", spec.Name, lookErr)
+	}
+
 	// Kafka's number for the broker's default is -1.
 	if spec.Partitions == 0 {
 		spec.Partitions = -1
@@ -56,6 +70,12 @@ func EnsureTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (repli
 	}
 
 	switch {
+	case IsDenied(err) && isHidden:
+		return 0, fmt.Errorf("the client's user may neither see nor create topic %s: give it the ACL Describe, which Read and "+
+			"Write include, and if the topic is missing, create it with %s: %w", spec.Name, spec.createCommand(), err)
+	case IsDenied(err):
+		return 0, fmt.Errorf("topic %s does not exist, and the client's user may not create it: give that user the ACL Create on "+
+			"the topic, or create it with %s: %w", spec.Name, spec.createCommand(), err)
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		return 0, fmt.Errorf("creating topic %s: the cluster has fewer brokers than its replication factor %d: "+
 			"set the topic's replication.factor lower, or -1 for the broker's default: %w",
@@ -67,6 +87,39 @@ func EnsureTopic(ctx context.Context, admin *kadm.Client, spec TopicSpec) (repli
 		return 0, nil
 	}
 	return spec.Replication, nil
+}
+
+// lookUpTopic returns nil if a topic exists, and otherwise the cluster's error for it. It never creates the topic.
+func lookUpTopic(ctx context.Context, admin *kadm.Client, topic string) error {
+	// Asking for the allowed operations bypasses the client's cache, which may not know of a creation or deletion yet.
+	metadata, err := admin.Metadata(kadm.WithAuthorizedOps(ctx), topic)
+	if err != nil {
+		return err
+	}
+
+	details, isListed := metadata.Topics[topic]
+	switch {
+	case !isListed, errors.Is(details.Err, kerr.InvalidTopicException): // creating it says what is wrong with the name
+		return kerr.UnknownTopicOrPartition
+	case errors.Is(details.Err, kerr.LeaderNotAvailable):
+		return nil
+	}
+	return details.Err
+}
+
+// createCommand returns the command by which an administrator creates the topic.
+func (s TopicSpec) createCommand() string {
+	command := "kafka-topics --create --topic " + s.Name
+	if s.Partitions > 0 {
+		command += fmt.Sprintf(" --partitions %d", s.Partitions)
+	}
+	if s.Replication > 0 && !s.AllowFewerReplicas {
+		command += fmt.Sprintf(" --replication-factor %d", s.Replication)
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Settings)) {
+		command += fmt.Sprintf(" --config %s=%s", key, s.Settings[key])
+	}
+	return "`" + command + "`"
 }
 
 // createTopic returns false if the topic existed.

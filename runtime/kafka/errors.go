@@ -43,6 +43,11 @@ func isLostMembership(err *kerr.Error) bool {
 	}
 }
 
+// IsDenied reports whether a request about a topic was refused because the client's user lacks an ACL.
+func IsDenied(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+}
+
 // IsTopicRecreated reports whether a client can't read or write any more because its topic was deleted, and
 // perhaps created again. Only a new client can use the new topic. These errors are transient for IsTransient
 // as well, since a topic that was just created gives them for a moment.

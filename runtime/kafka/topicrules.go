@@ -34,6 +34,8 @@ type TopicRules struct {
 	MaxAhead      time.Duration // how far a timestamp may lie in the future; 0: any time
 
 	Open *OpenPartitions
+
+	isAssumed bool // the topic's settings can't be read, so MaxBatchBytes is Kafka's default
 }
 
 // Check returns an error if the broker would refuse the record now, or if the record needs a larger batch than
@@ -105,12 +107,12 @@ const (
 // default.
 func FindOrCreateTopic(ctx context.Context, client *kgo.Client, topic string) (*TopicRules, error) {
 	for attempt := 0; ; attempt++ {
-		settings, err := readTopicSettings(ctx, client, topic)
+		rules, err := readTopicRules(ctx, client, topic)
 		switch {
 		case err == nil:
-			return newTopicRules(settings)
-		case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-			return &TopicRules{MaxBatchBytes: defaultMaxMessageBytes}, nil
+			return rules, nil
+		case IsDenied(err):
+			return nil, fmt.Errorf("the client's user may not see topic %s: give it the ACL Write on the topic: %w", topic, err)
 		case !errors.Is(err, kerr.UnknownTopicOrPartition):
 			return nil, fmt.Errorf("reading the settings of topic %s: %w", topic, err)
 		case attempt == createOnUseAttempts:
@@ -126,6 +128,22 @@ func FindOrCreateTopic(ctx context.Context, client *kgo.Client, topic string) (*
 			return nil, ctx.Err()
 		}
 	}
+}
+
+func readTopicRules(ctx context.Context, client *kgo.Client, topic string) (*TopicRules, error) {
+	settings, err := readTopicSettings(ctx, client, topic)
+	if err == nil {
+		return newTopicRules(settings)
+	}
+	if !IsDenied(err) {
+		return nil, err
+	}
+
+	// The denial does not say whether the topic exists.
+	if err := lookUpTopic(ctx, kadm.NewClient(client), topic); err != nil {
+		return nil, err
+	}
+	return &TopicRules{MaxBatchBytes: defaultMaxMessageBytes, isAssumed: true}, nil
 }
 
 func readTopicSettings(ctx context.Context, client *kgo.Client, topic string) ([]kadm.Config, error) {
@@ -157,6 +175,9 @@ func createOnUse(ctx context.Context, client *kgo.Client, topic string) error {
 		case errors.Is(err, kerr.InvalidTopicException):
 			return fmt.Errorf("looking up topic %s: %w Either that is no valid name, or another topic has the same name but for "+
 				"'.' and '_'. Give this one another name, for example with the transform RegexRouter", topic, err)
+		case IsDenied(err):
+			return fmt.Errorf("topic %s does not exist, and the client's user may not create it: give that user the ACL Create on "+
+				"the topic, or create it with %s: %w", topic, TopicSpec{Name: topic}.createCommand(), err)
 		case err != nil && !kerr.IsRetriable(err):
 			return fmt.Errorf("looking up topic %s: %w", topic, err)
 		}

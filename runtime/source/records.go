@@ -241,7 +241,7 @@ func (t *Task) beginTopicWait(topic string) (end func()) {
 }
 
 func (t *Task) setRules(topic string, rules *kafka.TopicRules) {
-	t.cfg.BatchLimits.Set(topic, rules.MaxBatchBytes)
+	t.cfg.BatchLimits.SetRules(topic, rules)
 	t.topicRules[topic] = rules
 	t.cfg.Account.Add(budget.Tasks, topicSize)
 }

@@ -98,6 +98,9 @@ func (b *Browser) Topic(ctx context.Context, topic string) (api.TopicDetails, er
 		}
 
 		described, err := admin.DescribeTopicConfigs(ctx, topic)
+		if kafka.IsDenied(err) { // the worker's own user lacks the ACL
+			return details, nil
+		}
 		for _, resource := range described {
 			err = cmp.Or(err, resource.Err)
 			for _, c := range resource.Configs {

@@ -40,6 +40,11 @@ func prepareTopic(ctx context.Context, clients *kafka.Clients, spec Spec, log *s
 	}
 
 	err = retryWhileUnknown(ctx, func() error { return checkCleanupPolicy(ctx, admin, topic.Name) })
+	if kafka.IsDenied(err) {
+		log.Warn("the cleanup.policy of an internal topic can't be checked without the ACL DescribeConfigs: "+
+			"make sure that it is compact, or records will be lost", "topic", topic.Name)
+		err = nil
+	}
 	if err != nil || !spec.ExactPartitions {
 		return err
 	}
