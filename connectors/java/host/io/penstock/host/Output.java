@@ -4,6 +4,9 @@ import java.util.Arrays;
 
 /** Output collects bytes in the encoding of rows. */
 final class Output {
+    /** Room that is left after a large value, so that the few bytes which follow it don't double the array. */
+    private static final int SLACK = 1024;
+
     private byte[] bytes;
     private int size;
 
@@ -25,7 +28,7 @@ final class Output {
 
     private void makeRoom(int length) {
         if (bytes.length - size < length) {
-            bytes = Arrays.copyOf(bytes, Math.max(2 * bytes.length, Math.addExact(size, length)));
+            bytes = Arrays.copyOf(bytes, Math.max(2 * bytes.length, Math.addExact(size + SLACK, length)));
         }
     }
 
