@@ -88,21 +88,23 @@ func TestJavaRecordMayBeLargerThanTheCredit(t *testing.T) {
 
 func TestDebeziumStreamsAnUpdateOfManyLargeRows(t *testing.T) {
 	tier.In(t, tier.Oracle)
-	const rows = 5000
 	db := testenv.SharedMariaDB(t)
 	s := newServer(t, "java")
 	s.AddJavaPlugin(t, "debezium", testenv.DebeziumPlugin(t, "mariadb", "3.5.0.Final")...)
 	s.Start(t)
 
-	for name, more := range map[string]config{
-		"bounded": {"max.queue.size.in.bytes": strconv.Itoa(32 << 20)}, // with the default heap
-		"large":   {"java.heap": "1g"},                                 // polls of up to 130 MB
+	for name, c := range map[string]struct {
+		rows     int
+		settings config
+	}{
+		"bounded": {15_000, config{"max.queue.size.in.bytes": strconv.Itoa(32 << 20)}}, // with the default heap
+		"large":   {5000, config{"java.heap": "1g"}},                                   // polls of up to 130 MB
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.Exec(t, fmt.Sprintf("CREATE OR REPLACE DATABASE %s; USE %[1]s; CREATE TABLE doc (id int PRIMARY KEY, body text); "+
-				"INSERT INTO doc SELECT seq, REPEAT(MD5(seq), 1000) FROM seq_1_to_%d", name, rows))
+				"INSERT INTO doc SELECT seq, REPEAT(MD5(seq), 1000) FROM seq_1_to_%d", name, c.rows))
 			cfg := binlogConfig("io.debezium.connector.mariadb.MariaDbConnector", db.Port)
-			maps.Copy(cfg, more)
+			maps.Copy(cfg, c.settings)
 			maps.Copy(cfg, config{
 				"database.hostname":     "127.0.0.1",
 				"database.server.id":    "7118",
@@ -131,10 +133,10 @@ func TestDebeziumStreamsAnUpdateOfManyLargeRows(t *testing.T) {
 					keys[string(record.Key)] = true
 				}
 				reader.recs = nil
-				return len(keys) == rows
+				return len(keys) == c.rows
 			})
-			if updates != rows {
-				t.Errorf("%d updates have arrived for %d rows", updates, rows)
+			if updates != c.rows {
+				t.Errorf("%d updates have arrived for %d rows", updates, c.rows)
 			}
 			expect(t, s, "DELETE /connectors/"+name, 204)
 		})
