@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/broker/disk"
 	"github.com/penstockio/penstock/broker/store"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // smallDiskDir is the environment variable with the directory on which a test mounts its own small file system.
@@ -106,6 +107,7 @@ func hasStorageError(b *Broker, reason store.Reason) bool {
 // When the disk is completely full, the broker must delete what may be deleted, and accept records again
 // without help.
 func TestFullDiskIsFreedByRetention(t *testing.T) {
+	tier.In(t, tier.Full)
 	if testing.Short() {
 		t.Skip("fills a file system")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // kcat runs the command line tool of librdkafka with a broker, and returns its output.
@@ -19,6 +20,7 @@ func kcat(t testing.TB, b *Broker, input string, args ...string) string {
 }
 
 func TestKcatProducesAndConsumes(t *testing.T) {
+	tier.In(t, tier.Full)
 	const records = 200
 	b := startBroker(t, t.TempDir(), nil)
 	var input strings.Builder

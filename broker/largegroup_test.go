@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -195,6 +196,7 @@ func assignedPartitions(assignment []byte) []int32 {
 // franz-go. Many crash and come back. In the end each partition must belong to one member, and each member
 // must know its partitions.
 func TestLargeGroupBecomesStable(t *testing.T) {
+	tier.In(t, tier.Full)
 	const unreliable, clients = 460, 40
 	b := startBroker(t, t.TempDir(), map[string]string{"group.initial.rebalance.delay.ms": "300"})
 	createTopic(t, b, largeGroupTopic, largeGroupPartitions)

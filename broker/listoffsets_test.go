@@ -8,12 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestListOffsetsAgainstAModel compares ListOffsets with a model that knows the timestamp of every record.
 // The records have random timestamps, all codecs and both types of timestamps. In the end the first third of
 // them is deleted.
 func TestListOffsetsAgainstAModel(t *testing.T) {
+	tier.In(t, tier.Full)
 	b := startBroker(t, t.TempDir(), nil)
 	for _, timestampType := range []string{"CreateTime", "LogAppendTime"} {
 		topic := "times-" + timestampType

@@ -112,7 +112,7 @@ func readSlowly(c *wireClient, topic string, stop <-chan struct{}) {
 
 // Clients that read large responses slowly must not take all memory, nor slow down others.
 func TestSlowReadersHoldLittleMemory(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	if testing.Short() {
 		t.Skip("go test -short leaves out what takes long")
 	}

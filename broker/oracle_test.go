@@ -26,7 +26,7 @@ import (
 // TestAgainstKfake compares with franz-go's model of Kafka, which shares no code with this broker. About
 // groups it answers some requests differently from Kafka, so they are left out.
 func TestAgainstKfake(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	kfakeCluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestAgainstKfake(t *testing.T) {
 
 // TestAgainstKafka compares with Apache Kafka.
 func TestAgainstKafka(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Clients)
+	tier.In(t, tier.Full, tier.Clients)
 	// The records have timestamps of 1970. By default, Kafka's retention would delete them 30 seconds after its start.
 	addr := testenv.StartKafka(t,
 		"auto.create.topics.enable=false", "offsets.topic.num.partitions=1", "log.initial.task.delay.ms=3600000")

@@ -23,7 +23,7 @@ const killedDeliveryLimit = 3
 // No message may be delivered after its acceptance was confirmed, none may be lost, and none may be delivered more
 // often than its limit, plus once for each kill during its life.
 func TestShareGroupSurvivesKills(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	dir, random := t.TempDir(), rand.New(rand.NewPCG(testenv.Seed(t), 1))

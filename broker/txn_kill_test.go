@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const copyPartitions = 3
@@ -20,6 +21,7 @@ const copyPartitions = 3
 // Records are copied from one topic to another in transactions, which also commit the offsets, while the
 // broker is killed again and again. In the end each record must have been copied once, in order.
 func TestExactlyOnceThroughKills(t *testing.T) {
+	tier.In(t, tier.Full)
 	const records, kills = 3000, 6
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/access/accesstest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/schemas/registry"
@@ -61,6 +62,7 @@ func TestCallsOfOneUserTakeTurns(t *testing.T) {
 }
 
 func TestLargeBodiesOfOneUserAreLimited(t *testing.T) {
+	tier.In(t, tier.Full)
 	s := New(newSecuredConfig(t), &stallingWorker{echoWorker: echoWorker{fakeWorker{isReady: true}}})
 	body := `{"name":"x","config":{"note":"` + strings.Repeat("x", maxUserBodySize) + `"}}`
 

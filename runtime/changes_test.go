@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
@@ -66,6 +67,7 @@ func TestAChangeIsJudgedByWhatItAltersInRecords(t *testing.T) {
 }
 
 func TestAChangeOfASinkWarnsOfWhatStaysInItsTarget(t *testing.T) {
+	tier.In(t, tier.Full)
 	r := newTestRuntime(t)
 	const sink = "name=out connector.class=file-sink topics=t file=/dev/null "
 

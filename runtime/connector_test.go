@@ -5,6 +5,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestRestartWaitsForNewTaskConfigs restarts a connector while it makes its task configurations. These may be made from
@@ -35,6 +37,7 @@ func TestRestartWaitsForNewTaskConfigs(t *testing.T) {
 
 // TestChangeOutsideMakesNewTaskConfigs runs a connector that reports a change as soon as it watches, and no other.
 func TestChangeOutsideMakesNewTaskConfigs(t *testing.T) {
+	tier.In(t, tier.Full)
 	r := newTestRuntime(t)
 	r.plugins = registryWith(t, "connect-api/internal/testplugin")
 	runner := r.NewRunner("numbers", r.callbacks())

@@ -4,11 +4,14 @@ import (
 	gometrics "runtime/metrics"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestTaskWithHostilePluginFails runs plugins whose few bytes stand for more than the memory of any machine. The task
 // must fail with the reason in its status, and the worker must not need much memory for that.
 func TestTaskWithHostilePluginFails(t *testing.T) {
+	tier.In(t, tier.Full)
 	r := newTestRuntime(t)
 	r.plugins = registryWith(t, "connect-api/internal/hostileplugin")
 

@@ -15,12 +15,21 @@ sudo=()
 
 has() { command -v "$1" > /dev/null; }
 
+locked() { # locked NAME COMMAND... waits until no other call holds that lock; the tests of several packages may need things at once
+  local lock=$cache/.$1.lock
+  shift
+  (
+    ! has flock || flock 9
+    "$@" 9>&-
+  ) 9> "$lock"
+}
+
 update_apt() { # update_apt PACKAGE...
   if ! has apt-get || { [ ${#sudo[@]} -gt 0 ] && ! has sudo; }; then
     echo "please install: $*" >&2
     exit 1
   fi
-  [ -n "${is_apt_updated:-}" ] || "${sudo[@]}" apt-get -qq update
+  [ -n "${is_apt_updated:-}" ] || locked apt "${sudo[@]}" apt-get -qq update
   is_apt_updated=1
 }
 
@@ -28,7 +37,7 @@ install_packages() { # install_packages PACKAGE...
   [ $# -gt 0 ] || return 0
   update_apt "$@"
   echo "installing $*"
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o DPkg::Lock::Timeout=600 --no-install-recommends install "$@" > /dev/null
+  locked apt "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install "$@" > /dev/null
 }
 
 install_commands() { # install_commands COMMAND:PACKAGE... installs the packages whose commands are missing
@@ -184,8 +193,5 @@ if ! declare -F "need_${name//-/_}" > /dev/null; then
   exit 2
 fi
 
-# The tests of several packages may need something at the same time.
 mkdir -p "$cache"
-exec 9> "$cache/.lock"
-! has flock || flock 9
-"need_${name//-/_}" 9>&-
+locked "$name" "need_${name//-/_}"

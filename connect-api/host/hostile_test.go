@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/connect-api/plugintest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // Tests in this file use a plugin that breaks the protocol. The worker must refuse what it sends, with an
@@ -77,6 +78,7 @@ func checkError(t *testing.T, err error, want string) {
 }
 
 func TestSourceThatBreaksTheProtocolFails(t *testing.T) {
+	tier.In(t, tier.Full)
 	host.LowerMemoryLimits(t, 16<<20)
 	p := startHostilePlugin(t, host.Options{})
 	for _, c := range []struct{ mode, wantError string }{

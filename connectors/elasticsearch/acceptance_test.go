@@ -7,9 +7,11 @@ import (
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestAcceptance(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)
 	bin, err := plugin()
 	if err != nil {

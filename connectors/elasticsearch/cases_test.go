@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestVersionConflictsAreNeverSilent holds case C055: a key has a record at offset 9, and then one at a lower offset of
 // another partition or topic, or the same one again.
 func TestVersionConflictsAreNeverSilent(t *testing.T) {
+	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)
 	cases := []struct {
 		name      string

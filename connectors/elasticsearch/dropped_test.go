@@ -7,9 +7,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestDroppedRecordsAreLoggedWithTheirOrigin(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)
 	for mode, level := range map[string]string{"warn": "WARN", "ignore": "INFO"} {
 		ix := index(t)

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestRecordsOfARecreatedTopicAreNewer proves that documents of a topic that was deleted and created again replace those of
@@ -57,6 +59,7 @@ func TestRecordsOfARecreatedTopicAreNewer(t *testing.T) {
 // TestLostNotesOfHistoriesAreMended removes what the index notes: a task that meets a document of a later history fails, and
 // the next one writes.
 func TestLostNotesOfHistoriesAreMended(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := realServer(t)
 	ix := index(t)
 	for _, history := range []string{"first", "second"} {
@@ -97,6 +100,7 @@ func TestIDsOfARecreatedTopic(t *testing.T) {
 }
 
 func TestRestoredTopicWithoutKeysGivesAWarning(t *testing.T) {
+	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)
 	var r *run
 	for _, history := range []string{"id", "id/restored"} {

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestNotesAreRestoredAfterAnOlderMetaWasPutBack(t *testing.T) {
+	tier.In(t, tier.Full)
 	es, index := testenv.SharedElasticsearch(t), strings.ToLower(t.Name())
 	r := newRun(t, index, es.URL, map[string]string{"write.method": "UPSERT"})
 	read := func() mapping {

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // change is record i of the load: key and value (nil: a tombstone).
@@ -33,6 +34,7 @@ func change(i int) (id string, v map[string]any) {
 // TestKilledPluginLosesNothing: SIGKILL again and again in the middle of a load; each time the next process begins where
 // the last one said that all is durable. In the end the index equals what the records add up to.
 func TestKilledPluginLosesNothing(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)
 	bin, err := plugin()
 	if err != nil {

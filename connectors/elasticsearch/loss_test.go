@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // resume starts a task of a connector that has the name of its topic, at a committed offset.
@@ -50,6 +51,7 @@ func (r *run) checkNothingIsLost(t *testing.T) {
 }
 
 func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
+	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)
 	idle := resume(t, ix, 0, nil)
 	idle.writeRow(t, 1)
@@ -81,6 +83,7 @@ func TestLossIsShownUntilTheIndexIsRebuilt(t *testing.T) {
 }
 
 func TestAcceptedLossIsNotShownButALaterOneIs(t *testing.T) {
+	tier.In(t, tier.Full)
 	es, ix := realServer(t), index(t)
 	first := resume(t, ix, 5, nil)
 	first.writeRow(t, 1)

@@ -1,6 +1,10 @@
 package elasticsearch
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
+)
 
 func TestKeyFieldsThatAreTheWholeKeyGetNoWarning(t *testing.T) {
 	r := newRun(t, index(t), realServer(t).URL, map[string]string{"key.fields": "line,id"})
@@ -11,6 +15,7 @@ func TestKeyFieldsThatAreTheWholeKeyGetNoWarning(t *testing.T) {
 }
 
 func TestStatusWarnsOfMarkedRowsWithoutTombstones(t *testing.T) {
+	tier.In(t, tier.Full)
 	row := func(id, isDeleted string) rec {
 		return rec{key: text(id), value: jsonValue(`{"__deleted":%q}`, isDeleted)}
 	}

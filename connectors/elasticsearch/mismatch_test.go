@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // rowWith returns a record whose value has one field.
@@ -26,6 +27,7 @@ func countHits(t *testing.T, es *testenv.Elasticsearch, index, query string) int
 }
 
 func TestChangedTypeFailsTheRecordAndItsRemedyWorks(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := realServer(t)
 	cases := []struct {
 		name, field string

@@ -2,9 +2,12 @@ package elasticsearch
 
 import (
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestRestoredIndexIsNoticed(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := realServer(t)
 	repository := "/_snapshot/" + index(t)
 	do(t, es, "PUT", repository, `{"type":"fs","settings":{"location":"`+index(t)+`"}}`, 200)

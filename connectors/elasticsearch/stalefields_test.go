@@ -12,6 +12,7 @@ import (
 )
 
 func TestTheStatusWarnsIfUpsertsKeepAColumnThatIsGone(t *testing.T) {
+	tier.In(t, tier.Full)
 	es := testenv.SharedElasticsearch(t)
 	for name, c := range map[string]struct {
 		method, schemaName string

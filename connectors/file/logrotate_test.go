@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestEveryLineComesOnceThroughLogrotate runs logrotate while a program writes, and kills the plugin and starts it
@@ -17,6 +18,7 @@ import (
 // copy and the truncation. With create it does not open the log during the rotation: if both create the file, logrotate
 // sometimes fails, or overwrites an earlier file.
 func TestEveryLineComesOnceThroughLogrotate(t *testing.T) {
+	tier.In(t, tier.Full)
 	logrotate := testenv.Program(t, "logrotate", "logrotate")
 
 	for _, c := range []struct {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var (
@@ -71,6 +72,7 @@ func TestAutoUpsertsWhereTheIntentIsClear(t *testing.T) {
 }
 
 func TestRewrittenDeletesNeedNoKeyBesideIDColumns(t *testing.T) {
+	tier.In(t, tier.Full)
 	l := newLake(t, config{"iceberg.tables.default-id-columns": "id"})
 	row := func(id int, deleted bool) record {
 		return jsonRecord(fmt.Sprintf(`{"id":%d,"__deleted":"%t"}`, id, deleted))

@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // filterCheck collects versions of tables for testdata/filters.py, which takes a second to start.
@@ -35,6 +36,7 @@ func (c *filterCheck) run(t *testing.T) {
 }
 
 func TestFiltersFindRowsBesideEmptyValues(t *testing.T) {
+	tier.In(t, tier.Full)
 	binary, double := connectapi.OptionalBytesSchema, connectapi.OptionalFloat64Schema
 	var check filterCheck
 	for _, c := range []struct {

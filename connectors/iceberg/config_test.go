@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/internal/keypage"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // wantFinding checks that the validation blames a key.
@@ -159,6 +160,7 @@ func TestPageListsTheKeys(t *testing.T) {
 }
 
 func TestAcceptance(t *testing.T) {
+	tier.In(t, tier.Full)
 	l := newLake(t, config{"iceberg.catalog.type": "sql"})
 	wrong := maps.Clone(l.config)
 	wrong["iceberg.tables"] = "nameless"

@@ -3,9 +3,12 @@ package iceberg
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
+	tier.In(t, tier.Full)
 	row := jsonRecord(`{"id":1}`)
 	tombstones := numbered(1, record{}, record{})
 	message := jsonRecord(`{"op":"m","source":{"file":"log"},"ts_ms":1}`)

@@ -200,7 +200,7 @@ func TestPropertiesKeepTheirFormat(t *testing.T) {
 // Each task has a partition, with keys of its own. Tasks crash, and some go on as if they had not. All the while another
 // goroutine compacts the table, and lets its snapshots expire.
 func TestTasksZombiesAndCompactionAgainstAModel(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Chaos)
+	tier.In(t, tier.Full, tier.Chaos)
 	forBothDeleteModes(t, (*lake).compareWithModel)
 }
 

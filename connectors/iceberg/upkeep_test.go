@@ -14,6 +14,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/iceberg/internal/upkeep"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func (l *lake) compact() upkeep.Compaction {
@@ -91,6 +92,7 @@ func TestSecondCompactionOfTheSameFilesLeavesNothing(t *testing.T) {
 }
 
 func TestFilesStayFewWhileRowsChange(t *testing.T) {
+	tier.In(t, tier.Full)
 	forBothDeleteModes(t, func(l *lake) {
 		task := l.start()
 		var want []string

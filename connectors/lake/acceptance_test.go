@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -23,6 +24,7 @@ func TestMain(m *testing.M) {
 
 // The suite kills the plugin between commits, revokes and loses partitions; every record must be in published files.
 func TestAcceptance(t *testing.T) {
+	tier.In(t, tier.Full)
 	dir := t.TempDir()
 	acceptance.Run(t, acceptance.Sink{
 		Binary: plugintest.Build(t, "connectors/lake/plugin"), Connector: "lake",

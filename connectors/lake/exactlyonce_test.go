@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 var errKilled = errors.New("killed")
@@ -44,6 +45,7 @@ func (u *dyingUpload) publish(ctx context.Context, path string, c contents) erro
 // TestEachRecordIsInOneFileAfterCrashes runs one task after another. Each ends its files at random records, as the clock
 // would, and dies between two files or before its offsets are committed.
 func TestEachRecordIsInOneFileAfterCrashes(t *testing.T) {
+	tier.In(t, tier.Full)
 	const total = 60
 
 	for _, format := range []string{"parquet", "avro", "json", "csv"} {

@@ -28,7 +28,7 @@ func insertRow(id int) string {
 
 // TestOffsets runs its cases one after the other, because they need a log that nobody else writes to.
 func TestOffsets(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Oracle)
+	tier.In(t, tier.Full, tier.Oracle)
 	t.Run("mariadb", func(t *testing.T) { runOffsetCases(t, mysqltest.SharedServer(t, mysqltest.MariaDB)) })
 	if !tier.IsLong() {
 		return // the other cases need servers of their own

@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 const (
@@ -15,6 +16,7 @@ const (
 )
 
 func TestIncrementalRowsAreNeverOlderThanTheLog(t *testing.T) {
+	tier.In(t, tier.Full)
 	onBothServers(t, testIncrementalUnderLoad)
 
 	t.Run("without GTIDs", func(t *testing.T) {

@@ -20,7 +20,7 @@ const reportsDir = "testdata/reports"
 //
 //tier:slowrace It takes minutes with the race detector.
 func TestReports(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Oracle)
+	tier.In(t, tier.Full, tier.Oracle)
 	reports := cdctest.ReadSituations(t, reportsDir)
 
 	for _, flavor := range mysqltest.Flavors {

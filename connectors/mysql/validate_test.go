@@ -142,6 +142,7 @@ var findingCases = map[string]findingCase{
 var remedyPattern = regexp.MustCompile(`SET GLOBAL \w+=\w+|(GRANT|CREATE TABLE) .*`)
 
 func TestValidateNamesEachFlawAndWhatMendsIt(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	certificate, key := t.TempDir()+"/certificate.pem", t.TempDir()+"/key.pem"
 	openssl := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",

@@ -24,7 +24,7 @@ const (
 //
 // Each server runs one case at a time, so that a case can create roles and keep transactions open.
 func TestReports(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Oracle)
+	tier.In(t, tier.Full, tier.Oracle)
 	reports := cdctest.ReadSituations(t, reportsDir)
 	queue := make(chan cdctest.Situation, len(reports))
 	for _, report := range reports {

@@ -124,6 +124,7 @@ func moveTo(c *pgtest.Connector, server *testenv.Postgres) {
 }
 
 func TestRestartAtEachOffsetRepeatsAndLosesNothing(t *testing.T) {
+	tier.In(t, tier.Full)
 	c := runningConnector(t, settings{"lsn.flush.mode": "manual", "provide.transaction.metadata": "true"},
 		"CREATE TABLE t (id int PRIMARY KEY, pad text)", "ALTER TABLE t ALTER pad SET STORAGE PLAIN")
 	first := len(c.Positions())
@@ -321,6 +322,7 @@ func TestTableThatIsStreamedAfterAGapHasAWarning(t *testing.T) {
 }
 
 func TestTablesThatAreCreatedWhileTheSlotWaitsAreReadOnce(t *testing.T) {
+	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil)
 	open := c.Database.Session()
 	open.Exec("BEGIN; SELECT txid_current()")
@@ -417,6 +419,7 @@ func TestMigrationThatChangesOlderRowsHasAWarning(t *testing.T) {
 }
 
 func TestTableIsReadIfALongMigrationPublishesIt(t *testing.T) {
+	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, "CREATE TABLE first (n int)")
 	c.Start()
 	c.MustCatchUp()
@@ -445,6 +448,7 @@ func TestColumnThatStillHasNullsIsNoKey(t *testing.T) {
 }
 
 func TestTableWithoutKeyThatIsCreatedWhileAViewOpensComesOnce(t *testing.T) {
+	tier.In(t, tier.Full)
 	c := connectorOnOwnServer(t, testenv.PostgresOptions{}, nil, keyedTable, "CREATE PUBLICATION dbz_publication FOR ALL TABLES")
 	c.Config["slot.check.interval.ms"] = "60000"
 	c.Start()

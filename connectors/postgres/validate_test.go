@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // findings returns the errors and the warnings of a connector's validation.
@@ -194,6 +195,7 @@ func TestValidateChecksTheServer(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	authority, stranger := testenv.NewAuthority(t), testenv.NewAuthority(t)
 	db := pgtest.NewDatabase(t, testenv.StartPostgresWith(t, testenv.PostgresOptions{

@@ -6,7 +6,7 @@
 //		tier.In(t, tier.Chaos)
 //
 // The command in the folder suite reads these calls from the source, so the call must stand in the test function itself
-// and name the tiers directly. Plain go test runs the tiers Quick and Full. PENSTOCK_TIER=oracle adds one of the others,
+// and name the tiers directly. Plain go test runs the tiers Quick and Full. TEST_TIER=oracle adds one of the others,
 // and PENSTOCK_SLOW=1 adds Oracle and Clients.
 //
 // make test-full runs the tiers Quick and Full with the race detector. Two comments, each followed by its reason, exempt a
@@ -46,8 +46,9 @@ const (
 // All lists the tiers.
 var All = []Tier{Quick, Full, Chaos, Seeds, Oracle, Clients, Browser}
 
-// Variable is the environment variable that names the tier of a run.
-const Variable = "PENSTOCK_TIER"
+// Variable is the environment variable that names the tier of a run. A server would take one that begins with PENSTOCK_
+// for a setting.
+const Variable = "TEST_TIER"
 
 // In declares the tiers of a test, and skips the test if none of them is selected.
 func In(t testing.TB, first Tier, more ...Tier) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/golden"
 	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/rest/series"
 )

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -21,6 +22,7 @@ func numbered(text, separator string, count int) string {
 //
 //tier:slowrace It takes minutes with the race detector.
 func TestAllWorkOfAComparisonCounts(t *testing.T) {
+	tier.In(t, tier.Full)
 	const large, many = 3000, 1000
 	list := func(text string) string { return numbered(text, ",", large) }
 	names := list(`"n@"`)

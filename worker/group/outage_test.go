@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/worker/assign"
 )
 
@@ -14,6 +15,7 @@ import (
 // workers give up their work and come back under the ids that the broker still knows, so that it waits for
 // nobody.
 func TestMembersKeepTheirIDsThroughAnOutage(t *testing.T) {
+	tier.In(t, tier.Full)
 	broker := testenv.NewBroker(t)
 	broker.Start(t)
 	clients := kafkatest.NewClients(t, broker.Addr)

@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // binaryCase has values, as they are encoded, for columns that take at least some of them in the binary format.
@@ -75,6 +76,7 @@ func binaryCases(random *rand.Rand) []binaryCase {
 
 // A column of the type xml makes all rows of its table go as text.
 func TestBinaryRowsEqualTextRows(t *testing.T) {
+	tier.In(t, tier.Full)
 	t.Parallel()
 	db := newDatabase(t, sqldb.PostgreSQL)
 	random := rand.New(rand.NewPCG(1, testenv.Seed(t)))

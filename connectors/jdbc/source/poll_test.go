@@ -384,6 +384,7 @@ func TestTheBoundIsAWholeSecondThatTheClocksDoNotRepeat(t *testing.T) {
 }
 
 func TestAStoredOffsetNeverLiesBehindItsPosition(t *testing.T) {
+	tier.In(t, tier.Full)
 	for _, name := range []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe"} {
 		zone, _ := time.LoadLocation(name)
 		newYear := time.Date(2021, 1, 1, 0, 0, 0, 1000, time.UTC)

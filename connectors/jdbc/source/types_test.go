@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
 	"github.com/penstockio/penstock/internal/golden"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // describeField returns the schema of a field, and its values in all records.
@@ -228,6 +229,7 @@ func TestUnusualValuesAreReadOrNamed(t *testing.T) {
 }
 
 func TestIntervalMeansTheSameInEveryDatabase(t *testing.T) {
+	tier.In(t, tier.Full)
 	db := newDatabase(t, sqldb.PostgreSQL)
 	db.exec("ALTER DATABASE "+db.name+" SET intervalstyle = sql_standard",
 		"CREATE TABLE t AS SELECT make_interval(days => -1, hours => -2) AS v")

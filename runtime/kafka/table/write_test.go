@@ -12,6 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/internal/kafkatest"
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // TestAStoredWriteSucceedsWithoutAnotherAnswer has a broker that stores a row and then answers no more
@@ -41,6 +42,7 @@ func TestAStoredWriteSucceedsWithoutAnotherAnswer(t *testing.T) {
 // those that wait for others. When the broker is back, new writes succeed, nothing of the interrupted writes
 // appears after them, and the open table holds the same as its topic.
 func TestWritesEndWithTheirContext(t *testing.T) {
+	tier.In(t, tier.Full)
 	broker := testenv.NewBroker(t)
 	broker.Start(t)
 	clients := kafkatest.NewClients(t, broker.Addr)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/internal/tier"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
 
@@ -48,6 +49,7 @@ func TestEverythingThatClientsStoreCountsOnceAndUntilItIsDeleted(t *testing.T) {
 
 // Each case takes a fraction of a second, and minutes if one of its steps is quadratic.
 func TestWorkOfTheViewGrowsOnlyWithWhatIsStored(t *testing.T) {
+	tier.In(t, tier.Full)
 	used, user := subjectName{DefaultContext, "used"}, subjectName{DefaultContext, "user"}
 	for name, c := range map[string]struct{ versions, references int }{
 		"many versions":            {150_000, 0},

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestEveryCharacterIsConvertedAsByTheServer(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Oracle)
+	tier.In(t, tier.Full, tier.Oracle)
 	for _, flavor := range mysqltest.Flavors {
 		session := mysqltest.SharedServer(t, flavor).Session(t)
 		for _, row := range session.Query("SHOW CHARACTER SET") {

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestAgainstDebezium(t *testing.T) {
-	tier.In(t, tier.Quick, tier.Oracle)
+	tier.In(t, tier.Full, tier.Oracle)
 	seed, scriptsPerFlavor := testenv.Seed(t), 10
 	if tier.IsLong() {
 		scriptsPerFlavor = 150

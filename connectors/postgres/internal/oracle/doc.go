@@ -1,4 +1,4 @@
-// Package oracle contains the tests that run the real Debezium beside the connector. They run only with PENSTOCK_TIER=oracle,
+// Package oracle contains the tests that run the real Debezium beside the connector. They run only with TEST_TIER=oracle,
 // as in make oracle.
 //
 // TestAgainstDebezium lets both read generated scripts (script_test.go, columns_test.go) under several configurations
@@ -9,5 +9,5 @@
 // Ten scripts share a database and a task, and each has a schema of its own. PENSTOCK_TEST_SEED chooses other scripts. To
 // see the statements of ten scripts, run them alone with -v:
 //
-//	PENSTOCK_TIER=oracle go test -v -run TestAgainstDebezium/070 ./connectors/postgres/internal/oracle
+//	TEST_TIER=oracle go test -v -run TestAgainstDebezium/070 ./connectors/postgres/internal/oracle
 package oracle
