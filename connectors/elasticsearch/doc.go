@@ -40,6 +40,13 @@
 // record creates the index again, and its mapping notes the loss, so that later tasks warn too (loss.go). The same
 // goes for an index that was restored from a snapshot (restored.go).
 //
+// The task checks before its first document after a start or a pause, and every 3 seconds under load. Without records it
+// checks the latest index of each topic every 10 seconds, at most 10 indices a second. A change of the indices behind an
+// alias is no loss.
+//
+// A dynamic mapping can put back the _meta of a moment before. So for a minute after writing a note there, a task checks
+// it about every 10 seconds and when it stops, and writes it again if it is gone.
+//
 // In a reload, a copy of the connector writes new indices, which then replace the old ones (reload.go). An index also
 // needs that when ids are made from other fields or types of the key than before, and tasks warn until then (keychange.go).
 // A reload withdraws the lasting warnings whose cause it removes (mended.go).

@@ -36,4 +36,28 @@
 //	I6. A buffer is not committed if a truncation or another key shows that its records have been overtaken (crossing.go).
 //	I7. Of two changes to a key in different partitions or topics, the one with the later time counts (overtaking.go).
 //	I8. If the sink has guessed that records are to be appended, it warns of any sign that they change rows (auto.go).
+//
+// # How change events are recognized
+//
+// With the write mode auto, a value is a Debezium envelope if it has a string op, a struct source, and either a struct
+// before or after, or connector, db and ts_ms in its source. A row is a flattened event if the connector has
+// ExtractNewRecordState without a predicate, or if the row has the field __deleted or __op; that also works without a
+// schema. It is one too if it has a Debezium type, a schema whose name ends in .Value, or a key whose schema's name ends
+// in .Key. Its key must be a struct of fields that the row has.
+//
+// The fields __deleted and __op mark a delete, unless no transform can have added them:
+//
+//   - The row is in an envelope, or the sink's ExtractField$Value has taken it out of one.
+//   - The sink has ExtractNewRecordState without a predicate, and that is not set to add the field.
+//   - The row still has the optional schema that it had in the envelope.
+//
+// Any of these signs causes the warning that appended rows seem to change:
+//
+//   - flattened events without a usable key, as from a table without a primary key;
+//   - ExtractNewRecordState with a predicate, the header __op, or a header that begins with "__debezium.";
+//   - a tombstone, identifier fields in the table, or other records of the topic that change rows by their key;
+//   - a repeated key. A task remembers 65,536 recent keys, so it can miss rare updates.
+//
+// Drops and renames of columns are followed only in envelopes, because only their position in the binlog or WAL tells a
+// new schema from an old event that is repeated.
 package iceberg

@@ -44,4 +44,10 @@
 //	    is used only if the log shows that it has not changed since.
 //	I4. A schema change is in the history topic before any row or offset that needs it.
 //	I5. Statements that may contain a password are never logged, stored or sent.
+//
+// # Terms
+//
+// An anchor is a position in the binlog for which the schema history has the definitions of tables. A shape is the columns
+// and the key that a table has at one position, and a capture turns the rows of one shape into events. A job is a table that
+// a snapshot has yet to read, and a chunk is a range of its keys.
 package mysql

@@ -34,4 +34,10 @@
 //	I4. The connector never adds a table without a replica identity to a publication that has updates or deletes, since
 //	    the server would refuse those. Only publication.allow.breaking lifts that.
 //	I5. A stream names only publications that are older than all transactions that it will send.
+//
+// # Terms
+//
+// A shape is the columns and the key that a table has at one position of the WAL, and a capture turns the rows of one shape
+// into events. A job is a table that a snapshot has yet to read. A fence is the position that the stream must reach before a
+// chunk is sent. To replay is to read the WAL before the offset again.
 package postgres

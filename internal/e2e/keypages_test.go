@@ -32,13 +32,13 @@ func TestPagesListTheKeysOfConnectors(t *testing.T) {
 func TestPagesListTheKeysOfTheFramework(t *testing.T) {
 	var page keypage.Page
 	page.AddKeys("Workers", worker.Keys())
-	page.AddTable("Keys of Kafka Connect's workers that have no effect", "key, or its beginning", "why")
+	page.AddTable("Settings of Kafka Connect's workers that have no effect", "setting, or its prefix", "why")
 	ignored := worker.ReasonsForIgnoring()
 	for _, key := range slices.Sorted(maps.Keys(ignored)) {
 		page.AddRow("`"+key+"`", ignored[key])
 	}
 
-	page.AddTable("The bundled broker", "key", "default", "meaning")
+	page.AddTable("The bundled broker", "setting", "default", "meaning")
 	for _, key := range broker.Keys {
 		page.AddRow("`broker."+key.Name+"`", strings.ReplaceAll("`"+key.Default+"`", "``", ""), key.Doc)
 	}

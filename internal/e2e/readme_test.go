@@ -3,16 +3,19 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"database/sql"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/penstockio/penstock/internal/testenv"
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // commandsOf returns the indented blocks of commands in a document, each as one shell script.
@@ -34,24 +37,38 @@ func commandsOf(t *testing.T, document string) (blocks []string) {
 	return blocks
 }
 
+// withoutMake removes the blocks that call make, after it has checked that they name exactly these targets and that the
+// Makefile has them. CI runs make itself, and a test starts its own server in place of "make run".
+func withoutMake(t *testing.T, blocks []string, targets ...string) (others []string) {
+	t.Helper()
+	makefile := readFile(t, filepath.Join(testenv.Root(), "Makefile"))
+	var named []string
+	for _, block := range blocks {
+		if !strings.HasPrefix(block, "make ") {
+			others = append(others, block)
+			continue
+		}
+		for line := range strings.Lines(block) {
+			target := strings.Fields(line)[1]
+			if !strings.Contains(makefile, "\n"+target+":") {
+				t.Errorf("the Makefile has no target %s", target)
+			}
+			named = append(named, target)
+		}
+	}
+
+	if !slices.Equal(named, targets) {
+		t.Fatalf("the document calls make with %v, want %v", named, targets)
+	}
+	return others
+}
+
 // TestREADME runs what the README and the guide to writing connectors tell a newcomer to type, with other ports, another plugin folder
 // and another file.
 func TestREADME(t *testing.T) {
 	t.Parallel()
 	blocks := slices.Concat(commandsOf(t, "README.md"), commandsOf(t, "docs/writing-connectors.md"))
-	for _, b := range []string{"make demo", "make test"} { // .ci/run runs them
-		i := slices.Index(blocks, b)
-		if i < 0 {
-			t.Fatalf("the README does not say %q any more", b)
-		}
-		blocks = slices.Delete(blocks, i, i+1)
-	}
-	// make run is `bin/penstock server` with everything at its default.
-	if i := slices.Index(blocks, "make run"); i < 0 {
-		t.Fatal(`the README does not say "make run" any more`)
-	} else {
-		blocks = slices.Delete(blocks, i, i+1)
-	}
+	blocks = withoutMake(t, blocks, "build", "run", "demo", "test")
 	s := server(t, "file")
 	bin, err := testenv.Build()
 	if err != nil {
@@ -92,5 +109,55 @@ func TestREADME(t *testing.T) {
 	}
 	testenv.Eventually(t, time.Minute, "the plugin that was built is listed", func() bool {
 		return strings.Contains(call(t, s, "GET", "/connector-plugins", "").body, "ticker")
+	})
+}
+
+// TestQuickstart runs the commands of the quickstart in their order, against databases on other ports.
+func TestQuickstart(t *testing.T) {
+	tier.In(t, tier.Full)
+	t.Parallel()
+	source, err := testenv.StartMariaDB()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(source.Stop)
+	source.Exec(t, readFile(t, testenv.Root()+"/examples/demo/shop.sql"))
+	port := strconv.Itoa(testenv.StartPostgres(t))
+	target, err := sql.Open("pgx", "postgres://postgres:secret@127.0.0.1:"+port+"/postgres")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { target.Close() })
+
+	s := server(t, "datagen", "mysql", "jdbc")
+	sh := newShell(t, s.REST, s.Broker)
+	_, pipeline, _ := strings.Cut(readFile(t, testenv.Root()+"/docs/quickstart.md"), "```yaml\n")
+	pipeline, _, _ = strings.Cut(pipeline, "```")
+	write(t, sh.path("shop.yaml"), strings.NewReplacer("3306", strconv.Itoa(source.Port), "5432", port).Replace(pipeline))
+
+	// Commands that only read are repeated until they print what the page says.
+	outputs := map[string]string{
+		"topic consume orders":              `"itemid"`,
+		"connector status drain":            "has dropped",
+		"topic consume shop.shop.customers": "Ada",
+	}
+	local := strings.NewReplacer("bin/penstock ", "", "examples/", testenv.Root()+"/examples/")
+	for _, block := range withoutMake(t, commandsOf(t, "docs/quickstart.md"), "run", "demo") {
+		for line := range strings.SplitSeq(local.Replace(block), "\n") {
+			if text, exists := outputs[line]; exists {
+				sh.await(line, text)
+				delete(outputs, line)
+			} else {
+				sh.expect(0, line)
+			}
+		}
+	}
+
+	if len(outputs) > 0 {
+		t.Errorf("the quickstart lacks these commands: %v", outputs)
+	}
+	testenv.Eventually(t, time.Minute, "PostgreSQL has all orders", func() bool {
+		var count int
+		return target.QueryRow("SELECT count(*) FROM orders").Scan(&count) == nil && count == 1000
 	})
 }

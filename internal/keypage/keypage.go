@@ -32,7 +32,7 @@ func (p *Page) AddRow(cells ...string) {
 
 // AddKeys adds a section that lists keys.
 func (p *Page) AddKeys(title string, keys []connectapi.ConfigKey) {
-	p.AddTable(title, "key", "default", "meaning")
+	p.AddTable(title, "setting", "default", "meaning")
 	for _, key := range keys {
 		defaultValue := ""
 		if key.Required {
@@ -74,11 +74,11 @@ func CompareConnector(t *testing.T, connector connectapi.Connector, marker strin
 	}
 
 	var page Page
-	page.AddKeys("Keys", definition.Config.Keys())
-	page.WriteString("\nIt also has [the keys of all connectors](../keys.md).\n")
+	page.AddKeys("Settings", definition.Config.Keys())
+	page.WriteString("\nIt also has [the settings of all connectors](../keys.md).\n")
 
 	if len(definition.OtherKeys) > 0 {
-		page.AddTable("Other keys of the Java connectors", "pattern", "what happens")
+		page.AddTable("Other settings of the Java connectors", "pattern", "what happens")
 	}
 	for _, other := range definition.OtherKeys {
 		effect := "works"

@@ -257,7 +257,7 @@ func TestFilesHaveTheRules(t *testing.T) {
 		lasting := strings.TrimPrefix(Speed(1).promQL(r.lasting), "0s")
 		page.AddRow("`"+r.name+"`", string(r.severity), r.summary, lasting, r.advice)
 	}
-	page.AddKeys("Keys", Keys())
+	page.AddKeys("Settings", Keys())
 	page.Compare(t, "alerts.md", "go test ./rest/alerts -update")
 }
 

@@ -91,13 +91,13 @@ func TestAgainstApicurio(t *testing.T) {
 }
 
 func TestDifferencesFromApicurioAreDocumented(t *testing.T) {
-	document, err := os.ReadFile("../../docs/schema-registry.md")
+	document, err := os.ReadFile("DIFFERENCES.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range readChanges(t) {
 		if c.Apicurio != "" && !strings.Contains(string(document), "- "+c.Apicurio+"\n") {
-			t.Errorf("docs/schema-registry.md does not say: %s", c.Apicurio)
+			t.Errorf("DIFFERENCES.md does not say: %s", c.Apicurio)
 		}
 	}
 }

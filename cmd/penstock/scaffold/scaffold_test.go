@@ -57,7 +57,7 @@ func TestWrongDescriptionsAreRefused(t *testing.T) {
 	}
 }
 
-func TestGuideShowsTheCodeOfANewSource(t *testing.T) {
+func TestGuideShowsTheCodeOfNewPlugins(t *testing.T) {
 	tier.In(t, tier.Quick, tier.Oracle)
 	guide, err := os.ReadFile("../../../docs/writing-connectors.md")
 	if err != nil {
@@ -68,6 +68,10 @@ func TestGuideShowsTheCodeOfANewSource(t *testing.T) {
 		t.Fatal(err)
 	}
 	code := files["main.go"] + files["task.go"] + files["offsets.go"] + files["main_test.go"]
+	if err := (Plugin{Name: "lines", Type: "sink"}).addCode(files); err != nil {
+		t.Fatal(err)
+	}
+	code += files["main.go"]
 
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 

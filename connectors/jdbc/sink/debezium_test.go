@@ -128,7 +128,7 @@ func newTableName() string {
 }
 
 // Our sink writes twice: into a table that it creates, and into one that Debezium has created.
-// docs/connectors/jdbc-sink.md explains the differences.
+// connectors/jdbc/DIFFERENCES.md explains the differences.
 func TestTablesEqualThoseOfDebezium(t *testing.T) {
 	tier.In(t, tier.Oracle)
 

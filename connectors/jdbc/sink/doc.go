@@ -27,4 +27,6 @@
 //	I6  Values reach the database as parameters, and names in quotes. Only the defaults of new columns are literals.
 //	I7  A transaction commits only if its tables are as the task knows them. It asks after it has written, since from
 //	    then on its locks keep others from altering them.
+//
+// A shape is the set of columns that a statement writes, and a cell is a value in the form that the database reads.
 package sink

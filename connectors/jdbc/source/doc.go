@@ -22,4 +22,18 @@
 //	    clocks can't make a reader repeat or skip rows while it runs.
 //	I4  A task holds one row besides its batch, whatever the size of a table.
 //	I5  No query stays open for longer than maxStall while nobody reads, since it holds locks.
+//
+// # Rows before the offset
+//
+// A table that is refilled or restored can have new rows before its offset. A task checks its tables, but not queries,
+// every table.poll.interval.ms. Most such changes look like deletes, so it gives a lasting warning only in these cases:
+//
+//   - In incrementing mode, the column's own sequence, AUTO_INCREMENT or AUTOINCREMENT is below the offset.
+//   - Between two checks, the lowest id or timestamp has fallen, the highest has risen but is still before the offset,
+//     or an empty table has got rows before the offset.
+//   - A PostgreSQL table was recreated, or it was truncated between two checks and now ends before the offset. Deleting
+//     the newest rows and running VACUUM FULL looks the same. Partitioned tables don't show a TRUNCATE.
+//
+// So there is usually no warning if the new ids overtake the offset between two checks. In MySQL, MariaDB and SQLite
+// there is also none if the application chooses the ids, and they begin no lower than before.
 package source

@@ -11,16 +11,16 @@ import (
 	"github.com/penstockio/penstock/internal/tier"
 )
 
-func operationGuide(t *testing.T) string {
-	return readFile(t, filepath.Join(testenv.Root(), "docs", "operation.md"))
+func backupGuide(t *testing.T) string {
+	return readFile(t, filepath.Join(testenv.Root(), "docs", "backup.md"))
 }
 
-// runFromGuide runs the block of commands in docs/operation.md that begins with a text.
+// runFromGuide runs the block of commands in docs/backup.md that begins with a text.
 func runFromGuide(sh shell, beginning string) {
 	sh.t.Helper()
-	_, rest, exists := strings.Cut(operationGuide(sh.t), "```sh\n"+beginning)
+	_, rest, exists := strings.Cut(backupGuide(sh.t), "```sh\n"+beginning)
 	if !exists {
-		sh.t.Fatalf("docs/operation.md has no commands that begin with %q", beginning)
+		sh.t.Fatalf("docs/backup.md has no commands that begin with %q", beginning)
 	}
 	rest, _, _ = strings.Cut(rest, "```")
 
