@@ -67,7 +67,7 @@ paths:
   /health/live:
     get:
       operationId: getLiveness
-      summary: Whether the process answers
+      summary: Whether the process responds
       responses:
         "200":
           description: Healthy
@@ -217,7 +217,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Connector"}}}
     patch:
       operationId: patchConfig
-      summary: Change some keys. null deletes a key
+      summary: Change some settings. null deletes one
       parameters:
         - $ref: "#/components/parameters/name"
       requestBody:
@@ -341,7 +341,7 @@ paths:
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Task"}}}}
     post:
       operationId: putTasks
-      summary: Only for other workers, which sign the call
+      summary: Only for other workers, which sign the request
       parameters:
         - $ref: "#/components/parameters/name"
       requestBody:
@@ -355,7 +355,7 @@ paths:
   /connectors/{name}/fence:
     put:
       operationId: fenceTasks
-      summary: Only for other workers, which sign the call
+      summary: Only for other workers, which sign the request
       parameters:
         - $ref: "#/components/parameters/name"
       responses:
@@ -590,7 +590,7 @@ paths:
   /connector-plugins/{class}/config:
     get:
       operationId: getPluginConfig
-      summary: The configuration keys of a class
+      summary: The settings of a class
       parameters:
         - $ref: "#/components/parameters/class"
         - $ref: "#/components/parameters/version"
@@ -603,7 +603,7 @@ paths:
   /connector-plugins/{class}/config/validate:
     put:
       operationId: validate
-      summary: Check a configuration. Its errors are part of the answer
+      summary: Check a configuration. Its errors are part of the response
       parameters:
         - $ref: "#/components/parameters/class"
       requestBody:
@@ -700,7 +700,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}
     delete:
       operationId: deleteUser
-      summary: Delete a user; its rules stay
+      summary: Delete a user; its ACLs stay
       parameters:
         - {name: user, in: path, required: true, schema: {type: string}}
       responses:
@@ -711,7 +711,7 @@ paths:
   /api/v1/access/rules:
     get:
       operationId: listRules
-      summary: All rules
+      summary: All ACLs
       responses:
         <<: *errors
         "200":
@@ -719,7 +719,7 @@ paths:
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Rule"}}}}
     patch:
       operationId: changeRules
-      summary: Remove and add rules
+      summary: Remove and add ACLs
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/RuleChange"}}}
@@ -744,7 +744,7 @@ paths:
   /api/v1/access/export:
     get:
       operationId: exportAccess
-      summary: All users, rules and quotas, without credentials
+      summary: All users, ACLs and quotas, without credentials
       responses:
         <<: *errors
         "200":
@@ -766,7 +766,7 @@ paths:
   /api/v1/access/lint:
     get:
       operationId: lintAccess
-      summary: Users and rules that are probably not meant as they are
+      summary: Users and ACLs that are probably mistakes
       responses:
         <<: *errors
         "200":
@@ -815,7 +815,7 @@ paths:
   /api/v1/session:
     get:
       operationId: getSession
-      summary: Who the caller is. It needs no login
+      summary: Who the caller is. It needs no authentication
       responses:
         <<: *errors
         "200":
@@ -823,7 +823,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Session"}}}
     post:
       operationId: beginSession
-      summary: Get a cookie for the credentials of this call. It counts with the header X-Penstock-Console
+      summary: Get a cookie for the credentials of this request. It counts with the header X-Penstock-Console
       responses:
         <<: *errors
         "200":

@@ -69,7 +69,7 @@ var nodeFlags = []nodeFlag{
 	{
 		name:  "rest-listen",
 		key:   "listeners",
-		doc:   "address of the REST interface (default 127.0.0.1:8083)",
+		doc:   "address of the REST API (default 127.0.0.1:8083)",
 		isFor: func(p parts) bool { return p.worker },
 	},
 	{
@@ -106,7 +106,7 @@ func nodeCommand(use, short string, p parts) *cobra.Command {
 		return cobra.NoArgs(command, args)
 	}
 	file := command.Flags().String("config", "",
-		"configuration file, .properties or .yaml; each key is also an environment variable PENSTOCK_…")
+		"configuration file, .properties or .yaml; each setting is also an environment variable PENSTOCK_…")
 	printConfig := command.Flags().Bool("print-config", false,
 		"print the configuration with where each value comes from, check it, and end; secrets are hidden")
 	for _, flag := range nodeFlags {

@@ -36,7 +36,7 @@ func rootCommand() *cobra.Command {
 	}
 
 	root.AddCommand(
-		nodeCommand("server", "Run broker, worker and REST interface in one process", serverParts),
+		nodeCommand("server", "Run broker, worker and REST API in one process", serverParts),
 		nodeCommand("broker", "Run the broker alone", brokerParts),
 		nodeCommand("worker", "Run a worker that uses a Kafka cluster or a penstock broker", workerParts),
 		logCommand(),

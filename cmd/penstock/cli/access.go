@@ -12,10 +12,10 @@ import (
 )
 
 func (s *session) accessCommand() *cobra.Command {
-	return parentCommand("access", "Export, import and check all users and rules",
+	return parentCommand("access", "Export, import and check all users and ACLs",
 		s.administrative(&cobra.Command{
 			Use:   "export",
-			Short: "Print all users, rules and quotas as JSON, without passwords",
+			Short: "Print all users, ACLs and quotas as JSON, without passwords",
 			Args:  cobra.NoArgs,
 		}, s.exportAccess),
 		s.administrative(&cobra.Command{
@@ -25,7 +25,7 @@ func (s *session) accessCommand() *cobra.Command {
 		}, s.importAccess),
 		s.administrative(&cobra.Command{
 			Use:   "lint",
-			Short: "List the users and rules that are probably not meant as they are",
+			Short: "List the users and ACLs that are probably mistakes",
 			Args:  cobra.NoArgs,
 		}, s.lintAccess),
 	)

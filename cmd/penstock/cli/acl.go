@@ -14,7 +14,8 @@ import (
 )
 
 func (s *session) aclCommand() *cobra.Command {
-	return parentCommand("acl", "Say who may do what", s.addRulesCommand(), s.listRulesCommand(), s.removeRulesCommand(), s.testRuleCommand())
+	return parentCommand("acl", "Manage authorization with ACLs",
+		s.addRulesCommand(), s.listRulesCommand(), s.removeRulesCommand(), s.testRuleCommand())
 }
 
 // ruleFlags are the flags that describe rules. There is a rule for each combination of their values.
@@ -42,22 +43,22 @@ var resourceFlags = []struct {
 
 func addRuleFlags(command *cobra.Command) *ruleFlags {
 	f, flags := &ruleFlags{names: map[access.ResourceType]*[]string{}}, command.Flags()
-	flags.StringArrayVar(&f.users, "user", nil, "user who has the right, or * for all")
-	flags.StringArrayVar(&f.roles, "role", nil, "role that has the right")
-	flags.StringArrayVar(&f.connectors, "connector", nil, "connector whose tasks have the right, or * for all")
+	flags.StringArrayVar(&f.users, "user", nil, "user who has the permission, or * for all")
+	flags.StringArrayVar(&f.roles, "role", nil, "role that has the permission")
+	flags.StringArrayVar(&f.connectors, "connector", nil, "connector whose tasks have the permission, or * for all")
 
 	for _, flag := range resourceFlags {
 		f.names[flag.kind] = flags.StringArray(flag.name, nil, flag.doc+": a `name`, 'prefix*' or '*'")
 	}
 	flags.BoolVar(&f.isForCluster, "cluster", false, "the cluster as a whole")
 	flags.StringSliceVar(&f.operations, "op", nil, "read, write, create, delete, alter, describe, describe-configs, alter-configs or all")
-	flags.StringSliceVar(&f.sources, "from", nil, "address of the client; in a rule also a range such as 10.0.0.0/8")
+	flags.StringSliceVar(&f.sources, "from", nil, "address of the client; in an ACL also a range such as 10.0.0.0/8")
 	return f
 }
 
 func (f *ruleFlags) addDecisionFlags(command *cobra.Command) {
-	command.Flags().BoolVar(&f.isAllow, "allow", false, "the rule allows")
-	command.Flags().BoolVar(&f.isDenial, "deny", false, "the rule denies, whatever others allow")
+	command.Flags().BoolVar(&f.isAllow, "allow", false, "the ACL allows")
+	command.Flags().BoolVar(&f.isDenial, "deny", false, "the ACL denies, whatever others allow")
 	command.MarkFlagsMutuallyExclusive("allow", "deny")
 }
 
@@ -200,7 +201,7 @@ func (s *session) printRules(rules []access.Rule) error {
 func (s *session) addRulesCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "add",
-		Short: "Add rules",
+		Short: "Add ACLs",
 		Args:  cobra.NoArgs,
 		Example: "  penstock acl add --allow --user shop --topic 'shop.*' --op read,write\n" +
 			"  penstock acl add --allow --user shop --on-connector 'shop-*' --op all",
@@ -222,10 +223,10 @@ func (s *session) addRulesCommand() *cobra.Command {
 }
 
 func (s *session) listRulesCommand() *cobra.Command {
-	command := &cobra.Command{Use: "list", Short: "List the rules, or those that agree with the flags", Args: cobra.NoArgs}
+	command := &cobra.Command{Use: "list", Short: "List the ACLs, or those that match the flags", Args: cobra.NoArgs}
 	f := addRuleFlags(command)
 	f.addDecisionFlags(command)
-	match := command.Flags().String("match", "", "only rules that apply to a resource, such as topic:orders")
+	match := command.Flags().String("match", "", "only ACLs that apply to a resource, such as topic:orders")
 
 	return s.administrative(command, func(ctx context.Context, _ []string) error {
 		var kind access.ResourceType
@@ -243,7 +244,7 @@ func (s *session) listRulesCommand() *cobra.Command {
 }
 
 func (s *session) removeRulesCommand() *cobra.Command {
-	command := &cobra.Command{Use: "remove [ID...]", Short: "Remove rules, by their ids or by the flags of acl list"}
+	command := &cobra.Command{Use: "remove [ID...]", Short: "Remove ACLs, by their ids or by the flags of acl list"}
 	f := addRuleFlags(command)
 	f.addDecisionFlags(command)
 	s.addYesFlag(command)
@@ -306,7 +307,7 @@ func (f *ruleFlags) question() (q api.AccessQuestion, err error) {
 func (s *session) testRuleCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "test",
-		Short:   "Say whether somebody may do something, which rule decides, and why; the exit code is 1 if not",
+		Short:   "Say whether somebody may do something, which ACL decides, and why; the exit code is 1 if not",
 		Args:    cobra.NoArgs,
 		Example: "  penstock acl test --user shop --op write --topic orders",
 	}

@@ -17,7 +17,7 @@ func (s *session) backupCommand() *cobra.Command {
 		Use:   "backup [FOLDER]",
 		Short: "Copy the data of a running server into a new folder on its machine",
 		Long: `Copies all that the bundled broker holds at this moment: records, connectors, offsets, schemas and users, and the key
-for secrets. Producers and connectors go on meanwhile. Only a super user may do this.
+for secrets. Producers and connectors keep running. Only a super user may do this.
 
 FOLDER is a new folder directly in one of the server's broker.backup.dirs. A bare name is put into the first of them. The
 default is a name with the time. The command waits until the copy was checked; an interrupt cancels the backup.

@@ -300,7 +300,7 @@ func (s *session) restartCommand() *cobra.Command {
 }
 
 func (s *session) snapshotCommand() *cobra.Command {
-	command := s.commandForConnectors("snapshot CONNECTOR TABLE...", "Have a source load tables again", cobra.MinimumNArgs(2))
+	command := s.commandForConnectors("snapshot CONNECTOR TABLE...", "Resync tables with a new snapshot", cobra.MinimumNArgs(2))
 	command.Example = "  penstock connector snapshot shop shop.orders --where 'id > 1000'"
 	condition := command.Flags().String("where", "", "load only the rows that meet this SQL condition")
 	isBlocking := command.Flags().Bool("blocking", false, "read no changes while the tables are loaded")

@@ -34,7 +34,7 @@ JSON, with and without its schema, Avro, JSON Schema, Protobuf, text, or other b
 	flags.StringVar(&c.registry, "schema-registry", "", "URL of the schema registry (default: that of the worker)")
 	flags.Int64Var(&c.readOptions.Last, "last", 0,
 		"only so many records of each present partition, counted from its end (default: all)")
-	flags.BoolVarP(&c.readOptions.Follow, "follow", "f", false, "go on with new records until you press Ctrl-C")
+	flags.BoolVarP(&c.readOptions.Follow, "follow", "f", false, "print new records until you press Ctrl-C")
 	flags.BoolVar(&c.printsHeaders, "headers", false, "print the headers, too")
 
 	return s.withBrokers(command, func(ctx context.Context, args []string) error {

@@ -62,7 +62,7 @@ func contextFlags(t *target) []contextFlag {
 		contextFlag{"url", &t.URL, "URL of a worker"},
 		contextFlag{"bootstrap-servers", &t.Brokers, "some brokers, host:port, comma separated"},
 		contextFlag{"security-protocol", &t.SecurityProtocol, securityProtocolDoc},
-		contextFlag{"kafka-config", &t.KafkaConfig, "properties `file` with security.protocol and so on, if the brokers need another login"},
+		contextFlag{"kafka-config", &t.KafkaConfig, "properties `file` with security.protocol and so on, if the brokers need other credentials"},
 	)
 }
 

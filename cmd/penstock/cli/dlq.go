@@ -150,7 +150,7 @@ func (s *session) replayCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replay {CONNECTOR | --group GROUP} [ID...]",
 		Short: "Deliver dead letters again",
-		Long: "Deliver dead letters again, after the cause of their failure was mended.\n\n" +
+		Long: "Deliver dead letters again, after the cause of their failure was fixed.\n\n" +
 			"Those of a connector are produced to their topics, and all consumers get them. So one is left out if its topic " +
 			"has a later record with the same key. Those of a share group go to that group alone.",
 		Example: "  penstock dlq replay search 0:17 0:18\n  penstock dlq replay search --all --dry-run\n" +

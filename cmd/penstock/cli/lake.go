@@ -33,9 +33,9 @@ type lakeTable struct {
 }
 
 func (s *session) lakeCommand() *cobra.Command {
-	return parentCommand("lake", "Show, tidy up and drop the tables of an Iceberg connector",
+	return parentCommand("lake", "Show, maintain and drop the tables of an Iceberg connector",
 		s.onLake("tables", "List the tables that a connector has written, with their files"),
-		s.onLake("upkeep", "Compact tables, expire their snapshots and remove their orphans now"),
+		s.onLake("upkeep", "Run table maintenance now: compact files, expire snapshots and remove orphan files"),
 		s.dropLakeTableCommand(),
 	)
 }
@@ -73,7 +73,7 @@ func (s *session) onLake(name, short string) *cobra.Command {
 	command := &cobra.Command{
 		Use:               name + " CONNECTOR [TABLE...]",
 		Short:             short,
-		Long:              short + ".\n\n" + lakeNeeds + " The connector can go on meanwhile.",
+		Long:              short + ".\n\n" + lakeNeeds + " The connector can keep running.",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: s.completeConnectors(),
 	}

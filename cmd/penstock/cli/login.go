@@ -28,11 +28,11 @@ const brokerLoginAdvice = loginAdvice + ". The broker's listener has to take log
 // loginFlags returns the flags that say how to log in, at a worker and at brokers. Each is also an environment variable.
 func loginFlags(t *target) []contextFlag {
 	return []contextFlag{
-		{"user", &t.User, "user to log in as"},
+		{"user", &t.User, "user to authenticate as"},
 		{"password-file", &t.PasswordFile, "`file` with the user's password (default: $" + passwordVariable + ")"},
-		{"token-file", &t.TokenFile, "`file` with a token to log in with (default: $" + tokenVariable + ")"},
+		{"token-file", &t.TokenFile, "`file` with a token to authenticate with (default: $" + tokenVariable + ")"},
 		{"ca-file", &t.CAFile, "PEM `file` with the certificate authorities of the servers (default: the system's)"},
-		{"cert-file", &t.CertFile, "PEM `file` with a certificate to log in with"},
+		{"cert-file", &t.CertFile, "PEM `file` with a client certificate for mTLS"},
 		{"key-file", &t.KeyFile, "PEM `file` with the key of that certificate (default: in the same file)"},
 	}
 }

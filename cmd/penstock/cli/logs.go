@@ -23,7 +23,7 @@ func (s *session) logsCommand() *cobra.Command {
 	flags.IntVar(&query.Limit, "limit", api.DefaultLogLimit, "only so many lines, counted from the end")
 	task := flags.Int("task", 0, "only lines of the task with this `number`")
 	since := flags.String("since", "", "only lines after "+timeForms)
-	follows := flags.BoolP("follow", "f", false, "go on with new lines until you press Ctrl-C")
+	follows := flags.BoolP("follow", "f", false, "print new lines until you press Ctrl-C")
 
 	return s.remote(command, func(ctx context.Context, args []string) error {
 		query.Connector = args[0]

@@ -15,7 +15,7 @@ import (
 )
 
 func (s *session) offsetsCommand() *cobra.Command {
-	return parentCommand("offsets", "Show and change where a connector reads on",
+	return parentCommand("offsets", "Show and change where a connector resumes",
 		s.remote(s.commandForConnectors("get CONNECTOR", "Print the committed offsets", cobra.ExactArgs(1)), s.getOffsets),
 		s.setOffsetsCommand(),
 		s.resetOffsetsCommand(),

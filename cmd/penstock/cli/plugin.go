@@ -46,7 +46,7 @@ func isConnectorClass(p api.PluginInfo) bool { return p.Type == "source" || p.Ty
 func (s *session) describePluginCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:               "describe CLASS [KEY]",
-		Short:             "List the configuration keys of a class, or explain one of them",
+		Short:             "List the settings of a class, or explain one of them",
 		Example:           "  penstock plugin describe mysql\n  penstock plugin describe mysql snapshot.mode",
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: s.completeRemote(s.listClassNames),

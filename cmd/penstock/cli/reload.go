@@ -20,7 +20,7 @@ func (s *session) reloadCommand() *cobra.Command {
 	var request api.ReloadRequest
 	flags := command.Flags()
 	flags.StringVar(&request.FromSnapshot, "from-snapshot", "",
-		"have this source load the tables again, instead of reading the topics from their start; auto finds the source")
+		"have this source resync the tables, instead of reading the topics from their start; auto finds the source")
 	flags.BoolVar(&request.Force, "force", false, "even if the new indices may lack documents, or have outdated ones")
 	flags.BoolVar(&request.SkipBadRecords, "skip-bad-records", false,
 		"skip the records that the sink would skip or drop, instead of stopping at the first")

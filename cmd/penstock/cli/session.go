@@ -114,7 +114,7 @@ func (s *session) addServerFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringVar(&s.contextName, "context", "", "context to use (default: $"+contextVariable+", or the current one)")
 	flags.StringVar(&s.given.URL, "url", "", "URL of a worker (default: $"+urlVariable+", the context's, or "+defaultURL+")")
-	flags.DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for each answer of a server")
+	flags.DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for each response of a server")
 	_ = command.RegisterFlagCompletionFunc("context", complete(listContextNames))
 	s.addLoginFlags(command)
 }

@@ -28,7 +28,7 @@ type failedRecord struct {
 
 func (s *session) skipCommand() *cobra.Command {
 	command := s.commandForConnectors("skip CONNECTOR",
-		"Have a sink go on without the record at which it has failed", cobra.ExactArgs(1))
+		"Have a sink continue without the record at which it has failed", cobra.ExactArgs(1))
 	command.Long = `Shows the records at which tasks of a sink have failed, asks, and adds them to
 ` + policy.SkipRecordsKey + ` in its configuration. That restarts all its tasks.
 They leave out these records and no others.`

@@ -31,7 +31,7 @@ func (s *session) administrative(command *cobra.Command, run action) *cobra.Comm
 
 func addDataDirFlag(command *cobra.Command) *string {
 	return command.Flags().String("data-dir", "",
-		"data `folder` of a server on this machine, whose socket needs no login (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
+		"data `folder` of a server on this machine, whose socket needs no authentication (default: $"+dataDirVariable+" or ./"+defaultDataDir+")")
 }
 
 // runAdministrative chooses a socket or a server, and calls run. dataDir is the value of the flag.

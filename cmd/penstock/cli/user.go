@@ -18,14 +18,14 @@ import (
 )
 
 func (s *session) userCommand() *cobra.Command {
-	return parentCommand("user", "Create and change the users of the broker and the REST interface",
+	return parentCommand("user", "Create and change the users of the broker and the REST API",
 		s.createUserCommand(),
 		s.administrative(&cobra.Command{Use: "list", Short: "List the users", Args: cobra.NoArgs}, s.listUsers),
-		s.administrative(commandForUser("show", "Show a user, with the rules that apply to it"), s.showUser),
+		s.administrative(commandForUser("show", "Show a user, with the ACLs that apply to it"), s.showUser),
 		s.passwordCommand(),
-		s.administrative(commandForUser("disable", "Keep a user out, and end its connections"),
+		s.administrative(commandForUser("disable", "Disable a user, and end its connections"),
 			s.changeUser("disabled", api.UserChange{IsDisabled: new(true)})),
-		s.administrative(commandForUser("enable", "Let a user in again"), s.changeUser("enabled", api.UserChange{IsDisabled: new(false)})),
+		s.administrative(commandForUser("enable", "Enable a disabled user"), s.changeUser("enabled", api.UserChange{IsDisabled: new(false)})),
 		s.deleteUserCommand(),
 		s.roleCommand(),
 	)
@@ -40,7 +40,7 @@ func addNewPasswordFlag(command *cobra.Command) *string {
 }
 
 func (s *session) createUserCommand() *cobra.Command {
-	command := commandForUser("create", "Create a user; with the first one, the server begins to ask for logins")
+	command := commandForUser("create", "Create a user; with the first one, the server requires authentication")
 	command.Example = "  penstock user create admin --super"
 	var user api.NewUser
 	command.Flags().BoolVar(&user.IsSuper, "super", false, "the user may do everything")
@@ -189,7 +189,7 @@ func (s *session) passwordCommand() *cobra.Command {
 }
 
 func (s *session) deleteUserCommand() *cobra.Command {
-	command := commandForUser("delete", "Delete a user; its rules stay, since they also apply to certificates and tokens")
+	command := commandForUser("delete", "Delete a user; its ACLs stay, since they also apply to certificates and tokens")
 	s.addYesFlag(command)
 
 	return s.administrative(command, func(ctx context.Context, args []string) error {

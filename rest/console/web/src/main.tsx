@@ -98,7 +98,7 @@ function Console() {
         {outage && (
           <div class="notice warn">
             {t('What you see is from {time}.', { time: moment(outage.since) })}{' '}
-            {outage.reason ?? t('The server does not answer.')}
+            {outage.reason ?? t('The server does not respond.')}
           </div>
         )}
         {toast.value && (

@@ -252,12 +252,12 @@ test('a table is loaded again', async () => {
   await database('target', 'DELETE FROM shop_shop_customers');
 
   await visit('connectors/shop');
-  await keyboard.button('Load a table again');
+  await keyboard.button('Resync a table');
   await keyboard.type('Tables', 'nothing');
   await keyboard.button('Load');
   await page.getByRole('dialog').getByText('matches no captured table').waitFor();
   await keyboard.keys('Escape');
-  await keyboard.button('Load a table again');
+  await keyboard.button('Resync a table');
   await keyboard.button('shop.customers');
   await keyboard.button('Load');
 
@@ -267,13 +267,13 @@ test('a table is loaded again', async () => {
 
 test('a position is moved after a preview', async () => {
   await visit('connectors/drain/position');
-  await keyboard.button('Move the position');
+  await keyboard.button('Move the offsets');
   await keyboard.button('Preview');
   await see('Afterwards');
   await inspect(page, 'move');
 
   await keyboard.button('Move');
-  await see('The position was moved.');
+  await see('The offsets were moved.');
   await health('Healthy');
 });
 
@@ -302,7 +302,7 @@ test('a user who may only look sees one connector, and can change nothing', asyn
   await keyboard.type('Password', 'viewer-password');
   await keyboard.button('Create');
   await page.getByRole('cell', { name: 'viewer' }).waitFor();
-  await keyboard.button('New rule');
+  await keyboard.button('New ACL');
   await keyboard.type('Who', 'User:viewer');
   await keyboard.keys('Tab', 'ArrowDown');
   await keyboard.type('Name', 'dra*');
@@ -379,11 +379,11 @@ test('the group of a deleted sink is moved and deleted', async () => {
   await eventually(async () => (await api('GET', '/api/v1/groups/connect-brief')).members, 0);
 
   await visit('groups/connect-brief');
-  await keyboard.button('Move the position');
+  await keyboard.button('Move the offsets');
   await keyboard.button('Preview');
   await see('Afterwards');
   await keyboard.button('Move');
-  await see('The position was moved.');
+  await see('The offsets were moved.');
 
   await keyboard.button('Delete');
   await keyboard.type('Type connect-brief to confirm', 'connect-brief');

@@ -36,7 +36,7 @@ export async function callForText(method: string, path: string, body?: unknown, 
     });
     text = await response.text();
   } catch {
-    throw new CallError(0, t('The server does not answer.'));
+    throw new CallError(0, t('The server does not respond.'));
   }
 
   if (response.status === 401 && session.value?.logged_in) {

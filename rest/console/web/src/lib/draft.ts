@@ -12,7 +12,7 @@ export const hidden = '[hidden]';
  */
 export function parseDraft(text: string): Config {
   const config = /^\s*[{[]/.test(text) ? fromJSON(text) : fromProperties(text);
-  if (!config['connector.class']) throw new Error(t('The key connector.class is missing.'));
+  if (!config['connector.class']) throw new Error(t('The setting connector.class is missing.'));
   return config;
 }
 

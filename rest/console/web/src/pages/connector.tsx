@@ -39,7 +39,7 @@ export function ConnectorPage({ name, tab }: { name: string; tab: string }) {
               tabs={[
                 tabOf('', t('Overview')),
                 tabOf('config', t('Configuration')),
-                tabOf('position', t('Position')),
+                tabOf('position', t('Offsets')),
                 tabOf('logs', t('Logs')),
                 tabOf('dead-letters', t('Dead letters')),
                 tabOf('history', t('History')),

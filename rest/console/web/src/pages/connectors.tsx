@@ -147,7 +147,7 @@ const columns = (): Column<Summary>[] => [
   { title: t('Tasks'), width: '4.5rem', kind: 'number', cell: (c) => `${c.running_tasks}/${c.tasks}` },
   { title: t('Records/s'), sort: 'rate', width: '6.8rem', kind: 'number', cell: (c) => count(c.rate) },
   { title: t('Lag'), sort: 'lag', width: '7rem', kind: 'number', cell: (c) => count(c.lag) },
-  { title: t('Delay'), sort: 'delay', width: '5.8rem', kind: 'number', cell: (c) => duration(c.delay) },
+  { title: t('Latency'), sort: 'delay', width: '5.8rem', kind: 'number', cell: (c) => duration(c.delay) },
   { title: t('Skipped'), sort: 'skipped', width: '6.2rem', kind: 'number', cell: (c) => count(c.skipped) },
 ];
 

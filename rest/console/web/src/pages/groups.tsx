@@ -98,7 +98,7 @@ export function GroupPage({ name }: { name: string }) {
   const askToDelete = () =>
     open(
       <Dialog title={t('Delete {name}', { name })} action={t('Delete')} danger mustType={name} onSubmit={remove}>
-        <p>{t('Its offsets are deleted. Its consumers will begin anew.')}</p>
+        <p>{t('Its offsets are deleted. Its consumers will start over.')}</p>
         {details.data?.share && <p>{t('Its dead letters are deleted, too.')}</p>}
       </Dialog>,
     );
@@ -110,7 +110,7 @@ export function GroupPage({ name }: { name: string }) {
         parent={[t('Groups'), link('groups')]}
         badge={details.data && <GroupState state={details.data.state} />}
       >
-        <Action onClick={askToMove}>{t('Move the position')}</Action>
+        <Action onClick={askToMove}>{t('Move the offsets')}</Action>
         <Action kind="danger" onClick={askToDelete}>
           {t('Delete')}
         </Action>

@@ -115,7 +115,7 @@ function Pipelines({ overview, alerts }: { overview: Overview; alerts?: Alerts }
             { title: t('Connector'), cell: (c) => <ConnectorName name={c.name} /> },
             { title: t('Records/s'), width: '9rem', kind: 'number', cell: (c) => count(c.rate) },
             { title: t('Lag'), width: '9rem', kind: 'number', cell: (c) => count(c.lag) },
-            { title: t('Delay'), width: '9rem', kind: 'number', cell: (c) => duration(c.delay) },
+            { title: t('Latency'), width: '9rem', kind: 'number', cell: (c) => duration(c.delay) },
           ]}
         />
       </Card>

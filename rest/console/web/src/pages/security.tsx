@@ -96,7 +96,7 @@ export function SecurityPage() {
           mustType={user.name}
           onSubmit={() => call('DELETE', userPath(user))}
         >
-          <p>{t('Its connections end at once. The rules that name it stay.')}</p>
+          <p>{t('Its connections end at once. The ACLs that name it stay.')}</p>
           <OwnedConnectors user={user.name} />
         </Dialog>,
         'danger',
@@ -107,7 +107,7 @@ export function SecurityPage() {
     button(
       t('Remove'),
       <Dialog
-        title={t('Remove the rule')}
+        title={t('Remove the ACL')}
         action={t('Remove')}
         danger
         onSubmit={() => call('PATCH', rulesPath, { remove: [rule] })}
@@ -121,7 +121,7 @@ export function SecurityPage() {
     <>
       <Title text={t('Security')}>
         <Filter label={t('Filter')} />
-        <button onClick={() => open(<TestAccess />)}>{t('Test a right')}</button>
+        <button onClick={() => open(<TestAccess />)}>{t('Test a permission')}</button>
       </Title>
       <Warnings of={findings.data?.slice(0, 5)} />
       <Card title={t('Users')} actions={button(t('New user'), <EditUser />)}>
@@ -152,7 +152,7 @@ export function SecurityPage() {
           )}
         </Loaded>
       </Card>
-      <Card title={t('Rules')} actions={button(t('New rule'), <NewRule />)}>
+      <Card title={t('ACLs')} actions={button(t('New ACL'), <NewRule />)}>
         <Loaded from={rules}>
           {(all) => (
             <>
@@ -160,7 +160,7 @@ export function SecurityPage() {
                 rows={all.filter(matches).slice(offset, offset + pageSize)}
                 keyOf={(rule) => JSON.stringify(rule)}
                 empty={
-                  all.length ? t('Nothing matches.') : t('There are no rules, so only super users may do something.')
+                  all.length ? t('Nothing matches.') : t('There are no ACLs, so only super users may do something.')
                 }
                 columns={[
                   {
@@ -194,7 +194,9 @@ function OwnedConnectors({ user }: { user: string }) {
 
   const names = owned.map(({ name }) => name).join(', ');
   return (
-    <Notice tone="warn">{t('It owns these connectors, which lose the rights of its roles: {names}', { names })}</Notice>
+    <Notice tone="warn">
+      {t('It owns these connectors, which lose the permissions of its roles: {names}', { names })}
+    </Notice>
   );
 }
 
@@ -292,7 +294,7 @@ function NewRule() {
   }
 
   return (
-    <Dialog title={t('New rule')} action={t('Create')} onSubmit={create}>
+    <Dialog title={t('New ACL')} action={t('Create')} onSubmit={create}>
       <Input
         label={t('Who')}
         hint="User:alice, Role:operators, Connector:shop, User:*"
@@ -302,7 +304,7 @@ function NewRule() {
       />
       <RightFields right={right} isForRule onChange={setRight} />
       <Input label={t('From')} hint="*, 10.0.0.7, 10.0.0.0/8" required value={from} onChange={setFrom} />
-      <Check label={t('Deny it, whatever other rules allow')} value={deny} onChange={setDeny} />
+      <Check label={t('Deny it, whatever other ACLs allow')} value={deny} onChange={setDeny} />
     </Dialog>
   );
 }
@@ -322,7 +324,7 @@ function TestAccess() {
   }
 
   return (
-    <Dialog title={t('Test a right')} action={t('Test')} onSubmit={test}>
+    <Dialog title={t('Test a permission')} action={t('Test')} onSubmit={test}>
       <Input label={t('User')} required value={user} onChange={setUser} />
       <RightFields right={right} onChange={setRight} />
       {decision?.question === JSON.stringify(question) && (

@@ -143,7 +143,7 @@ function Settings({ topic }: { topic: TopicDetails }) {
       <Table
         rows={topic.settings.toSorted((a, b) => Number(a.default) - Number(b.default))}
         keyOf={(setting) => setting.name}
-        empty={t('You lack the right to do this.')}
+        empty={t('You are not authorized to do this.')}
         columns={[
           { title: t('Setting'), cell: (setting) => setting.name },
           { title: t('Value'), cell: (setting) => setting.value },

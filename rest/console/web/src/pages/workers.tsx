@@ -17,7 +17,7 @@ interface Worker {
 }
 
 function stateOf({ node, leader }: Worker) {
-  if (!node) return <Badge tone="bad">{t('No answer')}</Badge>;
+  if (!node) return <Badge tone="bad">{t('No response')}</Badge>;
   return <Badge tone="good">{leader ? t('Leader') : t('Member')}</Badge>;
 }
 

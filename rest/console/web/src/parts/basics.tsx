@@ -231,7 +231,7 @@ export function Action(
       type="button"
       class={props.kind}
       aria-disabled={isBusy || isRefused}
-      title={isRefused ? t('You lack the right to do this.') : undefined}
+      title={isRefused ? t('You are not authorized to do this.') : undefined}
       onClick={act}
     >
       {props.children}

@@ -84,7 +84,7 @@ function Sections(props: FormProps & { definitions: Definition[] }) {
       <Card title={t('Records that fail')}>
         <div class="fields">
           <Check
-            label={t('Go on after a record that fails, and keep it as a dead letter that can be replayed')}
+            label={t('Continue after a record that fails, and keep it as a dead letter that can be replayed')}
             value={isTolerant && hasQueue}
             onChange={keepFailedRecords}
           />
@@ -139,7 +139,9 @@ function MoreSettings(props: FormProps & { definitions: Definition[] }) {
           ))}
         </div>
       )}
-      {text && !found.length && <Empty>{t('The form has no such key. Any key can be set in the JSON view.')}</Empty>}
+      {text && !found.length && (
+        <Empty>{t('The form has no such setting. Any setting can be set in the JSON view.')}</Empty>
+      )}
     </Card>
   );
 }

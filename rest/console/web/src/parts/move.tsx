@@ -24,12 +24,12 @@ export function MoveDialog(props: {
       return false;
     }
     await props.move(to, false);
-    tell(t('The position was moved.'));
+    tell(t('The offsets were moved.'));
   }
 
   return (
     <Dialog
-      title={t('Move the position')}
+      title={t('Move the offsets')}
       action={isPreviewed ? t('Move') : t('Preview')}
       danger={isPreviewed}
       onSubmit={submit}

@@ -29,12 +29,12 @@ export function ConfigTab({ connector: { name, owner, rights } }: { connector: D
     const conflicts = Object.keys(changes).filter((key) => key in byOthers);
     if (conflicts.length) {
       throw new Error(
-        t('Somebody else has changed {keys} meanwhile. Load the page again.', { keys: conflicts.join(', ') }),
+        t('Somebody else has changed {keys} meanwhile. Reload the page.', { keys: conflicts.join(', ') }),
       );
     }
 
     await call('PATCH', configPath, changes);
-    tell(t('Saved. The tasks start again.'));
+    tell(t('Saved. The tasks restart.'));
     go(link('connectors', name));
   }
 
@@ -43,7 +43,7 @@ export function ConfigTab({ connector: { name, owner, rights } }: { connector: D
     return (
       <>
         {changed.length > 0 && (
-          <span title={changed.join('\n')}>{t('Changed keys: {count}', { count: changed.length })}</span>
+          <span title={changed.join('\n')}>{t('Changed settings: {count}', { count: changed.length })}</span>
         )}
         <a
           class="button"
@@ -82,7 +82,7 @@ function Owner({ owner, configPath }: { owner: string; configPath: string }) {
       <Dialog title={t('Remove the owner')} action={t('Remove')} danger onSubmit={remove}>
         <p>
           {t(
-            'It may then use all topics and secrets that no rule denies. Look at its configuration first. Only a super user can do this.',
+            'It may then use all topics and secrets that no ACL denies. Look at its configuration first. Only a super user can do this.',
           )}
         </p>
       </Dialog>,
@@ -92,7 +92,7 @@ function Owner({ owner, configPath }: { owner: string; configPath: string }) {
     <div class="editor">
       <Notice tone="quiet">
         <p>
-          {t('It runs with the rights of its owner {owner}, who has changed it last without being a super user.', {
+          {t('It runs with the permissions of its owner {owner}, who has changed it last without being a super user.', {
             owner,
           })}
         </p>

@@ -12,7 +12,7 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
   if (changeSources.includes(plugin)) {
     return (
       <Action allowed={rights.includes('alter')} onClick={() => open(<SnapshotDialog connector={connector} />)}>
-        {t('Load a table again')}
+        {t('Resync a table')}
       </Action>
     );
   }
@@ -21,7 +21,7 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
     const ask = () => open(<ReloadDialog name={name} needsSnapshot={needsSnapshot} />);
     return (
       <Action allowed={rights.includes('alter-configs')} onClick={ask}>
-        {t('Build the target anew')}
+        {t('Rebuild the target')}
       </Action>
     );
   }
@@ -37,7 +37,7 @@ async function awaitSignal(connector: string, id: string) {
     if (outcome?.startsWith('has failed: ')) throw new Error(outcome.replace(/^has failed: |; (signal|at) .*/g, ''));
     if (outcome) return;
   }
-  throw new Error(t('The source has not answered yet. The request waits for it: check that its task is running.'));
+  throw new Error(t('The source has not responded yet. The request waits for it: check that its task is running.'));
 }
 
 /** tablesOf returns the first tables of a source, as far as its warnings and the names of its topics tell them. */
@@ -58,8 +58,8 @@ function SnapshotDialog({ connector }: { connector: Details }) {
   }
 
   return (
-    <Dialog title={t('Load a table again')} action={t('Load')} onSubmit={submit}>
-      <p>{t('The source sends all rows of the tables again, and goes on sending changes meanwhile.')}</p>
+    <Dialog title={t('Resync a table')} action={t('Load')} onSubmit={submit}>
+      <p>{t('The source sends all rows of the tables again, and keeps streaming changes meanwhile.')}</p>
       <Input
         label={t('Tables')}
         hint={t('As database.table or schema.table, with commas between them. Regular expressions work, too.')}
@@ -121,7 +121,7 @@ function ReloadDialog({ name, needsSnapshot }: { name: string; needsSnapshot: bo
 
   return (
     <Dialog
-      title={t('Build the target anew')}
+      title={t('Rebuild the target')}
       action={isUnderWay ? t('Cancel the reload') : t('Start')}
       danger={isUnderWay}
       closeText={t('Close')}

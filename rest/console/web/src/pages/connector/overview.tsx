@@ -12,7 +12,7 @@ import { LoadAgainButton } from './loadagain';
 
 export function OverviewTab({ connector }: { connector: Details }) {
   const snapshot = connector.task_traffic.find((task) => task.snapshot)?.snapshot;
-  const delay: Chart = { metric: 'delay', title: t('Delay'), now: connector.delay };
+  const delay: Chart = { metric: 'delay', title: t('Latency'), now: connector.delay };
   const charts: Chart[] =
     connector.type === 'sink'
       ? [

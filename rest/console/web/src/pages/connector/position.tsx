@@ -63,7 +63,7 @@ export function PositionTab({ connector: { name, rights } }: { connector: Detail
       title={t('Stored offsets')}
       actions={
         <Action allowed={rights.includes('alter-configs') && rights.includes('alter')} onClick={askToMove}>
-          {t('Move the position')}
+          {t('Move the offsets')}
         </Action>
       }
     >

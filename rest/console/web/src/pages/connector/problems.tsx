@@ -30,9 +30,9 @@ function Failure({ connector }: { connector: Details }) {
       <p class="sentence">{connector.reason}</p>
       <small>
         {since && t('Since {time}.', { time: moment(since) })}{' '}
-        {next_try && t('It is started again at {time}.', { time: moment(next_try) })}
+        {next_try && t('It restarts at {time}.', { time: moment(next_try) })}
         {record && !next_try && t('The sink stays at this record until you act.')}
-        {connector.health === 'STALLED' && t('It goes on by itself when the cause is gone.')}
+        {connector.health === 'STALLED' && t('It resumes by itself when the cause is gone.')}
       </small>
       {trace && trace.trim() !== connector.reason && (
         <details>
@@ -76,7 +76,7 @@ function RecordButtons({ connector, record }: { connector: Details; record: stri
   const askToSkip = () =>
     open(
       <Dialog title={t('Skip the record')} action={t('Skip the record')} danger onSubmit={skip}>
-        <p>{t('The sink goes on without the record {id}. It will be missing in the target.', { id: record })}</p>
+        <p>{t('The sink continues without the record {id}. It will be missing in the target.', { id: record })}</p>
         <p>{t('It is skipped each time it is read, until you remove it from {key}.', { key: skipKey })}</p>
       </Dialog>,
     );
@@ -107,7 +107,7 @@ function DataWarnings({ connector }: { connector: Details }) {
         action={t('Acknowledge')}
         onSubmit={() => call('DELETE', path`/api/v1/connectors/${name}/warnings`)}
       >
-        <p>{t('The warnings are removed, and tasks that show one are restarted. That mends no data.')}</p>
+        <p>{t('The warnings are removed, and tasks that show one are restarted. That fixes no data.')}</p>
       </Dialog>,
     );
 
