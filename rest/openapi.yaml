@@ -1886,18 +1886,18 @@ components:
       type: object
       additionalProperties: false
       properties:
-        partitions: {type: integer, format: int32}
-        settings: {type: object, additionalProperties: {type: [string, "null"]}}
+        partitions: {type: [integer, "null"], format: int32}
+        settings: {type: [object, "null"], additionalProperties: {type: [string, "null"]}}
 
     Search:
       type: object
       additionalProperties: false
       properties:
-        from: {type: string, description: "latest, which goes backward; earliest, an offset or a time"}
-        partition: {type: integer, format: int32}
-        text: {type: string}
-        limit: {type: integer, minimum: 0, maximum: 200}
-        cursor: {type: string}
+        from: {type: [string, "null"], description: "latest, which goes backward; earliest, an offset or a time"}
+        partition: {type: [integer, "null"], format: int32}
+        text: {type: [string, "null"]}
+        limit: {type: [integer, "null"], minimum: 0, maximum: 200}
+        cursor: {type: [string, "null"]}
 
     FoundRecord:
       type: object
@@ -1974,7 +1974,7 @@ components:
       required: [to]
       properties:
         to: {type: string, description: "earliest, latest or a time"}
-        dry_run: {type: boolean}
+        dry_run: {type: [boolean, "null"]}
 
     OffsetMove:
       type: object

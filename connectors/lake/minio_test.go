@@ -28,7 +28,6 @@ type realBucket struct {
 
 func newRealBucket(t *testing.T) *realBucket {
 	t.Helper()
-	tier.In(t, tier.Oracle)
 	server := testenv.StartMinIO(t, "lake-bucket")
 	return &realBucket{bucket: bucket{url: server.URL}, server: server}
 }
@@ -62,6 +61,7 @@ func bulky(from, to int64) (records []rec) {
 const countOffsets = "SELECT count(*), count(DISTINCT __offset) FROM 'DIR/**/*.parquet'"
 
 func TestMinIOValidation(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 	check := func(kv ...string) error { return validate(t.Context(), config(t, b.config(kv...)...)) }
 
@@ -83,6 +83,7 @@ func TestMinIOValidation(t *testing.T) {
 }
 
 func TestMinIOFailsATaskWithWrongCredentials(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 
 	for _, region := range []string{"eu-central-1", ""} {
@@ -98,6 +99,7 @@ func TestMinIOFailsATaskWithWrongCredentials(t *testing.T) {
 }
 
 func TestMinIOAssumesARole(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 	role := []string{"aws.sts.role.arn", testRole}
 	h := b.harness(t, role...)
@@ -120,6 +122,7 @@ func TestMinIOAssumesARole(t *testing.T) {
 // TestMinIOKeepsTheFirstObjectOfAName has two writers. The larger files are above the 16 MiB at which the client would
 // upload in parts, but the sink never does.
 func TestMinIOKeepsTheFirstObjectOfAName(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	for _, rows := range []int64{2, 400} {
 		b := newRealBucket(t)
 		first, second, same := b.harness(t), b.harness(t), b.harness(t)
@@ -143,6 +146,7 @@ func TestMinIOKeepsTheFirstObjectOfAName(t *testing.T) {
 }
 
 func TestMinIOHasEachRecordOnceAfterCrashes(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	for _, format := range []string{"parquet", "avro", "json", "csv"} {
 		for _, isConditional := range []string{"true", "false"} {
 			b := newRealBucket(t)
@@ -163,6 +167,7 @@ func TestMinIOHasEachRecordOnceAfterCrashes(t *testing.T) {
 
 // TestMinIOTakesOddNames has names that need escapes in a signed request.
 func TestMinIOTakesOddNames(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 	var records []rec
 	for i, text := range oddStrings {
@@ -215,6 +220,7 @@ func (b *realBucket) interruptUpload(t *testing.T, interrupt func()) string {
 }
 
 func TestMinIOIsKilledInAnUpload(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 	withoutClientRetries(t)
 	killed := make(chan struct{})
@@ -236,6 +242,7 @@ func TestMinIOIsKilledInAnUpload(t *testing.T) {
 }
 
 func TestMinIOHasNoHalfObjectOfAKilledPlugin(t *testing.T) {
+	tier.In(t, tier.Oracle)
 	b := newRealBucket(t)
 	binary := plugintest.Build(t, "connectors/lake/plugin")
 	doomed := plugintest.Start(t, host.Options{Path: binary})

@@ -78,7 +78,7 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 		return err
 	}
 
-	isDocOfTest := map[*ast.CommentGroup]bool{}
+	isDocOfTest, declarations := map[*ast.CommentGroup]bool{}, 0
 	for _, declaration := range file.Decls {
 		function, ok := declaration.(*ast.FuncDecl)
 		if !ok || !isTest(function) {
@@ -88,8 +88,17 @@ func (p *testPackage) addFile(project fs.FS, name string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", name, function.Name.Name, err)
 		}
+		if tiers == nil {
+			tiers = []tier.Tier{tier.Quick}
+		} else {
+			declarations++
+		}
 		p.tests = append(p.tests, test{function.Name.Name, tiers, declaredRaceMode(function.Doc)})
 		isDocOfTest[function.Doc] = true
+	}
+
+	if countDeclarations(file) > declarations {
+		return fmt.Errorf("%s: tier.In must be called by the test function itself, or no suite would run the test", name)
 	}
 
 	for _, comments := range file.Comments {
@@ -106,7 +115,7 @@ func isTest(function *ast.FuncDecl) bool {
 	return function.Recv == nil && name != "TestMain" && slices.ContainsFunc([]string{"Test", "Example", "Fuzz"}, hasPrefix)
 }
 
-// declaredTiers returns the arguments of the function's call of [tier.In], or else the tier Quick.
+// declaredTiers returns the arguments of the function's call of [tier.In], or nil if it has none.
 func declaredTiers(function *ast.FuncDecl) ([]tier.Tier, error) {
 	for _, statement := range function.Body.List {
 		expression, ok := statement.(*ast.ExprStmt)
@@ -128,7 +137,17 @@ func declaredTiers(function *ast.FuncDecl) ([]tier.Tier, error) {
 		}
 		return tiers, nil
 	}
-	return []tier.Tier{tier.Quick}, nil
+	return nil, nil
+}
+
+// countDeclarations returns the number of calls of [tier.In] anywhere in a file.
+func countDeclarations(file *ast.File) (count int) {
+	for node := range ast.Preorder(file) {
+		if call, ok := node.(*ast.CallExpr); ok && nameInPackageTier(call.Fun) == "In" {
+			count++
+		}
+	}
+	return count
 }
 
 // nameInPackageTier returns Name for the expression tier.Name, and "" for any other.

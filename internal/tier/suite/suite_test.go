@@ -62,10 +62,16 @@ func TestSuitesHaveTheTestsThatDeclareThem(t *testing.T) {
 }
 
 func TestATierThatCannotBeReadIsAnError(t *testing.T) {
-	_, err := scan(fstest.MapFS{"a/a_test.go": {Data: []byte("package a\nfunc TestA(t *testing.T) { tier.In(t, chosen) }")}})
+	for source, want := range map[string]string{
+		"func TestA(t *testing.T) { tier.In(t, chosen) }":               "a/a_test.go: TestA: the arguments",
+		"func helper(t *testing.T) { tier.In(t, tier.Oracle) }":         "a/a_test.go: tier.In must be called by",
+		"func TestA(t *testing.T) { if a { tier.In(t, tier.Oracle) } }": "a/a_test.go: tier.In must be called by",
+	} {
+		_, err := scan(fstest.MapFS{"a/a_test.go": {Data: []byte("package a\n" + source)}})
 
-	if err == nil || !strings.Contains(err.Error(), "a/a_test.go: TestA") {
-		t.Errorf("got %v, want an error that names the test", err)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", source, err, want)
+		}
 	}
 }
 
