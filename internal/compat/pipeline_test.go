@@ -64,6 +64,7 @@ func testPipeline(t *testing.T, db database) {
 
 		r.expectSame(t, db.name()+"-keys.txt", p.observeKeys(t))
 		r.expectSame(t, db.name()+"-targets.txt", p.observeTargets(t))
+		r.awaitKept(t, db.name()+"-offsets.txt", p.observeOffsets)
 		r.awaitKept(t, db.name()+"-warnings.txt", p.observeWarnings)
 		r.awaitKept(t, db.name()+"-metrics.txt", p.observeJMXMetrics)
 	})
