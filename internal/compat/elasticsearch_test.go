@@ -115,7 +115,8 @@ func (s searchIndices) observe(t *testing.T) facts {
 		}
 		for _, document := range index.Documents {
 			source := gjson.GetBytes(document.Source, `@pretty:{"sortKeys":true}|@ugly`).Raw
-			current[fmt.Sprintf("elasticsearch %s id %q", name, document.ID)] = fmt.Sprintf("version %d %s", document.Version, source)
+			subject := fmt.Sprintf("elasticsearch %s id %q", name, document.ID)
+			current[subject] = fmt.Sprintf("version %d %s", document.Version, source)
 		}
 	}
 	return current

@@ -35,7 +35,9 @@ func (*mariaDB) tables() []table {
 		{"integers", "id BIGINT", []string{"1", "0", "-1", "9223372036854775807", "-9223372036854775808"}},
 		{"unsigned_integers", "id BIGINT UNSIGNED", []string{"1", "2", "4294967296", "9223372036854775807"}},
 		{"decimals", "id DECIMAL(30,4)", []string{"1", "2.5", "0", "-0.0001", "100", "12345678901234567890123456.789"}},
-		{"texts", "id VARCHAR(40) COLLATE utf8mb4_bin", []string{"'a'", "'b'", "'😀'", "'é日本👩‍👩‍👧'", `'<"a|b\\c/&>'`, `'a\tb'`}},
+		{"texts", "id VARCHAR(40) COLLATE utf8mb4_bin", []string{
+			"'a'", "'b'", "'😀'", "'é日本👩‍👩‍👧'", `'<"a|b\\c/&>'`, `'a\tb'`,
+		}},
 		{"uuids", "id UUID", uuidKeys},
 		{"binaries", "id VARBINARY(16)", []string{"x'01'", "x'02'", "x'00'", "x'fbff00fe'", "x'123e4567e89b12d3a456426614174000'"}},
 		{"dates", "id DATE", []string{"'2020-01-01'", "'2020-02-29'", "'1969-12-31'", "'9999-12-31'"}},

@@ -242,7 +242,8 @@ func (s *securedServer) continueShareGroup(t *testing.T, current facts) {
 	letters, err := s.rest().GroupLetters(t.Context(), "mailers", "", 10)
 	check(t, err)
 	for _, letter := range letters.Items {
-		current["share group dead letter "+letter.ID] = fmt.Sprintf("%d deliveries, time %d", letter.Deliveries, letter.Time.UnixMilli())
+		subject := "share group dead letter " + letter.ID
+		current[subject] = fmt.Sprintf("%d deliveries, time %d", letter.Deliveries, letter.Time.UnixMilli())
 	}
 }
 

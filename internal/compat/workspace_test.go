@@ -46,7 +46,9 @@ func (w workspace) clear(t *testing.T) {
 // makes the archive first. It must have stopped its servers when it returns.
 //
 // A scenario must not change once a release has recorded it, since upgrade has to suit all archives. Add another one.
-func forEachArchive(t *testing.T, scenario string, store func(*testing.T, workspace), upgrade func(*testing.T, workspace, release)) {
+func forEachArchive(
+	t *testing.T, scenario string, store func(*testing.T, workspace), upgrade func(*testing.T, workspace, release),
+) {
 	archive := scenario + ".tar.zst"
 	forEachRelease(t, archive, func(t *testing.T, r release) {
 		w := lockWorkspace(t, scenario)
