@@ -103,6 +103,7 @@ func TestCommandLineOnPenstock(t *testing.T) {
 	rewindFilePipeline(sh)
 	sh.expect(0, "connector offsets set out --to earliest --dry-run", `{"kafka_offset":0}`)
 	sh.expect(4, "connector snapshot in a.b", "takes no signals")
+	sh.expect(0, "topic create zipped --config compression.type=gzip", "compression.type has no effect")
 	changeAndPruneFilePipeline(sh)
 }
 
@@ -150,7 +151,7 @@ func applyFilePipeline(sh shell) {
 	sh.expect(0, "connector apply -f files --dry-run")
 	sh.expect(1, "connector diff -f files", "create in", "create out", "+ topics = lines")
 
-	sh.expect(0, "topic create lines --config compression.type=gzip", "compression.type has no effect")
+	sh.expect(0, "topic create lines --config compression.type=gzip")
 	sh.expect(0, "connector apply -f files --wait 1m", "in created out created")
 	sh.awaitFile("out", "a\nb\n")
 
