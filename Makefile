@@ -9,8 +9,8 @@ JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
 # its lint share one compilation.
 IN_ICEBERG := cd connectors/iceberg && CGO_ENABLED=0 GOFLAGS=-trimpath
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
-# Tests declare their own tiers; see internal/tier. PART=REGEXP runs only the tests of a suite whose folder/TestName
-# matches, LIST=1 prints them, and FRESH=1 forgets the results of an unfinished run.
+# Tests declare their own tiers; see internal/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
+# whose line matches, and FRESH=1 forgets the results of an unfinished run.
 SUITE = CGO_ENABLED=0 $(GO) run -trimpath ./internal/tier/suite
 SUITE_FLAGS = -part "$$PART" $(if $(LIST),-list) $(if $(FRESH),-fresh)
 override PART := $(value PART)
@@ -95,7 +95,7 @@ compile: tools/bin/gotestsum
 
 compile-race:
 	@echo "compiling with the race detector"
-	@packages=$$($(SUITE) -list test-full | sed -n 's|^race\t\(.*\)/.*|./\1|p' | sort -u) && \
+	@packages=$$($(SUITE) -list test-full | sed -n 's|^race \(.*\)/.*|./\1|p' | sort -u) && \
 		CGO_ENABLED=1 $(GO) build -race $$(CGO_ENABLED=1 $(GO) list -test -deps -f $(NOT_FOR_TEST) $$packages)
 
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint

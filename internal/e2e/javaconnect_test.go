@@ -29,7 +29,6 @@ func TestJavaConnect(t *testing.T) {
 // killUnderJavaConnect runs a FileStream source and sink while the broker is killed twice and the worker once: every line
 // arrives, and the topic has them in order.
 func killUnderJavaConnect(t *testing.T, b *testenv.Broker, c *testenv.JavaConnect) {
-
 	in, out := filepath.Join(b.Dir, "in"), filepath.Join(b.Dir, "out")
 	n := 0
 	more := func(lines int) {

@@ -33,7 +33,7 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.part, "part", "", "run only the tests whose `folder/TestName` matches this regular expression")
+	flag.StringVar(&o.part, "part", "", "run only the tests whose line in -list matches this regular expression")
 	flag.BoolVar(&o.isFresh, "fresh", false, "forget the results of an unfinished run")
 	flag.BoolVar(&o.onlyList, "list", false, "print the tests that would run")
 	flag.Parse()
@@ -61,7 +61,7 @@ func runSuite(ctx context.Context, name string, o options) error {
 	if err != nil {
 		return err
 	}
-	selected := filterJobs(s.plan(packages), func(id testID) bool { return part.MatchString(id.folder + "/" + id.name) })
+	selected := filterJobs(s.plan(packages), func(id testID) bool { return part.MatchString(id.String()) })
 	if len(selected) == 0 {
 		return fmt.Errorf("no test of %s matches %q; -list prints them all", name, o.part)
 	}
@@ -105,6 +105,6 @@ func resume(jobs []job, passed *results) []job {
 
 func printTests(jobs []job) {
 	for _, id := range testsOf(jobs) {
-		fmt.Printf("%s\t%s/%s\n", id.pass, id.folder, id.name)
+		fmt.Println(id)
 	}
 }

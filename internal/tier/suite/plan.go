@@ -62,6 +62,8 @@ type job struct {
 // A testID names a test in a pass.
 type testID struct{ pass, folder, name string }
 
+func (id testID) String() string { return id.pass + " " + id.folder + "/" + id.name }
+
 // plan returns a job for each pass and package. Within a pass, those with the most tests come first, so that the suite
 // does not end with one long job.
 func (s suite) plan(packages []*testPackage) (jobs []job) {
