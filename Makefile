@@ -5,9 +5,10 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null)
 PLUGINS := file mysql postgres elasticsearch lake jdbc java datagen
 JAVA_LIBRARIES := bin/plugins/penstock-connector-java-libraries
-# The Iceberg plugin is a module of its own, which takes minutes to compile. With these flags, its build, its tests and
-# its lint share one compilation.
-IN_ICEBERG := cd connectors/iceberg && CGO_ENABLED=0 GOFLAGS=-trimpath
+# With the flags of the binaries, the tests, the linter and the demo compile nothing a second time.
+SAME_FLAGS := CGO_ENABLED=0 GOFLAGS=-trimpath
+# The Iceberg plugin is a module of its own, which takes minutes to compile.
+IN_ICEBERG := cd connectors/iceberg && $(SAME_FLAGS)
 GOBUILD := CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION) -X main.buildCommit=$(COMMIT)"
 # Tests declare their own tiers; see internal/tier. LIST=1 prints the tests of a suite, PART=REGEXP runs only those
 # whose line matches, and FRESH=1 forgets the results of an unfinished run.
@@ -101,7 +102,7 @@ compile-race:
 lint: tools/bin/golangci-lint tools/bin/gofumpt ## gofumpt and golangci-lint
 	@files="$$(git ls-files '*.go' | grep -v '\.pb\.go$$' | xargs tools/bin/gofumpt -l)"; \
 		test -z "$$files" || { echo "$$files"; echo "run: make fmt"; exit 1; }
-	tools/bin/golangci-lint run ./...
+	$(SAME_FLAGS) tools/bin/golangci-lint run ./...
 	$(IN_ICEBERG) ../../tools/bin/golangci-lint run ./...
 
 fmt: tools/bin/gofumpt ## format the code
@@ -119,14 +120,14 @@ bench: build deps ## measure, and print ratios against peers; it continues an un
 
 demo: build-core ## the main job, end to end: MySQL to a lake through the bundled broker
 	@tools/deps.sh demo
-	@$(GO) run ./examples/demo
+	@$(SAME_FLAGS) $(GO) run ./examples/demo
 
 demo-search: build-core deps ## the demo with a real Elasticsearch beside the lake
-	@DEMO_SEARCH=1 $(GO) run ./examples/demo
+	@DEMO_SEARCH=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
 demo-iceberg: build ## the demo with Iceberg tables, which DuckDB compares with their source
 	@tools/deps.sh demo-iceberg
-	@DEMO_ICEBERG=1 $(GO) run ./examples/demo
+	@DEMO_ICEBERG=1 $(SAME_FLAGS) $(GO) run ./examples/demo
 
 run: build-core java-libraries ## start the server and stay
 	bin/penstock server
