@@ -3,10 +3,13 @@
 #
 # The output of each finished part is kept in bin/bench-results until all parts have finished, so an interrupted run
 # continues with the others. A part that is named with -part always runs.
+#
+# With SMOKE=1 the programs run with little data and one round. That shows that they work, but gives no figures to quote.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 export CGO_ENABLED=0 AWS_EC2_METADATA_DISABLED=true
 results=bin/bench-results pattern='' only_list='' failed=()
+[ -z "${SMOKE:-}" ] || results=bin/bench-smoke-results
 while [ $# -gt 0 ]; do
   case $1 in
     -part) pattern=$2 && shift ;;
@@ -42,13 +45,25 @@ machine() {
     "load $(cut -d' ' -f1 /proc/loadavg), $(go env GOVERSION)"
 }
 
+declare -A smoke_flags=(
+  [path]="-rows 20000 -rounds 1"
+  [registry]="-schemas 1000 -starts 1"
+  [pluginwire]="-records 10000 -rounds 1"
+  [broker]="-rounds 1 -window 300ms -queues 10,1000"
+  [connect]="-rounds 1 -warm 1s -window 1s -connectors 2 -tasks 5"
+)
+
 program() { # program FOLDER ARGUMENT... builds a program below bench and runs it
-  go build -trimpath -o "bin/bench-$1" "./bench/$1" && "bin/bench-$1" "${@:2}"
+  local flags=()
+  [ -z "${SMOKE:-}" ] || read -ra flags <<< "${smoke_flags[$1]:-}"
+  go build -trimpath -o "bin/bench-$1" "./bench/$1" && "bin/bench-$1" "${@:2}" "${flags[@]}"
 }
 
 benchmark() { # benchmark PACKAGE NAME COUNT fails, with all output, if go test fails or measures nothing
-  local output
-  output=$(go test -trimpath -vet=off -timeout 1h -run '^$' -bench "$2" -benchtime "$3x" "$1") && grep '^Benchmark.*ns/op' <<< "$output" && return
+  local output count=$3
+  [ -z "${SMOKE:-}" ] || count=1
+  output=$(go test -trimpath -vet=off -timeout 1h -run '^$' -bench "$2" -benchtime "${count}x" "$1") &&
+    grep '^Benchmark' <<< "$output" && return
   echo "$output"
   return 1
 }

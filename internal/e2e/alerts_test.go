@@ -375,7 +375,7 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "SET GLOBAL binlog_expire_logs_seconds=604800; CREATE DATABASE watched; "+
 		"CREATE TABLE watched.t (id INT AUTO_INCREMENT PRIMARY KEY, n INT); INSERT INTO watched.t VALUES (1, 1)")
-	w := watch(t, newServer(t, "mysql", "file"))
+	w := watch(t, newServer(t, "mysql", "postgres", "file"))
 	w.Create(t, "shop", mysqlSource(db, "shop", "watched", config{"connector.class": mariaDBClass}))
 	for name, topic := range map[string]string{"out": "shop.watched.t", "idle": "empty", "paused": "lines"} {
 		w.Create(t, name, jsonFileSink(filepath.Join(w.Dir, name), topic, withDeadLetters))
@@ -387,6 +387,18 @@ func TestAHealthyPipelineFillsTheDashboardsAndFiresNoAlert(t *testing.T) {
 	db.Exec(t, "USE watched; INSERT INTO t (n) VALUES (2), (2), (3); "+
 		"UPDATE t SET n = 4 WHERE n = 2; DELETE FROM t WHERE n = 3")
 	checkAgainstDebezium(t, w.Penstock)
+
+	postgres := testenv.StartPostgresWith(t, testenv.PostgresOptions{})
+	psql(t, postgres, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+	w.Create(t, "stock", config{
+		"connector.class":   "postgres",
+		"database.hostname": "127.0.0.1",
+		"database.port":     fmt.Sprint(postgres.Port),
+		"database.user":     testenv.PostgresUser,
+		"database.password": testenv.PostgresPassword,
+		"database.dbname":   "postgres",
+		"topic.prefix":      "stock",
+	})
 
 	// No rule takes longer to fire than 25 minutes.
 	repeat(t, time.Second, func(context.Context) { _, _ = db.Query("INSERT INTO watched.t (n) VALUES (5)") })
@@ -419,7 +431,7 @@ func dashboardQueries(t *testing.T) map[string]string {
 	if len(files) == 0 {
 		t.Fatal("there are no dashboards")
 	}
-	variables := strings.NewReplacer("$job", "penstock", "$connector", "shop|out", "$__rate_interval", "1m")
+	variables := strings.NewReplacer("$job", "penstock", "$connector", "shop|stock|out", "$__rate_interval", "1m")
 	labelValues := regexp.MustCompile(`^label_values\((.*), \w+\)$`)
 
 	queries := map[string]string{}
