@@ -13,6 +13,8 @@ import (
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
+//tier:slowrace Compiling the drivers a second time takes minutes.
+
 func TestMain(m *testing.M) { testenv.Main(m) }
 
 func must(t *testing.T, err error) {
