@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/testenv"
 )
 
 // checkEvents compares the events since the last check with the lines of an @expect.
@@ -90,6 +92,12 @@ func (r *reportRun) checkWarning(words string) error {
 		}
 	}
 	return fmt.Errorf("no warning mentions %q", words)
+}
+
+func (r *reportRun) awaitLogLine(words string) {
+	testenv.Eventually(r.t, time.Minute, "the log has "+words, func() bool {
+		return slices.ContainsFunc(r.connector.LogLines(), func(line string) bool { return cdctest.ContainsWords(line, words) })
+	})
 }
 
 func (r *reportRun) checkValidation(words string) error {

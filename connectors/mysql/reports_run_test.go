@@ -243,6 +243,9 @@ func (r *reportRun) runConnectorStep(directive, argument string) error {
 		return r.checkRefusal(argument)
 	case "warning":
 		return r.checkWarning(argument)
+	case "await-log":
+		r.awaitLogLine(argument)
+		return nil
 	case "invalid":
 		return r.checkValidation(argument)
 	case "secret":

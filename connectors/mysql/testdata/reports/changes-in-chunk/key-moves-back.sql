@@ -14,4 +14,5 @@ CREATE TABLE t (id INT PRIMARY KEY, v INT);
 -- @meanwhile UPDATE t SET id = -id WHERE id = 101 - 2 * $i AND id > 0
 INSERT INTO signals VALUES ('s', 'execute-snapshot', '{"data-collections": ["shop.t"]}');
 DO SLEEP(1);
+-- @await-log incremental snapshot of a table is done
 -- @expect anything

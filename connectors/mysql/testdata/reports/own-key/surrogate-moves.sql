@@ -12,4 +12,5 @@ CREATE TABLE t (id INT PRIMARY KEY, v INT);
 -- @meanwhile UPDATE t SET v = -v + SLEEP(0.005) WHERE id = 30 - $i % 15
 INSERT INTO signals VALUES ('s', 'execute-snapshot', '{"data-collections": ["shop.t"], "surrogate-key": "v"}');
 DO SLEEP(2);
+-- @await-log incremental snapshot of a table is done
 -- @expect anything
