@@ -71,9 +71,9 @@ func runKills(t *testing.T, flavor mysqltest.Flavor, exactlyOnce string, kills i
 		database.Exec(t, "XA COMMIT '"+prepared[3]+"'")
 	}
 
-	testenv.Eventually(t, 2*time.Minute, "all snapshots are done", func() bool {
+	testenv.CatchesUp(t, 2*time.Minute, "all snapshots are done", func() (string, bool) {
 		offset := storedOffset(t, penstock)
-		return strings.Contains(offset, `"pos"`) && !strings.Contains(offset, "penstock_")
+		return offset, strings.Contains(offset, `"pos"`) && !strings.Contains(offset, "penstock_")
 	})
 	for _, table := range workloadTables {
 		database.Exec(t, "INSERT INTO shop."+table+" (id) VALUES ("+lastRowID+")")

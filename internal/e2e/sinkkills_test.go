@@ -344,10 +344,14 @@ func (w *sinkWorkload) awaitEquality(sh shell) {
 		{"Elasticsearch", func() (testenv.Result, error) { return w.readIndex(columns) }},
 	}
 	for _, reader := range readers {
+		var last []string
 		for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
 			got, err := reader.read()
 			if err == nil && slices.Equal(got.Columns, columns) && slices.Equal(got.Lines(), want) {
 				break
+			}
+			if err == nil && !slices.Equal(got.Lines(), last) { // the sink is still catching up
+				last, deadline = got.Lines(), time.Now().Add(3*time.Minute)
 			}
 			if time.Now().After(deadline) {
 				w.Fatalf("%s reads the columns %v, want %v; error %v; the source (-) and it (+):\n%.3000s",

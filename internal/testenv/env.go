@@ -216,4 +216,17 @@ func Eventually(t testing.TB, d time.Duration, what string, ok func() bool) {
 	}
 }
 
+// CatchesUp is like [Eventually] for work of unknown length, such as a backlog that has grown during a test. It fails only
+// if the progress that look returns stays the same for longer than d.
+func CatchesUp(t testing.TB, d time.Duration, what string, look func() (progress string, isDone bool)) {
+	t.Helper()
+	for progress, isDone := look(); !isDone; {
+		last := progress
+		Eventually(t, d, what, func() bool {
+			progress, isDone = look()
+			return isDone || progress != last
+		})
+	}
+}
+
 func trim(b []byte) string { return strings.TrimSpace(string(b)) }
