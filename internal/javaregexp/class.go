@@ -91,11 +91,22 @@ func (t *translator) classOfProperty(name string) string {
 	return anyCharacter
 }
 
-// bracketClass reads what follows a [. An intersection becomes a lookahead.
+// bracketClass reads what follows a [.
 func (t *translator) bracketClass() string {
 	outer := t.enter()
 	isNegated := t.skip("^")
 
+	class := t.intersection()
+	t.leave("]", outer)
+
+	if isNegated {
+		return negate(class)
+	}
+	return class
+}
+
+// intersection reads up to the end of a class. Each && becomes a lookahead.
+func (t *translator) intersection() string {
 	class := t.union()
 	for t.skip("&&") {
 		t.enter() // the translation is nested once more
@@ -103,14 +114,26 @@ func (t *translator) bracketClass() string {
 		if t.isAt("]") || t.isAt("&") {
 			t.refuse("a && without a class after it")
 		}
-		class = "(?:(?=" + class + ")" + t.union() + ")"
-	}
-	t.leave("]", outer)
-
-	if isNegated {
-		return negate(class)
+		class = "(?:(?=" + class + ")" + t.rightOperand() + ")"
 	}
 	return class
+}
+
+// rightOperand reads what follows a &&. Java takes the classes in brackets that come first as members of their own, so a
+// later && applies only to the members after them.
+func (t *translator) rightOperand() string {
+	var members []string
+	for t.isAt("[") {
+		members = append(members, t.member())
+	}
+	if len(members) == 0 {
+		return t.union()
+	}
+
+	if t.rest != "" && !t.isAt("]") && !t.isAt("&&") {
+		members = append(members, t.intersection())
+	}
+	return "(?>" + strings.Join(members, "|") + ")"
 }
 
 // union reads the members of a class, up to its end or to &&. The first member may be a ].

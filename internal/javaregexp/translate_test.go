@@ -48,7 +48,7 @@ var validPatterns = strings.Fields(`
 	\p{ASCII} \p{Alnum} \p{Alpha} \p{Blank} \p{Cntrl} \p{Digit} \p{Graph} \p{Lower} \p{Print} \p{Punct} \p{Space}
 	\p{Upper} \p{XDigit} \P{Lower} (?-i)\p{Lower} \pL \p{Lu} \P{Ll} (?-i)\p{IsLu} \p{Nd} \p{IsHan} \p{IsLatin}
 	[a[b]] [^a[b]] [a-z&&[^b]] [^a-z&&b] [\w&&\D&&[^_]] [a-z-[b]] [[:alpha:]] []a] [^]a] [a-] [-a] [\w-.] [a&b]
-	\x41 \u00e9 \x{8868} \x{1f600} \0101 \t \e \é \- \<`)
+	\x41 \u00e9 \x{8868} \x{1f600} \0101 \t \e \é \- \< [\w&&[^a]b&&c] [\w&&[ab][c]&&[^a]]`)
 
 var invalidPatterns = strings.Fields(`*.a a** a) a)(b (a [a [] [b-a] a{ a{,2} a{2,1} a\ \y \E (?#a) (?P<n>a) [\b]`)
 
