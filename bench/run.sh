@@ -46,7 +46,7 @@ machine() {
 }
 
 declare -A smoke_flags=(
-  [path]="-rows 20000 -rounds 1"
+  [path]="-rows 100000 -rounds 1"
   [registry]="-schemas 1000 -starts 1"
   [pluginwire]="-records 10000 -rounds 1"
   [broker]="-rounds 1 -window 300ms -queues 10,1000"

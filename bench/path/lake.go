@@ -50,6 +50,9 @@ const rowsPerFile = 100_000
 // lakeSection measures each converter and connectorx once per round. They take turns because the speed of a virtual
 // machine changes from minute to minute.
 func lakeSection(mysql *testenv.MySQL, rows, rounds int) error {
+	if rows < rowsPerFile {
+		return fmt.Errorf("-rows must be at least %d, the rows of one file", rowsPerFile)
+	}
 	rows -= rows % rowsPerFile
 	printHead(fmt.Sprintf("%d rows from MySQL into Parquet files, median of %d rounds", rows, rounds))
 
