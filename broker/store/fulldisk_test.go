@@ -119,6 +119,8 @@ func TestFullDiskFreesItself(t *testing.T) {
 				t.Fatalf("on the full disk: %v", err)
 			}
 
+			// Freeing space may have taken the reserve, which is refilled in the background.
+			waitUntil(t, "the reserve is refilled", func() bool { return !s.dir.Reserve.IsInUse() })
 			put(t, s, 2, newBatch(t, 1, strings.Repeat("y", 200<<10)))
 			if err := s.Health(); err != nil {
 				t.Fatal(err)
