@@ -14,6 +14,8 @@ import (
 	"slices"
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
+
+	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
 // admin sends all requests but those that write documents. It is safe for concurrent use.
@@ -61,7 +63,7 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if errors.Is(err, errLongReply) {
+		if errors.Is(err, httpclient.ErrTooLarge) {
 			a.reportWait("")
 			return fmt.Errorf("%s at %s: %w", doing, a.set.hosts(), err)
 		}
@@ -85,7 +87,7 @@ func (a *admin) call(ctx context.Context, doing string, newRequest func() esapi.
 		}
 
 		a.reportWait(reason)
-		if err := sleep(ctx, pause.next(next == waitLong)); err != nil {
+		if err := pause.wait(ctx, next == waitLong); err != nil {
 			return err
 		}
 	}
@@ -137,7 +139,7 @@ type indexMapping struct {
 
 func (a *admin) readMapping(ctx context.Context, index string) (indexMapping, error) {
 	answer, err := a.readMappings(ctx, index)
-	if errors.Is(err, errLongReply) {
+	if errors.Is(err, httpclient.ErrTooLarge) {
 		answer, err = a.readNewestMapping(ctx, index)
 	}
 	if err != nil {

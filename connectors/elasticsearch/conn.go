@@ -21,10 +21,12 @@ func (c bulkConn) ReadFrom(body io.Reader) (int64, error) {
 	return io.Copy(c.Conn, body)
 }
 
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // dialBulk returns a dial function whose connections are bulkConns.
-func dialBulk(dialer *net.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
+func dialBulk(dial dialFunc) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dialer.DialContext(ctx, network, address)
+		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}

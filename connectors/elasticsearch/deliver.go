@@ -4,40 +4,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
 const (
-	maxBackoff       = 10 * time.Second
 	maxTimeoutFactor = 16 // times read.timeout.ms
 	leastBulkBytes   = 1024
 )
 
 // pause computes the pauses between the attempts of a request.
 type pause struct {
-	first time.Duration
-	long  time.Duration // the first one if the server needs an operator
-	count int
+	first  time.Duration
+	long   time.Duration // the first one if the server needs an operator
+	delays backoff.Backoff
 }
 
-// next returns the pause before the next attempt. The pauses double, and each is shortened by up to a half at random.
-func (p *pause) next(isLong bool) time.Duration {
-	d := p.first
+// wait sleeps until the next attempt.
+func (p *pause) wait(ctx context.Context, isLong bool) error {
+	p.delays.First = p.first
 	if isLong {
-		d = max(d, p.long)
+		p.delays.First = max(p.first, p.long)
 	}
-	d = min(d<<min(p.count, 20), maxBackoff)
-	if d <= 0 {
-		d = maxBackoff
-	}
-
-	p.count++
-	return d/2 + rand.N(d/2+1)
+	return p.delays.Wait(ctx)
 }
 
 // send sends a chunk until each of its items is written, dropped or failed. An error ends the task.
@@ -92,7 +86,7 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 				return err
 			}
 			if hasProgressed := len(retry.items) < len(pending); hasProgressed {
-				pause.count = 0
+				pause.delays.Reset()
 			}
 			failures, pending = 0, retry.items
 			out.reason, out.needsLongPause = retry.reason, retry.needsLongPause
@@ -112,7 +106,7 @@ func (l *lane) deliver(ctx context.Context, c *chunk, pending []int) error {
 		}
 		l.t.counters.retries.Add(1)
 		l.t.waits(l.number, out.reason)
-		if err := sleep(ctx, pause.next(out.needsLongPause)); err != nil {
+		if err := pause.wait(ctx, out.needsLongPause); err != nil {
 			return err
 		}
 	}
@@ -202,9 +196,9 @@ func (l *lane) request(ctx context.Context, c *chunk, pending []int, timeout tim
 
 	var out outcome
 	switch {
-	case errors.Is(err, errLongReply) && len(pending) > 1:
+	case errors.Is(err, httpclient.ErrTooLarge) && len(pending) > 1:
 		out = outcome{verdict: split, reason: err.Error()}
-	case errors.Is(err, errLongReply):
+	case errors.Is(err, httpclient.ErrTooLarge):
 		out = outcome{verdict: again, reason: err.Error()}
 	case err != nil:
 		out = l.judgeLostRequest(err)
@@ -227,7 +221,7 @@ func (l *lane) judgeLostRequest(err error) outcome {
 	}
 
 	reason := fmt.Sprintf("Elasticsearch at %s, which cannot be reached: %v", l.t.set.hosts(), err)
-	return outcome{verdict: wait, reason: reason, hasTimedOut: errors.Is(err, errTimeout)}
+	return outcome{verdict: wait, reason: reason, hasTimedOut: errors.Is(err, httpclient.ErrTimeout)}
 }
 
 // judgeReply returns the outcome of a request that the server has taken.
@@ -363,16 +357,4 @@ func (l *lane) end(it *item, r *itemReply, v verdict) error {
 
 func itemText(r *itemReply) string {
 	return fmt.Sprintf("status %d, %s", r.Status, r.Error.String())
-}
-
-// sleep waits for a time. It returns an error if ctx ends before.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
 )
 
 // A process that was frozen, as in a suspended machine, does not know yet that another task has taken its partitions. Its
@@ -18,7 +19,7 @@ const (
 
 // keepPulse notes that the process runs, until the task ends.
 func (t *task) keepPulse() {
-	for sleep(t.ctx, pulseInterval) == nil && t.checkNotFrozen() == nil {
+	for backoff.Sleep(t.ctx, pulseInterval) == nil && t.checkNotFrozen() == nil {
 		t.lastPulse.Store(time.Now().UnixMilli())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
 )
 
 // The worker keeps lasting warnings until a task says that they are over. So the new index of a reload notes how those begin that
@@ -82,7 +83,7 @@ func (t *task) reportMended(byIndex map[string][]string) {
 		}
 
 		t.warnings.setMended(lines)
-		if sleep(t.ctx, t.mendedTime) != nil {
+		if backoff.Sleep(t.ctx, t.mendedTime) != nil {
 			return
 		}
 	}

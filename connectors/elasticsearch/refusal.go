@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tlsconfig"
 )
 
 // permanent reports whether another attempt to connect cannot help, because the server is not trusted.
@@ -17,7 +18,7 @@ func permanent(err error) bool {
 	var host x509.HostnameError
 	var invalid x509.CertificateInvalidError
 	return speaksNoTLS(err) || errors.As(err, &authority) || errors.As(err, &host) || errors.As(err, &invalid) ||
-		errors.Is(err, errFingerprint)
+		errors.Is(err, tlsconfig.ErrFingerprint)
 }
 
 // speaksNoTLS reports whether the server does not answer in TLS at all.
@@ -31,7 +32,7 @@ func connectionProblem(set *settings, err error) error {
 	key, hint := "connection.url", "check the host and port, and that the server runs"
 	var host x509.HostnameError
 	switch {
-	case errors.Is(err, errFingerprint):
+	case errors.Is(err, tlsconfig.ErrFingerprint):
 		key, hint = "elastic.https.ssl.ca.fingerprint", "compare it with what Elasticsearch printed at its first start"
 	case strings.Contains(err.Error(), "proxyconnect"):
 		key, hint = "proxy.host", "check proxy.host and proxy.port"

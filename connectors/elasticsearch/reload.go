@@ -15,6 +15,7 @@ import (
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
 )
 
 // In a reload, the worker runs a copy of a connector that has the key reload.id. The copy writes to new indices, whose
@@ -58,7 +59,7 @@ func (s *settings) rebuildAdvice() string {
 
 // commitOften asks for a commit each second until the task ends. The worker follows a reload by its committed offsets.
 func (t *task) commitOften() {
-	for sleep(t.ctx, time.Second) == nil {
+	for backoff.Sleep(t.ctx, time.Second) == nil {
 		t.host.RequestCommit()
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/elastic/go-elasticsearch/v8/esapi"
 	"github.com/tidwall/gjson"
+
+	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
 // INSERT replaces a whole document, and so would lose the values that the source has left out of a record. An update would keep
@@ -35,7 +37,7 @@ func (l *lane) deliverFilled(ctx context.Context, c *chunk) error {
 	for items, limit := c.items, maxReadDocuments; len(items) > 0; {
 		count, wanted := documentsToRead(items, limit)
 		stored, err := l.readStored(ctx, wanted)
-		if errors.Is(err, errLongReply) && len(wanted) > 1 {
+		if errors.Is(err, httpclient.ErrTooLarge) && len(wanted) > 1 {
 			limit = len(wanted) / 2
 			continue
 		}
@@ -118,7 +120,7 @@ func (l *lane) readStored(ctx context.Context, items []*item) (storedDocuments, 
 			return stored, err
 		}
 		l.t.waits(l.number, reason)
-		if err := sleep(ctx, pause.next(true)); err != nil {
+		if err := pause.wait(ctx, true); err != nil {
 			return nil, err
 		}
 	}

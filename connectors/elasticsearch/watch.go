@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
@@ -81,20 +82,20 @@ func (t *task) watchIndices() {
 	for {
 		for _, topic := range t.watchedTopics() {
 			t.checkWatched(topic)
-			if sleep(t.ctx, watchStepPause) != nil {
+			if backoff.Sleep(t.ctx, watchStepPause) != nil {
 				return
 			}
 		}
 
 		for _, index := range t.keptNotes.indices() {
 			t.restoreNotes(t.ctx, index)
-			if sleep(t.ctx, watchStepPause) != nil {
+			if backoff.Sleep(t.ctx, watchStepPause) != nil {
 				return
 			}
 		}
 
 		t.checkConflicts()
-		if sleep(t.ctx, t.watchPause) != nil {
+		if backoff.Sleep(t.ctx, t.watchPause) != nil {
 			return
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
 const (
@@ -37,7 +38,7 @@ type s3Store struct {
 	credentials *credentials.Credentials
 	location    location
 	encryption  encrypt.ServerSide // may be nil
-	stalls      *stallWatch
+	stalls      *httpclient.StallWatch
 }
 
 // objectName returns the name of the object for a path.

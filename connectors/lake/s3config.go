@@ -14,6 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/httpclient"
 )
 
 var cannedACLs = []string{
@@ -23,7 +24,7 @@ var cannedACLs = []string{
 
 func newS3Store(c *Config, l location) (*s3Store, error) {
 	creds, credsErr := c.credentials()
-	stalls := &stallWatch{reportTime: stallReportTime, timeout: stallTimeout, report: func(string) {}}
+	stalls := &httpclient.StallWatch{}
 	client, clientErr := newS3Client(c, l, creds, stalls)
 	encryption, encryptionErr := c.serverSideEncryption()
 
@@ -34,6 +35,16 @@ func newS3Store(c *Config, l location) (*s3Store, error) {
 
 	s := &s3Store{cfg: c, client: client, credentials: creds, location: l, encryption: encryption, stalls: stalls}
 	return s, errors.Join(credsErr, clientErr, encryptionErr, aclErr)
+}
+
+// reportStallsTo has report called while a request stands still, and with "" when it moves again.
+func (s *s3Store) reportStallsTo(report func(waitingFor string)) {
+	s.stalls.Report = func(request string) {
+		if request != "" {
+			request = "the store to answer " + request
+		}
+		report(request)
+	}
 }
 
 // endpoint returns the address of the store, which is empty for Amazon S3, and the key that has it.
@@ -49,7 +60,9 @@ func (c *Config) region() string {
 	return cmp.Or(c.Region, c.AivenRegion)
 }
 
-func newS3Client(c *Config, l location, creds *credentials.Credentials, stalls *stallWatch) (*minio.Client, error) {
+func newS3Client(
+	c *Config, l location, creds *credentials.Credentials, stalls *httpclient.StallWatch,
+) (*minio.Client, error) {
 	host := "s3.amazonaws.com"
 	options := &minio.Options{Creds: creds, Secure: true, Region: c.region(), BucketLookup: minio.BucketLookupAuto}
 
@@ -69,7 +82,7 @@ func newS3Client(c *Config, l location, creds *credentials.Credentials, stalls *
 	if err != nil {
 		return nil, connectapi.ConfigErrorf(l.key, "making a client of %s: %w", host, err)
 	}
-	stalls.next, options.Transport = transport, stalls
+	stalls.Next, options.Transport = transport, stalls
 
 	client, err := minio.New(host, options)
 	if err != nil {

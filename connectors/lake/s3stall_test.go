@@ -28,8 +28,8 @@ func TestStoreThatHangsIsNamedAndTriedAgain(t *testing.T) {
 			reports, mended := make(chan string, 100), make(chan struct{})
 			watch := h.task.store.(*s3Store).stalls
 			usual := *watch
-			watch.reportTime, watch.timeout = 20*time.Millisecond, time.Second
-			watch.report = func(waitingFor string) { reports <- waitingFor }
+			watch.ReportAfter, watch.Timeout = 20*time.Millisecond, time.Second
+			h.task.store.(*s3Store).reportStallsTo(func(waitingFor string) { reports <- waitingFor })
 			b.set(func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodPut {
 					begin(w, r)

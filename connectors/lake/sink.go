@@ -68,7 +68,7 @@ func open(cfg Config, host connectapi.SinkContext, now func() time.Time) (*task,
 	}
 
 	if bucket, isS3 := s.store.(*s3Store); isS3 {
-		bucket.stalls.report = func(waitingFor string) { host.Report(waitingFor, nil) }
+		bucket.reportStallsTo(func(waitingFor string) { host.Report(waitingFor, nil) })
 	}
 
 	status := newStatus(host)

@@ -7,16 +7,15 @@ import (
 	"fmt"
 )
 
-// JoinAsPEM returns the content of a file with certificates and of one with their key, which may be PEM or DER. Its
-// errors call the files as PostgreSQL's drivers do.
+// JoinAsPEM returns the content of a file with certificates and of one with their key, which may be PEM or DER.
 func JoinAsPEM(certificatePath, keyPath string) (string, error) {
 	certificates, err := ReadFile(certificatePath)
 	if err != nil {
-		return "", fmt.Errorf("reading sslcert %q: %w", certificatePath, err)
+		return "", fmt.Errorf("reading the certificate file %q: %w", certificatePath, err)
 	}
 	key, err := ReadFile(keyPath)
 	if err != nil {
-		return "", fmt.Errorf("reading sslkey %q: %w", keyPath, err)
+		return "", fmt.Errorf("reading the key file %q: %w", keyPath, err)
 	}
 
 	if !bytes.Contains(key, []byte("-----BEGIN ")) {

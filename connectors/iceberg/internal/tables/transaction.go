@@ -2,12 +2,11 @@ package tables
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/connect-api/backoff"
 )
 
 // maxAttempts bounds how often a commit is tried while others change the table.
@@ -46,6 +45,7 @@ func (tx *Transaction) Keep(f iceberg.DataFile, err error) (iceberg.DataFile, er
 
 // Commit commits what plan returns. If that fails and the table has changed, it asks for a new plan.
 func (tx *Transaction) Commit(ctx context.Context, plan Plan) error {
+	delays := backoff.Backoff{First: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	for number := 1; ; number++ {
 		change, err := plan(tx.table)
 		if change == nil || err != nil {
@@ -60,7 +60,7 @@ func (tx *Transaction) Commit(ctx context.Context, plan Plan) error {
 			return commitErr
 		}
 
-		wait.Sleep(ctx, rand.N(time.Duration(number)*20*time.Millisecond))
+		_ = delays.Wait(ctx) // if ctx has ended, Reload fails
 		later, err := tx.table.Reload(ctx)
 		if err != nil {
 			return commitErr

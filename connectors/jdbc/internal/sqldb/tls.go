@@ -2,12 +2,11 @@ package sqldb
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/keystore"
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tlsconfig"
 )
 
 // tlsMode says whether a connection is encrypted, and what is checked of the server's certificate.
@@ -32,9 +31,8 @@ var tlsModes = map[string]tlsMode{
 
 // security is what a URL says about TLS.
 type security struct {
-	mode         tlsMode
-	authorities  *x509.CertPool // nil: those of the system
-	certificates []tls.Certificate
+	mode   tlsMode
+	config *tls.Config // without the name of the server
 }
 
 func postgreSQLSecurity(u *jdbcURL) (*security, error) {
@@ -49,19 +47,11 @@ func postgreSQLSecurity(u *jdbcURL) (*security, error) {
 		s.mode = min(s.mode, tlsRequired)
 	}
 
-	if err := s.trust(keystore.Store{Path: u.take("sslrootcert")}); err != nil {
-		return nil, err
+	own := tlsconfig.Store{Path: u.take("sslkey"), Password: connectapi.Password(u.take("sslpassword"))}
+	if certificate := u.take("sslcert"); !strings.HasSuffix(own.Path, ".p12") {
+		own.CertificatePath = certificate
 	}
-
-	key := keystore.Store{Path: u.take("sslkey"), Password: u.take("sslpassword")}
-	if certificate := u.take("sslcert"); certificate != "" && !strings.HasSuffix(key.Path, ".p12") {
-		text, err := keystore.JoinAsPEM(certificate, key.Path)
-		if err != nil {
-			return nil, err
-		}
-		key.Path, key.PEM = "", text
-	}
-	return s, s.identify(key)
+	return s, s.read(tlsconfig.Store{Path: u.take("sslrootcert")}, own)
 }
 
 func mySQLSecurity(u *jdbcURL) (*security, error) {
@@ -84,23 +74,20 @@ func mySQLSecurity(u *jdbcURL) (*security, error) {
 		return nil, err
 	}
 
-	authorities := keystore.Store{
+	authorities := tlsconfig.Store{
 		Path:     u.take("trustCertificateKeyStoreUrl", "trustStore", "serverSslCert"),
-		Password: u.take("trustCertificateKeyStorePassword", "trustStorePassword"),
+		Password: connectapi.Password(u.take("trustCertificateKeyStorePassword", "trustStorePassword")),
 	}
 	if strings.HasPrefix(authorities.Path, "-----BEGIN ") {
 		authorities.Path, authorities.PEM = "", authorities.Path
 	}
-	if err := s.trust(authorities); err != nil {
-		return nil, err
-	}
 
 	// The content of a store decides its format.
 	u.take("trustCertificateKeyStoreType", "trustStoreType", "clientCertificateKeyStoreType", "keyStoreType")
-	return s, s.identify(keystore.Store{
+	return s, s.read(authorities, tlsconfig.Store{
 		Path:        u.take("clientCertificateKeyStoreUrl", "keyStore"),
-		Password:    u.take("clientCertificateKeyStorePassword", "keyStorePassword"),
-		KeyPassword: u.take("keyPassword"),
+		Password:    connectapi.Password(u.take("clientCertificateKeyStorePassword", "keyStorePassword")),
+		KeyPassword: connectapi.Password(u.take("keyPassword")),
 	})
 }
 
@@ -109,7 +96,8 @@ func sqlServerSecurity(u *jdbcURL) (*security, error) {
 	if u.takeBool("trustServerCertificate") || strings.EqualFold(u.take("encrypt"), "false") {
 		s.mode = tlsRequired // the login is encrypted in any case
 	}
-	return s, s.trust(keystore.Store{Path: u.take("trustStore"), Password: u.take("trustStorePassword")})
+	authorities := tlsconfig.Store{Path: u.take("trustStore"), Password: connectapi.Password(u.take("trustStorePassword"))}
+	return s, s.read(authorities, tlsconfig.Store{})
 }
 
 // takeMode sets the mode that the property sslmode names, if there is one.
@@ -126,45 +114,23 @@ func (s *security) takeMode(u *jdbcURL) error {
 	return nil
 }
 
-// trust reads the authorities of a store, unless it is empty.
-func (s *security) trust(store keystore.Store) error {
-	if store.Path == "" && store.PEM == "" {
-		return nil
+// read reads the stores, which may be empty. The mode must be set.
+func (s *security) read(authorities, own tlsconfig.Store) (err error) {
+	options := tlsconfig.Options{Authorities: []tlsconfig.Store{authorities}, Client: own}
+	switch {
+	case s.mode == tlsVerifyAuthority:
+		options.Verify = tlsconfig.VerifyCA
+	case s.mode < tlsVerifyAuthority:
+		options.Verify = tlsconfig.VerifyNone
 	}
 
-	s.authorities = x509.NewCertPool()
-	if err := store.AddAuthorities(s.authorities); err != nil {
-		return fmt.Errorf("reading the trusted certificates %s: %w", store.Path, err)
-	}
-	return nil
-}
-
-// identify reads the client's certificate from a store, unless it is empty.
-func (s *security) identify(store keystore.Store) error {
-	if store.Path == "" && store.PEM == "" {
-		return nil
-	}
-
-	certificate, err := store.ReadCertificate()
-	if err != nil {
-		return fmt.Errorf("reading the client's certificate %s: %w", store.Path, err)
-	}
-	s.certificates = []tls.Certificate{*certificate}
-	return nil
+	s.config, err = tlsconfig.New(options)
+	return err
 }
 
 // configFor returns the settings for a connection to a host.
 func (s *security) configFor(host string) *tls.Config {
-	cfg := &tls.Config{
-		ServerName:         host,
-		RootCAs:            s.authorities,
-		Certificates:       s.certificates,
-		InsecureSkipVerify: s.mode != tlsVerifyName,
-	}
-	if s.mode == tlsVerifyAuthority {
-		cfg.VerifyConnection = func(state tls.ConnectionState) error {
-			return keystore.VerifyChain(state.PeerCertificates, s.authorities)
-		}
-	}
-	return cfg
+	config := s.config.Clone()
+	config.ServerName = host
+	return config
 }

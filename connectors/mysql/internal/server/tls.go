@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/keystore"
+	"github.com/penstockio/penstock/connect-api/tlsconfig"
 )
 
 const (
@@ -102,35 +102,37 @@ func (c *Config) IgnoresAuthorities() bool {
 }
 
 // newTLSConfig returns nil if TLS is disabled. Files are read each time, so a renewed certificate needs no restart.
-func (c *Config) newTLSConfig() (config *tls.Config, err error) {
+func (c *Config) newTLSConfig() (*tls.Config, error) {
 	if c.mode() == tlsDisabled {
 		return nil, nil
 	}
 
-	config = &tls.Config{
-		ServerName:         c.Host,
-		MinVersion:         tls.VersionTLS12,
-		InsecureSkipVerify: c.mode() < tlsVerifyIdentity,
-	}
-	if c.mode() >= tlsVerifyCA {
-		if config.RootCAs, err = c.readAuthorities(); err != nil {
-			return nil, err
-		}
-	}
+	options := tlsconfig.Options{Client: storeOf(keystoreKey, c.Keystore, c.KeystorePassword)}
 	if c.mode() == tlsVerifyCA {
-		config.VerifyConnection = func(state tls.ConnectionState) error {
-			return keystore.VerifyChain(state.PeerCertificates, config.RootCAs)
+		options.Verify = tlsconfig.VerifyCA
+	}
+	if c.mode() < tlsVerifyCA {
+		options.Verify = tlsconfig.VerifyNone
+	} else {
+		options.Authorities = []tlsconfig.Store{
+			{Path: c.CA, Setting: caKey},
+			storeOf(truststoreKey, c.Truststore, c.TruststorePassword),
 		}
 	}
 
-	if c.Keystore != "" {
-		own, err := c.readClientCertificate()
-		if err != nil {
-			return nil, err
-		}
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	config, err := tlsconfig.New(options)
+	if err != nil {
+		return nil, err
+	}
+	config.ServerName = c.Host
+	if own := config.Certificates; len(own) > 0 { // it is sent even if the server asks for another authority
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own[0], nil }
 	}
 	return config, nil
+}
+
+func storeOf(key, path string, password connectapi.Password) tlsconfig.Store {
+	return tlsconfig.Store{Path: path, Password: password, Setting: key, PasswordSetting: key + ".password"}
 }
 
 // logInPreferringTLS logs in with TLS if the server offers it. Within one machine, where encryption only costs time,

@@ -2,16 +2,14 @@ package server
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
-	"github.com/penstockio/penstock/internal/keystore"
 )
 
 // Config contains the keys for connections.
@@ -139,29 +137,11 @@ func (t *Target) tlsAttempts(h host) ([]*tls.Config, error) {
 		return []*tls.Config{nil}, nil
 	}
 
-	cfg := &tls.Config{ServerName: h.name, InsecureSkipVerify: t.SSLMode != "verify-full"}
-	if t.verifiesServer() && t.SSLRootCert != "" {
-		cfg.RootCAs = x509.NewCertPool()
-		if err := (keystore.Store{Path: t.SSLRootCert}).AddAuthorities(cfg.RootCAs); err != nil {
-			return nil, connectapi.ConfigError("database.sslrootcert", fmt.Errorf("reading %s: %w", t.SSLRootCert, err))
-		}
+	cfg, err := tlsconfig.New(t.tlsOptions())
+	if err != nil {
+		return nil, err
 	}
-	if t.SSLMode == "verify-ca" {
-		cfg.VerifyConnection = func(state tls.ConnectionState) error {
-			if err := keystore.VerifyChain(state.PeerCertificates, cfg.RootCAs); err != nil {
-				return &tls.CertificateVerificationError{Err: err}
-			}
-			return nil
-		}
-	}
-
-	if t.SSLKey != "" || t.SSLCert != "" {
-		certificate, err := t.readClientCertificate()
-		if err != nil {
-			return nil, connectapi.ConfigError("database.sslkey", fmt.Errorf("reading the client's certificate and key: %w", err))
-		}
-		cfg.Certificates = []tls.Certificate{*certificate}
-	}
+	cfg.ServerName = h.name
 
 	switch t.SSLMode {
 	case "allow":
@@ -172,13 +152,19 @@ func (t *Target) tlsAttempts(h host) ([]*tls.Config, error) {
 	return []*tls.Config{cfg}, nil
 }
 
-func (t *Target) readClientCertificate() (_ *tls.Certificate, err error) {
-	store := keystore.Store{Path: t.SSLKey, Password: string(t.SSLPassword)}
-	if isPKCS12 := strings.HasSuffix(t.SSLKey, ".p12") || strings.HasSuffix(t.SSLKey, ".pfx"); t.SSLCert != "" && !isPKCS12 {
-		store.Path = ""
-		if store.PEM, err = keystore.JoinAsPEM(t.SSLCert, t.SSLKey); err != nil {
-			return nil, err
-		}
+func (t *Target) tlsOptions() tlsconfig.Options {
+	options := tlsconfig.Options{Client: tlsconfig.Store{Path: t.SSLKey, Password: t.SSLPassword, Setting: "database.sslkey"}}
+	if isPKCS12 := strings.HasSuffix(t.SSLKey, ".p12") || strings.HasSuffix(t.SSLKey, ".pfx"); !isPKCS12 {
+		options.Client.CertificatePath = t.SSLCert
 	}
-	return store.ReadCertificate()
+
+	if !t.verifiesServer() {
+		options.Verify = tlsconfig.VerifyNone
+		return options
+	}
+	if t.SSLMode == "verify-ca" {
+		options.Verify = tlsconfig.VerifyCA
+	}
+	options.Authorities = []tlsconfig.Store{{Path: t.SSLRootCert, Setting: "database.sslrootcert"}}
+	return options
 }

@@ -1,6 +1,7 @@
-package lake
+package httpclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,22 +10,28 @@ import (
 	"time"
 )
 
-// A request may take long, but it must move. One that does not is shown after stallReportTime, and given up after stallTimeout.
-const (
-	stallReportTime = 5 * time.Second
-	stallTimeout    = time.Minute
-)
+// StallWatch is a transport that notices a server which has stopped reading requests or sending responses. A request
+// may take long, but it must move.
+type StallWatch struct {
+	Next        http.RoundTripper
+	ReportAfter time.Duration // how long a request stands still until it is reported; 0: 5 s
+	Timeout     time.Duration // how long until it fails, rounded up to a multiple of ReportAfter; 0: a minute
 
-// stallWatch is a transport that notices a store which has stopped reading requests or sending answers.
-type stallWatch struct {
-	next       http.RoundTripper
-	reportTime time.Duration
-	timeout    time.Duration
-	report     func(waitingFor string) // "" ends the wait; it is called from other goroutines
+	// Report is called with the method, host and path of a request that stands still, and with "" when that wait ends.
+	// It is called from other goroutines, and may be nil.
+	Report func(request string)
 }
 
-// RoundTrip sends a request, and watches it until the body of its answer is closed.
-func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
+func (w *StallWatch) reportTime() time.Duration { return cmp.Or(w.ReportAfter, 5*time.Second) }
+
+func (w *StallWatch) report(request string) {
+	if w.Report != nil {
+		w.Report(request)
+	}
+}
+
+// RoundTrip sends a request, and watches it until the body of its response is closed.
+func (w *StallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	watched := &watchedRequest{watch: w, cancel: cancel}
 	watched.name = fmt.Sprintf("%s %s%s", request.Method, request.URL.Host, request.URL.Path)
@@ -35,7 +42,7 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 
 	watched.beginWait()
-	response, err := w.next.RoundTrip(request)
+	response, err := w.Next.RoundTrip(request)
 	watched.endWait()
 	if err != nil {
 		cancel(nil)
@@ -45,9 +52,9 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// watchedRequest times the waits of one request for the store.
+// watchedRequest times the waits of one request for the server.
 type watchedRequest struct {
-	watch  *stallWatch
+	watch  *StallWatch
 	name   string
 	cancel context.CancelCauseFunc
 
@@ -60,7 +67,7 @@ type watchedRequest struct {
 func (r *watchedRequest) beginWait() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.movedAt, r.timer = time.Now(), time.AfterFunc(r.watch.reportTime, r.check)
+	r.movedAt, r.timer = time.Now(), time.AfterFunc(r.watch.reportTime(), r.check)
 }
 
 func (r *watchedRequest) noteMove() {
@@ -89,18 +96,18 @@ func (r *watchedRequest) check() {
 	}
 
 	still := time.Since(r.movedAt)
-	if still >= r.watch.timeout {
-		r.cancel(fmt.Errorf("the store has not reacted for %v", r.watch.timeout))
+	if timeout := cmp.Or(r.watch.Timeout, time.Minute); still >= timeout {
+		r.cancel(fmt.Errorf("the server has not reacted for %v", timeout))
 		return
 	}
-	if still >= r.watch.reportTime && !r.isReported {
+	if still >= r.watch.reportTime() && !r.isReported {
 		r.isReported = true
-		r.watch.report("the store to answer " + r.name)
+		r.watch.report(r.name)
 	}
-	r.timer.Reset(r.watch.reportTime)
+	r.timer.Reset(r.watch.reportTime())
 }
 
-// sentBody is the body of a request. It is read as far as the store takes it.
+// sentBody is the body of a request. It is read as far as the server takes it.
 type sentBody struct {
 	io.ReadCloser
 	request *watchedRequest
@@ -111,7 +118,7 @@ func (b *sentBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// receivedBody is the body of an answer. The time between two reads is not the store's.
+// receivedBody is the body of a response. The time between two reads is not the server's.
 type receivedBody struct {
 	io.ReadCloser
 	request *watchedRequest
