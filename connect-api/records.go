@@ -61,12 +61,28 @@ func IsEarlierHistory(history, other string) bool {
 // configuration decides what happens with it. Fail must be called before Write returns. A [Committer] may also call
 // it later, until a Commit returns that includes the record.
 //
+// If the policy is to end the task, no records follow this one. A [Committer] is asked to commit all that it has, and
+// the offsets before the failed record are committed. See also [EndsAtFailure].
+//
 // The task may fail or be killed before the record is dealt with, and the record then comes again. So a sink that stores
 // offsets with its data calls AwaitFailures of its [SinkContext] before it stores one beyond that record.
 func (r *Record) Fail(err error) {
 	if r.onFail != nil {
 		r.onFail(r, err)
 	}
+}
+
+// FailurePolicy is a [SinkContext] that knows what the worker does with failed records.
+type FailurePolicy interface {
+	// EndsAtFailure reports whether the first failed record ends the task.
+	EndsAtFailure() bool
+}
+
+// EndsAtFailure reports whether the worker is known to end a task at its first failed record. A sink that finds such a record
+// late, as in a transaction, then writes only the records before it, fails it, and does not call AwaitFailures.
+func EndsAtFailure(t SinkContext) bool {
+	policy, isKnown := t.(FailurePolicy)
+	return isKnown && policy.EndsAtFailure()
 }
 
 // Clone returns a copy that has its own memory.
@@ -85,6 +101,7 @@ type Records struct {
 	directory *Directory
 	record    Record // the one that All yields again and again
 	err       error
+	isLast    func(Origin) bool // see EndAfter; may be nil
 
 	isShared   bool // rows are in shared memory, which is not garbage collected
 	isStarted  bool // All was called
@@ -121,7 +138,8 @@ func (r *Records) Size() int {
 	return len(r.rows)
 }
 
-// All returns the records in their order. The *Record is the same each time.
+// All returns the records in their order. The *Record is the same each time. They end early after a record whose failure
+// ends the task, see [Record.Fail].
 func (r *Records) All() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
 		r.isStarted = true
@@ -129,7 +147,8 @@ func (r *Records) All() iter.Seq[*Record] {
 		var row RawRow
 		for rows.Next(&row) {
 			row.Fill(&r.record)
-			if !yield(&r.record) {
+			origin := r.record.Original
+			if !yield(&r.record) || r.isLast != nil && r.isLast(origin) {
 				return
 			}
 		}
@@ -155,6 +174,11 @@ func (r *Records) Retain() {
 // SetShared marks the rows as being in shared memory. It is called after Reset.
 func (r *Records) SetShared() {
 	r.isShared = true
+}
+
+// EndAfter makes All end after a record for which isLast is true when the task has seen it. It is called after Reset.
+func (r *Records) EndAfter(isLast func(Origin) bool) {
+	r.isLast = isLast
 }
 
 // Retained reports whether the memory of the rows must not be used again.

@@ -2437,6 +2437,7 @@ type Open struct {
 	ConfirmsFailed  bool                   `protobuf:"varint,10,opt,name=confirms_failed,json=confirmsFailed,proto3" json:"confirms_failed,omitempty"`       // sink: the host answers confirm_failed
 	ExactlyOnce     bool                   `protobuf:"varint,11,opt,name=exactly_once,json=exactlyOnce,proto3" json:"exactly_once,omitempty"`                // source: the host writes in transactions, so `produced` comes only after their commits
 	MaxBatches      uint32                 `protobuf:"varint,12,opt,name=max_batches,json=maxBatches,proto3" json:"max_batches,omitempty"`                   // source: batches that the host can queue; after more, it reads no reports until it has room. 0: unknown
+	EndsAtFailure   bool                   `protobuf:"varint,20,opt,name=ends_at_failure,json=endsAtFailure,proto3" json:"ends_at_failure,omitempty"`        // sink: the host ends the task at the first `failed`, and commits what is durable by then
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2553,6 +2554,13 @@ func (x *Open) GetMaxBatches() uint32 {
 		return x.MaxBatches
 	}
 	return 0
+}
+
+func (x *Open) GetEndsAtFailure() bool {
+	if x != nil {
+		return x.EndsAtFailure
+	}
+	return false
 }
 
 // ReadTopic asks the host for the records of a topic, from its start. The host answers with TopicRecords of the same id.
@@ -4092,7 +4100,7 @@ const file_connect_proto_rawDesc = "" +
 	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xf7\x03\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x9f\x04\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -4107,7 +4115,8 @@ const file_connect_proto_rawDesc = "" +
 	" \x01(\bR\x0econfirmsFailed\x12!\n" +
 	"\fexactly_once\x18\v \x01(\bR\vexactlyOnce\x12\x1f\n" +
 	"\vmax_batches\x18\f \x01(\rR\n" +
-	"maxBatches\"a\n" +
+	"maxBatches\x12&\n" +
+	"\x0fends_at_failure\x18\x14 \x01(\bR\rendsAtFailure\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +

@@ -32,6 +32,10 @@ type SinkOptions struct {
 	Config        map[string]string
 	RetryTimeout  time.Duration // how long the plugin retries after transient errors; 0: never; -1 ms: forever
 	RetryMaxDelay time.Duration // between two attempts; 0: a minute
+
+	// EndsAtFailure tells the plugin that the caller ends the task at the first [Failed]. The plugin then makes the records
+	// before that one durable first.
+	EndsAtFailure bool
 }
 
 // Sink is a sink task that runs in a plugin. One goroutine calls Recv, and one other calls NewBatch, Send and
@@ -64,6 +68,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 			Shared:          s.slots.create(p.log),
 			ConfirmsFailed:  true,
+			EndsAtFailure:   opts.EndsAtFailure,
 		}}})
 	if err != nil {
 		s.slots.closeFile()

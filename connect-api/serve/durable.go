@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"errors"
 	"sync"
 	"time"
 
@@ -25,15 +24,11 @@ type durableReporter struct {
 	timer       *time.Timer // sends pending
 	isScheduled bool        // the timer runs
 
-	failedMu      sync.Mutex
-	failed        []*connectpb.Failed        // not sent yet
-	isUnconfirmed bool                       // a record has failed since the last takeUnconfirmed
-	hasFailed     map[connectapi.Origin]bool // since beginBatch; a method that is retried may fail a record again
+	failures *failures
 }
 
-func (r *durableReporter) init(t *taskStream) {
-	r.stream, r.pending = t, connectapi.Offsets{}
-	r.hasFailed = map[connectapi.Origin]bool{}
+func (r *durableReporter) init(t *taskStream, f *failures) {
+	r.stream, r.failures, r.pending = t, f, connectapi.Offsets{}
 	r.timer = time.AfterFunc(time.Hour, func() { _ = r.sendPending() }) // add sets the real time
 }
 
@@ -79,63 +74,27 @@ func (r *durableReporter) sendPendingLocked() error {
 	return err
 }
 
-// beginBatch is called before the task gets a batch for the first time.
-func (r *durableReporter) beginBatch() {
-	r.failedMu.Lock()
-	defer r.failedMu.Unlock()
-	clear(r.hasFailed)
-}
-
-// addFailed is called when the task fails a single record. A Committer may do that from any goroutine, at any
-// time before the commit that includes the record.
-func (r *durableReporter) addFailed(record *connectapi.Record, err error) {
-	if err == nil {
-		err = errors.New("the connector gave no reason")
-	}
-	e := connectapi.AsError(err)
-	if e.Kind == connectapi.System { // a plain error; here it is about the record
-		e = &connectapi.Error{Kind: connectapi.Data, Err: err, Trace: e.Trace}
-	}
-	origin := record.Original
-	failed := &connectpb.Failed{
-		Record:  &connectpb.PartitionOffset{Topic: origin.Topic, Partition: origin.Partition, Offset: origin.Offset},
-		Failure: wire.EncodeError(e),
-	}
-
-	r.failedMu.Lock()
-	defer r.failedMu.Unlock()
-	if !r.hasFailed[origin] {
-		r.hasFailed[origin] = true
-		r.failed = append(r.failed, failed)
-		r.isUnconfirmed = true
-	}
-}
-
-// takeUnconfirmed reports whether a record has failed since the last call.
-func (r *durableReporter) takeUnconfirmed() bool {
-	r.failedMu.Lock()
-	defer r.failedMu.Unlock()
-
-	isUnconfirmed := r.isUnconfirmed
-	r.isUnconfirmed = false
-	return isUnconfirmed
-}
-
 // send sends offsets. The failed records below them come first, since the worker has to handle them before it
 // commits the offsets. Callers outside this type call sendPending first, so that no older offsets follow these.
 func (r *durableReporter) send(offsets connectapi.Offsets) error {
-	r.failedMu.Lock()
-	failed := r.failed
-	r.failed = nil
-	r.failedMu.Unlock()
-
-	for _, f := range failed {
-		if err := r.stream.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failed{Failed: f}}); err != nil {
-			return err
-		}
+	if r.failures.endTask {
+		offsets = r.failures.limit(offsets)
+	} else if err := r.sendFailed(); err != nil {
+		return err
 	}
+
 	if len(offsets) == 0 {
 		return nil
 	}
 	return r.stream.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Durable{Durable: wire.EncodeOffsets(offsets)}})
+}
+
+// sendFailed sends the failed records that were not sent yet.
+func (r *durableReporter) sendFailed() error {
+	for _, f := range r.failures.takeUnsent() {
+		if err := r.stream.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Failed{Failed: f}}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

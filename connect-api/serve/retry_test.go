@@ -102,16 +102,15 @@ func TestReadThatWaitsForDataCountsAsRecovered(t *testing.T) {
 }
 
 func TestRecordThatFailsInEachAttemptIsReportedOnce(t *testing.T) {
-	var durable durableReporter
-	durable.init(nil)
-	defer durable.close()
+	var f failures
+	f.init(false, nil)
 
 	for _, offset := range []int64{1, 2, 1, 2} {
-		durable.addFailed(&connectapi.Record{Original: connectapi.Origin{Offset: offset}}, nil)
+		f.add(&connectapi.Record{Original: connectapi.Origin{Offset: offset}}, nil)
 	}
 
-	if len(durable.failed) != 2 {
-		t.Errorf("the worker is told of %v", durable.failed)
+	if failed := f.takeUnsent(); len(failed) != 2 {
+		t.Errorf("the worker is told of %v", failed)
 	}
 }
 

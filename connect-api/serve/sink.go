@@ -25,6 +25,7 @@ type sinkTask struct {
 	isCommitter bool // the task itself says what is durable, see connectapi.Committer
 	messages    messageReader
 	durable     durableReporter
+	failures    failures
 
 	callingTask sync.Mutex // held while a method of the task runs
 	isClosing   bool       // no method may be called any more; protected by callingTask
@@ -34,7 +35,8 @@ type sinkTask struct {
 	records       connectapi.Records    // of the current batch
 	nextOffsets   connectapi.Offsets    // after the last batch, for all partitions that are assigned; -1: none yet
 	sharedRows    sharedRows
-	releasedBytes int // rows that have left memory, and whose credit the worker has not got back yet
+	hasEnded      bool // the worker was told of a record for which it ends the task
+	releasedBytes int  // rows that have left memory, and whose credit the worker has not got back yet
 }
 
 // errStopped ends the message loop when the worker has stopped the task.
@@ -57,7 +59,8 @@ func (s *server) Sink(stream connectpb.Connector_SinkServer) error {
 	t.messages.init(&t.taskStream, func() *connectpb.Frame {
 		return &connectpb.Frame{Field: connectpb.SinkBatchField, Msg: &connectpb.ToSink{}}
 	})
-	t.durable.init(&t.taskStream)
+	t.failures.init(options.EndsAtFailure, t.RequestCommit)
+	t.durable.init(&t.taskStream, &t.failures)
 	t.reports.send = func(r *connectpb.Report) {
 		_ = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Report{Report: r}})
 	}
@@ -134,11 +137,11 @@ func (t *sinkTask) Seek(to connectapi.Offsets) {
 // AwaitFailures sends the failed records, and waits until the worker confirms them. A worker that ends the task for one
 // of them ends the stream instead.
 func (t *sinkTask) AwaitFailures() error {
-	if !t.durable.takeUnconfirmed() || !t.options.ConfirmsFailed {
+	if !t.failures.takeUnconfirmed() || !t.options.ConfirmsFailed {
 		return t.ctx.Err()
 	}
 
-	err := t.durable.send(nil)
+	err := t.durable.sendFailed()
 	if err == nil {
 		err = t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_ConfirmFailed{ConfirmFailed: &connectpb.Done{}}})
 	}
@@ -149,6 +152,11 @@ func (t *sinkTask) AwaitFailures() error {
 
 	t.messages.skipTo(func(f *connectpb.Frame) bool { return f.Msg.(*connectpb.ToSink).GetFailedConfirmed() != nil })
 	return t.ctx.Err()
+}
+
+// EndsAtFailure reports whether the first failed record ends the task.
+func (t *sinkTask) EndsAtFailure() bool {
+	return t.options.EndsAtFailure
 }
 
 // handleMessages runs the message loop until the task ends, or the process should end. In the second case the
@@ -189,7 +197,11 @@ func (t *sinkTask) handle(f *connectpb.Frame) error {
 		return t.ctx.Err()
 	}
 
-	if f.IsBatch {
+	switch {
+	case f.IsBatch && t.hasEnded:
+		f.Release()
+		return nil
+	case f.IsBatch:
 		return t.handleBatch(f)
 	}
 	return t.handleMessage(f.Msg.(*connectpb.ToSink))
@@ -240,6 +252,9 @@ func (t *sinkTask) handleBatch(f *connectpb.Frame) error {
 	for _, n := range f.NextOffsets {
 		t.nextOffsets[connectapi.TopicPartition{Topic: n.Topic, Partition: n.Partition}] = n.Offset
 	}
+	if t.failures.isEnding() {
+		return t.endAtFailure()
+	}
 	if !t.isCommitter {
 		if err := t.durable.add(f.NextOffsets); err != nil {
 			return err
@@ -256,8 +271,11 @@ func (t *sinkTask) handleBatch(f *connectpb.Frame) error {
 
 // write passes the rows of a batch to the task, and then releases their memory.
 func (t *sinkTask) write(f *connectpb.Frame, rows []byte, isShared bool) error {
-	t.durable.beginBatch()
-	t.records.Reset(rows, int(f.Count), f.BaseTimestamp, t.directory, t.durable.addFailed)
+	t.failures.beginBatch()
+	t.records.Reset(rows, int(f.Count), f.BaseTimestamp, t.directory, t.failures.add)
+	if t.failures.endTask {
+		t.records.EndAfter(t.failures.has)
+	}
 	if isShared {
 		t.records.SetShared()
 	}
@@ -268,6 +286,9 @@ func (t *sinkTask) write(f *connectpb.Frame, rows []byte, isShared bool) error {
 		if err == nil {
 			err = t.records.Err()
 		}
+	}
+	if t.failures.isEnding() {
+		t.failures.excludeRest(connectapi.NewRecords(rows, int(f.Count), f.BaseTimestamp, t.directory, nil))
 	}
 
 	isRetained := t.records.Retained()
@@ -295,21 +316,50 @@ func (t *sinkTask) flush(all bool) error {
 		return t.ctx.Err()
 	}
 
-	durable := t.nextOffsets
-	if t.isCommitter {
-		var err error
-		if durable, err = t.commit(all); err != nil {
+	if !t.failures.isEnding() {
+		durable, err := t.commit(all)
+		if err == nil {
+			err = t.durable.send(durable)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if err := t.durable.send(durable); err != nil {
-		return err
+
+	if t.failures.isEnding() { // also if a record has failed in this commit
+		if err := t.endAtFailure(); err != nil {
+			return err
+		}
 	}
 	return t.send(&connectpb.FromSink{Msg: &connectpb.FromSink_Flushed{Flushed: &connectpb.Done{}}})
 }
 
-// commit returns the offsets that the task's Commit reports, without those of partitions that are not assigned.
+// endAtFailure makes the records before a failed one durable, and only then tells the worker of it, which ends the task.
+func (t *sinkTask) endAtFailure() error {
+	if t.hasEnded {
+		return nil
+	}
+	t.hasEnded = true
+
+	durable, err := t.commit(true)
+	if err != nil {
+		t.log.Warn("the records before a failed one could not be made durable", "error", err.Error())
+	}
+	if err := t.durable.sendPending(); err != nil {
+		return err
+	}
+	if err := t.durable.send(durable); err != nil {
+		return err
+	}
+	return t.durable.sendFailed()
+}
+
+// commit returns the durable offsets. A Committer is asked for them, but only those of assigned partitions count.
 func (t *sinkTask) commit(all bool) (connectapi.Offsets, error) {
+	if !t.isCommitter {
+		return t.nextOffsets, nil
+	}
+
 	var durable connectapi.Offsets
 	err := t.callWithRetries(func() (err error) {
 		durable, err = t.task.(connectapi.Committer).Commit(t.ctx, all)

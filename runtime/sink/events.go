@@ -35,6 +35,7 @@ func (t *Task) handleEvent(ctx context.Context, event host.SinkEvent) error {
 
 	case *host.Failed:
 		t.cfg.Trace.Failed(e.Record.Topic, e.Record.Partition, e.Offset)
+		t.hasRejected.Store(true)
 		return t.handleRejected(ctx, e)
 
 	case *host.Flushed:

@@ -16,6 +16,7 @@ var errDrained = errors.New("the task has drained")
 // the commit succeeded. If not, the cause of t.work tells why.
 func (t *Task) drain() (isCommitted bool) {
 	if t.hasEnded() {
+		t.commitBeforeRejected()
 		return false
 	}
 
@@ -23,12 +24,30 @@ func (t *Task) drain() (isCommitted bool) {
 		if !t.hasEnded() { // otherwise err is only a consequence
 			t.endWork(fmt.Errorf("draining the task failed; what was not committed is read again: %w", err))
 		}
+		t.commitBeforeRejected()
 		return false
 	}
 
 	t.isStopping.Store(true)
 	_ = t.stream.Stop() // if the stream is broken, eventLoop learns why
 	return true
+}
+
+// commitBeforeRejected commits the durable offsets of a task that has ended, if its plugin has rejected a record. So that
+// record is the next one after a restart.
+func (t *Task) commitBeforeRejected() {
+	if !t.hasRejected.Load() {
+		return
+	}
+
+	t.committing.Lock()
+	defer t.committing.Unlock()
+
+	ctx, cancel := context.WithTimeout(context.Background(), lastCommitTimeout)
+	defer cancel()
+	if err := t.commit(ctx); err != nil {
+		t.cfg.Log.Warn("the records before the failed one could not be committed, and are read again", "error", err)
+	}
 }
 
 // closeStreamWithin closes the plugin's stream when t.work ends, and cuts the task off if that takes longer than the
@@ -48,7 +67,8 @@ const (
 	// it.
 	closeTimeout = 2 * time.Second
 
-	leaveTimeout = 2 * time.Second
+	leaveTimeout      = 2 * time.Second
+	lastCommitTimeout = 5 * time.Second
 )
 
 // closeClient closes the client. One with a group.instance.id does not leave its group by that; that takes leaveGroup.

@@ -102,6 +102,7 @@ type Task struct {
 	// For the task's status:
 	waits            waiting.Reasons
 	endFetchFailure  atomic.Pointer[func()] // ends the wait for fetches to work again; nil while they work
+	hasRejected      atomic.Bool            // the plugin could not write a record
 	lastFetchFailure atomic.Int64           // when a fetch last failed, in Unix ms
 	durableUpdates   atomic.Uint64          // grows when records become durable
 	sentRecords      atomic.Uint64
@@ -135,6 +136,7 @@ func Open(ctx context.Context, cfg Config) (*Task, error) {
 
 		RetryTimeout:  cfg.ErrorPolicy.Retry.Timeout,
 		RetryMaxDelay: cfg.ErrorPolicy.Retry.MaxDelay,
+		EndsAtFailure: !cfg.ErrorPolicy.SkipsFailures(),
 	})
 	if err != nil {
 		return nil, err
