@@ -10,7 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 )
 
 const placeholder = "__debezium_unavailable_value"

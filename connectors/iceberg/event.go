@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 )
 
 // operation is what a record asks of a table.

@@ -11,9 +11,9 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // keyNames returns the names of the fields that identify a record's row, or nil if neither it nor the configuration says.

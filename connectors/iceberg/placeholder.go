@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // placeholders are the values that stand for one which the source has left out.

@@ -12,9 +12,9 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
 )
 
 // defaultProperties are those of new tables, unless iceberg.tables.auto-create-props.* has others.

@@ -14,11 +14,11 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/changeevent"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/keyindex"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/rows"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
-	"github.com/penstockio/penstock/connectors/internal/infer"
 )
 
 // Version is the version of the connector.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
 // maxSampledRecords is how many records of a topic partition are looked at before they are written.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
 // partition is what a task knows about one topic partition. All its files end together.

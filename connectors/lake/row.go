@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
 const (

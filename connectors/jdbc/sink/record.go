@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 )
 
 // verb is what a record asks of a table.

@@ -6,7 +6,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/changeevent"
+	"github.com/penstockio/penstock/connect-api/changeevent"
 )
 
 // takeover is a column that has got the name of another one.

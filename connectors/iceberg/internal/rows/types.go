@@ -7,7 +7,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/infer"
+	"github.com/penstockio/penstock/connect-api/table/infer"
 )
 
 // maxPrecision is the most digits of an Iceberg decimal.
