@@ -72,7 +72,7 @@ func (r *Runner) configFindings(
 		return nil, false
 	}
 	r.logFilter.Add(resolved, class.Config)
-	answer, err := process.Validate(ctx, class.Name, resolved.Values)
+	answer, err := process.Validate(r.rt.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values)
 	if err != nil {
 		return nil, false
 	}

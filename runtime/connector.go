@@ -102,7 +102,7 @@ func (r *Runner) ensureTaskConfigs(desired DesiredState) {
 		var tasks []map[string]string
 		if err == nil {
 			r.logFilter.Add(resolved, class.Config)
-			tasks, err = makeTaskConfigs(ctx, process, class.Name, resolved.Values)
+			tasks, err = makeTaskConfigs(r.rt.withShapeOf(ctx, resolved.Values), process, class.Name, resolved.Values)
 		}
 		if err == nil {
 			tasks, err = r.rt.cfg.Secrets.Restore(r.name, resolved, tasks, class.Config)

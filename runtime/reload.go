@@ -172,7 +172,7 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 	}
 	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
 
-	isSwapped, err := process.AlterOffsets(ctx, class.Name, resolved.Values, to, false)
+	isSwapped, err := process.AlterOffsets(r.withShapeOf(ctx, resolved.Values), class.Name, resolved.Values, to, false)
 	if err == nil && !isSwapped {
 		return fmt.Errorf("the plugin of the class %s has not confirmed the swap", class.Name)
 	}

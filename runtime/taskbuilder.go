@@ -88,6 +88,7 @@ func (b *taskBuilder) open(ctx context.Context) (runningTask, error) {
 	b.onClose(b.errorPolicy.FlushLog)
 	b.onClose(func() { b.rt.policyMetrics.Forget(b.connector, b.taskLabel()) })
 
+	ctx = b.rt.withShape(ctx, b.connectorConfig, b.transforms.Shape())
 	if b.task.class.Sink {
 		return b.openSink(ctx)
 	}

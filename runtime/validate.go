@@ -293,7 +293,7 @@ func (r *Runtime) validateWithPlugin(ctx context.Context, v *Validation, resolve
 	}
 	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
 
-	answer, err := process.Validate(ctx, v.Class.Name, cfg)
+	answer, err := process.Validate(r.withShapeOf(ctx, cfg), v.Class.Name, cfg)
 	if err != nil {
 		return err
 	}

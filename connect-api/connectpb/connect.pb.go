@@ -234,6 +234,107 @@ func (Key_Importance) EnumDescriptor() ([]byte, []int) {
 	return file_connect_proto_rawDescGZIP(), []int{5, 1}
 }
 
+type RecordShape_Extent int32
+
+const (
+	RecordShape_NO_RECORDS   RecordShape_Extent = 0
+	RecordShape_SOME_RECORDS RecordShape_Extent = 1
+	RecordShape_ALL_RECORDS  RecordShape_Extent = 2
+)
+
+// Enum value maps for RecordShape_Extent.
+var (
+	RecordShape_Extent_name = map[int32]string{
+		0: "NO_RECORDS",
+		1: "SOME_RECORDS",
+		2: "ALL_RECORDS",
+	}
+	RecordShape_Extent_value = map[string]int32{
+		"NO_RECORDS":   0,
+		"SOME_RECORDS": 1,
+		"ALL_RECORDS":  2,
+	}
+)
+
+func (x RecordShape_Extent) Enum() *RecordShape_Extent {
+	p := new(RecordShape_Extent)
+	*p = x
+	return p
+}
+
+func (x RecordShape_Extent) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RecordShape_Extent) Descriptor() protoreflect.EnumDescriptor {
+	return file_connect_proto_enumTypes[4].Descriptor()
+}
+
+func (RecordShape_Extent) Type() protoreflect.EnumType {
+	return &file_connect_proto_enumTypes[4]
+}
+
+func (x RecordShape_Extent) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RecordShape_Extent.Descriptor instead.
+func (RecordShape_Extent) EnumDescriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7, 0}
+}
+
+type RecordShape_Action int32
+
+const (
+	RecordShape_SPLIT         RecordShape_Action = 0 // each record may go to another topic; also stands for an unknown action
+	RecordShape_SPLIT_BY_TIME RecordShape_Action = 1
+	RecordShape_RENAME        RecordShape_Action = 2
+	RecordShape_MAKE_MESSAGES RecordShape_Action = 3
+)
+
+// Enum value maps for RecordShape_Action.
+var (
+	RecordShape_Action_name = map[int32]string{
+		0: "SPLIT",
+		1: "SPLIT_BY_TIME",
+		2: "RENAME",
+		3: "MAKE_MESSAGES",
+	}
+	RecordShape_Action_value = map[string]int32{
+		"SPLIT":         0,
+		"SPLIT_BY_TIME": 1,
+		"RENAME":        2,
+		"MAKE_MESSAGES": 3,
+	}
+)
+
+func (x RecordShape_Action) Enum() *RecordShape_Action {
+	p := new(RecordShape_Action)
+	*p = x
+	return p
+}
+
+func (x RecordShape_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RecordShape_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_connect_proto_enumTypes[5].Descriptor()
+}
+
+func (RecordShape_Action) Type() protoreflect.EnumType {
+	return &file_connect_proto_enumTypes[5]
+}
+
+func (x RecordShape_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RecordShape_Action.Descriptor instead.
+func (RecordShape_Action) EnumDescriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7, 1}
+}
+
 type Schema_Type int32
 
 const (
@@ -294,11 +395,11 @@ func (x Schema_Type) String() string {
 }
 
 func (Schema_Type) Descriptor() protoreflect.EnumDescriptor {
-	return file_connect_proto_enumTypes[4].Descriptor()
+	return file_connect_proto_enumTypes[6].Descriptor()
 }
 
 func (Schema_Type) Type() protoreflect.EnumType {
-	return &file_connect_proto_enumTypes[4]
+	return &file_connect_proto_enumTypes[6]
 }
 
 func (x Schema_Type) Number() protoreflect.EnumNumber {
@@ -307,7 +408,7 @@ func (x Schema_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Schema_Type.Descriptor instead.
 func (Schema_Type) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18, 0}
+	return file_connect_proto_rawDescGZIP(), []int{19, 0}
 }
 
 type Position_Mark int32
@@ -346,11 +447,11 @@ func (x Position_Mark) String() string {
 }
 
 func (Position_Mark) Descriptor() protoreflect.EnumDescriptor {
-	return file_connect_proto_enumTypes[5].Descriptor()
+	return file_connect_proto_enumTypes[7].Descriptor()
 }
 
 func (Position_Mark) Type() protoreflect.EnumType {
-	return &file_connect_proto_enumTypes[5]
+	return &file_connect_proto_enumTypes[7]
 }
 
 func (x Position_Mark) Number() protoreflect.EnumNumber {
@@ -359,7 +460,7 @@ func (x Position_Mark) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Position_Mark.Descriptor instead.
 func (Position_Mark) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23, 0}
+	return file_connect_proto_rawDescGZIP(), []int{24, 0}
 }
 
 type Failure_Kind int32
@@ -404,11 +505,11 @@ func (x Failure_Kind) String() string {
 }
 
 func (Failure_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_connect_proto_enumTypes[6].Descriptor()
+	return file_connect_proto_enumTypes[8].Descriptor()
 }
 
 func (Failure_Kind) Type() protoreflect.EnumType {
-	return &file_connect_proto_enumTypes[6]
+	return &file_connect_proto_enumTypes[8]
 }
 
 func (x Failure_Kind) Number() protoreflect.EnumNumber {
@@ -417,7 +518,7 @@ func (x Failure_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Failure_Kind.Descriptor instead.
 func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27, 0}
+	return file_connect_proto_rawDescGZIP(), []int{28, 0}
 }
 
 type DescribeRequest struct {
@@ -982,6 +1083,7 @@ type Config struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Values        map[string]string      `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Connector     string                 `protobuf:"bytes,2,opt,name=connector,proto3" json:"connector,omitempty"` // name of the connector, since a binary may have several
+	Shape         *RecordShape           `protobuf:"bytes,3,opt,name=shape,proto3" json:"shape,omitempty"`         // only from the worker; absent: no transforms
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1030,6 +1132,114 @@ func (x *Config) GetConnector() string {
 	return ""
 }
 
+func (x *Config) GetShape() *RecordShape {
+	if x != nil {
+		return x.Shape
+	}
+	return nil
+}
+
+// RecordShape is what the worker's transforms and value converter do to the records of a connector.
+type RecordShape struct {
+	state               protoimpl.MessageState   `protogen:"open.v1"`
+	Unwrapped           RecordShape_Extent       `protobuf:"varint,1,opt,name=unwrapped,proto3,enum=penstock.connect.v1.RecordShape_Extent" json:"unwrapped,omitempty"` // for which records a change event is replaced by its row
+	Markers             *RecordShape_Markers     `protobuf:"bytes,2,opt,name=markers,proto3" json:"markers,omitempty"`                                                  // fields that are added to tell a delete; absent: not known
+	TombstonesDroppedBy *RecordShape_Dropper     `protobuf:"bytes,3,opt,name=tombstones_dropped_by,json=tombstonesDroppedBy,proto3" json:"tombstones_dropped_by,omitempty"`
+	DeletesDroppedBy    *RecordShape_Dropper     `protobuf:"bytes,4,opt,name=deletes_dropped_by,json=deletesDroppedBy,proto3" json:"deletes_dropped_by,omitempty"`
+	MayDrop             bool                     `protobuf:"varint,5,opt,name=may_drop,json=mayDrop,proto3" json:"may_drop,omitempty"`       // several records in a row
+	MayFilter           bool                     `protobuf:"varint,6,opt,name=may_filter,json=mayFilter,proto3" json:"may_filter,omitempty"` // any records
+	Topics              []*RecordShape_TopicRule `protobuf:"bytes,7,rep,name=topics,proto3" json:"topics,omitempty"`                         // in their order
+	Schemaless          bool                     `protobuf:"varint,8,opt,name=schemaless,proto3" json:"schemaless,omitempty"`                // values are JSON without schemas
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
+}
+
+func (x *RecordShape) Reset() {
+	*x = RecordShape{}
+	mi := &file_connect_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordShape) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordShape) ProtoMessage() {}
+
+func (x *RecordShape) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordShape.ProtoReflect.Descriptor instead.
+func (*RecordShape) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *RecordShape) GetUnwrapped() RecordShape_Extent {
+	if x != nil {
+		return x.Unwrapped
+	}
+	return RecordShape_NO_RECORDS
+}
+
+func (x *RecordShape) GetMarkers() *RecordShape_Markers {
+	if x != nil {
+		return x.Markers
+	}
+	return nil
+}
+
+func (x *RecordShape) GetTombstonesDroppedBy() *RecordShape_Dropper {
+	if x != nil {
+		return x.TombstonesDroppedBy
+	}
+	return nil
+}
+
+func (x *RecordShape) GetDeletesDroppedBy() *RecordShape_Dropper {
+	if x != nil {
+		return x.DeletesDroppedBy
+	}
+	return nil
+}
+
+func (x *RecordShape) GetMayDrop() bool {
+	if x != nil {
+		return x.MayDrop
+	}
+	return false
+}
+
+func (x *RecordShape) GetMayFilter() bool {
+	if x != nil {
+		return x.MayFilter
+	}
+	return false
+}
+
+func (x *RecordShape) GetTopics() []*RecordShape_TopicRule {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *RecordShape) GetSchemaless() bool {
+	if x != nil {
+		return x.Schemaless
+	}
+	return false
+}
+
 type Validation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Findings      []*Finding             `protobuf:"bytes,1,rep,name=findings,proto3" json:"findings,omitempty"`
@@ -1040,7 +1250,7 @@ type Validation struct {
 
 func (x *Validation) Reset() {
 	*x = Validation{}
-	mi := &file_connect_proto_msgTypes[7]
+	mi := &file_connect_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1262,7 @@ func (x *Validation) String() string {
 func (*Validation) ProtoMessage() {}
 
 func (x *Validation) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[7]
+	mi := &file_connect_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1275,7 @@ func (x *Validation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validation.ProtoReflect.Descriptor instead.
 func (*Validation) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{7}
+	return file_connect_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Validation) GetFindings() []*Finding {
@@ -1096,7 +1306,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_connect_proto_msgTypes[8]
+	mi := &file_connect_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1318,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[8]
+	mi := &file_connect_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1331,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{8}
+	return file_connect_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Finding) GetKey() string {
@@ -1176,7 +1386,7 @@ type TasksRequest struct {
 
 func (x *TasksRequest) Reset() {
 	*x = TasksRequest{}
-	mi := &file_connect_proto_msgTypes[9]
+	mi := &file_connect_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1398,7 @@ func (x *TasksRequest) String() string {
 func (*TasksRequest) ProtoMessage() {}
 
 func (x *TasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[9]
+	mi := &file_connect_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1411,7 @@ func (x *TasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TasksRequest.ProtoReflect.Descriptor instead.
 func (*TasksRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{9}
+	return file_connect_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TasksRequest) GetConfig() *Config {
@@ -1227,7 +1437,7 @@ type TasksReply struct {
 
 func (x *TasksReply) Reset() {
 	*x = TasksReply{}
-	mi := &file_connect_proto_msgTypes[10]
+	mi := &file_connect_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1239,7 +1449,7 @@ func (x *TasksReply) String() string {
 func (*TasksReply) ProtoMessage() {}
 
 func (x *TasksReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[10]
+	mi := &file_connect_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1252,7 +1462,7 @@ func (x *TasksReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TasksReply.ProtoReflect.Descriptor instead.
 func (*TasksReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{10}
+	return file_connect_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TasksReply) GetTasks() []*Config {
@@ -1270,7 +1480,7 @@ type Changed struct {
 
 func (x *Changed) Reset() {
 	*x = Changed{}
-	mi := &file_connect_proto_msgTypes[11]
+	mi := &file_connect_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1492,7 @@ func (x *Changed) String() string {
 func (*Changed) ProtoMessage() {}
 
 func (x *Changed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[11]
+	mi := &file_connect_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1505,7 @@ func (x *Changed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changed.ProtoReflect.Descriptor instead.
 func (*Changed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{11}
+	return file_connect_proto_rawDescGZIP(), []int{12}
 }
 
 type AlterRequest struct {
@@ -1309,7 +1519,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_connect_proto_msgTypes[12]
+	mi := &file_connect_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1531,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[12]
+	mi := &file_connect_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1544,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{12}
+	return file_connect_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AlterRequest) GetConfig() *Config {
@@ -1367,7 +1577,7 @@ type AlterReply struct {
 
 func (x *AlterReply) Reset() {
 	*x = AlterReply{}
-	mi := &file_connect_proto_msgTypes[13]
+	mi := &file_connect_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1589,7 @@ func (x *AlterReply) String() string {
 func (*AlterReply) ProtoMessage() {}
 
 func (x *AlterReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[13]
+	mi := &file_connect_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1602,7 @@ func (x *AlterReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterReply.ProtoReflect.Descriptor instead.
 func (*AlterReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{13}
+	return file_connect_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AlterReply) GetExternal() bool {
@@ -1412,7 +1622,7 @@ type LocateRequest struct {
 
 func (x *LocateRequest) Reset() {
 	*x = LocateRequest{}
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1634,7 @@ func (x *LocateRequest) String() string {
 func (*LocateRequest) ProtoMessage() {}
 
 func (x *LocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[14]
+	mi := &file_connect_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1647,7 @@ func (x *LocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateRequest.ProtoReflect.Descriptor instead.
 func (*LocateRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{14}
+	return file_connect_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LocateRequest) GetConfig() *Config {
@@ -1463,7 +1673,7 @@ type LocateReply struct {
 
 func (x *LocateReply) Reset() {
 	*x = LocateReply{}
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1685,7 @@ func (x *LocateReply) String() string {
 func (*LocateReply) ProtoMessage() {}
 
 func (x *LocateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[15]
+	mi := &file_connect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1698,7 @@ func (x *LocateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LocateReply.ProtoReflect.Descriptor instead.
 func (*LocateReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{15}
+	return file_connect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LocateReply) GetPositions() []*Position {
@@ -1508,7 +1718,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1730,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[16]
+	mi := &file_connect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1743,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{16}
+	return file_connect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteRequest) GetConfig() *Config {
@@ -1558,7 +1768,7 @@ type DeleteReply struct {
 
 func (x *DeleteReply) Reset() {
 	*x = DeleteReply{}
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1780,7 @@ func (x *DeleteReply) String() string {
 func (*DeleteReply) ProtoMessage() {}
 
 func (x *DeleteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[17]
+	mi := &file_connect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1793,7 @@ func (x *DeleteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReply.ProtoReflect.Descriptor instead.
 func (*DeleteReply) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{17}
+	return file_connect_proto_rawDescGZIP(), []int{18}
 }
 
 // Schema describes a value, in Kafka Connect's terms. A schema is sent once in a stream, before the first batch that
@@ -1607,7 +1817,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1619,7 +1829,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[18]
+	mi := &file_connect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1632,7 +1842,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{18}
+	return file_connect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Schema) GetId() uint32 {
@@ -1722,7 +1932,7 @@ type Parameter struct {
 
 func (x *Parameter) Reset() {
 	*x = Parameter{}
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1944,7 @@ func (x *Parameter) String() string {
 func (*Parameter) ProtoMessage() {}
 
 func (x *Parameter) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[19]
+	mi := &file_connect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1957,7 @@ func (x *Parameter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parameter.ProtoReflect.Descriptor instead.
 func (*Parameter) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{19}
+	return file_connect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Parameter) GetKey() string {
@@ -1774,7 +1984,7 @@ type Field struct {
 
 func (x *Field) Reset() {
 	*x = Field{}
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1996,7 @@ func (x *Field) String() string {
 func (*Field) ProtoMessage() {}
 
 func (x *Field) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[20]
+	mi := &file_connect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +2009,7 @@ func (x *Field) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Field.ProtoReflect.Descriptor instead.
 func (*Field) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{20}
+	return file_connect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Field) GetName() string {
@@ -1834,7 +2044,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +2056,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[21]
+	mi := &file_connect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +2069,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{21}
+	return file_connect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Route) GetId() uint32 {
@@ -1941,7 +2151,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +2163,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[22]
+	mi := &file_connect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +2176,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{22}
+	return file_connect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Batch) GetId() uint64 {
@@ -2040,7 +2250,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2262,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[23]
+	mi := &file_connect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2275,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{23}
+	return file_connect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Position) GetRows() uint32 {
@@ -2115,7 +2325,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2337,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[24]
+	mi := &file_connect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2350,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{24}
+	return file_connect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -2176,7 +2386,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2398,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[25]
+	mi := &file_connect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2411,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{25}
+	return file_connect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Credit) GetBytes() uint64 {
@@ -2237,7 +2447,7 @@ type Shared struct {
 
 func (x *Shared) Reset() {
 	*x = Shared{}
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2249,7 +2459,7 @@ func (x *Shared) String() string {
 func (*Shared) ProtoMessage() {}
 
 func (x *Shared) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[26]
+	mi := &file_connect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2262,7 +2472,7 @@ func (x *Shared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shared.ProtoReflect.Descriptor instead.
 func (*Shared) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{26}
+	return file_connect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Shared) GetPath() string {
@@ -2299,7 +2509,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2521,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[27]
+	mi := &file_connect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2534,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{27}
+	return file_connect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Failure) GetKind() Failure_Kind {
@@ -2374,7 +2584,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2386,7 +2596,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[28]
+	mi := &file_connect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2399,7 +2609,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{28}
+	return file_connect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Report) GetWaitingFor() string {
@@ -2444,7 +2654,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2666,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[29]
+	mi := &file_connect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2679,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{29}
+	return file_connect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Open) GetConnector() string {
@@ -2576,7 +2786,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2588,7 +2798,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2601,7 +2811,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -2644,7 +2854,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2866,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +2879,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -2708,7 +2918,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2720,7 +2930,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2733,7 +2943,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{33}
 }
 
 type Flush struct {
@@ -2745,7 +2955,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2757,7 +2967,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2770,7 +2980,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Flush) GetAll() bool {
@@ -2789,7 +2999,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +3011,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +3024,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -2838,7 +3048,7 @@ type Produced struct {
 
 func (x *Produced) Reset() {
 	*x = Produced{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2850,7 +3060,7 @@ func (x *Produced) String() string {
 func (*Produced) ProtoMessage() {}
 
 func (x *Produced) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2863,7 +3073,7 @@ func (x *Produced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Produced.ProtoReflect.Descriptor instead.
 func (*Produced) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Produced) GetTopics() []string {
@@ -2920,7 +3130,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2932,7 +3142,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2945,7 +3155,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -3100,7 +3310,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3112,7 +3322,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3125,7 +3335,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -3310,7 +3520,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3532,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3545,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3523,7 +3733,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3535,7 +3745,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3548,7 +3758,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{39}
+	return file_connect_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3766,7 +3976,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3778,7 +3988,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3791,7 +4001,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{40}
+	return file_connect_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -3811,7 +4021,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +4033,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +4046,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{41}
+	return file_connect_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -3851,6 +4061,186 @@ func (x *Failed) GetFailure() *Failure {
 		return x.Failure
 	}
 	return nil
+}
+
+type RecordShape_Markers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Deleted       string                 `protobuf:"bytes,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Operation     string                 `protobuf:"bytes,2,opt,name=operation,proto3" json:"operation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordShape_Markers) Reset() {
+	*x = RecordShape_Markers{}
+	mi := &file_connect_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordShape_Markers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordShape_Markers) ProtoMessage() {}
+
+func (x *RecordShape_Markers) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordShape_Markers.ProtoReflect.Descriptor instead.
+func (*RecordShape_Markers) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7, 0}
+}
+
+func (x *RecordShape_Markers) GetDeleted() string {
+	if x != nil {
+		return x.Deleted
+	}
+	return ""
+}
+
+func (x *RecordShape_Markers) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+type RecordShape_Dropper struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Transform     string                 `protobuf:"bytes,1,opt,name=transform,proto3" json:"transform,omitempty"` // its alias
+	Setting       string                 `protobuf:"bytes,2,opt,name=setting,proto3" json:"setting,omitempty"`     // the key that turns deletes into tombstones with the value "tombstone"; may be empty
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordShape_Dropper) Reset() {
+	*x = RecordShape_Dropper{}
+	mi := &file_connect_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordShape_Dropper) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordShape_Dropper) ProtoMessage() {}
+
+func (x *RecordShape_Dropper) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordShape_Dropper.ProtoReflect.Descriptor instead.
+func (*RecordShape_Dropper) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7, 1}
+}
+
+func (x *RecordShape_Dropper) GetTransform() string {
+	if x != nil {
+		return x.Transform
+	}
+	return ""
+}
+
+func (x *RecordShape_Dropper) GetSetting() string {
+	if x != nil {
+		return x.Setting
+	}
+	return ""
+}
+
+type RecordShape_TopicRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Action        RecordShape_Action     `protobuf:"varint,1,opt,name=action,proto3,enum=penstock.connect.v1.RecordShape_Action" json:"action,omitempty"`
+	IfTopic       string                 `protobuf:"bytes,2,opt,name=if_topic,json=ifTopic,proto3" json:"if_topic,omitempty"` // a Java pattern that limits the rule; empty: all topics
+	Negate        bool                   `protobuf:"varint,3,opt,name=negate,proto3" json:"negate,omitempty"`
+	Pattern       string                 `protobuf:"bytes,4,opt,name=pattern,proto3" json:"pattern,omitempty"` // of RENAME
+	Replacement   string                 `protobuf:"bytes,5,opt,name=replacement,proto3" json:"replacement,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordShape_TopicRule) Reset() {
+	*x = RecordShape_TopicRule{}
+	mi := &file_connect_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordShape_TopicRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordShape_TopicRule) ProtoMessage() {}
+
+func (x *RecordShape_TopicRule) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordShape_TopicRule.ProtoReflect.Descriptor instead.
+func (*RecordShape_TopicRule) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{7, 2}
+}
+
+func (x *RecordShape_TopicRule) GetAction() RecordShape_Action {
+	if x != nil {
+		return x.Action
+	}
+	return RecordShape_SPLIT
+}
+
+func (x *RecordShape_TopicRule) GetIfTopic() string {
+	if x != nil {
+		return x.IfTopic
+	}
+	return ""
+}
+
+func (x *RecordShape_TopicRule) GetNegate() bool {
+	if x != nil {
+		return x.Negate
+	}
+	return false
+}
+
+func (x *RecordShape_TopicRule) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *RecordShape_TopicRule) GetReplacement() string {
+	if x != nil {
+		return x.Replacement
+	}
+	return ""
 }
 
 var File_connect_proto protoreflect.FileDescriptor
@@ -3946,13 +4336,49 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"\b_defaultB\x06\n" +
 	"\x04_minB\x06\n" +
-	"\x04_max\"\xa2\x01\n" +
+	"\x04_max\"\xda\x01\n" +
 	"\x06Config\x12?\n" +
 	"\x06values\x18\x01 \x03(\v2'.penstock.connect.v1.Config.ValuesEntryR\x06values\x12\x1c\n" +
-	"\tconnector\x18\x02 \x01(\tR\tconnector\x1a9\n" +
+	"\tconnector\x18\x02 \x01(\tR\tconnector\x126\n" +
+	"\x05shape\x18\x03 \x01(\v2 .penstock.connect.v1.RecordShapeR\x05shape\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"i\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb4\a\n" +
+	"\vRecordShape\x12E\n" +
+	"\tunwrapped\x18\x01 \x01(\x0e2'.penstock.connect.v1.RecordShape.ExtentR\tunwrapped\x12B\n" +
+	"\amarkers\x18\x02 \x01(\v2(.penstock.connect.v1.RecordShape.MarkersR\amarkers\x12\\\n" +
+	"\x15tombstones_dropped_by\x18\x03 \x01(\v2(.penstock.connect.v1.RecordShape.DropperR\x13tombstonesDroppedBy\x12V\n" +
+	"\x12deletes_dropped_by\x18\x04 \x01(\v2(.penstock.connect.v1.RecordShape.DropperR\x10deletesDroppedBy\x12\x19\n" +
+	"\bmay_drop\x18\x05 \x01(\bR\amayDrop\x12\x1d\n" +
+	"\n" +
+	"may_filter\x18\x06 \x01(\bR\tmayFilter\x12B\n" +
+	"\x06topics\x18\a \x03(\v2*.penstock.connect.v1.RecordShape.TopicRuleR\x06topics\x12\x1e\n" +
+	"\n" +
+	"schemaless\x18\b \x01(\bR\n" +
+	"schemaless\x1aA\n" +
+	"\aMarkers\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\tR\adeleted\x12\x1c\n" +
+	"\toperation\x18\x02 \x01(\tR\toperation\x1aA\n" +
+	"\aDropper\x12\x1c\n" +
+	"\ttransform\x18\x01 \x01(\tR\ttransform\x12\x18\n" +
+	"\asetting\x18\x02 \x01(\tR\asetting\x1a\xbb\x01\n" +
+	"\tTopicRule\x12?\n" +
+	"\x06action\x18\x01 \x01(\x0e2'.penstock.connect.v1.RecordShape.ActionR\x06action\x12\x19\n" +
+	"\bif_topic\x18\x02 \x01(\tR\aifTopic\x12\x16\n" +
+	"\x06negate\x18\x03 \x01(\bR\x06negate\x12\x18\n" +
+	"\apattern\x18\x04 \x01(\tR\apattern\x12 \n" +
+	"\vreplacement\x18\x05 \x01(\tR\vreplacement\";\n" +
+	"\x06Extent\x12\x0e\n" +
+	"\n" +
+	"NO_RECORDS\x10\x00\x12\x10\n" +
+	"\fSOME_RECORDS\x10\x01\x12\x0f\n" +
+	"\vALL_RECORDS\x10\x02\"E\n" +
+	"\x06Action\x12\t\n" +
+	"\x05SPLIT\x10\x00\x12\x11\n" +
+	"\rSPLIT_BY_TIME\x10\x01\x12\n" +
+	"\n" +
+	"\x06RENAME\x10\x02\x12\x11\n" +
+	"\rMAKE_MESSAGES\x10\x03\"i\n" +
 	"\n" +
 	"Validation\x128\n" +
 	"\bfindings\x18\x01 \x03(\v2\x1c.penstock.connect.v1.FindingR\bfindings\x12!\n" +
@@ -4222,165 +4648,178 @@ func file_connect_proto_rawDescGZIP() []byte {
 	return file_connect_proto_rawDescData
 }
 
-var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_connect_proto_goTypes = []any{
-	(Description_Kind)(0),   // 0: penstock.connect.v1.Description.Kind
-	(Metric_Kind)(0),        // 1: penstock.connect.v1.Metric.Kind
-	(Key_Type)(0),           // 2: penstock.connect.v1.Key.Type
-	(Key_Importance)(0),     // 3: penstock.connect.v1.Key.Importance
-	(Schema_Type)(0),        // 4: penstock.connect.v1.Schema.Type
-	(Position_Mark)(0),      // 5: penstock.connect.v1.Position.Mark
-	(Failure_Kind)(0),       // 6: penstock.connect.v1.Failure.Kind
-	(*DescribeRequest)(nil), // 7: penstock.connect.v1.DescribeRequest
-	(*Descriptions)(nil),    // 8: penstock.connect.v1.Descriptions
-	(*Description)(nil),     // 9: penstock.connect.v1.Description
-	(*OtherKey)(nil),        // 10: penstock.connect.v1.OtherKey
-	(*Metric)(nil),          // 11: penstock.connect.v1.Metric
-	(*Key)(nil),             // 12: penstock.connect.v1.Key
-	(*Config)(nil),          // 13: penstock.connect.v1.Config
-	(*Validation)(nil),      // 14: penstock.connect.v1.Validation
-	(*Finding)(nil),         // 15: penstock.connect.v1.Finding
-	(*TasksRequest)(nil),    // 16: penstock.connect.v1.TasksRequest
-	(*TasksReply)(nil),      // 17: penstock.connect.v1.TasksReply
-	(*Changed)(nil),         // 18: penstock.connect.v1.Changed
-	(*AlterRequest)(nil),    // 19: penstock.connect.v1.AlterRequest
-	(*AlterReply)(nil),      // 20: penstock.connect.v1.AlterReply
-	(*LocateRequest)(nil),   // 21: penstock.connect.v1.LocateRequest
-	(*LocateReply)(nil),     // 22: penstock.connect.v1.LocateReply
-	(*DeleteRequest)(nil),   // 23: penstock.connect.v1.DeleteRequest
-	(*DeleteReply)(nil),     // 24: penstock.connect.v1.DeleteReply
-	(*Schema)(nil),          // 25: penstock.connect.v1.Schema
-	(*Parameter)(nil),       // 26: penstock.connect.v1.Parameter
-	(*Field)(nil),           // 27: penstock.connect.v1.Field
-	(*Route)(nil),           // 28: penstock.connect.v1.Route
-	(*Batch)(nil),           // 29: penstock.connect.v1.Batch
-	(*Position)(nil),        // 30: penstock.connect.v1.Position
-	(*PartitionOffset)(nil), // 31: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),          // 32: penstock.connect.v1.Credit
-	(*Shared)(nil),          // 33: penstock.connect.v1.Shared
-	(*Failure)(nil),         // 34: penstock.connect.v1.Failure
-	(*Report)(nil),          // 35: penstock.connect.v1.Report
-	(*Open)(nil),            // 36: penstock.connect.v1.Open
-	(*ReadTopic)(nil),       // 37: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),    // 38: penstock.connect.v1.TopicRecords
-	(*Done)(nil),            // 39: penstock.connect.v1.Done
-	(*Flush)(nil),           // 40: penstock.connect.v1.Flush
-	(*Ack)(nil),             // 41: penstock.connect.v1.Ack
-	(*Produced)(nil),        // 42: penstock.connect.v1.Produced
-	(*ToSource)(nil),        // 43: penstock.connect.v1.ToSource
-	(*FromSource)(nil),      // 44: penstock.connect.v1.FromSource
-	(*ToSink)(nil),          // 45: penstock.connect.v1.ToSink
-	(*FromSink)(nil),        // 46: penstock.connect.v1.FromSink
-	(*Offsets)(nil),         // 47: penstock.connect.v1.Offsets
-	(*Failed)(nil),          // 48: penstock.connect.v1.Failed
-	nil,                     // 49: penstock.connect.v1.Config.ValuesEntry
-	nil,                     // 50: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                     // 51: penstock.connect.v1.Report.MetricsEntry
+	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
+	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
+	(Key_Type)(0),                 // 2: penstock.connect.v1.Key.Type
+	(Key_Importance)(0),           // 3: penstock.connect.v1.Key.Importance
+	(RecordShape_Extent)(0),       // 4: penstock.connect.v1.RecordShape.Extent
+	(RecordShape_Action)(0),       // 5: penstock.connect.v1.RecordShape.Action
+	(Schema_Type)(0),              // 6: penstock.connect.v1.Schema.Type
+	(Position_Mark)(0),            // 7: penstock.connect.v1.Position.Mark
+	(Failure_Kind)(0),             // 8: penstock.connect.v1.Failure.Kind
+	(*DescribeRequest)(nil),       // 9: penstock.connect.v1.DescribeRequest
+	(*Descriptions)(nil),          // 10: penstock.connect.v1.Descriptions
+	(*Description)(nil),           // 11: penstock.connect.v1.Description
+	(*OtherKey)(nil),              // 12: penstock.connect.v1.OtherKey
+	(*Metric)(nil),                // 13: penstock.connect.v1.Metric
+	(*Key)(nil),                   // 14: penstock.connect.v1.Key
+	(*Config)(nil),                // 15: penstock.connect.v1.Config
+	(*RecordShape)(nil),           // 16: penstock.connect.v1.RecordShape
+	(*Validation)(nil),            // 17: penstock.connect.v1.Validation
+	(*Finding)(nil),               // 18: penstock.connect.v1.Finding
+	(*TasksRequest)(nil),          // 19: penstock.connect.v1.TasksRequest
+	(*TasksReply)(nil),            // 20: penstock.connect.v1.TasksReply
+	(*Changed)(nil),               // 21: penstock.connect.v1.Changed
+	(*AlterRequest)(nil),          // 22: penstock.connect.v1.AlterRequest
+	(*AlterReply)(nil),            // 23: penstock.connect.v1.AlterReply
+	(*LocateRequest)(nil),         // 24: penstock.connect.v1.LocateRequest
+	(*LocateReply)(nil),           // 25: penstock.connect.v1.LocateReply
+	(*DeleteRequest)(nil),         // 26: penstock.connect.v1.DeleteRequest
+	(*DeleteReply)(nil),           // 27: penstock.connect.v1.DeleteReply
+	(*Schema)(nil),                // 28: penstock.connect.v1.Schema
+	(*Parameter)(nil),             // 29: penstock.connect.v1.Parameter
+	(*Field)(nil),                 // 30: penstock.connect.v1.Field
+	(*Route)(nil),                 // 31: penstock.connect.v1.Route
+	(*Batch)(nil),                 // 32: penstock.connect.v1.Batch
+	(*Position)(nil),              // 33: penstock.connect.v1.Position
+	(*PartitionOffset)(nil),       // 34: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),                // 35: penstock.connect.v1.Credit
+	(*Shared)(nil),                // 36: penstock.connect.v1.Shared
+	(*Failure)(nil),               // 37: penstock.connect.v1.Failure
+	(*Report)(nil),                // 38: penstock.connect.v1.Report
+	(*Open)(nil),                  // 39: penstock.connect.v1.Open
+	(*ReadTopic)(nil),             // 40: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),          // 41: penstock.connect.v1.TopicRecords
+	(*Done)(nil),                  // 42: penstock.connect.v1.Done
+	(*Flush)(nil),                 // 43: penstock.connect.v1.Flush
+	(*Ack)(nil),                   // 44: penstock.connect.v1.Ack
+	(*Produced)(nil),              // 45: penstock.connect.v1.Produced
+	(*ToSource)(nil),              // 46: penstock.connect.v1.ToSource
+	(*FromSource)(nil),            // 47: penstock.connect.v1.FromSource
+	(*ToSink)(nil),                // 48: penstock.connect.v1.ToSink
+	(*FromSink)(nil),              // 49: penstock.connect.v1.FromSink
+	(*Offsets)(nil),               // 50: penstock.connect.v1.Offsets
+	(*Failed)(nil),                // 51: penstock.connect.v1.Failed
+	nil,                           // 52: penstock.connect.v1.Config.ValuesEntry
+	(*RecordShape_Markers)(nil),   // 53: penstock.connect.v1.RecordShape.Markers
+	(*RecordShape_Dropper)(nil),   // 54: penstock.connect.v1.RecordShape.Dropper
+	(*RecordShape_TopicRule)(nil), // 55: penstock.connect.v1.RecordShape.TopicRule
+	nil,                           // 56: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                           // 57: penstock.connect.v1.Report.MetricsEntry
 }
 var file_connect_proto_depIdxs = []int32{
-	9,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
+	11, // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
 	0,  // 1: penstock.connect.v1.Description.kind:type_name -> penstock.connect.v1.Description.Kind
-	12, // 2: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
-	11, // 3: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
-	10, // 4: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
+	14, // 2: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
+	13, // 3: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
+	12, // 4: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
 	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
 	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
 	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	49, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
-	15, // 9: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
-	13, // 10: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
-	13, // 11: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
-	13, // 12: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	30, // 13: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
-	13, // 14: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
-	30, // 15: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
-	13, // 16: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
-	30, // 17: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
-	4,  // 18: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	26, // 19: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
-	27, // 20: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
-	25, // 21: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
-	25, // 22: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
-	25, // 23: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	50, // 24: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	30, // 25: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	31, // 26: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
-	5,  // 27: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
-	6,  // 28: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	51, // 29: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	13, // 30: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	30, // 31: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	33, // 32: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	29, // 33: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	34, // 34: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	36, // 35: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	32, // 36: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	41, // 37: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	39, // 38: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	38, // 39: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	25, // 40: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	28, // 41: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	42, // 42: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	39, // 43: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	25, // 44: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	28, // 45: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	29, // 46: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	34, // 47: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	35, // 48: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	39, // 49: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	37, // 50: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	32, // 51: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	39, // 52: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	36, // 53: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	47, // 54: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	47, // 55: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	47, // 56: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	25, // 57: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	28, // 58: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	29, // 59: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	40, // 60: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	39, // 61: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	39, // 62: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	39, // 63: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	32, // 64: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	47, // 65: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	48, // 66: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	47, // 67: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	39, // 68: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	34, // 69: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	35, // 70: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	39, // 71: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	47, // 72: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	47, // 73: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	39, // 74: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	39, // 75: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	31, // 76: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	31, // 77: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	34, // 78: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	7,  // 79: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	13, // 80: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	16, // 81: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	13, // 82: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	19, // 83: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	21, // 84: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	23, // 85: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
-	43, // 86: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	45, // 87: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	8,  // 88: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	14, // 89: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	17, // 90: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	18, // 91: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	20, // 92: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	22, // 93: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	24, // 94: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
-	44, // 95: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	46, // 96: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	88, // [88:97] is the sub-list for method output_type
-	79, // [79:88] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	52, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	16, // 9: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
+	4,  // 10: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
+	53, // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
+	54, // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	54, // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	55, // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
+	18, // 15: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
+	15, // 16: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
+	15, // 17: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
+	15, // 18: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
+	33, // 19: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	15, // 20: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
+	33, // 21: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	15, // 22: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
+	33, // 23: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
+	6,  // 24: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
+	29, // 25: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
+	30, // 26: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	28, // 27: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
+	28, // 28: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
+	28, // 29: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
+	56, // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	33, // 31: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	34, // 32: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	7,  // 33: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
+	8,  // 34: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
+	57, // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	15, // 36: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	33, // 37: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	36, // 38: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	32, // 39: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	37, // 40: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	39, // 41: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	35, // 42: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	44, // 43: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	42, // 44: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	41, // 45: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	28, // 46: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	31, // 47: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	45, // 48: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	42, // 49: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	28, // 50: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	31, // 51: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	32, // 52: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	37, // 53: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	38, // 54: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	42, // 55: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	40, // 56: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	35, // 57: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	42, // 58: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	39, // 59: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	50, // 60: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	50, // 61: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	50, // 62: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	28, // 63: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	31, // 64: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	32, // 65: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	43, // 66: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	42, // 67: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	42, // 68: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	42, // 69: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	35, // 70: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	50, // 71: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	51, // 72: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	50, // 73: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	42, // 74: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	37, // 75: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	38, // 76: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	42, // 77: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	50, // 78: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	50, // 79: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	42, // 80: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	42, // 81: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	34, // 82: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	34, // 83: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	37, // 84: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	5,  // 85: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
+	9,  // 86: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	15, // 87: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	19, // 88: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	15, // 89: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	22, // 90: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	24, // 91: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	26, // 92: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	46, // 93: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	48, // 94: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	10, // 95: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	17, // 96: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	20, // 97: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	21, // 98: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	23, // 99: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	25, // 100: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	27, // 101: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	47, // 102: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	49, // 103: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	95, // [95:104] is the sub-list for method output_type
+	86, // [86:95] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -4389,10 +4828,10 @@ func file_connect_proto_init() {
 		return
 	}
 	file_connect_proto_msgTypes[5].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[18].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[21].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[23].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[36].OneofWrappers = []any{
+	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[22].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[24].OneofWrappers = []any{}
+	file_connect_proto_msgTypes[37].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -4402,7 +4841,7 @@ func file_connect_proto_init() {
 		(*ToSource_Route)(nil),
 		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[37].OneofWrappers = []any{
+	file_connect_proto_msgTypes[38].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -4414,7 +4853,7 @@ func file_connect_proto_init() {
 		(*FromSource_Credit)(nil),
 		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[38].OneofWrappers = []any{
+	file_connect_proto_msgTypes[39].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -4426,7 +4865,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[39].OneofWrappers = []any{
+	file_connect_proto_msgTypes[40].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -4446,8 +4885,8 @@ func file_connect_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   45,
+			NumEnums:      9,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

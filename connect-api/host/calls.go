@@ -97,7 +97,7 @@ func (p *Process) Describe(ctx context.Context) (*Descriptions, error) {
 // Validate asks a connector to check a configuration. The connector may connect to other systems.
 func (p *Process) Validate(ctx context.Context, connector string, config map[string]string) (*Validation, error) {
 	reply, err := callPlugin(ctx, p, "a validation", func(ctx context.Context) (*connectpb.Validation, error) {
-		return p.api.Validate(ctx, &connectpb.Config{Connector: connector, Values: config})
+		return p.api.Validate(ctx, wire.EncodeConfig(ctx, connector, config))
 	})
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func (p *Process) Tasks(
 ) ([]map[string]string, error) {
 	reply, err := callPlugin(ctx, p, "tasks", func(ctx context.Context) (*connectpb.TasksReply, error) {
 		return p.api.Tasks(ctx, &connectpb.TasksRequest{
-			Config: &connectpb.Config{Connector: connector, Values: config},
+			Config: wire.EncodeConfig(ctx, connector, config),
 			Max:    uint32(maxTasks),
 		})
 	})
@@ -134,7 +134,7 @@ func (p *Process) Tasks(
 func (p *Process) Watch(ctx context.Context, connector string, config map[string]string, onChange func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := p.api.Watch(ctx, &connectpb.Config{Connector: connector, Values: config})
+	stream, err := p.api.Watch(ctx, wire.EncodeConfig(ctx, connector, config))
 	if err == nil {
 		err = receiveChanges(stream, onChange)
 	}
@@ -196,7 +196,7 @@ func (p *Process) AlterOffsets(
 ) (isComplete bool, err error) {
 	reply, err := callPlugin(ctx, p, "a change of offsets", func(ctx context.Context) (*connectpb.AlterReply, error) {
 		return p.api.Alter(ctx, &connectpb.AlterRequest{
-			Config:    &connectpb.Config{Connector: connector, Values: config},
+			Config:    wire.EncodeConfig(ctx, connector, config),
 			Positions: wire.EncodePositions(to),
 			DryRun:    dryRun,
 		})
@@ -211,7 +211,7 @@ func (p *Process) AlterOffsets(
 func (p *Process) OffsetsAt(
 	ctx context.Context, connector string, config map[string]string, at time.Time,
 ) ([]connectapi.Position, error) {
-	request := &connectpb.LocateRequest{Config: &connectpb.Config{Connector: connector, Values: config}, TimeMs: connectapi.NoTime}
+	request := &connectpb.LocateRequest{Config: wire.EncodeConfig(ctx, connector, config), TimeMs: connectapi.NoTime}
 	if !at.IsZero() {
 		request.TimeMs = at.UnixMilli()
 	}
@@ -234,7 +234,7 @@ func (p *Process) Delete(
 ) error {
 	_, err := callPlugin(ctx, p, "its cleanup", func(ctx context.Context) (*connectpb.DeleteReply, error) {
 		return p.api.Delete(ctx, &connectpb.DeleteRequest{
-			Config:    &connectpb.Config{Connector: connector, Values: config},
+			Config:    wire.EncodeConfig(ctx, connector, config),
 			Committed: wire.EncodePositions(committed),
 		})
 	})

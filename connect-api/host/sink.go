@@ -62,7 +62,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 		&connectpb.ToSink{Msg: &connectpb.ToSink_Open{Open: &connectpb.Open{
 			Connector:       opts.Connector,
 			Task:            uint32(opts.Task),
-			Config:          &connectpb.Config{Connector: opts.Connector, Values: opts.Config},
+			Config:          wire.EncodeConfig(ctx, opts.Connector, opts.Config),
 			MaxMessageBytes: uint64(p.opts.MaxMessageBytes),
 			RetryTimeoutMs:  opts.RetryTimeout.Milliseconds(),
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),

@@ -80,7 +80,7 @@ func (p *Process) OpenSource(ctx context.Context, opts SourceOptions) (*Source, 
 		&connectpb.ToSource{Msg: &connectpb.ToSource_Open{Open: &connectpb.Open{
 			Connector:       opts.Connector,
 			Task:            uint32(opts.Task),
-			Config:          &connectpb.Config{Connector: opts.Connector, Values: opts.Config},
+			Config:          wire.EncodeConfig(ctx, opts.Connector, opts.Config),
 			Committed:       wire.EncodePositions(opts.Committed),
 			MaxBatchBytes:   uint64(opts.MaxBatchBytes),
 			MaxMessageBytes: uint64(p.opts.MaxMessageBytes),

@@ -129,7 +129,7 @@ func (s *server) Validate(ctx context.Context, config *connectpb.Config) (*conne
 	exactlyOnce := false
 	err = callConnector(func() error {
 		if d.Validate != nil {
-			ownFindings, err := d.Validate(ctx, config.Values)
+			ownFindings, err := d.Validate(wire.WithShapeOf(ctx, config), config.Values)
 			if err != nil {
 				return err
 			}
@@ -156,7 +156,7 @@ func (s *server) Tasks(ctx context.Context, r *connectpb.TasksRequest) (*connect
 	configs := []map[string]string{r.Config.GetValues()}
 	if d.Tasks != nil {
 		err := callConnector(func() (err error) {
-			configs, err = d.Tasks(ctx, r.Config.GetValues(), int(r.Max))
+			configs, err = d.Tasks(wire.WithShapeOf(ctx, r.Config), r.Config.GetValues(), int(r.Max))
 			return err
 		})
 		if err != nil {
@@ -196,7 +196,7 @@ func (s *server) Watch(config *connectpb.Config, stream connectpb.Connector_Watc
 			cancel()
 		}
 	}
-	err = callConnector(func() error { return d.Watch(ctx, config.Values, reportChange) })
+	err = callConnector(func() error { return d.Watch(wire.WithShapeOf(ctx, config), config.Values, reportChange) })
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -219,7 +219,7 @@ func (s *server) Alter(ctx context.Context, r *connectpb.AlterRequest) (*connect
 
 	reply := &connectpb.AlterReply{}
 	err = callConnector(func() (err error) {
-		reply.External, err = d.AlterOffsets(ctx, r.Config.GetValues(), positions, r.DryRun)
+		reply.External, err = d.AlterOffsets(wire.WithShapeOf(ctx, r.Config), r.Config.GetValues(), positions, r.DryRun)
 		return err
 	})
 	if err != nil {

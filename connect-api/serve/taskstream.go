@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
+	"github.com/penstockio/penstock/connect-api/internal/wire"
 )
 
 // closeTimeout is how long a task's Close may take.
@@ -43,7 +44,7 @@ func (s *taskStream) open(srv *server, stream grpc.ServerStream, options *connec
 
 	ctx, cancel := context.WithCancel(stream.Context())
 	stopWatchingProcess := context.AfterFunc(srv.ctx, cancel)
-	s.ctx = ctx
+	s.ctx = wire.WithShapeOf(ctx, options.GetConfig())
 	s.cancel = func() {
 		cancel()
 		stopWatchingProcess()

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -42,7 +43,7 @@ func settingsOf(t testing.TB, values map[string]string) *settings {
 	for k, v := range values {
 		all[k] = v
 	}
-	s, err := check(configOf(t, all))
+	s, err := check(configOf(t, all), shapetest.Of(all))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,8 +23,8 @@ var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 		},
 		Metrics: metrics,
 	},
-	Open: func(_ context.Context, cfg Config, t connectapi.SinkContext) (connectapi.SinkTask, error) {
-		return open(cfg, t)
+	Open: func(ctx context.Context, cfg Config, t connectapi.SinkContext) (connectapi.SinkTask, error) {
+		return open(ctx, cfg, t)
 	},
 }}
 

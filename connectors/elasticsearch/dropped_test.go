@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -67,7 +68,7 @@ func TestValidationWarnsOfDeletesThatCanNotHappen(t *testing.T) {
 			values[key] = value
 		}
 
-		set, err := check(configOf(t, values))
+		set, err := check(configOf(t, values), shapetest.Of(values))
 		if err != nil || (set.warnOfMissingDeletes() != nil) != warns {
 			t.Errorf("%s: want a warning: %v (%v)", more, warns, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -136,7 +137,7 @@ func newRun(t testing.TB, topic, url string, values map[string]string) *run {
 	all := map[string]string{"connection.url": url, "retry.backoff.ms": "10"}
 	maps.Copy(all, values)
 	h := &testHost{failed: map[int64]error{}}
-	task, err := open(configOf(t, all), h)
+	task, err := open(shapetest.Context(t.Context(), all), configOf(t, all), h)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,7 @@ func (s *settings) documentConditions() []idlekeys.Condition {
 		when(s.writeOp == opCreate, "on data streams", versionType...),
 
 		when(s.SchemaIgnore, "with schema.ignore=true", "topic.schema.ignore"),
-		when(idlekeys.LacksSchemas(s.Raw), idlekeys.WithoutSchemas, "compact.map.entries", "decimal.handling"),
+		when(s.shape.Schemaless, idlekeys.WithoutSchemas, "compact.map.entries", "decimal.handling"),
 		when(workerSkipsFailures(s.Raw), "with errors.tolerance=all, which skips such records", onMalformedKey, dropInvalidKey),
 	}
 }
@@ -81,7 +81,7 @@ func (s *settings) targetConditions() []idlekeys.Condition {
 		when(s.resourceByTopic != nil, "with external.resource.usage, where the names come from "+resourceMappingKey,
 			"index.name.format", indexMapKey, "data.stream.dataset", "data.stream.namespace"),
 		when(s.writeOp == opCreate, "on data streams, which data.stream.namespace names", "index.name.format", indexMapKey),
-		when(s.hasOnlyTopics(mapped) && !s.mayRenameTopics(), "while all topics are in "+indexMapKey, "index.name.format"),
+		when(s.hasOnlyTopics(mapped) && !s.shape.MayRename(), "while all topics are in "+indexMapKey, "index.name.format"),
 		when(s.ReloadID == "", "outside of penstock connector reload", "reload.force", "reload.skip.bad.records"),
 	}
 }

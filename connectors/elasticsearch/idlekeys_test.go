@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
@@ -31,7 +32,7 @@ func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
 				values[name] = value
 			}
 
-			findings, err := validate(t.Context(), configOf(t, values))
+			findings, err := validate(shapetest.Context(t.Context(), values), configOf(t, values))
 
 			if got := fmt.Sprint(findings); err != nil || strings.Contains(got, key+" has no effect") != want {
 				t.Errorf("%s: got %s (%v), want a warning: %v", pairs, got, err, want)

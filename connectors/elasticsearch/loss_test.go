@@ -104,7 +104,14 @@ func TestAcceptedLossIsNotShownButALaterOneIs(t *testing.T) {
 
 func TestLossBehindARegexRouterIsNoted(t *testing.T) {
 	ix := index(t)
-	config := map[string]string{"transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter"}
+	config := map[string]string{
+		"transforms":                   "some,route",
+		"transforms.some.type":         "io.debezium.transforms.Filter", // so no index is expected before a record comes
+		"transforms.some.condition":    "true",
+		"transforms.route.type":        "org.apache.kafka.connect.transforms.RegexRouter",
+		"transforms.route.regex":       ".+",
+		"transforms.route.replacement": "$0-routed",
+	}
 	r := resume(t, ix, 5, config)
 	r.routed = ix + "-routed"
 	r.checkNothingIsLost(t) // no index has the name of the topic, and none should
@@ -117,7 +124,7 @@ func TestLossBehindARegexRouterIsNoted(t *testing.T) {
 
 func TestIndicesThatComeAndGoByTheDayAreNoLoss(t *testing.T) {
 	es, ix := realServer(t), index(t)
-	config := map[string]string{"transforms.daily.type": "org.apache.kafka.connect.transforms.TimestampRouter"}
+	config := map[string]string{"transforms": "daily", "transforms.daily.type": "TimestampRouter"}
 	monday := resume(t, ix, 5, config)
 	monday.routed = ix + "-monday"
 	monday.writeRow(t, 1)

@@ -192,7 +192,7 @@ func (s *settings) checkAllTopicsAreReloaded(served string, m mapping) error {
 
 // finishReload puts all new indices of a reload in the place of the old ones, in one atomic step. It can be repeated.
 func finishReload(ctx context.Context, cfg Config) error {
-	set, err := check(cfg)
+	set, err := check(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
 		return err
 	}

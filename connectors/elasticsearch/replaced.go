@@ -110,7 +110,7 @@ func (x *indices) checkResumed(ctx context.Context, index string, origin connect
 
 	what := fmt.Sprintf("did not exist when the task resumed topic %s at offset %d: earlier documents are missing",
 		origin.Topic, origin.Offset)
-	if x.t.set.maySpreadTopics() { // too doubtful to be noted in the index
+	if x.t.set.shape.MaySplit() { // too doubtful to be noted in the index
 		x.t.warnOfLoss(x.newLoss(index, what+", unless they belong to another index"))
 	} else {
 		x.recordLoss(index, what)

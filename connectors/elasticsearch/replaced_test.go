@@ -87,9 +87,10 @@ func TestRolloverIsReportedIfRecordsHaveKeys(t *testing.T) {
 
 func TestSettingsThatLeaveOldDocumentsGetAWarning(t *testing.T) {
 	for want, config := range map[string]map[string]string{
-		"an index for each period": {"transforms.t.type": "TimestampRouter"},
+		"an index for each period": {"transforms": "t", "transforms.t.type": "TimestampRouter"},
 		"no task can warn": {
-			"write.method": "UPSERT", "value.converter.schemas.enable": "false", "transforms.t.type": "ExtractNewRecordState",
+			"write.method": "UPSERT", "value.converter.schemas.enable": "false",
+			"transforms": "t", "transforms.t.type": "ExtractNewRecordState",
 		},
 	} {
 		contains(t, fmt.Sprint(settingsOf(t, config).warnOfDuplicatesAndLoss()), want)

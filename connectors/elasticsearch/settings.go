@@ -19,6 +19,7 @@ const resourceMappingKey = "topic.to.external.resource.mapping"
 // settings is a checked configuration.
 type settings struct {
 	Config
+	shape connectapi.RecordShape
 	urls  []*url.URL
 	proxy *url.URL // nil if there is none
 
@@ -63,8 +64,8 @@ func (p *problems) choose(key, value string, choices ...string) string {
 }
 
 // check returns the settings, or all that can be found wrong without asking a server.
-func check(cfg Config) (*settings, error) {
-	s := &settings{Config: cfg, placeholders: changeevent.PlaceholdersOf(cfg.Placeholder)}
+func check(cfg Config, shape connectapi.RecordShape) (*settings, error) {
+	s := &settings{Config: cfg, shape: shape, placeholders: changeevent.PlaceholdersOf(cfg.Placeholder)}
 	s.scanner = changeevent.NewScanner(s.placeholders)
 
 	var p problems

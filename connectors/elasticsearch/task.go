@@ -112,8 +112,8 @@ var (
 	_ connectapi.Assigner  = (*task)(nil)
 )
 
-func open(cfg Config, host connectapi.SinkContext) (*task, error) {
-	set, err := check(cfg)
+func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (*task, error) {
+	set, err := check(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (s *settings) namingEntries() []namingEntry {
 // warnOfUnknownNames warns of entries for topics and indices that the connector does not have.
 func (s *settings) warnOfUnknownNames() []connectapi.Finding {
 	// A reload may read only some of the topics.
-	if len(s.topics()) == 0 || s.mayRenameTopics() || s.ReloadID != "" {
+	if len(s.topics()) == 0 || s.shape.MayRename() || s.ReloadID != "" {
 		return nil
 	}
 

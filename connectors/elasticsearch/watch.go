@@ -3,11 +3,10 @@ package elasticsearch
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/backoff"
-	"github.com/penstockio/penstock/internal/javaregexp"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 )
 
 // A task checks an index before it writes to it (replaced.go). But no record may come for days, so it also watches the
@@ -30,51 +29,18 @@ func (x *indices) expectIndexOf(topic string) {
 		return
 	}
 
-	mayDropAllRecords := len(set.transformsThatMention("filter")) > 0
 	routed, isKnown := set.routedTopic(topic)
-	if index, err := set.index(routed); err == nil && isKnown && !mayDropAllRecords {
+	if index, err := set.index(routed); err == nil && isKnown && !set.shape.MayFilter {
 		x.watched[topic] = watchedIndex{name: index, isExpected: true}
 	}
 }
 
-// routedTopic returns what the transforms make of a topic. That is known only if all that rename are RegexRouters without
-// predicates.
+// routedTopic returns what the transforms make of a topic. That counts as known only if they split no topic at all.
 func (s *settings) routedTopic(topic string) (routed string, isKnown bool) {
-	if s.maySpreadTopics() {
+	if s.shape.MaySplit() {
 		return "", false
 	}
-
-	routers := 0
-	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
-		get := func(key string) string { return s.Raw["transforms."+strings.TrimSpace(alias)+"."+key] }
-		if !strings.HasSuffix(strings.TrimSpace(get("type")), "RegexRouter") {
-			continue
-		}
-
-		var err error
-		if topic, err = replaceWhole(topic, get("regex"), get("replacement")); err != nil || get("predicate") != "" {
-			return "", false
-		}
-		routers++
-	}
-	return topic, routers > 0 || !s.mayRenameTopics()
-}
-
-// replaceWhole does what RegexRouter does.
-func replaceWhole(topic, regex, replacement string) (string, error) {
-	pattern, err := javaregexp.Compile(strings.TrimSpace(regex))
-	if err != nil {
-		return "", err
-	}
-	if isMatch, err := pattern.Matches(topic); !isMatch {
-		return topic, err
-	}
-
-	replacer, err := pattern.Replacer(strings.TrimSpace(replacement))
-	if err != nil {
-		return "", err
-	}
-	return replacer.ReplaceFirst(topic)
+	return topicrules.Route(s.shape, topic)
 }
 
 // watchIndices checks the watched indices in turn until the task ends.

@@ -20,31 +20,6 @@ const (
 
 const signOfTransform = "the connector has the transform ExtractNewRecordState"
 
-// findUnwrap reports whether a configuration has the transform ExtractNewRecordState, and whether that is meant for all records.
-func findUnwrap(values map[string]string) (isThere, isForAll bool) {
-	for _, own := range transformsOf(values) {
-		if isUnwrap(own) {
-			isThere, isForAll = true, isForAll || own["predicate"] == ""
-		}
-	}
-	return isThere, isForAll
-}
-
-// transformsOf returns the settings of each transform of a configuration, in their order.
-func transformsOf(values map[string]string) (transforms []map[string]string) {
-	for alias := range strings.SplitSeq(values["transforms"], ",") {
-		if alias = strings.TrimSpace(alias); alias != "" {
-			transforms = append(transforms, withPrefix(values, "transforms."+alias+"."))
-		}
-	}
-	return transforms
-}
-
-func isUnwrap(transform map[string]string) bool {
-	class := transform["type"]
-	return strings.HasSuffix(class, "ExtractNewRecordState") || strings.HasSuffix(class, "UnwrapFromEnvelope")
-}
-
 // signOfFlattening returns what shows that a row was a change event, or "".
 func (r *eventReader) signOfFlattening(key, value *connectapi.Schema) string {
 	hasTypeOfDebezium := func(f connectapi.Field) bool { return strings.HasPrefix(f.Schema.Name(), "io.debezium.") }

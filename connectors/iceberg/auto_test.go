@@ -90,7 +90,7 @@ func TestAutoWarnsIfAppendedRowsSeemToChange(t *testing.T) {
 	plain, keyless := withSchemas(plainKey, plainRow), withSchemas(nil, plainRow)
 	withHeader := plain(1, "one")
 	withHeader.header = "__op"
-	forSome := config{"transforms": "u", "transforms.u.type": "ExtractNewRecordState", "transforms.u.predicate": "p"}
+	forSome := withTransform("ExtractNewRecordState", "predicate=p")
 
 	for words, c := range map[string]struct {
 		config  config

@@ -114,7 +114,7 @@ func readSettings(in io.Reader) (*settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSettings(cfg)
+	return newSettings(cfg, connectapi.RecordShape{})
 }
 
 // writtenTables returns the names of the tables that have offsets of the connector. It also returns the tables that

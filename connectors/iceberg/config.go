@@ -103,6 +103,7 @@ const (
 // settings is a configuration that was checked, with all defaults applied.
 type settings struct {
 	Config
+	shape     connectapi.RecordShape
 	connector string
 	catalog   tables.Options
 	router    *router
@@ -113,8 +114,8 @@ type settings struct {
 	hasIDColumns           bool // for at least one table
 }
 
-func newSettings(cfg Config) (*settings, error) {
-	s := &settings{Config: cfg, connector: cfg.Raw["name"]}
+func newSettings(cfg Config, shape connectapi.RecordShape) (*settings, error) {
+	s := &settings{Config: cfg, shape: shape, connector: cfg.Raw["name"]}
 	s.applyDefaults()
 
 	var catalogErr, routerErr error

@@ -13,6 +13,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/internal/keypage"
+	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 	"github.com/penstockio/penstock/internal/tier"
 )
@@ -205,13 +206,13 @@ func TestKeysWithoutEffectGetAWarning(t *testing.T) {
 		"iceberg.catalog.token":                                 {"iceberg.catalog.token": "secret"},
 		"iceberg.catalog.jdbc.user":                             {"iceberg.catalog.jdbc.user": "me"},
 		"transforms.u.delete.tombstone.handling.mode": {
-			"transforms.u.delete.tombstone.handling.mode": "drop", "transforms.u.type": "ExtractNewRecordState",
+			"transforms": "u", "transforms.u.delete.tombstone.handling.mode": "drop", "transforms.u.type": "ExtractNewRecordState",
 		},
 	} {
 		maps.Copy(values, config{"topics": topic, "iceberg.table.shop.fruit.id-columns": "id"})
 		maps.Copy(values, config{"iceberg.catalog.warehouse": t.TempDir(), "iceberg.index.dir": t.TempDir()})
 
-		findings, err := connectapi.FindingsOf(validate(t.Context(), decode(t, values)))
+		findings, err := connectapi.FindingsOf(validate(shapetest.Context(t.Context(), values), decode(t, values)))
 
 		if err != nil || len(findings) != 1 || findings[0].Key != key || len(findings[0].Warnings) != 1 {
 			t.Errorf("want a warning for %s, got %+v, %v", key, findings, err)
@@ -235,7 +236,7 @@ func TestWhichAccessKeysAreIdle(t *testing.T) {
 		for key := range strings.FieldsSeq(c.keys) {
 			values["iceberg.catalog."+key] = "http://x"
 		}
-		s := must1(newSettings(decode(t, values)))
+		s := must1(newSettings(decode(t, values), shapetest.Of(values)))
 
 		idle := slices.DeleteFunc(strings.Fields(c.keys), func(key string) bool { return s.whyIdle("iceberg.catalog."+key) == "" })
 

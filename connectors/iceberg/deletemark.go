@@ -1,7 +1,6 @@
 package iceberg
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -17,38 +16,12 @@ import (
 var markFields = []string{deletedField, operationField}
 
 // possibleMarks returns those of markFields that can have been added to the rows of a connector.
-func possibleMarks(values map[string]string) []string {
-	for _, own := range transformsOf(values) {
-		takesRow := strings.HasSuffix(own["type"], "ExtractField$Value") && strings.TrimSpace(own["field"]) == "after"
-		switch {
-		case own["predicate"] != "": // the source may have unwrapped the other records
-		case isUnwrap(own):
-			return marksAddedBy(own)
-		case takesRow:
-			return nil
-		}
+func possibleMarks(added *connectapi.DeleteMarkers) []string {
+	if added == nil { // the source may have unwrapped the records
+		return markFields
 	}
-	return markFields
-}
-
-// marksAddedBy returns those of markFields that ExtractNewRecordState adds with these settings.
-func marksAddedBy(unwrap map[string]string) (marks []string) {
-	mode := cmp.Or(unwrap["delete.tombstone.handling.mode"], unwrap["delete.handling.mode"])
-	if strings.HasPrefix(strings.ToLower(strings.TrimSpace(mode)), "rewrite") {
-		marks = append(marks, deletedField)
-	}
-
-	prefix, hasPrefix := unwrap["add.fields.prefix"]
-	if !hasPrefix {
-		prefix = "__"
-	}
-	for item := range strings.SplitSeq(unwrap["add.fields"], ",") {
-		field, name, _ := strings.Cut(strings.TrimSpace(item), ":")
-		if field == "op" && strings.TrimSpace(prefix)+cmp.Or(name, field) == operationField {
-			marks = append(marks, operationField)
-		}
-	}
-	return marks
+	isAbsent := func(name string) bool { return name != added.Deleted && name != added.Operation }
+	return slices.DeleteFunc(slices.Clone(markFields), isAbsent)
 }
 
 // deleteMarkOf returns the field of a row that tells a delete, or "".

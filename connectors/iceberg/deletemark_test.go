@@ -8,7 +8,8 @@ import (
 
 // withTransform returns a configuration with one transform. keys are pairs such as add.fields=op.
 func withTransform(class string, keys ...string) config {
-	c := config{"transforms": "t", "transforms.t.type": class}
+	c := config{"transforms": "t", "transforms.t.type": class, "predicates": "p", "predicates.p.type": "HasHeaderKey"}
+	c["predicates.p.name"] = "h"
 	for _, pair := range keys {
 		key, value, _ := strings.Cut(pair, "=")
 		c["transforms.t."+key] = value

@@ -78,7 +78,7 @@ type eventReader struct {
 	lastTable string // of the source; it is kept so that a record needs no allocation
 	name      []byte
 
-	unwraps, unwrapsAll bool     // see findUnwrap
+	unwraps, unwrapsAll bool     // a transform unwraps some records, or all
 	possibleMarks       []string // see deletemark.go
 }
 

@@ -1,11 +1,8 @@
 package iceberg
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 
@@ -21,21 +18,7 @@ import (
 // mayLeaveOut reports whether the configuration is meant to keep records of a topic from a table that gets others of it.
 // Records that errors.tolerance skips do not count, since the table does lack them.
 func (s *settings) mayLeaveOut() bool {
-	return s.RouteField != "" || s.Raw["predicates"] != "" || slices.ContainsFunc(transformsOf(s.Raw), mayDropOrSplit)
-}
-
-// mayDropOrSplit reports whether a transform can drop several records in a row, or send them to other topics.
-func mayDropOrSplit(transform map[string]string) bool {
-	if isUnwrap(transform) { // by default it only drops the one tombstone after a delete
-		hasOldDefaults := transform["drop.tombstones"] != "" || strings.HasSuffix(transform["type"], "UnwrapFromEnvelope")
-		mode := cmp.Or(transform["delete.tombstone.handling.mode"], transform["delete.handling.mode"])
-		dropsDeletes := strings.EqualFold(strings.TrimSpace(mode), "drop") || mode == "" && hasOldDefaults
-		return dropsDeletes || transform["route.by.field"] != ""
-	}
-
-	class := strings.TrimSpace(transform["type"])
-	changesFields := strings.HasSuffix(class, "Key") || strings.HasSuffix(class, "$Value")
-	return strings.Contains(class, "ExtractTopic") || !changesFields && !strings.HasSuffix(class, "RegexRouter")
+	return s.RouteField != "" || s.shape.MayDrop || s.shape.MaySplit()
 }
 
 // gapsProperty returns the name of the property that says that the sink has left out records for the table.

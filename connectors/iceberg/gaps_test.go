@@ -19,7 +19,7 @@ func TestAGapInOffsetsIsOnlyReportedIfNothingWasLeftOutOnPurpose(t *testing.T) {
 		warns   bool
 	}{
 		"offsets were set forward":   {nil, nil, true},
-		"transform changes fields":   {withTransform("InsertField$Value"), nil, true},
+		"transform changes fields":   {withTransform("InsertField$Value", "topic.field=t"), nil, true},
 		"transform drops records":    {withTransform("TombstoneHandler"), nil, false},
 		"transform splits the topic": {withTransform("ExtractTopic$Value"), nil, false},
 		"dead letters":               {config{"errors.tolerance": "all"}, nil, true},

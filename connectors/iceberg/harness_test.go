@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
+	"github.com/penstockio/penstock/internal/shapetest"
 	"github.com/penstockio/penstock/internal/testenv"
 )
 
@@ -51,7 +52,7 @@ func newLake(t testing.TB, more config) *lake {
 
 // reopened returns the lake with the catalog that its configuration names now.
 func (l *lake) reopened() *lake {
-	s, err := newSettings(decode(l, l.config))
+	s, err := newSettings(decode(l, l.config), shapetest.Of(l.config))
 	must(l, err)
 	catalog, err := tables.Open(l.Context(), s.catalog)
 	must(l, err)
@@ -183,7 +184,7 @@ func (l *lake) start(more ...config) *sinkTask {
 	must(l, err)
 
 	s := &sinkTask{TB: l.TB}
-	opened, err := definition.OpenSink(l.Context(), tasks[0], &s.worker)
+	opened, err := definition.OpenSink(shapetest.Context(l.Context(), values), tasks[0], &s.worker)
 	must(l, err)
 	s.task = opened.(*task)
 	l.Cleanup(s.crash)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/iceberg/internal/tables"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
@@ -20,7 +21,7 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		rest        = "iceberg.catalog.rest."
 	)
 	when := idlekeys.When
-	_, unwrapsAll := findUnwrap(s.Raw)
+	unwrapsAll := s.shape.Unwrapped == connectapi.AllRecords
 	sharesTables := len(s.Tables) > 0 && s.RouteField == "" && strings.Contains(strings.Trim(s.Raw["topics"], ", "), ",")
 	idColumns := append(s.keysLike("iceberg.table.", ".id-columns"), all+"default-id-columns")
 	signs := strings.EqualFold(s.catalog.Properties["rest.sigv4-enabled"], "true")
@@ -33,7 +34,7 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		when(unwrapsAll, "after ExtractNewRecordState; leave that transform out, since the sink reads envelopes", typeChange, dropColumns),
 		when(s.CDCField != "", "with iceberg.tables.cdc-field, where no envelopes are read", typeChange, dropColumns),
 		when(sharesTables, "on tables that several topics fill", typeChange, dropColumns),
-		when(idlekeys.LacksSchemas(s.Raw), idlekeys.WithoutSchemas, dropColumns, all+"time-type"),
+		when(s.shape.Schemaless, idlekeys.WithoutSchemas, dropColumns, all+"time-type"),
 
 		when(!s.evolves, "without iceberg.tables.evolve-schema-enabled=true", typeChange, dropColumns),
 		when(!s.createsTables, notCreated, all+"default-partition-by"),

@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
@@ -29,7 +30,7 @@ func TestKeysThatOthersMakeIdleGetAWarning(t *testing.T) {
 				values[name] = value
 			}
 
-			findings, err := connectapi.FindingsOf(must1(newSettings(decode(t, values))).warnOfIdleKeys())
+			findings, err := connectapi.FindingsOf(must1(newSettings(decode(t, values), shapetest.Of(values))).warnOfIdleKeys())
 
 			if got := fmt.Sprint(findings); err != nil || strings.Contains(got, key+" has no effect") != want {
 				t.Errorf("%s: got %s (%v), want a warning: %v", pairs, got, err, want)
@@ -47,7 +48,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		iceberg.tables.upsert-mode-enabled iceberg.tables.cdc-field iceberg.index.dir iceberg.tables.auto-create-enabled
 		iceberg.tables.evolve-schema-enabled iceberg.tables.schema-case-insensitive iceberg.control.commit.interval-ms
 		iceberg.buffer.bytes iceberg.tables.on-rollback iceberg.upkeep.interval-ms iceberg.upkeep.orphan-age-ms`
-	s := must1(newSettings(decode(t, config{"iceberg.catalog.warehouse": "/w", "iceberg.index.dir": "/i"})))
+	s := must1(newSettings(decode(t, config{"iceberg.catalog.warehouse": "/w", "iceberg.index.dir": "/i"}), connectapi.RecordShape{}))
 	var access idlekeys.Condition
 	for _, key := range must1(connectapi.ConfigOf[Config]()).Keys() {
 		if s.whyIdle(key.Name) != "" {

@@ -92,7 +92,7 @@ type partition struct {
 }
 
 func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connectapi.SinkTask, error) {
-	s, err := newSettings(cfg)
+	s, err := newSettings(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -113,12 +113,13 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		watchesGaps:  !s.mayLeaveOut(),
 		partitions:   map[connectapi.TopicPartition]*partition{},
 		writers:      map[string]*writer{},
-		events:       eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.Raw)},
+		events:       eventReader{mode: s.Mode, possibleMarks: possibleMarks(s.shape.Markers)},
 		keyInferer:   infer.Converter{KeepsNulls: true},
 		rowInferer:   infer.Converter{KeepsEmpty: true},
 		timer:        time.AfterFunc(math.MaxInt64, host.RequestCommit),
 	}
-	t.events.unwraps, t.events.unwrapsAll = findUnwrap(s.Raw)
+	t.events.unwraps = s.shape.Unwrapped != connectapi.NoRecords
+	t.events.unwrapsAll = s.shape.Unwrapped == connectapi.AllRecords
 	if s.CDCField != "" {
 		t.events.cdcField = strings.Split(s.CDCField, ".")
 	}

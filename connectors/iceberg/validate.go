@@ -20,7 +20,7 @@ const validationTimeout = 20 * time.Second
 
 // validate checks a configuration, and that the catalog and the storage can be used with it.
 func validate(ctx context.Context, cfg Config) error {
-	s, err := newSettings(cfg)
+	s, err := newSettings(cfg, connectapi.ShapeOf(ctx))
 	if err != nil {
 		return err
 	}
@@ -54,13 +54,11 @@ func (s *settings) warnOfIdleKeys() error {
 			text := fmt.Sprintf("none of the topics leads to table %s, so this key has no effect unless a transform renames one", match[1])
 			warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
 		}
+	}
 
-		flattens := strings.HasPrefix(key, "transforms.") && strings.HasSuffix(strings.TrimSpace(s.Raw[key]), "ExtractNewRecordState")
-		modeKey := strings.TrimSuffix(key, "type") + "delete.tombstone.handling.mode"
-		if flattens && s.Mode != appendMode && strings.EqualFold(strings.TrimSpace(s.Raw[modeKey]), "drop") {
-			const text = "with drop, deleted rows stay in the tables; set it to tombstone to delete them"
-			warnings = append(warnings, &connectapi.ConfigWarning{Key: modeKey, Text: text})
-		}
+	if key := s.shape.DeletesDroppedBy.Setting; key != "" && s.Mode != appendMode {
+		const text = "the transform drops deletes, so deleted rows stay in the tables; set this key to tombstone to delete them"
+		warnings = append(warnings, &connectapi.ConfigWarning{Key: key, Text: text})
 	}
 	return errors.Join(warnings...)
 }

@@ -115,7 +115,7 @@ func newSettings(c *Config, now func() time.Time) (settings, error) {
 func validate(ctx context.Context, c Config) error {
 	s, err := newSettings(&c, time.Now)
 	if err == nil {
-		err = c.warnings(s.formats)
+		err = c.warnings(s.formats, connectapi.ShapeOf(ctx))
 	}
 	if s.store == nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 )
 
 // dependentKey is a key that has an effect only with certain values of other keys.
@@ -19,10 +18,10 @@ type dependentKey struct {
 }
 
 // warnings returns a [connectapi.ConfigWarning] for each key that the user has changed, but that has no effect.
-func (c *Config) warnings(formats []*format) error {
+func (c *Config) warnings(formats []*format, shape connectapi.RecordShape) error {
 	var warnings []error
 	hasWarning := map[string]bool{}
-	for _, key := range c.dependentKeys(formats) {
+	for _, key := range c.dependentKeys(formats, shape) {
 		if key.isChanged && !key.hasEffect && !hasWarning[key.name] {
 			hasWarning[key.name] = true
 			text := fmt.Sprintf("%s has no effect: it needs %s", key.name, key.needs)
@@ -33,8 +32,9 @@ func (c *Config) warnings(formats []*format) error {
 }
 
 // dependentKeys lists the keys whose effect depends on others. One that needs several things is there several times.
-func (c *Config) dependentKeys(formats []*format) []dependentKey {
-	return slices.Concat(c.partitioningKeys(), c.rotationKeys(), c.formatKeys(formats), c.storeKeys(), c.roleKeys(), c.aivenKeys())
+func (c *Config) dependentKeys(formats []*format, shape connectapi.RecordShape) []dependentKey {
+	return slices.Concat(c.partitioningKeys(), c.rotationKeys(), c.formatKeys(formats, shape),
+		c.storeKeys(), c.roleKeys(), c.aivenKeys())
 }
 
 // hasTimeInNames reports whether file.name.template or its prefix has a {{timestamp}}.
@@ -97,7 +97,7 @@ func (c *Config) partitioningKeys() []dependentKey {
 	}
 }
 
-func (c *Config) formatKeys(formats []*format) []dependentKey {
+func (c *Config) formatKeys(formats []*format, shape connectapi.RecordShape) []dependentKey {
 	writes := func(names ...formatName) bool {
 		return slices.ContainsFunc(formats, func(f *format) bool { return slices.Contains(names, f.name) })
 	}
@@ -108,15 +108,15 @@ func (c *Config) formatKeys(formats []*format) []dependentKey {
 	isCompressed := slices.ContainsFunc(ofConfluent, func(f *format) bool { return f.compression == c.Compression })
 	hasCodec := slices.ContainsFunc(ofConfluent, func(f *format) bool { return f.name == parquetFormat })
 	hasGzip := slices.ContainsFunc(formats, func(f *format) bool { return f.compression == "gzip" })
-	mayHaveSchemas := !idlekeys.LacksSchemas(c.Raw) || len(formats) > 1 || c.isAiven() || c.NullValues == "write"
+	mayHaveSchemas := !shape.Schemaless || len(formats) > 1 || c.isAiven() || c.NullValues == "write"
 
 	const schemas = "values with schemas, but value.converter.schemas.enable is false"
 	const withColumns = "format.class=ParquetFormat, AvroFormat or CsvFormat"
-	dropper := idlekeys.DropperOfNulls(c.Raw)
+	nullsSetting := shape.TombstonesDroppedBy.Setting
 	return []dependentKey{
 		{
-			"behavior.on.null.values", c.NullValues == "write", dropper == "",
-			"null values, but a transform drops them: set transforms." + dropper + ".delete.tombstone.handling.mode=tombstone",
+			"behavior.on.null.values", c.NullValues == "write", nullsSetting == "",
+			"null values, but a transform drops them: set " + nullsSetting + "=tombstone",
 		},
 		{
 			"s3.compression.type", c.Compression != "none", isCompressed,

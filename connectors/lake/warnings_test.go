@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
@@ -51,8 +52,9 @@ func TestValidationWarnsOfKeysWithoutEffect(t *testing.T) {
 		for setting := range strings.FieldsSeq(settings) {
 			pairs = append(pairs, strings.SplitN(setting, "=", 2)...)
 		}
+		cfg := config(t, pairs...)
 
-		findings, err := connectapi.FindingsOf(validate(t.Context(), config(t, pairs...)))
+		findings, err := connectapi.FindingsOf(validate(shapetest.Context(t.Context(), cfg.Raw), cfg))
 
 		var got []string
 		for _, f := range findings {
@@ -76,7 +78,7 @@ func TestEachKeyHasAConditionOrIsAlwaysInEffect(t *testing.T) {
 		aws.s3.bucket.name s3.credentials.provider.secret_access_key file.name.template file.max.records format.output.type
 		unavailable.value.placeholder`
 	var dependent idlekeys.Condition
-	for _, key := range new(Config).dependentKeys([]*format{{}}) {
+	for _, key := range new(Config).dependentKeys([]*format{{}}, connectapi.RecordShape{}) {
 		dependent.Keys = append(dependent.Keys, key.name)
 	}
 

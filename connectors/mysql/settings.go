@@ -8,18 +8,20 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
-	"github.com/penstockio/penstock/internal/javaregexp"
 )
 
 // settings is a checked configuration.
 type settings struct {
 	*cdc.Settings
 	Options
+
+	shape connectapi.RecordShape // only set in a task
 
 	connection  server.Config
 	databases   cdc.Filter
@@ -183,28 +185,9 @@ func (s *settings) reloads(id schema.TableID) bool {
 	return strings.EqualFold(strings.TrimSpace(s.Raw["connector.class"]), "mysql") && s.ReadsRows && s.IsInFirstSnapshot(toCDC(id))
 }
 
-// isOutbox reports whether the rows of a table may go through the transform EventRouter. They are messages then, which must
-// not be sent again.
+// isOutbox reports whether the rows of a table may be turned into messages, which must not be sent again.
 func (s *settings) isOutbox(id schema.TableID) bool {
-	value := func(key string) string { return strings.TrimSpace(s.Raw[key]) }
-
-	for alias := range strings.SplitSeq(s.Raw["transforms"], ",") {
-		transform := "transforms." + strings.TrimSpace(alias)
-		if !strings.HasSuffix(value(transform+".type"), "EventRouter") {
-			continue
-		}
-
-		predicate := "predicates." + value(transform+".predicate")
-		pattern, err := javaregexp.Compile(value(predicate + ".pattern"))
-		if err != nil || !strings.HasSuffix(value(predicate+".type"), "TopicNameMatches") {
-			return true
-		}
-		isMatch, err := pattern.Matches(s.TopicOf(toCDC(id)))
-		if err != nil || isMatch != strings.EqualFold(value(transform+".negate"), "true") {
-			return true
-		}
-	}
-	return false
+	return topicrules.MayBecomeMessages(s.shape, s.TopicOf(toCDC(id)))
 }
 
 // hasOverride reports whether snapshot.select.statement.overrides has a SELECT for a table.

@@ -53,7 +53,7 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 
 func TestOnlyTablesWhoseRowsAreWantedAreSentAgain(t *testing.T) {
 	const outbox = "transforms o transforms.o.type EventRouter "
-	const predicate = outbox + "transforms.o.predicate p predicates.p.type TopicNameMatches predicates.p.pattern "
+	const predicate = outbox + "transforms.o.predicate p predicates p predicates.p.type TopicNameMatches predicates.p.pattern "
 
 	for settings, isSent := range map[string]bool{
 		"":                      true,

@@ -63,6 +63,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SourceContext) (conne
 	if err := errors.Join(checkLogSettings(s, conn), checkReplicaID(s, conn)); err != nil {
 		return nil, err
 	}
+	s.shape = connectapi.ShapeOf(ctx)
 	t := newTask(s, host, conn)
 	if err := t.loadOffset(conn); err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ var allowed = map[string][]string{
 	"cmd/penstock":          {"access", "rest", "worker", "runtime", "broker", "rest/api", "connect-api"},
 
 	// Layers of their own, so that only tests can import them.
-	"connectors/internal/cdctest":         {"connect-api"},
+	"connectors/internal/cdctest":         {"connect-api", "internal/shapetest"},
 	"connectors/internal/debeziumtest":    {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
 	"connectors/mysql/internal/mysqltest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},
 	"connectors/postgres/internal/pgtest": {"connect-api", "connectors/internal/cdctest", "internal/testenv"},

@@ -120,6 +120,13 @@ func RepeatsSchemas(c Converter) bool {
 	return ok && j.hasSchemas
 }
 
+// IsPlainJSON reports whether the converter that [New] makes of a class and its keys handles JSON without schemas.
+func IsPlainJSON(class string, cfg map[string]string) bool {
+	fullName, _ := Resolve(class)
+	return factories[fullName].definition == jsonDefinition &&
+		strings.EqualFold(strings.TrimSpace(cfg["schemas.enable"]), "false")
+}
+
 // maxPlannedSchemas bounds the schemas for which a converter keeps plans if it does not write schemas.
 const maxPlannedSchemas = 10_000
 

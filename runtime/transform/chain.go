@@ -34,6 +34,7 @@ type step struct {
 	transform smt.Transform
 	predicate smt.Predicate // nil: the transform always applies
 	isNegated bool
+	selection selection
 	bypassed  func(*Record) // is told of the records that the predicate keeps away; may be nil
 	watches   []*topicWatch
 }

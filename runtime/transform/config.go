@@ -72,6 +72,7 @@ func readChain(ctx context.Context, cfg map[string]string, account *budget.Accou
 		}
 		s := step{alias: alias, transform: configure(r, transforms(), alias), watches: r.topicWatches(alias)}
 		s.predicate, s.isNegated = r.predicateOf(alias)
+		s.selection = r.selectionOf(alias, s.isNegated)
 		if t, isInterested := s.transform.(interface{ Bypassed(*Record) }); isInterested {
 			s.bypassed = t.Bypassed
 		}

@@ -13,4 +13,5 @@
 //	I2  A record that a transform can't handle is a data error that names the transform.
 //	I3  No transform changes the Origin of a record.
 //	I4  The values that a chain returns are valid until its next record.
+//	I5  A transform that drops records, changes topics or unwraps events says so as an smt.Shaper; see [Chain.Shape].
 package transform

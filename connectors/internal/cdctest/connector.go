@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 const defaultTimeout = 30 * time.Second
@@ -107,7 +108,7 @@ func (c *Connector) taskConfig() map[string]string {
 
 // Validate returns what the connector finds wrong with its configuration.
 func (c *Connector) Validate() ([]connectapi.Finding, error) {
-	return c.definition.Validate(c.t.Context(), c.taskConfig())
+	return c.definition.Validate(shapetest.Context(c.t.Context(), c.Config), c.taskConfig())
 }
 
 // Start starts a task at the last position, and returns at once. Await returns the task's error.

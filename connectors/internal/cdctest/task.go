@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 const (
@@ -45,7 +46,7 @@ func (c *Connector) runWithRestarts(ctx context.Context, config map[string]strin
 
 // runTask opens a task, and reads from it until it fails or ctx ends.
 func (c *Connector) runTask(ctx context.Context, config map[string]string) error {
-	task, err := c.definition.OpenSource(ctx, config, c.newSourceContext())
+	task, err := c.definition.OpenSource(shapetest.Context(ctx, config), config, c.newSourceContext())
 	if err != nil {
 		return err
 	}

@@ -65,41 +65,8 @@ func RetryTimeout(values map[string]string, reason string) Condition {
 	return When(milliseconds > 0, reason, key)
 }
 
-// WithoutSchemas is the reason that goes with [LacksSchemas].
+// WithoutSchemas is the reason that goes with [connectapi.RecordShape.Schemaless].
 const WithoutSchemas = "with value.converter.schemas.enable=false"
-
-// LacksSchemas reports whether the configuration of a sink says that its values have no schemas.
-func LacksSchemas(values map[string]string) bool {
-	return strings.HasSuffix(strings.TrimSpace(values["value.converter"]), "JsonConverter") &&
-		strings.EqualFold(strings.TrimSpace(values["value.converter.schemas.enable"]), "false")
-}
-
-// DropperOfNulls returns the alias of a transform of a sink that passes on no null value, or "".
-func DropperOfNulls(values map[string]string) string {
-	for alias := range strings.SplitSeq(values["transforms"], ",") {
-		if alias = strings.TrimSpace(alias); dropsDeletes(values, "transforms."+alias+".") {
-			return alias
-		}
-	}
-	return ""
-}
-
-// dropsDeletes reports whether a transform is an ExtractNewRecordState after which no delete has a null value.
-func dropsDeletes(values map[string]string, prefix string) bool {
-	get := func(key string) string { return strings.ToLower(strings.TrimSpace(values[prefix+key])) }
-	oldMode, dropsTombstones := get("delete.handling.mode"), get("drop.tombstones")
-	isOldClass := strings.HasSuffix(get("type"), "unwrapfromenvelope")
-
-	switch mode := get("delete.tombstone.handling.mode"); {
-	case !isOldClass && !strings.HasSuffix(get("type"), "extractnewrecordstate"):
-		return false
-	case mode != "":
-		return mode == "drop" || mode == "rewrite"
-	case isOldClass || oldMode != "" || dropsTombstones != "":
-		return oldMode != "none" && dropsTombstones != "false"
-	}
-	return false
-}
 
 // Undecided returns the keys of C that are not either in a condition or among those that are always in effect, and the names
 // among the latter that are no keys. It is for tests. The names in always are separated by white space.

@@ -26,6 +26,7 @@ var verbs = map[string]verb{"insert": insert, "multi": insert, "upsert": upsert,
 // settings is a configuration with what follows from its keys.
 type settings struct {
 	Config
+	shape connectapi.RecordShape // only set in a validation
 
 	verb          verb // for a row that is not deleted
 	isExactlyOnce bool
@@ -158,6 +159,6 @@ func (s *settings) keyConditions() []idlekeys.Condition {
 		when(!strings.Contains(s.Raw["connection.url"], "sqlserver:"), "in other databases than SQL Server",
 			"dialect.sqlserver.identity.insert"),
 		when(len(s.TimestampFields) == 0, "without timestamp.fields.list", "timestamp.precision.mode"),
-		when(idlekeys.LacksSchemas(s.Raw), idlekeys.WithoutSchemas, "replace.null.with.default"),
+		when(s.shape.Schemaless, idlekeys.WithoutSchemas, "replace.null.with.default"),
 	}
 }

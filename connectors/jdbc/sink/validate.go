@@ -26,6 +26,7 @@ func validate(ctx context.Context, cfg Config) error {
 	defer cancel()
 
 	s, settingsErr := newSettings(cfg)
+	s.shape = connectapi.ShapeOf(ctx)
 	findings := errors.Join(settingsErr, s.warnings(), idlekeys.Warnings[Config](cfg.Raw, s.keyConditions()))
 	db, err := sqldb.Open(cfg.Config)
 	if err != nil {
@@ -54,8 +55,8 @@ func (s *settings) warnings() error {
 		warnings = append(warnings, warning("insert.mode", "the guarantee is at least once: after a crash, "+
 			"some records are inserted again, or fail for their key. Use upsert, or delivery.guarantee=exactly_once"))
 	}
-	if dropper := idlekeys.DropperOfNulls(s.Raw); s.Deletes && dropper != "" {
-		warnings = append(warnings, warning("delete.enabled", "the transform "+dropper+" passes on no tombstones, "+
+	if by := s.shape.TombstonesDroppedBy; s.Deletes && by.Setting != "" {
+		warnings = append(warnings, warning("delete.enabled", "the transform "+by.Transform+" passes on no tombstones, "+
 			"so no row is deleted. The sink reads Debezium's envelope, and needs no transform for it"))
 	}
 	return errors.Join(warnings...)
@@ -79,7 +80,7 @@ func (s *settings) checkTables(ctx context.Context, db *sqldb.DB) error {
 	topics := strings.Split(s.Raw["topics"], ",")
 	if isFixed {
 		topics = []string{"any"}
-	} else if s.Raw["transforms"] != "" { // they may change the topics
+	} else if s.shape.MayRename() {
 		return nil
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/connectors/jdbc/internal/sqldb"
+	"github.com/penstockio/penstock/internal/shapetest"
 )
 
 // findings returns what validate says about a configuration, with a line for each problem.
@@ -16,7 +17,8 @@ func (db *database) findings(pairs string) (text string) {
 	db.t.Helper()
 	definition, err := Sink.Definition()
 	must(db.t, err)
-	findings, err := definition.Validate(db.t.Context(), db.config(pairs))
+	values := db.config(pairs)
+	findings, err := definition.Validate(shapetest.Context(db.t.Context(), values), values)
 	must(db.t, err)
 
 	for _, f := range findings {
@@ -63,14 +65,14 @@ func TestValidateNamesEachProblemAtItsKey(t *testing.T) {
 		"schema.evolution=basic auto.evolve=false": "error at auto.evolve: it contradicts",
 		"schema.evolution=none auto.evolve=false":  "error at auto.create: it contradicts",
 
-		"quote.identifiers=false quote.sql.identifiers=always":        "error at quote.identifiers: it contradicts",
-		"dialect.sqlserver.identity.insert=true":                      "identity.insert has no effect",
-		"topics=a.b.c connector.class=" + confluentClass:              "error at table.name.format",
-		"topics=u auto.create=false transforms=route":                 "",
-		"insert.mode=insert delivery.guarantee=exactly_once":          "",
-		"offsets.table.name=t delivery.guarantee=exactly_once":        "error at offsets.table.name",
-		"transforms=u transforms.u.type=UnwrapFromEnvelope":           "warning at delete.enabled",
-		"column.naming.strategy=x.naming.DefaultColumnNamingStrategy": "",
+		"quote.identifiers=false quote.sql.identifiers=always":                      "error at quote.identifiers: it contradicts",
+		"dialect.sqlserver.identity.insert=true":                                    "identity.insert has no effect",
+		"topics=a.b.c connector.class=" + confluentClass:                            "error at table.name.format",
+		"topics=u auto.create=false transforms=r transforms.r.type=TimestampRouter": "",
+		"insert.mode=insert delivery.guarantee=exactly_once":                        "",
+		"offsets.table.name=t delivery.guarantee=exactly_once":                      "error at offsets.table.name",
+		"transforms=u transforms.u.type=UnwrapFromEnvelope":                         "warning at delete.enabled",
+		"column.naming.strategy=x.naming.DefaultColumnNamingStrategy":               "",
 	} {
 		got := db.findings(replica + keys)
 

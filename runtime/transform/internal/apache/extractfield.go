@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -56,6 +57,14 @@ func splitPath(text string) ([]string, error) {
 		path = append(path, name)
 	}
 	return path, nil
+}
+
+// Shape implements [smt.Shaper].
+func (t *extractField) Shape() connectapi.RecordShape {
+	if t.part == smt.Value && len(t.path) == 1 && t.path[0] == "after" { // the row of a change event, as it is
+		return connectapi.RecordShape{Markers: &connectapi.DeleteMarkers{}}
+	}
+	return connectapi.RecordShape{}
 }
 
 func (t *extractField) Apply(r *smt.Record) (keep bool, err error) {

@@ -13,7 +13,8 @@ func newFilter(cfg filterConfig) (smt.Transform, error) {
 		return nil, smt.Invalid("condition", condition,
 			"Kafka's Filter takes a predicate; for a condition, set the type io.debezium.transforms.Filter")
 	}
-	return smt.Func(func(*smt.Record) (bool, error) { return false, nil }), nil
+	drop := func(*smt.Record) (bool, error) { return false, nil }
+	return smt.Shaped{Func: drop, Result: connectapi.RecordShape{MayDrop: true, MayFilter: true}}, nil
 }
 
 type hasHeaderKeyConfig struct {

@@ -24,13 +24,14 @@ func newRegexRouter(cfg regexRouterConfig) (smt.Transform, error) {
 		return nil, err
 	}
 
-	return smt.Func(func(r *smt.Record) (bool, error) {
+	rename := func(r *smt.Record) (bool, error) {
 		topic, err := topics.Get(r.Topic)
 		if err != nil {
 			return false, err
 		}
 		return true, r.SetTopic(topic.Name)
-	}), nil
+	}
+	return smt.Shaped{Func: rename, Result: smt.Renames(cfg.Regex, cfg.Replacement)}, nil
 }
 
 type timestampRouterConfig struct {
@@ -57,6 +58,11 @@ func newTimestampRouter(cfg timestampRouterConfig) (smt.Transform, error) {
 		return strings.Split(strings.ReplaceAll(cfg.Topic, "${topic}", topic), "${timestamp}"), nil
 	})
 	return &timestampRouter{format: format, pieces: pieces}, nil
+}
+
+// Shape implements [smt.Shaper].
+func (t *timestampRouter) Shape() connectapi.RecordShape {
+	return smt.Routes(connectapi.SplitTopicByTime)
 }
 
 func (t *timestampRouter) Apply(r *smt.Record) (bool, error) {

@@ -64,7 +64,7 @@ func newExtractTopic(part smt.Part, cfg extractTopicConfig) (smt.Transform, erro
 		return nil, smt.Invalid("field", cfg.Field, "JSON paths are not supported; ContentBasedRouter reads nested fields")
 	}
 
-	return smt.Func(func(r *smt.Record) (bool, error) {
+	return router(func(r *smt.Record) (bool, error) {
 		v := *part.Of(r)
 		if cfg.Field == "" {
 			return true, cfg.setTopic(r, v)
@@ -85,10 +85,15 @@ func newExtractTopicFromHeader(cfg extractTopicConfig) (smt.Transform, error) {
 	if cfg.Field == "" {
 		return nil, smt.Empty("field")
 	}
-	return smt.Func(func(r *smt.Record) (bool, error) {
+	return router(func(r *smt.Record) (bool, error) {
 		header, _ := r.Header(cfg.Field)
 		return true, cfg.setTopic(r, header)
 	}), nil
+}
+
+// router returns a transform that takes the topic from the record.
+func router(route smt.Func) smt.Transform {
+	return smt.Shaped{Func: route, Result: smt.Routes(connectapi.SplitTopic)}
 }
 
 func (c extractTopicConfig) setTopic(r *smt.Record, v connectapi.Value) error {
@@ -121,6 +126,11 @@ type tombstoneHandler struct {
 
 func newTombstoneHandler(cfg tombstoneHandlerConfig) (smt.Transform, error) {
 	return &tombstoneHandler{behavior: cfg.Behavior}, nil
+}
+
+// Shape implements [smt.Shaper].
+func (t *tombstoneHandler) Shape() connectapi.RecordShape {
+	return connectapi.RecordShape{MayDrop: true, TombstonesDroppedBy: connectapi.Dropper{Transform: smt.Self}}
 }
 
 func (t *tombstoneHandler) Apply(r *smt.Record) (bool, error) {

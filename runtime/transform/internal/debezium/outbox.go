@@ -103,6 +103,13 @@ func (t *outbox) addPlacement(text string) (isValid bool) {
 	return p.column != "" && !strings.Contains(name, ":")
 }
 
+// Shape implements [smt.Shaper].
+func (t *outbox) Shape() connectapi.RecordShape {
+	shape := smt.Routes(connectapi.MakeMessages)
+	shape.MayDrop, shape.MayFilter = true, true // only inserts are kept
+	return shape
+}
+
 func (t *outbox) Apply(r *smt.Record) (bool, error) {
 	if !isEvent(r.Value) {
 		return !r.Value.IsNull(), nil

@@ -3,6 +3,7 @@ package debezium
 import (
 	"cmp"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/transform/internal/expression"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
@@ -30,7 +31,7 @@ func newFilter(cfg filterConfig) (smt.Transform, error) {
 	if err != nil {
 		return nil, smt.Invalid("condition", cfg.Condition, err.Error())
 	}
-	return cfg.restrict(smt.Func(condition))
+	return cfg.restrict(connectapi.RecordShape{MayDrop: true, MayFilter: true}, smt.Func(condition))
 }
 
 func newContentRouter(cfg contentRouterConfig) (smt.Transform, error) {
@@ -39,7 +40,7 @@ func newContentRouter(cfg contentRouterConfig) (smt.Transform, error) {
 		return nil, smt.Invalid("topic.expression", cfg.Expression, err.Error())
 	}
 
-	return cfg.restrict(func(r *smt.Record) (bool, error) {
+	return cfg.restrict(smt.Routes(connectapi.SplitTopic), func(r *smt.Record) (bool, error) {
 		topic, err := topicOf(r)
 		if err != nil {
 			return false, err
@@ -48,14 +49,18 @@ func newContentRouter(cfg contentRouterConfig) (smt.Transform, error) {
 	})
 }
 
-// restrict returns a transform that evaluates only the records which the configuration selects.
-func (c scriptConfig) restrict(evaluate smt.Func) (smt.Transform, error) {
+// restrict returns a transform that evaluates only the records which the configuration selects. shape is that
+// after evaluate.
+func (c scriptConfig) restrict(shape connectapi.RecordShape, evaluate smt.Func) (smt.Transform, error) {
 	matches, err := smt.NewMatcher(c.Account, smt.Setting{Key: "topic.regex", Value: cmp.Or(c.Topics, "(?s).*")})
 	if err != nil {
 		return nil, err
 	}
 
-	return smt.Func(func(r *smt.Record) (bool, error) {
+	if c.OnNull == "drop" {
+		shape.MayDrop, shape.TombstonesDroppedBy = true, connectapi.Dropper{Transform: smt.Self}
+	}
+	apply := func(r *smt.Record) (bool, error) {
 		if isMatch, err := matches.Get(r.Topic); !isMatch {
 			return true, err
 		}
@@ -63,5 +68,6 @@ func (c scriptConfig) restrict(evaluate smt.Func) (smt.Transform, error) {
 			return c.OnNull == "keep", nil
 		}
 		return evaluate(r)
-	}), nil
+	}
+	return smt.Shaped{Func: apply, Result: shape}, nil
 }

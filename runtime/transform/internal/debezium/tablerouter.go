@@ -60,6 +60,11 @@ func newTableRouter(cfg tableRouterConfig) (smt.Transform, error) {
 	return t, errors.Join(topicsErr, tablesErr)
 }
 
+// Shape implements [smt.Shaper].
+func (t *tableRouter) Shape() connectapi.RecordShape {
+	return smt.Renames(t.cfg.Regex, t.cfg.Replacement)
+}
+
 func (t *tableRouter) Apply(r *smt.Record) (bool, error) {
 	topic, err := t.topics.Get(r.Topic)
 	if err != nil || !topic.IsMatch || topic.Name == "" {

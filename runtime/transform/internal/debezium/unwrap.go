@@ -145,6 +145,32 @@ func newUnwrap(cfg unwrapConfig) (_ smt.Transform, err error) {
 	return t, nil
 }
 
+// Shape implements [smt.Shaper].
+func (t *unwrap) Shape() connectapi.RecordShape {
+	var shape connectapi.RecordShape
+	if t.cfg.RouteBy != "" {
+		shape = smt.Routes(connectapi.SplitTopic)
+	}
+	shape.Unwrapped, shape.Markers = connectapi.AllRecords, &connectapi.DeleteMarkers{}
+	for _, added := range t.fields {
+		if added.path == "op" {
+			shape.Markers.Operation = added.name
+		}
+	}
+
+	var self connectapi.Dropper
+	if !t.keepsTombstones {
+		self = connectapi.Dropper{Transform: smt.Self, Setting: "delete.tombstone.handling.mode"}
+	}
+	switch t.onDelete {
+	case dropDelete:
+		shape.MayDrop, shape.TombstonesDroppedBy, shape.DeletesDroppedBy = true, self, self
+	case rewriteDelete:
+		shape.Markers.Deleted, shape.TombstonesDroppedBy = deletedField, self
+	}
+	return shape
+}
+
 func (t *unwrap) Apply(r *smt.Record) (bool, error) {
 	t.shared.addTo(r)
 	if r.Value.IsNull() {
