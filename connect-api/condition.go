@@ -24,13 +24,16 @@ type Subject struct {
 	Topic  string
 	Table  string // a table, an index or a folder
 	Column string
+
+	Setting string // of the connector's configuration
 }
 
 // Covers reports whether other has all the fields that are set in s. So a table covers its columns.
 func (s Subject) Covers(other Subject) bool {
 	return (s.Topic == "" || s.Topic == other.Topic) &&
 		(s.Table == "" || s.Table == other.Table) &&
-		(s.Column == "" || s.Column == other.Column)
+		(s.Column == "" || s.Column == other.Column) &&
+		(s.Setting == "" || s.Setting == other.Setting)
 }
 
 // Severity says how serious a condition is, and how long it lasts.

@@ -16,6 +16,10 @@ type Info struct {
 
 	Metrics   []Metric   // that tasks report with [TaskContext.Report]
 	OtherKeys []OtherKey // configuration keys of similar connectors
+
+	// Capabilities tell the worker what the connector can do. Without them, the worker goes by the names that settings have
+	// in Debezium and in Confluent's connectors.
+	Capabilities *Capabilities
 }
 
 // Metric declares a metric of a connector's tasks.
@@ -95,6 +99,11 @@ type Sink[Config any] struct {
 	// Tasks returns the configurations of at most maxTasks tasks. Nil: there are maxTasks tasks with the same
 	// configuration. The worker divides the topics' partitions among them.
 	Tasks func(ctx context.Context, cfg Config, maxTasks int) ([]Config, error)
+
+	// FinishRebuild puts the target that a loader has written in the place of the old one; see [RebuildIDKey]. It gets
+	// the loader's configuration, and the offsets at which the sink will go on. No task of either runs meanwhile. It may be
+	// called again after it has succeeded. A sink with [Capabilities.CanRebuild] needs it.
+	FinishRebuild func(ctx context.Context, cfg Config, next []Position) error
 }
 
 // OneTask can be used as the Tasks function of a connector whose work can't be divided.
@@ -184,23 +193,32 @@ type TaskContext interface {
 	Report(waitingFor string, metrics map[string]float64)
 
 	// ReportActivity shows users what the task is doing, in its status. The text stays until the next call. It may be
-	// called often: the status follows within some seconds, and shows at most 4 KB. See also [WarningPrefix].
+	// called often: the status follows within some seconds, and shows at most 4 KB. A task that also has
+	// conditions to report uses a [Status] instead.
 	ReportActivity(text string)
 }
 
 // WarningPrefix begins an activity that an operator must see although the task goes on, such as a loss of data in the other
 // system. The rest of the text becomes the warning in the task's status, and should say what to do.
+//
+// Deprecated: Use [Status.Set] with [SeverityWarning].
 const WarningPrefix = "warning: "
 
 // LastingPrefix begins a line of a warning that says that data is missing or wrong. The worker keeps such a line in the
 // connector's status, also after restarts, until a user acknowledges it. A warning may have several lines.
+//
+// Deprecated: Use [Status.Set] with [SeverityDataLoss].
 const LastingPrefix = "lasting: "
 
 // MendedPrefix begins a line of a warning that is not shown. It says that the cause of some lasting warnings is gone: the
 // worker deletes those of the connector that begin with the rest of the line. The line should stay for some seconds.
+//
+// Deprecated: Use [Status.Resolve].
 const MendedPrefix = "mended: "
 
 // ActivitySeparator may end a warning that begins with [WarningPrefix]. The text after it is shown as the task's activity.
+//
+// Deprecated: Use [Status.SetActivity].
 const ActivitySeparator = "\nactivity: "
 
 // SourceContext is what the worker offers to a source task.

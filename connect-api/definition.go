@@ -105,6 +105,16 @@ func (s Sink[Config]) Definition() (*Definition, error) {
 	if s.Tasks == nil {
 		d.Tasks = decodeForTasks(def, equalTasks[Config])
 	}
+
+	if s.FinishRebuild != nil { // the worker alters the offsets of a sink's plugin only for this
+		d.AlterOffsets = func(ctx context.Context, values map[string]string, next []Position, dryRun bool) (bool, error) {
+			cfg, err := DecodeConfig[Config](def, values)
+			if err != nil || values[RebuildIDKey] == "" || dryRun {
+				return false, err
+			}
+			return true, s.FinishRebuild(ctx, cfg, next)
+		}
+	}
 	return d, nil
 }
 

@@ -521,6 +521,58 @@ func (Failure_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_connect_proto_rawDescGZIP(), []int{28, 0}
 }
 
+type Condition_Severity int32
+
+const (
+	Condition_INFO      Condition_Severity = 0
+	Condition_WARNING   Condition_Severity = 1
+	Condition_DATA_LOSS Condition_Severity = 2 // the host stores the condition, so it outlasts the task
+	Condition_ERROR     Condition_Severity = 3
+)
+
+// Enum value maps for Condition_Severity.
+var (
+	Condition_Severity_name = map[int32]string{
+		0: "INFO",
+		1: "WARNING",
+		2: "DATA_LOSS",
+		3: "ERROR",
+	}
+	Condition_Severity_value = map[string]int32{
+		"INFO":      0,
+		"WARNING":   1,
+		"DATA_LOSS": 2,
+		"ERROR":     3,
+	}
+)
+
+func (x Condition_Severity) Enum() *Condition_Severity {
+	p := new(Condition_Severity)
+	*p = x
+	return p
+}
+
+func (x Condition_Severity) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Condition_Severity) Descriptor() protoreflect.EnumDescriptor {
+	return file_connect_proto_enumTypes[9].Descriptor()
+}
+
+func (Condition_Severity) Type() protoreflect.EnumType {
+	return &file_connect_proto_enumTypes[9]
+}
+
+func (x Condition_Severity) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Condition_Severity.Descriptor instead.
+func (Condition_Severity) EnumDescriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{30, 0}
+}
+
 type DescribeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -622,6 +674,7 @@ type Description struct {
 	Metrics               []*Metric              `protobuf:"bytes,10,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	OtherKeys             []*OtherKey            `protobuf:"bytes,11,rep,name=other_keys,json=otherKeys,proto3" json:"other_keys,omitempty"`
 	CleansUp              bool                   `protobuf:"varint,12,opt,name=cleans_up,json=cleansUp,proto3" json:"cleans_up,omitempty"` // the source wants the call Delete
+	Capabilities          string                 `protobuf:"bytes,13,opt,name=capabilities,proto3" json:"capabilities,omitempty"`          // a JSON object, see docs/formats/plugin-protocol.md; empty: it declares none
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -731,6 +784,13 @@ func (x *Description) GetCleansUp() bool {
 		return x.CleansUp
 	}
 	return false
+}
+
+func (x *Description) GetCapabilities() string {
+	if x != nil {
+		return x.Capabilities
+	}
+	return ""
 }
 
 // OtherKey describes keys that the connector does not have, but that occur in configurations people bring from similar
@@ -2574,10 +2634,13 @@ func (x *Failure) GetTrace() string {
 
 // Report contains what the task does, what it waits for, and values of the connector's metrics.
 type Report struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	WaitingFor    string                 `protobuf:"bytes,1,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // empty: nothing
-	Metrics       map[string]float64     `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
-	Activity      string                 `protobuf:"bytes,3,opt,name=activity,proto3" json:"activity,omitempty"` // what the task is doing, for people; each report repeats it
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	WaitingFor string                 `protobuf:"bytes,1,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // empty: nothing
+	Metrics    map[string]float64     `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	Activity   string                 `protobuf:"bytes,3,opt,name=activity,proto3" json:"activity,omitempty"` // what the task is doing, for people; each report repeats it
+	// These two are only sent if Open has takes_conditions. Each report repeats them.
+	Conditions    []*Condition  `protobuf:"bytes,4,rep,name=conditions,proto3" json:"conditions,omitempty"` // the oldest first
+	Resolved      []*Resolution `protobuf:"bytes,5,rep,name=resolved,proto3" json:"resolved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2633,6 +2696,295 @@ func (x *Report) GetActivity() string {
 	return ""
 }
 
+func (x *Report) GetConditions() []*Condition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *Report) GetResolved() []*Resolution {
+	if x != nil {
+		return x.Resolved
+	}
+	return nil
+}
+
+// Condition is something about a task that its operator should know. Code and subject identify it.
+type Condition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // lower-case letters, digits and hyphens
+	Subject       *Subject               `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	Severity      Condition_Severity     `protobuf:"varint,3,opt,name=severity,proto3,enum=penstock.connect.v1.Condition_Severity" json:"severity,omitempty"`
+	Message       string                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	Remedy        *Remedy                `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Count         int64                  `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"` // of the values or records that are affected; 0: not counted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Condition) Reset() {
+	*x = Condition{}
+	mi := &file_connect_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Condition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Condition) ProtoMessage() {}
+
+func (x *Condition) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Condition.ProtoReflect.Descriptor instead.
+func (*Condition) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Condition) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Condition) GetSubject() *Subject {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *Condition) GetSeverity() Condition_Severity {
+	if x != nil {
+		return x.Severity
+	}
+	return Condition_INFO
+}
+
+func (x *Condition) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Condition) GetRemedy() *Remedy {
+	if x != nil {
+		return x.Remedy
+	}
+	return nil
+}
+
+func (x *Condition) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// Subject is what a condition concerns. Without any field, that is the whole task.
+type Subject struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Table         string                 `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	Column        string                 `protobuf:"bytes,3,opt,name=column,proto3" json:"column,omitempty"`
+	Setting       string                 `protobuf:"bytes,4,opt,name=setting,proto3" json:"setting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subject) Reset() {
+	*x = Subject{}
+	mi := &file_connect_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subject) ProtoMessage() {}
+
+func (x *Subject) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subject.ProtoReflect.Descriptor instead.
+func (*Subject) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Subject) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Subject) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *Subject) GetColumn() string {
+	if x != nil {
+		return x.Column
+	}
+	return ""
+}
+
+func (x *Subject) GetSetting() string {
+	if x != nil {
+		return x.Setting
+	}
+	return ""
+}
+
+type Remedy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Action        string                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`                                                                               // rebuild, rebuild-from-snapshot, resync, configure or run-statement
+	Settings      map[string]string      `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of configure
+	Statement     string                 `protobuf:"bytes,3,opt,name=statement,proto3" json:"statement,omitempty"`                                                                         // of run-statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remedy) Reset() {
+	*x = Remedy{}
+	mi := &file_connect_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remedy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remedy) ProtoMessage() {}
+
+func (x *Remedy) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remedy.ProtoReflect.Descriptor instead.
+func (*Remedy) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Remedy) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *Remedy) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *Remedy) GetStatement() string {
+	if x != nil {
+		return x.Statement
+	}
+	return ""
+}
+
+// Resolution withdraws the stored conditions with a code whose subjects have all fields that `subject` has.
+type Resolution struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Subject       *Subject               `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	MessagePrefix string                 `protobuf:"bytes,3,opt,name=message_prefix,json=messagePrefix,proto3" json:"message_prefix,omitempty"` // if set, it withdraws those whose messages begin so instead
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resolution) Reset() {
+	*x = Resolution{}
+	mi := &file_connect_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resolution) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resolution) ProtoMessage() {}
+
+func (x *Resolution) ProtoReflect() protoreflect.Message {
+	mi := &file_connect_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resolution.ProtoReflect.Descriptor instead.
+func (*Resolution) Descriptor() ([]byte, []int) {
+	return file_connect_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Resolution) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Resolution) GetSubject() *Subject {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *Resolution) GetMessagePrefix() string {
+	if x != nil {
+		return x.MessagePrefix
+	}
+	return ""
+}
+
 type Open struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Connector       string                 `protobuf:"bytes,1,opt,name=connector,proto3" json:"connector,omitempty"`
@@ -2648,13 +3000,14 @@ type Open struct {
 	ExactlyOnce     bool                   `protobuf:"varint,11,opt,name=exactly_once,json=exactlyOnce,proto3" json:"exactly_once,omitempty"`                // source: the host writes in transactions, so `produced` comes only after their commits
 	MaxBatches      uint32                 `protobuf:"varint,12,opt,name=max_batches,json=maxBatches,proto3" json:"max_batches,omitempty"`                   // source: batches that the host can queue; after more, it reads no reports until it has room. 0: unknown
 	EndsAtFailure   bool                   `protobuf:"varint,20,opt,name=ends_at_failure,json=endsAtFailure,proto3" json:"ends_at_failure,omitempty"`        // sink: the host ends the task at the first `failed`, and commits what is durable by then
+	TakesConditions bool                   `protobuf:"varint,13,opt,name=takes_conditions,json=takesConditions,proto3" json:"takes_conditions,omitempty"`    // the host reads Report.conditions and Report.resolved
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2666,7 +3019,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[30]
+	mi := &file_connect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2679,7 +3032,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{30}
+	return file_connect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Open) GetConnector() string {
@@ -2773,6 +3126,13 @@ func (x *Open) GetEndsAtFailure() bool {
 	return false
 }
 
+func (x *Open) GetTakesConditions() bool {
+	if x != nil {
+		return x.TakesConditions
+	}
+	return false
+}
+
 // ReadTopic asks the host for the records of a topic, from its start. The host answers with TopicRecords of the same id.
 type ReadTopic struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2786,7 +3146,7 @@ type ReadTopic struct {
 
 func (x *ReadTopic) Reset() {
 	*x = ReadTopic{}
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +3158,7 @@ func (x *ReadTopic) String() string {
 func (*ReadTopic) ProtoMessage() {}
 
 func (x *ReadTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[31]
+	mi := &file_connect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +3171,7 @@ func (x *ReadTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTopic.ProtoReflect.Descriptor instead.
 func (*ReadTopic) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{31}
+	return file_connect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReadTopic) GetId() uint32 {
@@ -2854,7 +3214,7 @@ type TopicRecords struct {
 
 func (x *TopicRecords) Reset() {
 	*x = TopicRecords{}
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +3226,7 @@ func (x *TopicRecords) String() string {
 func (*TopicRecords) ProtoMessage() {}
 
 func (x *TopicRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[32]
+	mi := &file_connect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +3239,7 @@ func (x *TopicRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicRecords.ProtoReflect.Descriptor instead.
 func (*TopicRecords) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{32}
+	return file_connect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TopicRecords) GetId() uint32 {
@@ -2918,7 +3278,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3290,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[33]
+	mi := &file_connect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3303,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{33}
+	return file_connect_proto_rawDescGZIP(), []int{37}
 }
 
 type Flush struct {
@@ -2955,7 +3315,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3327,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[34]
+	mi := &file_connect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3340,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{34}
+	return file_connect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Flush) GetAll() bool {
@@ -2999,7 +3359,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3011,7 +3371,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[35]
+	mi := &file_connect_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3024,7 +3384,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{35}
+	return file_connect_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Ack) GetBatch() uint64 {
@@ -3048,7 +3408,7 @@ type Produced struct {
 
 func (x *Produced) Reset() {
 	*x = Produced{}
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3420,7 @@ func (x *Produced) String() string {
 func (*Produced) ProtoMessage() {}
 
 func (x *Produced) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[36]
+	mi := &file_connect_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3433,7 @@ func (x *Produced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Produced.ProtoReflect.Descriptor instead.
 func (*Produced) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{36}
+	return file_connect_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Produced) GetTopics() []string {
@@ -3130,7 +3490,7 @@ type ToSource struct {
 
 func (x *ToSource) Reset() {
 	*x = ToSource{}
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3142,7 +3502,7 @@ func (x *ToSource) String() string {
 func (*ToSource) ProtoMessage() {}
 
 func (x *ToSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[37]
+	mi := &file_connect_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3155,7 +3515,7 @@ func (x *ToSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSource.ProtoReflect.Descriptor instead.
 func (*ToSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{37}
+	return file_connect_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ToSource) GetMsg() isToSource_Msg {
@@ -3310,7 +3670,7 @@ type FromSource struct {
 
 func (x *FromSource) Reset() {
 	*x = FromSource{}
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3682,7 @@ func (x *FromSource) String() string {
 func (*FromSource) ProtoMessage() {}
 
 func (x *FromSource) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[38]
+	mi := &file_connect_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3695,7 @@ func (x *FromSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSource.ProtoReflect.Descriptor instead.
 func (*FromSource) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{38}
+	return file_connect_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FromSource) GetMsg() isFromSource_Msg {
@@ -3520,7 +3880,7 @@ type ToSink struct {
 
 func (x *ToSink) Reset() {
 	*x = ToSink{}
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3532,7 +3892,7 @@ func (x *ToSink) String() string {
 func (*ToSink) ProtoMessage() {}
 
 func (x *ToSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[39]
+	mi := &file_connect_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3545,7 +3905,7 @@ func (x *ToSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToSink.ProtoReflect.Descriptor instead.
 func (*ToSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{39}
+	return file_connect_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ToSink) GetMsg() isToSink_Msg {
@@ -3733,7 +4093,7 @@ type FromSink struct {
 
 func (x *FromSink) Reset() {
 	*x = FromSink{}
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +4105,7 @@ func (x *FromSink) String() string {
 func (*FromSink) ProtoMessage() {}
 
 func (x *FromSink) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[40]
+	mi := &file_connect_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +4118,7 @@ func (x *FromSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromSink.ProtoReflect.Descriptor instead.
 func (*FromSink) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{40}
+	return file_connect_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FromSink) GetMsg() isFromSink_Msg {
@@ -3976,7 +4336,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3988,7 +4348,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[41]
+	mi := &file_connect_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4001,7 +4361,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{41}
+	return file_connect_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Offsets) GetPartitions() []*PartitionOffset {
@@ -4021,7 +4381,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4033,7 +4393,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[42]
+	mi := &file_connect_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4046,7 +4406,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_connect_proto_rawDescGZIP(), []int{42}
+	return file_connect_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Failed) GetRecord() *PartitionOffset {
@@ -4073,7 +4433,7 @@ type RecordShape_Markers struct {
 
 func (x *RecordShape_Markers) Reset() {
 	*x = RecordShape_Markers{}
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4445,7 @@ func (x *RecordShape_Markers) String() string {
 func (*RecordShape_Markers) ProtoMessage() {}
 
 func (x *RecordShape_Markers) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[44]
+	mi := &file_connect_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4125,7 +4485,7 @@ type RecordShape_Dropper struct {
 
 func (x *RecordShape_Dropper) Reset() {
 	*x = RecordShape_Dropper{}
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4137,7 +4497,7 @@ func (x *RecordShape_Dropper) String() string {
 func (*RecordShape_Dropper) ProtoMessage() {}
 
 func (x *RecordShape_Dropper) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[45]
+	mi := &file_connect_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4540,7 @@ type RecordShape_TopicRule struct {
 
 func (x *RecordShape_TopicRule) Reset() {
 	*x = RecordShape_TopicRule{}
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4192,7 +4552,7 @@ func (x *RecordShape_TopicRule) String() string {
 func (*RecordShape_TopicRule) ProtoMessage() {}
 
 func (x *RecordShape_TopicRule) ProtoReflect() protoreflect.Message {
-	mi := &file_connect_proto_msgTypes[46]
+	mi := &file_connect_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4614,7 @@ const file_connect_proto_rawDesc = "" +
 	"connectors\x18\x01 \x03(\v2 .penstock.connect.v1.DescriptionR\n" +
 	"connectors\x12\x1d\n" +
 	"\n" +
-	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\xea\x03\n" +
+	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\x8e\x04\n" +
 	"\vDescription\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -4268,7 +4628,8 @@ const file_connect_proto_rawDesc = "" +
 	" \x03(\v2\x1b.penstock.connect.v1.MetricR\ametrics\x12<\n" +
 	"\n" +
 	"other_keys\x18\v \x03(\v2\x1d.penstock.connect.v1.OtherKeyR\totherKeys\x12\x1b\n" +
-	"\tcleans_up\x18\f \x01(\bR\bcleansUp\")\n" +
+	"\tcleans_up\x18\f \x01(\bR\bcleansUp\x12\"\n" +
+	"\fcapabilities\x18\r \x01(\tR\fcapabilities\")\n" +
 	"\x04Kind\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\n" +
 	"\n" +
@@ -4518,15 +4879,48 @@ const file_connect_proto_rawDesc = "" +
 	"\x04DATA\x10\x02\x12\r\n" +
 	"\tTRANSIENT\x10\x03\x12\x11\n" +
 	"\rNOT_CONNECTED\x10\x04\x12\x10\n" +
-	"\fEND_OF_INPUT\x10\x05\"\xc5\x01\n" +
+	"\fEND_OF_INPUT\x10\x05\"\xc2\x02\n" +
 	"\x06Report\x12\x1f\n" +
 	"\vwaiting_for\x18\x01 \x01(\tR\n" +
 	"waitingFor\x12B\n" +
 	"\ametrics\x18\x02 \x03(\v2(.penstock.connect.v1.Report.MetricsEntryR\ametrics\x12\x1a\n" +
-	"\bactivity\x18\x03 \x01(\tR\bactivity\x1a:\n" +
+	"\bactivity\x18\x03 \x01(\tR\bactivity\x12>\n" +
+	"\n" +
+	"conditions\x18\x04 \x03(\v2\x1e.penstock.connect.v1.ConditionR\n" +
+	"conditions\x12;\n" +
+	"\bresolved\x18\x05 \x03(\v2\x1f.penstock.connect.v1.ResolutionR\bresolved\x1a:\n" +
 	"\fMetricsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x9f\x04\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xbe\x02\n" +
+	"\tCondition\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
+	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12C\n" +
+	"\bseverity\x18\x03 \x01(\x0e2'.penstock.connect.v1.Condition.SeverityR\bseverity\x12\x18\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\x123\n" +
+	"\x06remedy\x18\x05 \x01(\v2\x1b.penstock.connect.v1.RemedyR\x06remedy\x12\x14\n" +
+	"\x05count\x18\x06 \x01(\x03R\x05count\";\n" +
+	"\bSeverity\x12\b\n" +
+	"\x04INFO\x10\x00\x12\v\n" +
+	"\aWARNING\x10\x01\x12\r\n" +
+	"\tDATA_LOSS\x10\x02\x12\t\n" +
+	"\x05ERROR\x10\x03\"g\n" +
+	"\aSubject\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\x12\x16\n" +
+	"\x06column\x18\x03 \x01(\tR\x06column\x12\x18\n" +
+	"\asetting\x18\x04 \x01(\tR\asetting\"\xc2\x01\n" +
+	"\x06Remedy\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\tR\x06action\x12E\n" +
+	"\bsettings\x18\x02 \x03(\v2).penstock.connect.v1.Remedy.SettingsEntryR\bsettings\x12\x1c\n" +
+	"\tstatement\x18\x03 \x01(\tR\tstatement\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x7f\n" +
+	"\n" +
+	"Resolution\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x126\n" +
+	"\asubject\x18\x02 \x01(\v2\x1c.penstock.connect.v1.SubjectR\asubject\x12%\n" +
+	"\x0emessage_prefix\x18\x03 \x01(\tR\rmessagePrefix\"\xca\x04\n" +
 	"\x04Open\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\rR\x04task\x123\n" +
@@ -4542,7 +4936,8 @@ const file_connect_proto_rawDesc = "" +
 	"\fexactly_once\x18\v \x01(\bR\vexactlyOnce\x12\x1f\n" +
 	"\vmax_batches\x18\f \x01(\rR\n" +
 	"maxBatches\x12&\n" +
-	"\x0fends_at_failure\x18\x14 \x01(\bR\rendsAtFailure\"a\n" +
+	"\x0fends_at_failure\x18\x14 \x01(\bR\rendsAtFailure\x12)\n" +
+	"\x10takes_conditions\x18\r \x01(\bR\x0ftakesConditions\"a\n" +
 	"\tReadTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
@@ -4648,8 +5043,8 @@ func file_connect_proto_rawDescGZIP() []byte {
 	return file_connect_proto_rawDescData
 }
 
-var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_connect_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_connect_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_connect_proto_goTypes = []any{
 	(Description_Kind)(0),         // 0: penstock.connect.v1.Description.Kind
 	(Metric_Kind)(0),              // 1: penstock.connect.v1.Metric.Kind
@@ -4660,166 +5055,179 @@ var file_connect_proto_goTypes = []any{
 	(Schema_Type)(0),              // 6: penstock.connect.v1.Schema.Type
 	(Position_Mark)(0),            // 7: penstock.connect.v1.Position.Mark
 	(Failure_Kind)(0),             // 8: penstock.connect.v1.Failure.Kind
-	(*DescribeRequest)(nil),       // 9: penstock.connect.v1.DescribeRequest
-	(*Descriptions)(nil),          // 10: penstock.connect.v1.Descriptions
-	(*Description)(nil),           // 11: penstock.connect.v1.Description
-	(*OtherKey)(nil),              // 12: penstock.connect.v1.OtherKey
-	(*Metric)(nil),                // 13: penstock.connect.v1.Metric
-	(*Key)(nil),                   // 14: penstock.connect.v1.Key
-	(*Config)(nil),                // 15: penstock.connect.v1.Config
-	(*RecordShape)(nil),           // 16: penstock.connect.v1.RecordShape
-	(*Validation)(nil),            // 17: penstock.connect.v1.Validation
-	(*Finding)(nil),               // 18: penstock.connect.v1.Finding
-	(*TasksRequest)(nil),          // 19: penstock.connect.v1.TasksRequest
-	(*TasksReply)(nil),            // 20: penstock.connect.v1.TasksReply
-	(*Changed)(nil),               // 21: penstock.connect.v1.Changed
-	(*AlterRequest)(nil),          // 22: penstock.connect.v1.AlterRequest
-	(*AlterReply)(nil),            // 23: penstock.connect.v1.AlterReply
-	(*LocateRequest)(nil),         // 24: penstock.connect.v1.LocateRequest
-	(*LocateReply)(nil),           // 25: penstock.connect.v1.LocateReply
-	(*DeleteRequest)(nil),         // 26: penstock.connect.v1.DeleteRequest
-	(*DeleteReply)(nil),           // 27: penstock.connect.v1.DeleteReply
-	(*Schema)(nil),                // 28: penstock.connect.v1.Schema
-	(*Parameter)(nil),             // 29: penstock.connect.v1.Parameter
-	(*Field)(nil),                 // 30: penstock.connect.v1.Field
-	(*Route)(nil),                 // 31: penstock.connect.v1.Route
-	(*Batch)(nil),                 // 32: penstock.connect.v1.Batch
-	(*Position)(nil),              // 33: penstock.connect.v1.Position
-	(*PartitionOffset)(nil),       // 34: penstock.connect.v1.PartitionOffset
-	(*Credit)(nil),                // 35: penstock.connect.v1.Credit
-	(*Shared)(nil),                // 36: penstock.connect.v1.Shared
-	(*Failure)(nil),               // 37: penstock.connect.v1.Failure
-	(*Report)(nil),                // 38: penstock.connect.v1.Report
-	(*Open)(nil),                  // 39: penstock.connect.v1.Open
-	(*ReadTopic)(nil),             // 40: penstock.connect.v1.ReadTopic
-	(*TopicRecords)(nil),          // 41: penstock.connect.v1.TopicRecords
-	(*Done)(nil),                  // 42: penstock.connect.v1.Done
-	(*Flush)(nil),                 // 43: penstock.connect.v1.Flush
-	(*Ack)(nil),                   // 44: penstock.connect.v1.Ack
-	(*Produced)(nil),              // 45: penstock.connect.v1.Produced
-	(*ToSource)(nil),              // 46: penstock.connect.v1.ToSource
-	(*FromSource)(nil),            // 47: penstock.connect.v1.FromSource
-	(*ToSink)(nil),                // 48: penstock.connect.v1.ToSink
-	(*FromSink)(nil),              // 49: penstock.connect.v1.FromSink
-	(*Offsets)(nil),               // 50: penstock.connect.v1.Offsets
-	(*Failed)(nil),                // 51: penstock.connect.v1.Failed
-	nil,                           // 52: penstock.connect.v1.Config.ValuesEntry
-	(*RecordShape_Markers)(nil),   // 53: penstock.connect.v1.RecordShape.Markers
-	(*RecordShape_Dropper)(nil),   // 54: penstock.connect.v1.RecordShape.Dropper
-	(*RecordShape_TopicRule)(nil), // 55: penstock.connect.v1.RecordShape.TopicRule
-	nil,                           // 56: penstock.connect.v1.Route.TopicConfigEntry
-	nil,                           // 57: penstock.connect.v1.Report.MetricsEntry
+	(Condition_Severity)(0),       // 9: penstock.connect.v1.Condition.Severity
+	(*DescribeRequest)(nil),       // 10: penstock.connect.v1.DescribeRequest
+	(*Descriptions)(nil),          // 11: penstock.connect.v1.Descriptions
+	(*Description)(nil),           // 12: penstock.connect.v1.Description
+	(*OtherKey)(nil),              // 13: penstock.connect.v1.OtherKey
+	(*Metric)(nil),                // 14: penstock.connect.v1.Metric
+	(*Key)(nil),                   // 15: penstock.connect.v1.Key
+	(*Config)(nil),                // 16: penstock.connect.v1.Config
+	(*RecordShape)(nil),           // 17: penstock.connect.v1.RecordShape
+	(*Validation)(nil),            // 18: penstock.connect.v1.Validation
+	(*Finding)(nil),               // 19: penstock.connect.v1.Finding
+	(*TasksRequest)(nil),          // 20: penstock.connect.v1.TasksRequest
+	(*TasksReply)(nil),            // 21: penstock.connect.v1.TasksReply
+	(*Changed)(nil),               // 22: penstock.connect.v1.Changed
+	(*AlterRequest)(nil),          // 23: penstock.connect.v1.AlterRequest
+	(*AlterReply)(nil),            // 24: penstock.connect.v1.AlterReply
+	(*LocateRequest)(nil),         // 25: penstock.connect.v1.LocateRequest
+	(*LocateReply)(nil),           // 26: penstock.connect.v1.LocateReply
+	(*DeleteRequest)(nil),         // 27: penstock.connect.v1.DeleteRequest
+	(*DeleteReply)(nil),           // 28: penstock.connect.v1.DeleteReply
+	(*Schema)(nil),                // 29: penstock.connect.v1.Schema
+	(*Parameter)(nil),             // 30: penstock.connect.v1.Parameter
+	(*Field)(nil),                 // 31: penstock.connect.v1.Field
+	(*Route)(nil),                 // 32: penstock.connect.v1.Route
+	(*Batch)(nil),                 // 33: penstock.connect.v1.Batch
+	(*Position)(nil),              // 34: penstock.connect.v1.Position
+	(*PartitionOffset)(nil),       // 35: penstock.connect.v1.PartitionOffset
+	(*Credit)(nil),                // 36: penstock.connect.v1.Credit
+	(*Shared)(nil),                // 37: penstock.connect.v1.Shared
+	(*Failure)(nil),               // 38: penstock.connect.v1.Failure
+	(*Report)(nil),                // 39: penstock.connect.v1.Report
+	(*Condition)(nil),             // 40: penstock.connect.v1.Condition
+	(*Subject)(nil),               // 41: penstock.connect.v1.Subject
+	(*Remedy)(nil),                // 42: penstock.connect.v1.Remedy
+	(*Resolution)(nil),            // 43: penstock.connect.v1.Resolution
+	(*Open)(nil),                  // 44: penstock.connect.v1.Open
+	(*ReadTopic)(nil),             // 45: penstock.connect.v1.ReadTopic
+	(*TopicRecords)(nil),          // 46: penstock.connect.v1.TopicRecords
+	(*Done)(nil),                  // 47: penstock.connect.v1.Done
+	(*Flush)(nil),                 // 48: penstock.connect.v1.Flush
+	(*Ack)(nil),                   // 49: penstock.connect.v1.Ack
+	(*Produced)(nil),              // 50: penstock.connect.v1.Produced
+	(*ToSource)(nil),              // 51: penstock.connect.v1.ToSource
+	(*FromSource)(nil),            // 52: penstock.connect.v1.FromSource
+	(*ToSink)(nil),                // 53: penstock.connect.v1.ToSink
+	(*FromSink)(nil),              // 54: penstock.connect.v1.FromSink
+	(*Offsets)(nil),               // 55: penstock.connect.v1.Offsets
+	(*Failed)(nil),                // 56: penstock.connect.v1.Failed
+	nil,                           // 57: penstock.connect.v1.Config.ValuesEntry
+	(*RecordShape_Markers)(nil),   // 58: penstock.connect.v1.RecordShape.Markers
+	(*RecordShape_Dropper)(nil),   // 59: penstock.connect.v1.RecordShape.Dropper
+	(*RecordShape_TopicRule)(nil), // 60: penstock.connect.v1.RecordShape.TopicRule
+	nil,                           // 61: penstock.connect.v1.Route.TopicConfigEntry
+	nil,                           // 62: penstock.connect.v1.Report.MetricsEntry
+	nil,                           // 63: penstock.connect.v1.Remedy.SettingsEntry
 }
 var file_connect_proto_depIdxs = []int32{
-	11, // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
-	0,  // 1: penstock.connect.v1.Description.kind:type_name -> penstock.connect.v1.Description.Kind
-	14, // 2: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
-	13, // 3: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
-	12, // 4: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
-	1,  // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
-	2,  // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
-	3,  // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
-	52, // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
-	16, // 9: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
-	4,  // 10: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
-	53, // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
-	54, // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	54, // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
-	55, // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
-	18, // 15: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
-	15, // 16: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
-	15, // 17: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
-	15, // 18: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
-	33, // 19: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
-	15, // 20: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
-	33, // 21: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
-	15, // 22: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
-	33, // 23: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
-	6,  // 24: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
-	29, // 25: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
-	30, // 26: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
-	28, // 27: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
-	28, // 28: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
-	28, // 29: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
-	56, // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
-	33, // 31: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
-	34, // 32: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
-	7,  // 33: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
-	8,  // 34: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
-	57, // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
-	15, // 36: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
-	33, // 37: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
-	36, // 38: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
-	32, // 39: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
-	37, // 40: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
-	39, // 41: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
-	35, // 42: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
-	44, // 43: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
-	42, // 44: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
-	41, // 45: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
-	28, // 46: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
-	31, // 47: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
-	45, // 48: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
-	42, // 49: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
-	28, // 50: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
-	31, // 51: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
-	32, // 52: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
-	37, // 53: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
-	38, // 54: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
-	42, // 55: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
-	40, // 56: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
-	35, // 57: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
-	42, // 58: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
-	39, // 59: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
-	50, // 60: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
-	50, // 61: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
-	50, // 62: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
-	28, // 63: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
-	31, // 64: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
-	32, // 65: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
-	43, // 66: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
-	42, // 67: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
-	42, // 68: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
-	42, // 69: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
-	35, // 70: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
-	50, // 71: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
-	51, // 72: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
-	50, // 73: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
-	42, // 74: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
-	37, // 75: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
-	38, // 76: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
-	42, // 77: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
-	50, // 78: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
-	50, // 79: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
-	42, // 80: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
-	42, // 81: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
-	34, // 82: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
-	34, // 83: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
-	37, // 84: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
-	5,  // 85: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
-	9,  // 86: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
-	15, // 87: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
-	19, // 88: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
-	15, // 89: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
-	22, // 90: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
-	24, // 91: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
-	26, // 92: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
-	46, // 93: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
-	48, // 94: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
-	10, // 95: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
-	17, // 96: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
-	20, // 97: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
-	21, // 98: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
-	23, // 99: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
-	25, // 100: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
-	27, // 101: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
-	47, // 102: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
-	49, // 103: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
-	95, // [95:104] is the sub-list for method output_type
-	86, // [86:95] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	12,  // 0: penstock.connect.v1.Descriptions.connectors:type_name -> penstock.connect.v1.Description
+	0,   // 1: penstock.connect.v1.Description.kind:type_name -> penstock.connect.v1.Description.Kind
+	15,  // 2: penstock.connect.v1.Description.config:type_name -> penstock.connect.v1.Key
+	14,  // 3: penstock.connect.v1.Description.metrics:type_name -> penstock.connect.v1.Metric
+	13,  // 4: penstock.connect.v1.Description.other_keys:type_name -> penstock.connect.v1.OtherKey
+	1,   // 5: penstock.connect.v1.Metric.kind:type_name -> penstock.connect.v1.Metric.Kind
+	2,   // 6: penstock.connect.v1.Key.type:type_name -> penstock.connect.v1.Key.Type
+	3,   // 7: penstock.connect.v1.Key.importance:type_name -> penstock.connect.v1.Key.Importance
+	57,  // 8: penstock.connect.v1.Config.values:type_name -> penstock.connect.v1.Config.ValuesEntry
+	17,  // 9: penstock.connect.v1.Config.shape:type_name -> penstock.connect.v1.RecordShape
+	4,   // 10: penstock.connect.v1.RecordShape.unwrapped:type_name -> penstock.connect.v1.RecordShape.Extent
+	58,  // 11: penstock.connect.v1.RecordShape.markers:type_name -> penstock.connect.v1.RecordShape.Markers
+	59,  // 12: penstock.connect.v1.RecordShape.tombstones_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	59,  // 13: penstock.connect.v1.RecordShape.deletes_dropped_by:type_name -> penstock.connect.v1.RecordShape.Dropper
+	60,  // 14: penstock.connect.v1.RecordShape.topics:type_name -> penstock.connect.v1.RecordShape.TopicRule
+	19,  // 15: penstock.connect.v1.Validation.findings:type_name -> penstock.connect.v1.Finding
+	16,  // 16: penstock.connect.v1.TasksRequest.config:type_name -> penstock.connect.v1.Config
+	16,  // 17: penstock.connect.v1.TasksReply.tasks:type_name -> penstock.connect.v1.Config
+	16,  // 18: penstock.connect.v1.AlterRequest.config:type_name -> penstock.connect.v1.Config
+	34,  // 19: penstock.connect.v1.AlterRequest.positions:type_name -> penstock.connect.v1.Position
+	16,  // 20: penstock.connect.v1.LocateRequest.config:type_name -> penstock.connect.v1.Config
+	34,  // 21: penstock.connect.v1.LocateReply.positions:type_name -> penstock.connect.v1.Position
+	16,  // 22: penstock.connect.v1.DeleteRequest.config:type_name -> penstock.connect.v1.Config
+	34,  // 23: penstock.connect.v1.DeleteRequest.committed:type_name -> penstock.connect.v1.Position
+	6,   // 24: penstock.connect.v1.Schema.type:type_name -> penstock.connect.v1.Schema.Type
+	30,  // 25: penstock.connect.v1.Schema.parameters:type_name -> penstock.connect.v1.Parameter
+	31,  // 26: penstock.connect.v1.Schema.fields:type_name -> penstock.connect.v1.Field
+	29,  // 27: penstock.connect.v1.Schema.keys:type_name -> penstock.connect.v1.Schema
+	29,  // 28: penstock.connect.v1.Schema.values:type_name -> penstock.connect.v1.Schema
+	29,  // 29: penstock.connect.v1.Field.schema:type_name -> penstock.connect.v1.Schema
+	61,  // 30: penstock.connect.v1.Route.topic_config:type_name -> penstock.connect.v1.Route.TopicConfigEntry
+	34,  // 31: penstock.connect.v1.Batch.positions:type_name -> penstock.connect.v1.Position
+	35,  // 32: penstock.connect.v1.Batch.next_offsets:type_name -> penstock.connect.v1.PartitionOffset
+	7,   // 33: penstock.connect.v1.Position.transaction:type_name -> penstock.connect.v1.Position.Mark
+	8,   // 34: penstock.connect.v1.Failure.kind:type_name -> penstock.connect.v1.Failure.Kind
+	62,  // 35: penstock.connect.v1.Report.metrics:type_name -> penstock.connect.v1.Report.MetricsEntry
+	40,  // 36: penstock.connect.v1.Report.conditions:type_name -> penstock.connect.v1.Condition
+	43,  // 37: penstock.connect.v1.Report.resolved:type_name -> penstock.connect.v1.Resolution
+	41,  // 38: penstock.connect.v1.Condition.subject:type_name -> penstock.connect.v1.Subject
+	9,   // 39: penstock.connect.v1.Condition.severity:type_name -> penstock.connect.v1.Condition.Severity
+	42,  // 40: penstock.connect.v1.Condition.remedy:type_name -> penstock.connect.v1.Remedy
+	63,  // 41: penstock.connect.v1.Remedy.settings:type_name -> penstock.connect.v1.Remedy.SettingsEntry
+	41,  // 42: penstock.connect.v1.Resolution.subject:type_name -> penstock.connect.v1.Subject
+	16,  // 43: penstock.connect.v1.Open.config:type_name -> penstock.connect.v1.Config
+	34,  // 44: penstock.connect.v1.Open.committed:type_name -> penstock.connect.v1.Position
+	37,  // 45: penstock.connect.v1.Open.shared:type_name -> penstock.connect.v1.Shared
+	33,  // 46: penstock.connect.v1.TopicRecords.batch:type_name -> penstock.connect.v1.Batch
+	38,  // 47: penstock.connect.v1.TopicRecords.failure:type_name -> penstock.connect.v1.Failure
+	44,  // 48: penstock.connect.v1.ToSource.open:type_name -> penstock.connect.v1.Open
+	36,  // 49: penstock.connect.v1.ToSource.credit:type_name -> penstock.connect.v1.Credit
+	49,  // 50: penstock.connect.v1.ToSource.ack:type_name -> penstock.connect.v1.Ack
+	47,  // 51: penstock.connect.v1.ToSource.stop:type_name -> penstock.connect.v1.Done
+	46,  // 52: penstock.connect.v1.ToSource.topic_records:type_name -> penstock.connect.v1.TopicRecords
+	29,  // 53: penstock.connect.v1.ToSource.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 54: penstock.connect.v1.ToSource.route:type_name -> penstock.connect.v1.Route
+	50,  // 55: penstock.connect.v1.ToSource.produced:type_name -> penstock.connect.v1.Produced
+	47,  // 56: penstock.connect.v1.FromSource.opened:type_name -> penstock.connect.v1.Done
+	29,  // 57: penstock.connect.v1.FromSource.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 58: penstock.connect.v1.FromSource.route:type_name -> penstock.connect.v1.Route
+	33,  // 59: penstock.connect.v1.FromSource.batch:type_name -> penstock.connect.v1.Batch
+	38,  // 60: penstock.connect.v1.FromSource.failure:type_name -> penstock.connect.v1.Failure
+	39,  // 61: penstock.connect.v1.FromSource.report:type_name -> penstock.connect.v1.Report
+	47,  // 62: penstock.connect.v1.FromSource.closed:type_name -> penstock.connect.v1.Done
+	45,  // 63: penstock.connect.v1.FromSource.read_topic:type_name -> penstock.connect.v1.ReadTopic
+	36,  // 64: penstock.connect.v1.FromSource.credit:type_name -> penstock.connect.v1.Credit
+	47,  // 65: penstock.connect.v1.FromSource.wants_produced:type_name -> penstock.connect.v1.Done
+	44,  // 66: penstock.connect.v1.ToSink.open:type_name -> penstock.connect.v1.Open
+	55,  // 67: penstock.connect.v1.ToSink.assign:type_name -> penstock.connect.v1.Offsets
+	55,  // 68: penstock.connect.v1.ToSink.revoke:type_name -> penstock.connect.v1.Offsets
+	55,  // 69: penstock.connect.v1.ToSink.lost:type_name -> penstock.connect.v1.Offsets
+	29,  // 70: penstock.connect.v1.ToSink.schema:type_name -> penstock.connect.v1.Schema
+	32,  // 71: penstock.connect.v1.ToSink.route:type_name -> penstock.connect.v1.Route
+	33,  // 72: penstock.connect.v1.ToSink.batch:type_name -> penstock.connect.v1.Batch
+	48,  // 73: penstock.connect.v1.ToSink.flush:type_name -> penstock.connect.v1.Flush
+	47,  // 74: penstock.connect.v1.ToSink.stop:type_name -> penstock.connect.v1.Done
+	47,  // 75: penstock.connect.v1.ToSink.failed_confirmed:type_name -> penstock.connect.v1.Done
+	47,  // 76: penstock.connect.v1.FromSink.opened:type_name -> penstock.connect.v1.Done
+	36,  // 77: penstock.connect.v1.FromSink.credit:type_name -> penstock.connect.v1.Credit
+	55,  // 78: penstock.connect.v1.FromSink.durable:type_name -> penstock.connect.v1.Offsets
+	56,  // 79: penstock.connect.v1.FromSink.failed:type_name -> penstock.connect.v1.Failed
+	55,  // 80: penstock.connect.v1.FromSink.seek:type_name -> penstock.connect.v1.Offsets
+	47,  // 81: penstock.connect.v1.FromSink.flushed:type_name -> penstock.connect.v1.Done
+	38,  // 82: penstock.connect.v1.FromSink.failure:type_name -> penstock.connect.v1.Failure
+	39,  // 83: penstock.connect.v1.FromSink.report:type_name -> penstock.connect.v1.Report
+	47,  // 84: penstock.connect.v1.FromSink.closed:type_name -> penstock.connect.v1.Done
+	55,  // 85: penstock.connect.v1.FromSink.assigned:type_name -> penstock.connect.v1.Offsets
+	55,  // 86: penstock.connect.v1.FromSink.revoked:type_name -> penstock.connect.v1.Offsets
+	47,  // 87: penstock.connect.v1.FromSink.request_commit:type_name -> penstock.connect.v1.Done
+	47,  // 88: penstock.connect.v1.FromSink.confirm_failed:type_name -> penstock.connect.v1.Done
+	35,  // 89: penstock.connect.v1.Offsets.partitions:type_name -> penstock.connect.v1.PartitionOffset
+	35,  // 90: penstock.connect.v1.Failed.record:type_name -> penstock.connect.v1.PartitionOffset
+	38,  // 91: penstock.connect.v1.Failed.failure:type_name -> penstock.connect.v1.Failure
+	5,   // 92: penstock.connect.v1.RecordShape.TopicRule.action:type_name -> penstock.connect.v1.RecordShape.Action
+	10,  // 93: penstock.connect.v1.Connector.Describe:input_type -> penstock.connect.v1.DescribeRequest
+	16,  // 94: penstock.connect.v1.Connector.Validate:input_type -> penstock.connect.v1.Config
+	20,  // 95: penstock.connect.v1.Connector.Tasks:input_type -> penstock.connect.v1.TasksRequest
+	16,  // 96: penstock.connect.v1.Connector.Watch:input_type -> penstock.connect.v1.Config
+	23,  // 97: penstock.connect.v1.Connector.Alter:input_type -> penstock.connect.v1.AlterRequest
+	25,  // 98: penstock.connect.v1.Connector.Locate:input_type -> penstock.connect.v1.LocateRequest
+	27,  // 99: penstock.connect.v1.Connector.Delete:input_type -> penstock.connect.v1.DeleteRequest
+	51,  // 100: penstock.connect.v1.Connector.Source:input_type -> penstock.connect.v1.ToSource
+	53,  // 101: penstock.connect.v1.Connector.Sink:input_type -> penstock.connect.v1.ToSink
+	11,  // 102: penstock.connect.v1.Connector.Describe:output_type -> penstock.connect.v1.Descriptions
+	18,  // 103: penstock.connect.v1.Connector.Validate:output_type -> penstock.connect.v1.Validation
+	21,  // 104: penstock.connect.v1.Connector.Tasks:output_type -> penstock.connect.v1.TasksReply
+	22,  // 105: penstock.connect.v1.Connector.Watch:output_type -> penstock.connect.v1.Changed
+	24,  // 106: penstock.connect.v1.Connector.Alter:output_type -> penstock.connect.v1.AlterReply
+	26,  // 107: penstock.connect.v1.Connector.Locate:output_type -> penstock.connect.v1.LocateReply
+	28,  // 108: penstock.connect.v1.Connector.Delete:output_type -> penstock.connect.v1.DeleteReply
+	52,  // 109: penstock.connect.v1.Connector.Source:output_type -> penstock.connect.v1.FromSource
+	54,  // 110: penstock.connect.v1.Connector.Sink:output_type -> penstock.connect.v1.FromSink
+	102, // [102:111] is the sub-list for method output_type
+	93,  // [93:102] is the sub-list for method input_type
+	93,  // [93:93] is the sub-list for extension type_name
+	93,  // [93:93] is the sub-list for extension extendee
+	0,   // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_connect_proto_init() }
@@ -4831,7 +5239,7 @@ func file_connect_proto_init() {
 	file_connect_proto_msgTypes[19].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[22].OneofWrappers = []any{}
 	file_connect_proto_msgTypes[24].OneofWrappers = []any{}
-	file_connect_proto_msgTypes[37].OneofWrappers = []any{
+	file_connect_proto_msgTypes[41].OneofWrappers = []any{
 		(*ToSource_Open)(nil),
 		(*ToSource_Credit)(nil),
 		(*ToSource_Ack)(nil),
@@ -4841,7 +5249,7 @@ func file_connect_proto_init() {
 		(*ToSource_Route)(nil),
 		(*ToSource_Produced)(nil),
 	}
-	file_connect_proto_msgTypes[38].OneofWrappers = []any{
+	file_connect_proto_msgTypes[42].OneofWrappers = []any{
 		(*FromSource_Opened)(nil),
 		(*FromSource_Schema)(nil),
 		(*FromSource_Route)(nil),
@@ -4853,7 +5261,7 @@ func file_connect_proto_init() {
 		(*FromSource_Credit)(nil),
 		(*FromSource_WantsProduced)(nil),
 	}
-	file_connect_proto_msgTypes[39].OneofWrappers = []any{
+	file_connect_proto_msgTypes[43].OneofWrappers = []any{
 		(*ToSink_Open)(nil),
 		(*ToSink_Assign)(nil),
 		(*ToSink_Revoke)(nil),
@@ -4865,7 +5273,7 @@ func file_connect_proto_init() {
 		(*ToSink_Stop)(nil),
 		(*ToSink_FailedConfirmed)(nil),
 	}
-	file_connect_proto_msgTypes[40].OneofWrappers = []any{
+	file_connect_proto_msgTypes[44].OneofWrappers = []any{
 		(*FromSink_Opened)(nil),
 		(*FromSink_Credit)(nil),
 		(*FromSink_Durable)(nil),
@@ -4885,8 +5293,8 @@ func file_connect_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_connect_proto_rawDesc), len(file_connect_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   49,
+			NumEnums:      10,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

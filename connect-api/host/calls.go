@@ -79,12 +79,16 @@ func (p *Process) Describe(ctx context.Context) (*Descriptions, error) {
 
 	descriptions := &Descriptions{DependsOn: reply.DependsOn}
 	for _, d := range reply.Connectors {
+		info := wire.DecodeInfo(d)
 		config, err := wire.DecodeConfigDef(d.Config)
+		if err == nil {
+			info.Capabilities, err = wire.DecodeCapabilities(d)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("reading the description of connector %s of %s: %w", d.Name, p.opts.Path, err)
 		}
 		descriptions.Connectors = append(descriptions.Connectors, Description{
-			Info:                  wire.DecodeInfo(d),
+			Info:                  info,
 			Sink:                  d.Kind == connectpb.Description_SINK,
 			Config:                config,
 			TransactionBoundaries: d.TransactionBoundaries,

@@ -69,6 +69,7 @@ func (p *Process) OpenSink(ctx context.Context, opts SinkOptions) (*Sink, error)
 			Shared:          s.slots.create(p.log),
 			ConfirmsFailed:  true,
 			EndsAtFailure:   opts.EndsAtFailure,
+			TakesConditions: true,
 		}}})
 	if err != nil {
 		s.slots.closeFile()

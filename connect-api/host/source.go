@@ -88,6 +88,7 @@ func (p *Process) OpenSource(ctx context.Context, opts SourceOptions) (*Source, 
 			RetryMaxDelayMs: opts.RetryMaxDelay.Milliseconds(),
 			ExactlyOnce:     opts.ExactlyOnce,
 			MaxBatches:      batchCredit,
+			TakesConditions: true,
 		}}})
 	if err != nil {
 		return nil, err

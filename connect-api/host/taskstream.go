@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
 	"github.com/penstockio/penstock/internal/shorten"
@@ -23,8 +24,13 @@ import (
 type Report struct {
 	At         time.Time          // zero: the task has reported nothing yet
 	WaitingFor string             // why the task makes no progress; empty: it waits for nothing
-	Activity   string             // what the task is doing
 	Metrics    map[string]float64 // see connectapi.SplitTargetMetric for the keys
+
+	// Status has what the task is doing, and its conditions. Those of a plugin that reports prefixed lines are among them.
+	Status connectapi.StatusReport
+
+	// Activity is Status as one text; see [connectapi.StatusReport.Text].
+	Activity string
 }
 
 // taskStream is what the streams of source and sink tasks have in common. One goroutine receives messages,
@@ -36,7 +42,9 @@ type taskStream struct {
 	ctx     context.Context // of the stream; its cause tells why the stream has ended
 	cancel  context.CancelCauseFunc
 	report  atomic.Pointer[Report]
-	lasting chan string // see LastingActivities
+
+	lastingReports    chan connectapi.StatusReport // see LastingReports
+	lastingActivities chan string
 
 	sending sync.Mutex // gRPC allows only one goroutine to send
 
@@ -56,7 +64,8 @@ var (
 func (s *taskStream) open(ctx context.Context, p *Process, method, name string, first proto.Message) error {
 	s.process, s.name = p, name
 	s.opened, s.ended = make(chan struct{}), make(chan struct{})
-	s.lasting = make(chan string, maxLastingActivities)
+	s.lastingReports = make(chan connectapi.StatusReport, maxLastingReports)
+	s.lastingActivities = make(chan string, maxLastingReports)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 
 	stream, err := p.conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -183,30 +192,52 @@ func (s *taskStream) Report() Report {
 	return Report{}
 }
 
-// maxLastingActivities is how many activities wait for the reader of LastingActivities. Further ones are dropped.
-const maxLastingActivities = 32
+// maxLastingReports is how many reports wait for the reader of LastingReports. Further ones are dropped.
+const maxLastingReports = 32
 
-// LastingActivities delivers each activity that changes the task's lasting warnings, even if the next report follows at once.
-func (s *taskStream) LastingActivities() <-chan string { return s.lasting }
+// LastingReports delivers each status that changes the task's conditions of data loss, or its resolutions, even if the next
+// report follows at once.
+func (s *taskStream) LastingReports() <-chan connectapi.StatusReport { return s.lastingReports }
+
+// LastingActivities delivers the same reports as texts.
+//
+// Deprecated: Use LastingReports.
+func (s *taskStream) LastingActivities() <-chan string { return s.lastingActivities }
 
 func (s *taskStream) setReport(m *connectpb.Report) error {
 	if err := checkReportedMetrics(m.GetMetrics()); err != nil {
 		return s.protocolError(err)
 	}
+	reported, err := wire.DecodeStatus(m)
+	if err != nil {
+		return s.protocolError(err)
+	}
 
-	activity := shorten.EndWithCount(m.GetActivity(), connectpb.MaxActivityBytes)
-	if wire.LastingLines(activity) != wire.LastingLines(s.Report().Activity) {
-		select {
-		case s.lasting <- activity:
-		default:
-		}
+	activity := m.GetActivity()
+	if len(m.GetConditions())+len(m.GetResolved()) > 0 {
+		activity = reported.Text()
+	}
+	activity = shorten.EndWithCount(activity, connectpb.MaxActivityBytes)
+
+	if wire.ChangesStored(s.Report().Status, reported) {
+		offer(s.lastingReports, reported)
+		offer(s.lastingActivities, activity)
 	}
 
 	s.report.Store(&Report{
 		At:         time.Now(),
 		WaitingFor: shorten.EndWithCount(m.GetWaitingFor(), maxWaitingForBytes),
-		Activity:   activity,
 		Metrics:    m.GetMetrics(),
+		Status:     reported,
+		Activity:   activity,
 	})
 	return nil
+}
+
+// offer sends a value unless the channel is full.
+func offer[T any](c chan<- T, value T) {
+	select {
+	case c <- value:
+	default:
+	}
 }

@@ -2,21 +2,24 @@ package serve
 
 import (
 	"cmp"
+	"reflect"
 	"strings"
 	"sync"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/connectpb"
 	"github.com/penstockio/penstock/connect-api/internal/wire"
+	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // reportInterval is the shortest time between two reports that give the same reason for waiting.
 const reportInterval = 500 * time.Millisecond
 
 // reporter sends the worker what a task reports about itself. Of reports that follow each other closely, only the last
-// one is sent. A new reason for waiting, and a change of the lasting warnings, are sent at once.
+// one is sent. A new reason for waiting, and a change of the conditions that the worker stores, are sent at once.
 //
-// Each report contains the activity and the last value of every metric, since the worker keeps only the last report.
+// Each report contains the status and the last value of every metric, since the worker keeps only the last report.
 type reporter struct {
 	send func(*connectpb.Report)
 
@@ -24,7 +27,7 @@ type reporter struct {
 	metrics        metricValues
 	waitingFor     string
 	retryReason    string // replaces waitingFor while a method of the task is retried
-	activity       string
+	status         connectapi.StatusReport
 	sentAt         time.Time
 	sentWaitingFor string      // of the last report that was sent
 	isPending      bool        // there is a report that was not sent yet
@@ -47,18 +50,24 @@ func (r *reporter) report(waitingFor string, metrics map[string]float64) {
 	r.sendSoon()
 }
 
-// reportActivity sends a report with a new activity, now or soon.
+// reportActivity sends a report with a new activity and no conditions, now or soon.
 func (r *reporter) reportActivity(text string) {
-	text = validText(text[:min(len(text), connectpb.MaxActivityBytes)])
+	r.reportStatus(connectapi.StatusReport{Activity: text})
+}
+
+// reportStatus sends a report with a new status, now or soon.
+func (r *reporter) reportStatus(status connectapi.StatusReport) {
+	status.Activity = validText(status.Activity[:min(len(status.Activity), connectpb.MaxActivityBytes)])
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isClosed || text == r.activity {
+	if r.isClosed || status.Activity == r.status.Activity && reflect.DeepEqual(status, r.status) {
 		return
 	}
 
-	isUrgent := wire.LastingLines(text) != wire.LastingLines(r.activity)
-	r.activity = text
+	isUrgent := wire.ChangesStored(r.status, status) ||
+		wire.ChangesStored(legacy.ParseActivity(r.status.Activity), legacy.ParseActivity(status.Activity))
+	r.status = status
 	r.sendSoon()
 	if isUrgent { // it must reach the worker before the offset that passes its cause
 		r.sendPending()
@@ -114,8 +123,9 @@ func (r *reporter) sendPending() {
 	report := &connectpb.Report{
 		WaitingFor: cmp.Or(r.retryReason, r.waitingFor),
 		Metrics:    r.metrics.forReport(),
-		Activity:   r.activity,
+		Activity:   r.status.Activity,
 	}
+	wire.EncodeStatus(report, r.status)
 	r.isPending, r.sentAt, r.sentWaitingFor = false, time.Now(), report.WaitingFor
 	r.send(report)
 }

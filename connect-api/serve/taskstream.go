@@ -80,6 +80,14 @@ func (s *taskStream) ReportActivity(text string) {
 	s.reports.reportActivity(text)
 }
 
+// ReportStatus sends the worker the task's activity and conditions. A worker that knows no conditions gets them as text.
+func (s *taskStream) ReportStatus(status connectapi.StatusReport) {
+	if !s.options.GetTakesConditions() {
+		status = connectapi.StatusReport{Activity: status.Text()}
+	}
+	s.reports.reportStatus(status)
+}
+
 // closeTask calls a task's Close, and reports whether it returned in time. It has its own deadline, because
 // the stream may have ended already.
 func (s *taskStream) closeTask(closeFunc func(context.Context) error) bool {

@@ -13,9 +13,10 @@ const Version = "1.0.0"
 // Sink is the connector elasticsearch.
 var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	Info: connectapi.Info{
-		Name:    "elasticsearch",
-		Version: Version,
-		Doc:     "Writes records as documents into Elasticsearch or OpenSearch: bulk requests, ids from keys, deletes on tombstones.",
+		Name:         "elasticsearch",
+		Version:      Version,
+		Capabilities: capabilities,
+		Doc:          "Writes records as documents into Elasticsearch or OpenSearch: bulk requests, ids from keys, deletes on tombstones.",
 		Aliases: []string{
 			"io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", "ElasticsearchSinkConnector", "ElasticsearchSink",
 			"io.aiven.connect.elasticsearch.ElasticsearchSinkConnector",

@@ -20,9 +20,10 @@ type SinkConfig struct {
 // Sink is the connector file-sink.
 var Sink = connectapi.Sink[SinkConfig]{
 	Info: connectapi.Info{
-		Name:    "file-sink",
-		Version: Version,
-		Doc:     "Appends the text of each record's value to a file, one a line.",
+		Name:         "file-sink",
+		Version:      Version,
+		Capabilities: sinkCapabilities,
+		Doc:          "Appends the text of each record's value to a file, one a line.",
 		Aliases: []string{
 			"org.apache.kafka.connect.file.FileStreamSinkConnector", "FileStreamSinkConnector", "FileStreamSink",
 		},

@@ -27,9 +27,10 @@ const Version = "1.0.0"
 // Sink is the connector iceberg.
 var Sink = connectapi.Sink[Config]{
 	Info: connectapi.Info{
-		Name:    "iceberg",
-		Version: Version,
-		Doc:     "Writes records into Apache Iceberg tables. Change events keep a table equal to its source.",
+		Name:         "iceberg",
+		Version:      Version,
+		Capabilities: capabilities,
+		Doc:          "Writes records into Apache Iceberg tables. Change events keep a table equal to its source.",
 		Aliases: []string{
 			"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector",
 			"IcebergSinkConnector",

@@ -11,8 +11,9 @@ import (
 // Sink is the connector lake.
 var Sink = connectapi.Sink[Config]{
 	Info: connectapi.Info{
-		Name:    "lake",
-		Version: Version,
+		Name:         "lake",
+		Version:      Version,
+		Capabilities: capabilities,
 		Doc: "Writes records into files of Parquet, Avro, JSON, CSV or bytes in a local folder or an S3-compatible store, " +
 			"with one folder for each topic.",
 		Aliases:   []string{"io.confluent.connect.s3.S3SinkConnector", "S3SinkConnector"},

@@ -16,12 +16,13 @@ const Version = "2.0.0"
 // Source is the connector.
 var Source = connectapi.Source[Config]{
 	Info: connectapi.Info{
-		Name:      "mysql",
-		Version:   Version,
-		Doc:       "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
-		Aliases:   []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
-		Metrics:   slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
-		OtherKeys: slices.Concat(cdc.OtherKeys, otherKeys),
+		Name:         "mysql",
+		Version:      Version,
+		Capabilities: capabilities(),
+		Doc:          "Captures row changes of MySQL and MariaDB: a snapshot, then the binary log.",
+		Aliases:      []string{"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
+		Metrics:      slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
+		OtherKeys:    slices.Concat(cdc.OtherKeys, otherKeys),
 	},
 	Validate:              validate,
 	Open:                  open,

@@ -16,12 +16,13 @@ const Version = "1.0.0"
 // Source is the connector.
 var Source = connectapi.Source[Config]{
 	Info: connectapi.Info{
-		Name:      "postgres",
-		Version:   Version,
-		Doc:       "Captures row changes of PostgreSQL: a snapshot, then a logical replication slot.",
-		Aliases:   []string{"io.debezium.connector.postgresql.PostgresConnector"},
-		Metrics:   slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
-		OtherKeys: slices.Concat(cdc.OtherKeys, otherKeys),
+		Name:         "postgres",
+		Version:      Version,
+		Capabilities: capabilities(),
+		Doc:          "Captures row changes of PostgreSQL: a snapshot, then a logical replication slot.",
+		Aliases:      []string{"io.debezium.connector.postgresql.PostgresConnector"},
+		Metrics:      slices.Concat(cdc.ProgressMetrics, cdc.StreamMetrics, ownMetrics),
+		OtherKeys:    slices.Concat(cdc.OtherKeys, otherKeys),
 	},
 	Validate:              validate,
 	Open:                  open,

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // Root is the name of the logger from which all others descend.
@@ -122,16 +124,11 @@ func (l *Levels) IsUsed(name string) bool {
 	return slices.ContainsFunc(l.components, isRelated)
 }
 
-// javaConnectors are the packages in which users of Kafka Connect look for the log of their connectors.
-var javaConnectors = []string{
-	"io.debezium", "io.confluent.connect", "io.aiven", "org.apache.iceberg", "org.apache.kafka.connect",
-}
-
 // Counterpart returns the logger that stands for one of Java, or "". There is none for a level above INFO: people
 // silence single classes with that, and must not lose the log of all connectors.
 func Counterpart(name string, level slog.Level) string {
 	isRelated := func(pkg string) bool { return isWithin(name, pkg) || isWithin(pkg, name) }
-	if level > slog.LevelInfo || name == Root || !slices.ContainsFunc(javaConnectors, isRelated) {
+	if level > slog.LevelInfo || name == Root || !slices.ContainsFunc(legacy.JavaLoggers, isRelated) {
 		return ""
 	}
 	return "connector"

@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // ConnectorClass is one of the connector classes that a plugin implements.
@@ -34,9 +35,9 @@ func (c *ConnectorClass) Type() string {
 // Names returns the Java classes that this class replaces, and its own name.
 func (c *ConnectorClass) Names() []string {
 	names := slices.DeleteFunc(slices.Clone(c.Aliases), func(alias string) bool { return !strings.Contains(alias, ".") })
-	for _, java := range javaClasses {
-		if java.connector == c.Name && !slices.Contains(names, java.class) {
-			names = append(names, java.class)
+	for _, java := range legacy.JavaClasses {
+		if java.Connector == c.Name && !slices.Contains(names, java.Class) {
+			names = append(names, java.Class)
 		}
 	}
 	return append(names, c.Name)

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -22,6 +23,10 @@ func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 	}
 	if d.OpenSink != nil {
 		m.Kind = connectpb.Description_SINK
+	}
+	if d.Capabilities != nil {
+		encoded, _ := json.Marshal(d.Capabilities) // it has only texts and booleans
+		m.Capabilities = string(encoded)
 	}
 
 	for i := range d.Config.Keys() {
@@ -50,7 +55,7 @@ func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 	return m
 }
 
-// DecodeInfo returns what a description says about a connector, except for its configuration keys.
+// DecodeInfo returns what a description says about a connector, except for its configuration keys and its capabilities.
 func DecodeInfo(m *connectpb.Description) connectapi.Info {
 	info := connectapi.Info{
 		Name:    m.Name,
@@ -78,6 +83,28 @@ func DecodeInfo(m *connectpb.Description) connectapi.Info {
 	}
 
 	return info
+}
+
+// maxCapabilitiesBytes bounds the work of applying the capabilities of a connector to a configuration.
+const maxCapabilitiesBytes = 32 << 10
+
+// DecodeCapabilities returns the capabilities in a description, or nil if it declares none.
+func DecodeCapabilities(m *connectpb.Description) (*connectapi.Capabilities, error) {
+	if m.Capabilities == "" {
+		return nil, nil
+	}
+	if n := len(m.Capabilities); n > maxCapabilitiesBytes {
+		return nil, fmt.Errorf("its capabilities have %d bytes, where at most %d are allowed", n, maxCapabilitiesBytes)
+	}
+
+	capabilities := &connectapi.Capabilities{}
+	if err := json.Unmarshal([]byte(m.Capabilities), capabilities); err != nil {
+		return nil, fmt.Errorf("decoding its capabilities: %w", err)
+	}
+	if err := capabilities.Check(); err != nil {
+		return nil, fmt.Errorf("checking its capabilities: %w", err)
+	}
+	return capabilities, nil
 }
 
 func encodeKey(k *connectapi.ConfigKey) *connectpb.Key {

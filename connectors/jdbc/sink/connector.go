@@ -18,8 +18,9 @@ const (
 // Sink is the connector jdbc-sink.
 var Sink connectapi.Connector = connector{connectapi.Sink[Config]{
 	Info: connectapi.Info{
-		Name:    "jdbc-sink",
-		Version: "1.0.0",
+		Name:         "jdbc-sink",
+		Version:      "1.0.0",
+		Capabilities: capabilities,
 		Doc: "Writes records as rows into PostgreSQL, MySQL, MariaDB or SQLite, " +
 			"and creates and extends their tables.",
 		Aliases:   []string{confluentClass, aivenClass, debeziumClass, shortClass},

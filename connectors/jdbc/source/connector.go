@@ -15,10 +15,11 @@ import (
 // Source is the connector jdbc-source.
 var Source = connectapi.Source[Config]{
 	Info: connectapi.Info{
-		Name:    "jdbc-source",
-		Version: "1.0.0",
-		Doc:     "Polls tables or a query of an SQL database: all rows each time, or those with a new id or timestamp.",
-		Aliases: []string{"io.confluent.connect.jdbc.JdbcSourceConnector", "io.aiven.connect.jdbc.JdbcSourceConnector"},
+		Name:         "jdbc-source",
+		Version:      "1.0.0",
+		Capabilities: capabilities,
+		Doc:          "Polls tables or a query of an SQL database: all rows each time, or those with a new id or timestamp.",
+		Aliases:      []string{"io.confluent.connect.jdbc.JdbcSourceConnector", "io.aiven.connect.jdbc.JdbcSourceConnector"},
 		Metrics: []connectapi.Metric{
 			{Name: rowsMetric, Unit: "records", Help: "Rows that were read, by table.", Counter: true},
 		},

@@ -1,0 +1,100 @@
+package legacy
+
+// JavaClass is a connector class of Kafka Connect, for which a bundled connector stands in.
+type JavaClass struct {
+	Class     string
+	Connector string // the name of the bundled connector
+
+	// TaskClass is stored with the configurations of tasks. A Java worker needs it if it takes over the tasks.
+	TaskClass string
+}
+
+// JavaClasses holds the well-known classes. The first one for each bundled connector is the one whose task class is
+// stored if the user wrote the connector's own name.
+var JavaClasses = []JavaClass{
+	{
+		Class:     "io.debezium.connector.mysql.MySqlConnector",
+		Connector: "mysql",
+		TaskClass: "io.debezium.connector.mysql.MySqlConnectorTask",
+	},
+	{
+		Class:     "io.debezium.connector.mariadb.MariaDbConnector",
+		Connector: "mysql",
+		TaskClass: "io.debezium.connector.mariadb.MariaDbConnectorTask",
+	},
+	{
+		Class:     "io.debezium.connector.postgresql.PostgresConnector",
+		Connector: "postgres",
+		TaskClass: "io.debezium.connector.postgresql.PostgresConnectorTask",
+	},
+	{
+		Class:     "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
+		Connector: "elasticsearch",
+		TaskClass: "io.confluent.connect.elasticsearch.ElasticsearchSinkTask",
+	},
+	{
+		Class:     "io.aiven.connect.elasticsearch.ElasticsearchSinkConnector",
+		Connector: "elasticsearch",
+		TaskClass: "io.aiven.connect.elasticsearch.ElasticsearchSinkTask",
+	},
+	{
+		Class:     "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
+		Connector: "elasticsearch",
+		TaskClass: "io.aiven.kafka.connect.opensearch.OpensearchSinkTask",
+	},
+	{
+		Class:     "org.apache.kafka.connect.file.FileStreamSourceConnector",
+		Connector: "file-source",
+		TaskClass: "org.apache.kafka.connect.file.FileStreamSourceTask",
+	},
+	{
+		Class:     "org.apache.kafka.connect.file.FileStreamSinkConnector",
+		Connector: "file-sink",
+		TaskClass: "org.apache.kafka.connect.file.FileStreamSinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.s3.S3SinkConnector",
+		Connector: "lake",
+		TaskClass: "io.confluent.connect.s3.S3SinkTask",
+	},
+	{
+		Class:     "io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector",
+		Connector: "lake",
+		TaskClass: "io.aiven.kafka.connect.s3.S3SinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.jdbc.JdbcSinkConnector",
+		Connector: "jdbc-sink",
+		TaskClass: "io.confluent.connect.jdbc.sink.JdbcSinkTask",
+	},
+	{
+		Class:     "io.confluent.connect.jdbc.JdbcSourceConnector",
+		Connector: "jdbc-source",
+		TaskClass: "io.confluent.connect.jdbc.source.JdbcSourceTask",
+	},
+	{
+		Class:     "io.aiven.connect.jdbc.JdbcSinkConnector",
+		Connector: "jdbc-sink",
+		TaskClass: "io.aiven.connect.jdbc.sink.JdbcSinkTask",
+	},
+	{
+		Class:     "io.aiven.connect.jdbc.JdbcSourceConnector",
+		Connector: "jdbc-source",
+		TaskClass: "io.aiven.connect.jdbc.source.JdbcSourceTask",
+	},
+	{
+		Class:     "io.debezium.connector.jdbc.JdbcSinkConnector",
+		Connector: "jdbc-sink",
+		TaskClass: "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+	},
+	{
+		Class:     "io.confluent.kafka.connect.datagen.DatagenConnector",
+		Connector: "datagen",
+		TaskClass: "io.confluent.kafka.connect.datagen.DatagenTask",
+	},
+}
+
+// JavaLoggers are the packages in which users of Kafka Connect look for the log of their connectors.
+var JavaLoggers = []string{
+	"io.debezium", "io.confluent.connect", "io.aiven", "org.apache.iceberg", "org.apache.kafka.connect",
+}

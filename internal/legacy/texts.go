@@ -1,0 +1,84 @@
+package legacy
+
+import (
+	"regexp"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Unclassified is the code of a condition that has none of its own.
+const Unclassified = "unclassified"
+
+// The codes of texts of which only the advice is known.
+const (
+	needsRebuild         = "needs-rebuild"
+	needsSnapshotRebuild = "needs-rebuild-from-snapshot"
+)
+
+// knownText is a warning of a released plugin or worker. The named groups of its pattern are the subject.
+type knownText struct {
+	pattern *regexp.Regexp
+	code    string
+	action  connectapi.Action
+}
+
+func known(pattern, code string, action connectapi.Action) knownText {
+	return knownText{regexp.MustCompile(pattern), code, action}
+}
+
+const (
+	rebuild      = connectapi.ActionRebuild
+	fromSnapshot = connectapi.ActionRebuildFromSnapshot
+	resync       = connectapi.ActionResync
+)
+
+// knownTexts is searched in order. A text that is stored once for each of several causes has no entry of its own, since
+// one code and subject stand for one condition.
+var knownTexts = []knownText{
+	// The worker.
+	known(`^the change of (?P<setting>.+) only applies to new records\. What it hides`, "columns-changed", rebuild),
+	known(`^the change of (?P<setting>.+) only applies to new records\. Rows stay`, "keys-changed", rebuild),
+	known(`^a reload has got stuck`, "rebuild-stuck", ""),
+	known(`^topic (?P<topic>\S+) has got more partitions`, "partitions-added", fromSnapshot),
+	known(`^topic (?P<topic>\S+) was deleted and created again\. What the sink had not read`, "topic-recreated", fromSnapshot),
+	known(`^records went to the dead letter queue`, "records-dead-lettered", ""),
+	known(`^the skipped records are in no dead letter queue`, "records-discarded", ""),
+
+	// The sources for MySQL and PostgreSQL.
+	known(`^table (?P<table>.+?) needs a snapshot: `, "snapshot-needed", resync),
+
+	// The sink for Elasticsearch.
+	known(`^index (?P<table>\S+) has lost documents`, "target-lost", rebuild),
+	known(`^index (?P<table>\S+) has missed a change`, "change-missed", rebuild),
+	known(`^index (?P<table>\S+) keeps old or deleted documents`, "changes-overtaken", fromSnapshot),
+	known(`^index (?P<table>\S+) cuts off fractions`, needsRebuild, rebuild),
+	known(`^index (?P<table>\S+) keeps the old values`, needsSnapshotRebuild, fromSnapshot),
+	known(`^records of topic (?P<topic>\S+) were dropped`, needsRebuild, rebuild),
+	known(`^topic (?P<topic>\S+) was deleted and created again`, needsSnapshotRebuild, fromSnapshot),
+
+	// Any text that advises a command.
+	known(`connector reload .*--from-snapshot`, needsSnapshotRebuild, fromSnapshot),
+	known(`connector reload `, needsRebuild, rebuild),
+}
+
+// Classify returns the condition that a warning without a code stands for.
+func Classify(text string, severity connectapi.Severity) connectapi.Condition {
+	c := connectapi.Condition{Code: Unclassified, Severity: severity, Message: text}
+	for _, known := range knownTexts {
+		groups := known.pattern.FindStringSubmatch(text)
+		if groups == nil {
+			continue
+		}
+
+		group := func(name string) string {
+			if i := known.pattern.SubexpIndex(name); i >= 0 {
+				return groups[i]
+			}
+			return ""
+		}
+		c.Code, c.Remedy.Action = known.code, known.action
+		c.Subject = connectapi.Subject{Topic: group("topic"), Table: group("table"), Setting: group("setting")}
+		break
+	}
+	return c
+}
