@@ -1,0 +1,168 @@
+package table
+
+import (
+	"slices"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// entryOverhead is about what an entry takes in memory beside its key and its row.
+const entryOverhead = 160
+
+// buffer has the changes of a table that wait, in their order. They are collapsed only when they are written, so that an earlier
+// change of a key still counts if a later one is rejected.
+type buffer struct {
+	hold *Hold
+	due  time.Time
+
+	entries []entry
+	data    []byte // their keys and rows
+	size    int
+	applied int // the number of entries that the target has taken, or that have failed
+
+	anyRecord connectapi.Record // an empty copy of one, through which others are failed
+}
+
+type entry struct {
+	layout           *layout
+	origin           connectapi.Origin
+	key, row, rowEnd int // in the buffer's data
+}
+
+// add adds a copy of a change, and returns how much memory that takes.
+func (b *buffer) add(l *layout, c *Change) (size int) {
+	if len(b.entries) == 0 {
+		b.anyRecord = *c.Record
+		b.anyRecord.Key, b.anyRecord.Value, b.anyRecord.Headers = connectapi.Value{}, connectapi.Value{}, connectapi.Headers{}
+		b.data = slices.Grow(b.data, 1) // an empty value is not nil, which would be null
+	}
+
+	e := entry{layout: l, origin: c.Record.Original, key: len(b.data)}
+	b.data = append(b.data, c.Key.Encoded()...)
+	if e.row = len(b.data); l.row != nil {
+		b.data = append(b.data, c.Row.Encoded()...)
+	}
+	e.rowEnd = len(b.data)
+
+	b.entries = append(b.entries, e)
+	b.hold.Add(e.origin)
+	size = e.rowEnd - e.key + entryOverhead
+	b.size += size
+	return size
+}
+
+// recordAt returns a record through which an entry can be failed.
+func (b *buffer) recordAt(index int) *connectapi.Record {
+	record, origin := b.anyRecord, b.entries[index].origin
+	record.Original, record.Topic, record.Partition, record.Offset = origin, origin.Topic, origin.Partition, origin.Offset
+	return &record
+}
+
+// drop removes the entries of partitions.
+func (b *buffer) drop(partitions []connectapi.TopicPartition) {
+	isGone := func(e entry) bool { return slices.Contains(partitions, partitionOf(e.origin)) }
+	waiting := slices.DeleteFunc(b.entries[b.applied:], isGone)
+	b.entries = b.entries[:b.applied+len(waiting)]
+}
+
+// endOfRun returns the end of the next entries that may be applied together. Appended rows must not be applied twice, so they
+// make a single batch. The bytes of keys can only be compared if those have one schema.
+func (b *buffer) endOfRun() int {
+	first := b.entries[b.applied].layout
+	for end := b.applied + 1; end < len(b.entries); end++ {
+		if l := b.entries[end].layout; l != first && (first.op == Append || !l.key.Equal(first.key)) {
+			return end
+		}
+	}
+	return len(b.entries)
+}
+
+// step is an entry in the plan of a run. Steps of a lower round are applied first, which orders the changes of one key (I2).
+type step struct {
+	entry    *entry // nil: a later change makes it needless
+	round    int
+	previous int // the index of the step before it with the same key, or -1
+}
+
+// batches returns few batches that have the effect of the entries from the first that is not applied up to end. It leaves out
+// those for which isSkipped is true.
+func (b *buffer) batches(table string, end int, isSkipped func(connectapi.Origin) bool) []*Batch {
+	type group struct {
+		round  int
+		layout *layout
+	}
+	var groups []group
+	batches := map[group]*Batch{}
+
+	var values []connectapi.Value
+	for _, s := range b.plan(end, isSkipped) {
+		if s.entry == nil {
+			continue
+		}
+
+		e, g := s.entry, group{s.round, s.entry.layout}
+		if batches[g] == nil {
+			groups, batches[g] = append(groups, g), newBatch(table, e.layout)
+		}
+
+		// The fields were read before the entry was added, so there is no error.
+		values, _ = appendFields(values[:0], e.layout.key, b.data[e.key:e.row])
+		values, _ = appendFields(values, e.layout.row, b.data[e.row:e.rowEnd])
+		row := make([]connectapi.Value, len(e.layout.columns))
+		for i := range row {
+			row[i] = values[e.layout.columns[i].index]
+		}
+		batches[g].Rows = append(batches[g].Rows, row)
+	}
+
+	slices.SortStableFunc(groups, func(x, y group) int { return x.round - y.round })
+	ordered := make([]*Batch, len(groups))
+	for i, g := range groups {
+		ordered[i] = batches[g]
+	}
+	return ordered
+}
+
+// plan returns a step for each entry. A delete makes all earlier changes of its key needless, and an upsert makes the one before it
+// needless if that has the same columns.
+func (b *buffer) plan(end int, isSkipped func(connectapi.Origin) bool) []step {
+	steps := make([]step, 0, end-b.applied)
+	last := map[string]int{} // the index of each key's last step
+
+	for i := b.applied; i < end; i++ {
+		e := &b.entries[i]
+		if isSkipped(e.origin) {
+			continue
+		}
+		s := step{entry: e, previous: -1}
+		if e.layout.op == Append {
+			steps = append(steps, s)
+			continue
+		}
+
+		key := string(b.data[e.key:e.row])
+		switch previous, hasPrevious := last[key]; {
+		case e.layout.op == Delete:
+			for ; hasPrevious && previous >= 0; previous = steps[previous].previous {
+				steps[previous].entry = nil
+			}
+		case !hasPrevious:
+			s.round = 1 // after the deletes, which may free a value that another unique index needs
+		case steps[previous].entry.layout == e.layout:
+			s.round, s.previous, steps[previous].entry = steps[previous].round, steps[previous].previous, nil
+		default:
+			s.round, s.previous = steps[previous].round+1, previous
+		}
+		last[key], steps = len(steps), append(steps, s)
+	}
+	return steps
+}
+
+func newBatch(table string, l *layout) *Batch {
+	batch := &Batch{Table: table, Op: l.op, KeyColumns: l.keyColumns}
+	for _, column := range l.columns {
+		batch.Columns = append(batch.Columns, column.Column)
+	}
+	return batch
+}

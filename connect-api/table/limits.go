@@ -1,0 +1,191 @@
+package table
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+// Limits say which values a target, or one of its columns, can't hold. The zero value holds all but invalid dates, which
+// always become null.
+type Limits struct {
+	OnlyFiniteNumbers bool // NaN and infinite floats become null
+	OnlyTimesOfDay    bool // a Time that is negative, or 24:00:00 or later, becomes null
+	NoNULCharacters   bool // they become U+FFFD, also the escape \u0000 in JSON
+
+	// OnlyFiniteDates turns -infinity and infinity into the first moment of the year 1 and the last one of 9999, which keeps
+	// their order.
+	OnlyFiniteDates bool
+
+	// A date outside these years becomes the nearest one within them. That includes the infinities. MaxYear 0: there is no limit.
+	MinYear, MaxYear int
+
+	// MaxWholeDigits is how many digits a Decimal may have before its point. A larger one becomes null. 0: there is no limit.
+	MaxWholeDigits int
+}
+
+// UnfitError is what a [Writer] returns if it can't convert a value. The toolkit replaces the values in the column that are
+// beyond the limits, and passes the change again. If there are none, the record fails with Err. So the usual row costs
+// nothing, and the sink need not find out what is wrong.
+//
+// A field that becomes null, and was required, gets an optional schema in that change.
+type UnfitError struct {
+	Table  string
+	Column string // a field of the change's Row or Key; empty: any
+	Limits Limits
+	Err    error
+
+	// KeepsKey leaves the change's Key as it is. It is for a sink that only converts the Row, and so has no such error for a delete.
+	KeepsKey bool
+
+	// Advice is a sentence that says how to keep such values, and Remedy what carries it out. Both may be empty.
+	Advice string
+	Remedy connectapi.Remedy
+}
+
+func (e *UnfitError) Error() string { return e.Err.Error() }
+func (e *UnfitError) Unwrap() error { return e.Err }
+
+// excess is a way in which a value is beyond the limits.
+type excess struct {
+	code string
+	text string // follows "holds no"
+	put  string // what is in their place
+}
+
+var (
+	notFinite     = &excess{CodeNotFinite, "NaN and no infinity", "null"}
+	nulCharacter  = &excess{CodeNULCharacter, "NUL characters", "U+FFFD"}
+	distantDate   = &excess{CodeDateOutOfRange, "infinite or very distant dates", "the nearest date that it holds"}
+	invalidDate   = &excess{CodeInvalidDate, "invalid dates such as 0000-00-00", "null"}
+	notTimeOfDay  = &excess{CodeNotTimeOfDay, "times that are negative or have 24 hours or more", "null"}
+	tooManyDigits = &excess{CodeTooManyDigits, "numbers with so many digits", "null"}
+)
+
+// concerns reports whether a value of a type that has no parts can be beyond the limits.
+func (l Limits) concerns(t *Type) bool {
+	return l.mayNull(t) || l.NoNULCharacters && t.IsText() || t.Kind.HasDate() && (l.OnlyFiniteDates || l.MaxYear != 0)
+}
+
+// mayNull reports whether a value of a type that has no parts can become null.
+func (l Limits) mayNull(t *Type) bool {
+	switch t.Kind {
+	case Float32, Float64:
+		return l.OnlyFiniteNumbers
+	case Time:
+		return l.OnlyTimesOfDay
+	case Decimal:
+		return l.MaxWholeDigits > 0
+	}
+	return t.Kind.HasDate() && t.Unit == 0
+}
+
+// replacement returns how a value without parts is beyond the limits, and the encoded value for its place, which is nil for
+// null. The excess is nil if the value is within the limits, or is malformed.
+func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
+	switch k := t.Kind; {
+	case k.HasDate():
+		return l.replacementOfTime(t, v)
+	case k == Time && l.OnlyTimesOfDay:
+		if n, unit, err := t.Ticks(v); err == nil && !IsTimeOfDay(n, unit) {
+			return notTimeOfDay, nil
+		}
+	case (k == Float32 || k == Float64) && l.OnlyFiniteNumbers:
+		if f, _ := t.Float(v); !IsFinite(f) {
+			return notFinite, nil
+		}
+	case k == Decimal && l.MaxWholeDigits > 0:
+		text, _ := t.AppendText(nil, v)
+		if whole, _, _ := bytes.Cut(bytes.TrimLeft(text, "-0"), []byte(".")); len(whole) > l.MaxWholeDigits {
+			return tooManyDigits, nil
+		}
+	case t.IsText() && l.NoNULCharacters:
+		if text := withoutNUL(v.Encoded(), k == JSON); text != nil {
+			return nulCharacter, text
+		}
+	}
+	return nil, nil
+}
+
+// withoutNUL returns a text with U+FFFD for each NUL, or nil if it has none.
+func withoutNUL(text []byte, isJSON bool) []byte {
+	const escape = `\u0000`
+	if bytes.IndexByte(text, 0) >= 0 {
+		return bytes.ReplaceAll(text, []byte{0}, []byte("\uFFFD"))
+	}
+	if !isJSON || !bytes.Contains(text, []byte(escape)) {
+		return nil
+	}
+
+	replaced := bytes.Clone(text)
+	for i := 0; i < len(replaced); i++ {
+		if bytes.HasPrefix(replaced[i:], []byte(escape)) {
+			copy(replaced[i:], `\ufffd`)
+		}
+		if replaced[i] == '\\' { // the next character begins no escape
+			i++
+		}
+	}
+	if bytes.Equal(replaced, text) {
+		return nil
+	}
+	return replaced
+}
+
+func (l Limits) replacementOfTime(t *Type, v connectapi.Value) (*excess, []byte) {
+	at, err := t.Time(v)
+	if errors.Is(err, ErrInvalidDate) {
+		return invalidDate, nil
+	}
+
+	isInfinite := at.Equal(Infinity) || at.Equal(NegativeInfinity)
+	isDistant := l.MaxYear != 0 && (at.Year() < l.MinYear || at.Year() > l.MaxYear)
+	if isBeyond := isDistant || isInfinite && l.OnlyFiniteDates; err != nil || !isBeyond {
+		return nil, nil
+	}
+
+	first, last := 1, 9999
+	if l.MaxYear != 0 {
+		first, last = max(first, l.MinYear), min(last, l.MaxYear)
+	}
+	if t.Unit == time.Nanosecond {
+		first, last = max(first, 1678), min(last, 2261)
+	}
+
+	nearest := time.Date(first, time.January, 1, 0, 0, 0, 0, time.UTC)
+	if at.Year() > first {
+		nearest = time.Date(last+1, time.January, 1, 0, 0, 0, 0, time.UTC).Add(-time.Microsecond)
+	}
+	return distantDate, t.encodeTime(nearest)
+}
+
+// encodeTime returns a time as a whole value of the type, or nil if that is a struct.
+func (t *Type) encodeTime(at time.Time) []byte {
+	switch {
+	case t.Unit > 0:
+		return connectapi.AppendInt(nil, ticksOf(at, t.Unit))
+	case !t.IsText():
+		return nil
+	case t.Kind == Date:
+		return append(AppendDate(nil, at), 'Z')
+	}
+	return append(AppendTimestamp(nil, at), 'Z')
+}
+
+// condition returns what tells users of replaced values in a column.
+func (e *UnfitError) condition(r replaced) connectapi.Condition {
+	message := fmt.Sprintf("column %s of %s holds no %s, and has %s in their place", r.path, e.Table, r.text, r.put)
+	if e.Advice != "" {
+		message += ". " + e.Advice
+	}
+	return connectapi.Condition{
+		Code:     r.code,
+		Subject:  connectapi.Subject{Table: e.Table, Column: r.path},
+		Severity: connectapi.SeverityDataLoss,
+		Message:  message,
+		Remedy:   e.Remedy,
+	}
+}

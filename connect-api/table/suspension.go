@@ -1,0 +1,140 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/backoff"
+)
+
+// suspensionPhase is where a partition is between a failure and its recovery.
+type suspensionPhase uint8
+
+const (
+	waiting  suspensionPhase = iota // its records are ignored until retryAt
+	seeking                         // the worker was asked for them again
+	retrying                        // they are written again, and the offset has not passed the failure yet
+)
+
+// suspension is a partition whose records wait in their topic, because one of them could not be written.
+type suspension struct {
+	phase   suspensionPhase
+	from    int64 // the offset of that record
+	subject connectapi.Subject
+	delays  backoff.Backoff
+	retryAt time.Time
+}
+
+// isWaiting reports whether the partition's records are ignored. The suspension may be nil.
+func (s *suspension) isWaiting() bool {
+	return s != nil && s.phase != retrying
+}
+
+// isIsolated reports whether an error suspends a table, and does not end the task.
+func (t *Task) isIsolated(err error) bool {
+	_, isOfTable := errors.AsType[*Error](err)
+	return t.options.IsolatesTables && isOfTable && !mayPass(err)
+}
+
+// Abandon is for changes that a writer could not make durable. If the error only suspends their table, the hold is released,
+// its records come again later, and Abandon returns nil. The writer then discards them. Otherwise it returns the error.
+func (t *Task) Abandon(h *Hold, err error) error {
+	if !t.isIsolated(err) {
+		return err
+	}
+
+	for tp, offset := range h.firstOffsets() {
+		t.suspend(tp, offset, err)
+	}
+	h.Release()
+	return nil
+}
+
+// suspend makes a partition wait at an offset.
+func (t *Task) suspend(tp connectapi.TopicPartition, offset int64, cause error) {
+	s := t.suspensions[tp]
+	switch {
+	case s == nil:
+		s = &suspension{delays: backoff.Backoff{First: time.Second, Max: time.Minute}}
+		t.suspensions[tp] = s
+	case s.isWaiting() && s.from <= offset:
+		return
+	}
+
+	c := connectapi.Condition{
+		Code:     CodeTableSuspended,
+		Subject:  connectapi.Subject{Topic: tp.Topic},
+		Severity: connectapi.SeverityError,
+		Message: fmt.Sprintf("partition %d of topic %s waits at offset %d, and is tried again with exponential backoff: %v",
+			tp.Partition, tp.Topic, offset, cause),
+	}
+	if e, isOfTable := errors.AsType[*Error](cause); isOfTable {
+		c.Subject.Table, c.Remedy = e.Table, e.Remedy
+	}
+	if s.subject != c.Subject {
+		t.clearCondition(tp, s)
+	}
+
+	s.phase, s.from, s.subject, s.retryAt = waiting, offset, c.Subject, time.Now().Add(s.delays.Next())
+	t.Status.Set(c)
+	t.FlushAt(s.retryAt)
+}
+
+// reviewSuspensions keeps durable offsets from passing suspended records, ends the suspensions that are over, and asks for the
+// records of those whose time has come, unless the task is about to give its partitions up.
+func (t *Task) reviewSuspensions(durable connectapi.Offsets, isLeaving bool) {
+	due := connectapi.Offsets{}
+	for tp, s := range t.suspensions {
+		offset, isKnown := durable[tp]
+		if isKnown && s.isWaiting() {
+			durable[tp] = min(offset, s.from)
+		}
+
+		switch {
+		case s.phase == retrying && offset > s.from:
+			t.endSuspension(tp)
+		case s.phase != waiting:
+		case isLeaving || time.Now().Before(s.retryAt):
+			t.FlushAt(s.retryAt)
+		default:
+			s.phase, due[tp] = seeking, s.from
+		}
+	}
+
+	if len(due) > 0 {
+		t.Host.Seek(due)
+	}
+}
+
+// resume is called when a partition is assigned. It reports whether that answers a seek of a suspension.
+func (t *Task) resume(tp connectapi.TopicPartition, offset int64) bool {
+	s := t.suspensions[tp]
+	switch {
+	case s == nil:
+		return false
+	case s.phase == seeking:
+		s.phase, t.ledger.next[tp] = retrying, offset
+	}
+	return true // if it has failed again at an earlier record meanwhile, it goes on waiting
+}
+
+func (t *Task) endSuspension(tp connectapi.TopicPartition) {
+	if s := t.suspensions[tp]; s != nil {
+		t.clearCondition(tp, s)
+		delete(t.suspensions, tp)
+	}
+}
+
+// clearCondition clears the condition of a suspension, unless another partition has the same.
+func (t *Task) clearCondition(tp connectapi.TopicPartition, s *suspension) {
+	for other, o := range t.suspensions {
+		if other != tp && o.subject == s.subject {
+			return
+		}
+	}
+	if s.subject != (connectapi.Subject{}) {
+		t.Status.Clear(CodeTableSuspended, s.subject)
+	}
+}
