@@ -12,9 +12,10 @@ import (
 // Limits say which values a target, or one of its columns, can't hold. The zero value holds all but invalid dates, which
 // always become null.
 type Limits struct {
-	OnlyFiniteNumbers bool // NaN and infinite floats become null
-	OnlyTimesOfDay    bool // a Time that is negative, or 24:00:00 or later, becomes null
-	NoNULCharacters   bool // they become U+FFFD, also the escape \u0000 in JSON
+	OnlyFiniteNumbers  bool // NaN and infinite floats become null
+	OnlyTimesOfDay     bool // a Time that is negative, or 24:00:00 or later, becomes null
+	OnlySignedIntegers bool // an unsigned Int64 from 2^63 on becomes null
+	NoNULCharacters    bool // they become U+FFFD, also the escape \u0000 in JSON
 
 	// OnlyFiniteDates turns -infinity and infinity into the first moment of the year 1 and the last one of 9999, which keeps
 	// their order.
@@ -62,7 +63,7 @@ var (
 	distantDate   = &excess{CodeDateOutOfRange, "infinite or very distant dates", "the nearest date that it holds"}
 	invalidDate   = &excess{CodeInvalidDate, "invalid dates such as 0000-00-00", "null"}
 	notTimeOfDay  = &excess{CodeNotTimeOfDay, "times that are negative or have 24 hours or more", "null"}
-	tooManyDigits = &excess{CodeTooManyDigits, "numbers with so many digits", "null"}
+	tooManyDigits = &excess{CodeTooManyDigits, "numbers that are so large", "null"}
 )
 
 // concerns reports whether a value of a type that has no parts can be beyond the limits.
@@ -75,6 +76,8 @@ func (l Limits) mayNull(t *Type) bool {
 	switch t.Kind {
 	case Float32, Float64:
 		return l.OnlyFiniteNumbers
+	case Int64:
+		return l.OnlySignedIntegers && t.IsUnsigned
 	case Time:
 		return l.OnlyTimesOfDay
 	case Decimal:
@@ -96,6 +99,10 @@ func (l Limits) replacement(t *Type, v connectapi.Value) (*excess, []byte) {
 	case (k == Float32 || k == Float64) && l.OnlyFiniteNumbers:
 		if f, _ := t.Float(v); !IsFinite(f) {
 			return notFinite, nil
+		}
+	case t.IsUnsigned && l.OnlySignedIntegers:
+		if n, _ := v.Int64(); n < 0 {
+			return tooManyDigits, nil
 		}
 	case k == Decimal && l.MaxWholeDigits > 0:
 		text, _ := t.AppendText(nil, v)

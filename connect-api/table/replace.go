@@ -203,8 +203,8 @@ func (w *rewriter) append(dst []byte, v connectapi.Value) []byte {
 	return dst
 }
 
-// exceeds reports whether a value, or one within it, is beyond the limits.
-func (l Limits) exceeds(t *Type, v connectapi.Value) bool {
+// AreExceededBy reports whether a value of a type, or one within it, is beyond the limits.
+func (l Limits) AreExceededBy(t *Type, v connectapi.Value) bool {
 	if v.IsNull() {
 		return false
 	}

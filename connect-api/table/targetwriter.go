@@ -150,7 +150,7 @@ func (w *targetWriter) check(table *targetTable, l *layout, c *Change) (*layout,
 			return nil, Reject(fmt.Errorf("the key field %q is null", column.field))
 		case i >= l.keyColumns && w.task.Reader.IsUnavailable(c, column.field, v):
 			unavailable = append(unavailable, i)
-		case column.isLimited && w.options.Limits.exceeds(column.Type, v):
+		case column.isLimited && w.options.Limits.AreExceededBy(column.Type, v):
 			err := fmt.Errorf("column %s can't hold the value", column.Name)
 			return nil, &UnfitError{Table: table.name, Column: column.field, Limits: w.options.Limits, Err: err}
 		}

@@ -133,7 +133,6 @@ var logicalTypes = map[string]logicalType{
 	debeziumTime + "ZonedTimestamp":           {connectapi.TypeString, Instant, 0},
 	debeziumTime + "StructuredZonedTimestamp": {connectapi.TypeStruct, Instant, 0},
 	debeziumTime + "MicroDuration":            {connectapi.TypeInt64, Duration, time.Microsecond},
-	debeziumTime + "NanoDuration":             {connectapi.TypeInt64, Duration, time.Nanosecond},
 	debeziumTime + "StructuredDuration":       {connectapi.TypeStruct, Duration, 0},
 	debeziumTime + "Interval":                 {connectapi.TypeString, Interval, 0},
 
