@@ -3,7 +3,6 @@ package connectapi
 import (
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // Capabilities say what a connector can do, and what the worker has to know about it. They are rules over its settings, so
@@ -143,11 +142,6 @@ func (c *Capabilities) AdviceOn(occasion Occasion, cfg map[string]string) (texts
 		}
 	}
 	return texts
-}
-
-// Appends reports whether a sink with a configuration appends all records of a topic, whatever their keys are.
-func (c *Capabilities) Appends(cfg map[string]string, topic string) bool {
-	return c.AppendsOnly.Holds(cfg) || slices.Contains(itemsOf(c.AppendedTopics.Of(cfg)), topic)
 }
 
 // TopicPrefix returns the prefix of the topics of a source of database changes, or "" for any other connector.

@@ -15,7 +15,9 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"golang.org/x/sync/singleflight"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/jmxnames"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 // metricsPage answers GET /metrics. Gathering takes many times the memory of the answer, and scrapers may come without a
@@ -32,15 +34,24 @@ func (s *Server) routeMetrics(engine *gin.Engine) {
 	engine.GET("/metrics", page.serve)
 
 	if s.worker != nil {
-		translated := jmxnames.New(s.cfg.Metrics, s.configOf)
+		translated := jmxnames.NewWithBeans(s.cfg.Metrics, s.beanOf)
 		page := &metricsPage{handler: promhttp.HandlerFor(translated, options)}
 		engine.GET("/metrics/kafka-connect", page.serve)
 	}
 }
 
-func (s *Server) configOf(connector string) map[string]string {
+// capableWorker is a Worker that knows the capabilities of its plugins.
+type capableWorker interface {
+	Capabilities(config map[string]string) *connectapi.Capabilities
+}
+
+// beanOf returns the name of a connector among Debezium's beans.
+func (s *Server) beanOf(connector string) jmxnames.Bean {
 	info, _ := s.worker.Info(connector) // it may just have been deleted
-	return info.Config
+	if worker, isCapable := s.worker.(capableWorker); isCapable {
+		return jmxnames.BeanOf(worker.Capabilities(info.Config), info.Config)
+	}
+	return jmxnames.BeanOf(plugins.CapabilitiesOf(nil, info.Config), info.Config)
 }
 
 // BuildInfo returns the metric that names the version of this program.

@@ -522,6 +522,33 @@ paths:
         "204":
           description: Removed
 
+  /api/v1/connectors/{name}/conditions/{code}:
+    delete:
+      operationId: acknowledgeConditions
+      summary: Remove the conditions with one code from the status; tasks that still report one are restarted
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - {name: code, in: path, required: true, schema: {type: string, minLength: 1}, example: records-discarded}
+      responses:
+        <<: *errors
+        "204":
+          description: Removed
+
+  /api/v1/connectors/{name}/resync:
+    post:
+      operationId: resync
+      summary: Resync tables of a source, or those from which topics of a sink come
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/ResyncRequest"}}}
+      responses:
+        <<: *errors
+        "202":
+          description: The source has got a signal
+          content: {application/json: {schema: {$ref: "#/components/schemas/Resync"}}}
+
   /api/v1/connectors/{name}/reload:
     post:
       operationId: startReload
@@ -1306,6 +1333,71 @@ components:
         type: {$ref: "#/components/schemas/ConnectorType"}
         warnings: {type: array, items: {type: string}}
         earlier_warnings: {type: array, items: {type: string}}
+        conditions: {type: array, items: {$ref: "#/components/schemas/ConditionGroup"}}
+
+    ConditionGroup:
+      type: object
+      required: [code, severity, message]
+      properties:
+        code: {type: string}
+        severity: {type: string, enum: [info, warning, data-loss, error]}
+        message: {type: string}
+        subjects: {type: array, items: {$ref: "#/components/schemas/ConditionSubject"}}
+        count: {type: integer, description: Of the values or records that are affected}
+        tasks: {type: array, items: {type: integer}, description: Those that report it now}
+        stored_at: {type: string, description: Set if it stays until it is acknowledged or fixed}
+        remedy: {$ref: "#/components/schemas/Remedy"}
+
+    ConditionSubject:
+      type: object
+      properties:
+        topic: {type: string}
+        table: {type: string}
+        column: {type: string}
+        setting: {type: string}
+        message: {type: string, description: Unless it is that of the group}
+        count: {type: integer}
+
+    Remedy:
+      type: object
+      required: [action]
+      properties:
+        action: {type: string, enum: [rebuild, rebuild-from-snapshot, resync, configure, run-statement]}
+        command: {type: string}
+        settings: {type: object, additionalProperties: {type: string}}
+        statements: {type: array, items: {type: string}}
+        resync: {$ref: "#/components/schemas/ResyncRequest"}
+
+    ResyncRequest:
+      type: object
+      properties:
+        tables: {type: array, items: {type: string}, description: Of a source}
+        topics: {type: array, items: {type: string}, description: Of a sink}
+
+    Resync:
+      type: object
+      required: [source, signal]
+      properties:
+        source: {type: string}
+        signal: {type: string}
+
+    Capabilities:
+      type: object
+      required: [can_rebuild, can_resync, appends_only, needs_order, stores_offsets]
+      properties:
+        can_rebuild: {type: boolean}
+        can_resync: {type: boolean}
+        appends_only: {type: boolean}
+        needs_order: {type: boolean}
+        stores_offsets: {type: boolean}
+        changes:
+          type: object
+          required: [topic_prefix, sends_rows, names_topics_by_table]
+          properties:
+            topic_prefix: {type: string}
+            history_topic: {type: string}
+            sends_rows: {type: boolean}
+            names_topics_by_table: {type: boolean}
 
     ConnectorState:
       type: object
@@ -1801,6 +1893,7 @@ components:
         events: {type: array, items: {$ref: "#/components/schemas/StateEvent"}}
         topics: {type: array, items: {type: string}}
         total_topics: {type: integer}
+        capabilities: {$ref: "#/components/schemas/Capabilities"}
         owner: {type: string, description: Only for the owner and for callers who may describe the cluster}
         neighbors: {type: array, items: {$ref: "#/components/schemas/ConnectorSummary"}}
         rights: {type: array, items: {type: string}}
@@ -1862,6 +1955,9 @@ components:
         version: {type: string}
         doc: {type: string}
         java: {type: boolean}
+        url_schemes: {type: array, items: {type: string}}
+        copy_settings: {type: object, additionalProperties: {type: string}, description: With which a sink keeps a copy of tables}
+        copy_needs_rows: {type: boolean, description: Change events must be unwrapped for that}
         path: {type: string}
 
     TopicSummary:

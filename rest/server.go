@@ -252,6 +252,8 @@ func (s *Server) routeConnectors(engine *gin.Engine) {
 	ours.GET("/dlq/records/:id", respond(s.getDeadLetter))
 	ours.POST("/dlq/replay", leaderOnce(s.replayDeadLetters))
 	ours.DELETE("/warnings", leader(change(http.StatusNoContent, s.worker.AcknowledgeWarnings)))
+	ours.DELETE("/conditions/:code", leader(s.acknowledgeConditions))
+	ours.POST("/resync", respond(s.resync))
 	ours.POST("/reload", leaderOnce(s.startReload))
 	ours.GET("/reload", leader(s.getReload))
 	ours.DELETE("/reload", leaderOnce(s.cancelReload))

@@ -35,12 +35,9 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		return
 	}
 
-	warn := func(key, text string) {
-		item := v.item(key)
-		item.Value.Warnings = append(item.Value.Warnings, text)
-	}
+	can := plugins.CapabilitiesOf(v.Class, change.After)
 	changed := change.keysByEffect(v.Class)
-	if onlyAppends(v.Class, change.Before) && onlyAppends(v.Class, change.After) { // keys are only data there
+	if can.AppendsOnly.Holds(change.Before) && can.AppendsOnly.Holds(change.After) { // keys are only data there
 		changed[connectapi.AffectsValues] = append(changed[connectapi.AffectsValues], changed[connectapi.AffectsKeys]...)
 		delete(changed, connectapi.AffectsKeys)
 	}
@@ -55,10 +52,10 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		reason := strings.Join(item.Value.Errors, "; ")
 		item.Value.Errors = nil
 		if maps.Equal(change.Before, change.After) {
-			warn(key, "the configuration is not checked against the server, which is away: "+reason)
+			v.addWarning(key, "the configuration is not checked against the server, which is away: "+reason)
 			continue
 		}
-		warn(key, "the change is not checked against the server, which is away; when it is back, see penstock connector status "+
+		v.addWarning(key, "the change is not checked against the server, which is away; when it is back, see penstock connector status "+
 			change.After["name"]+". The reason: "+reason)
 	}
 
@@ -67,22 +64,14 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		if v.Class.Sink {
 			existing = "Tables that exist stay as they are: change them with their own tools, or build them anew"
 		}
-		warn(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
+		v.addWarning(keys[0], ChangeWarningPrefix+strings.Join(keys, ", ")+" only applies to what is created later. "+existing)
 	}
 
-	if change.leavesHistory() {
-		warn(historyTopicKey, "the connector needs the schema history in the old topic, and fails if the new one is empty. "+
-			"To begin a new history, wait until it has read all DDL, and start it once with snapshot.mode=recovery")
-	}
-
-	if change.asksForLateSnapshot() {
-		warn(snapshotModeKey, "this mode reads the tables only at the first start. If the connector has run, it goes on in the log. "+
-			"To send the present rows, run penstock connector snapshot "+change.After["name"]+" with the names of the tables")
-	}
-
-	if before, after := change.Before[snapshotTablesKey], change.After[snapshotTablesKey]; before != "" && before != after {
-		warn(snapshotTablesKey, "it only counts for the next snapshot of all tables. To send the rows of a table that it has "+
-			"left out, run penstock connector snapshot "+change.After["name"]+" with its name")
+	for _, invalidation := range can.Invalidations {
+		if invalidation.Applies(change.Before, change.After, len(change.Topics) > 0) {
+			text, _ := invalidation.Warning.Fill(providers.Mask(change.After, v.Class.Config))
+			v.addWarning(invalidation.Setting, text)
+		}
 	}
 
 	explain := change.explainForSource
@@ -99,36 +88,26 @@ func (r *Runtime) AddChange(v *Validation, change Change) {
 		if strings.HasPrefix(key, "transforms.") { // an alias is no key
 			key = "transforms"
 		}
-		text := ChangeWarningPrefix + strings.Join(keys, ", ") + " only applies to new records. " + explain(effect, v.Class)
-		warn(key, text)
+		text := ChangeWarningPrefix + strings.Join(keys, ", ") + " only applies to new records. " + explain(effect, can)
+		v.addWarning(key, text)
 
-		leavesWrongData := effect == connectapi.AffectsColumns || effect == connectapi.AffectsKeys
-		if leavesWrongData && len(change.Topics) > 0 {
+		if code, leavesWrongData := dataLossCodes[effect]; leavesWrongData && len(change.Topics) > 0 {
 			v.Lasting = append(v.Lasting, text)
+			v.Conditions = append(v.Conditions, connectapi.Condition{
+				Code:     code,
+				Subject:  connectapi.Subject{Setting: strings.Join(keys, ", ")},
+				Severity: connectapi.SeverityDataLoss,
+				Message:  text,
+				Remedy:   connectapi.Remedy{Action: connectapi.ActionRebuild},
+			})
 		}
 	}
 }
 
-// leavesHistory reports whether a source that has run gets another topic for its schema history, and is not told to fill it.
-func (c Change) leavesHistory() bool {
-	isRecovery := strings.Contains(strings.ToLower(c.After[snapshotModeKey]), "recovery")
-	keepsOffset := TopicPrefixOf(c.Before) == TopicPrefixOf(c.After)
-	return len(c.Topics) > 0 && keepsOffset && !isRecovery && historyTopicOf(c.Before) != historyTopicOf(c.After)
-}
-
-const (
-	snapshotModeKey   = "snapshot.mode"
-	snapshotTablesKey = "snapshot.include.collection.list"
-)
-
-// asksForLateSnapshot reports whether a source that began without a snapshot gets a mode that takes one only at the first start.
-func (c Change) asksForLateSnapshot() bool {
-	hasMode := func(cfg map[string]string, modes ...string) bool {
-		return slices.Contains(modes, strings.ToLower(strings.TrimSpace(cfg[snapshotModeKey])))
-	}
-	keepsOffset := TopicPrefixOf(c.Before) == TopicPrefixOf(c.After)
-	return keepsOffset && hasMode(c.Before, "no_data", "schema_only", "never") &&
-		hasMode(c.After, "", "initial", "initial_only", "when_needed")
+// dataLossCodes has the codes of the conditions for the changes that leave wrong data behind.
+var dataLossCodes = map[connectapi.Effect]string{
+	connectapi.AffectsColumns: "columns-changed",
+	connectapi.AffectsKeys:    "keys-changed",
 }
 
 // AddStoredOffsets warns that a new connector goes on from the offsets of an earlier one with its name. Users delete a
@@ -161,9 +140,9 @@ var effectsOnRecords = []connectapi.Effect{
 }
 
 // explainForSink returns what the change of a sink leaves behind, and what to do about it.
-func (c Change) explainForSink(effect connectapi.Effect, class *plugins.ConnectorClass) string {
+func (c Change) explainForSink(effect connectapi.Effect, can *connectapi.Capabilities) string {
 	rebuild := "To write everything anew, stop the sink, empty its target, and run penstock connector offsets reset " + c.After["name"]
-	if _, canReload := class.Config.Key(ReloadIDKey); canReload {
+	if can.CanRebuild.Holds(c.After) {
 		rebuild = "To write everything anew, run penstock connector reload " + c.After["name"]
 	}
 
@@ -181,17 +160,17 @@ func (c Change) explainForSink(effect connectapi.Effect, class *plugins.Connecto
 }
 
 // explainForSource returns what the change of a source leaves behind, and what to do about it.
-func (c Change) explainForSource(effect connectapi.Effect, class *plugins.ConnectorClass) string {
+func (c Change) explainForSource(effect connectapi.Effect, can *connectapi.Capabilities) string {
 	name, sinks := c.After["name"], c.describeSinks()
 	sendAgain := "run penstock connector offsets reset " + name
-	if _, takesSignals := class.Config.Key(signalTopicKey); takesSignals {
+	if can.TakesSignals() {
 		sendAgain = "run penstock connector snapshot " + name + " with the names of the tables"
-		if c.After["snapshot.select.statement.overrides"] != "" {
-			sendAgain += " and --blocking" // an incremental snapshot would send the rows that the overrides leave out
+		if can.Changes.NeedsBlockingSnapshot.Holds(c.After) {
+			sendAgain += " and --blocking"
 		}
 	}
 
-	const rebuild = "rebuild the sinks' targets (Elasticsearch: penstock connector reload; Iceberg: penstock lake drop)"
+	const rebuild = "rebuild the sinks' targets (penstock connector reload does that, or says how)"
 
 	switch effect {
 	case connectapi.AffectsColumns:

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -127,7 +128,7 @@ func TestAChangeOfKeysOnlyLastsInASinkThatMayGoByThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		v.Class = new(*v.Class)
-		v.Class.Name = name
+		v.Class.Name, v.Class.Capabilities = name, nil
 
 		r.AddChange(v, Change{Before: configOf(sink), After: after, Topics: []string{"t"}})
 
@@ -137,8 +138,15 @@ func TestAChangeOfKeysOnlyLastsInASinkThatMayGoByThem(t *testing.T) {
 	}
 }
 
+// invalidates reports whether a change of a source with Debezium's settings gets a warning at a setting.
+func invalidates(c Change, setting string) bool {
+	return slices.ContainsFunc(plugins.CapabilitiesOf(nil, c.After).Invalidations, func(i connectapi.Invalidation) bool {
+		return i.Setting == setting && i.Applies(c.Before, c.After, len(c.Topics) > 0)
+	})
+}
+
 func TestAnotherHistoryTopicNeedsARecovery(t *testing.T) {
-	const history = " " + historyTopicKey + "="
+	const history = " schema.history.internal.kafka.topic="
 
 	for after, want := range map[string]bool{
 		"topic.prefix=a" + history + "b":                        true,
@@ -148,7 +156,7 @@ func TestAnotherHistoryTopicNeedsARecovery(t *testing.T) {
 	} {
 		change := Change{Before: configOf("topic.prefix=a"), After: configOf(after), Topics: []string{"a.shop.orders"}}
 
-		if got := change.leavesHistory(); got != want {
+		if got := invalidates(change, "schema.history.internal.kafka.topic"); got != want {
 			t.Errorf("%s: got %v, want %v", after, got, want)
 		}
 	}
@@ -168,7 +176,7 @@ func TestASnapshotModeThatComesTooLateIsNamed(t *testing.T) {
 	} {
 		change := Change{Before: configOf(c.before), After: configOf(c.after)}
 
-		if got := change.asksForLateSnapshot(); got != c.want {
+		if got := invalidates(change, "snapshot.mode"); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -1,11 +1,8 @@
 package runtime
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -45,32 +42,4 @@ func (r *Runtime) CleanUp(ctx context.Context, connector string, cfg map[string]
 	defer func() { _ = process.Stop(ctx) }() // only its answer matters, not how it ends
 
 	return process.Delete(ctx, class.Name, resolved.Values, committed)
-}
-
-const (
-	slotNameKey     = "slot.name"
-	databaseNameKey = "database.dbname"
-)
-
-// ShareSlot reports whether two sources name the same replication slot of a PostgreSQL server. They do when one takes
-// over from the other under a new name. References are not resolved for this.
-func ShareSlot(cfg, other map[string]string) bool {
-	portOf := func(cfg map[string]string) string { return cmp.Or(valueOf(cfg, "database.port"), "5432") }
-	isSameHost := strings.EqualFold(valueOf(cfg, "database.hostname"), valueOf(other, "database.hostname"))
-
-	slot := slotOf(cfg)
-	return slot != "" && slot == slotOf(other) && isSameHost && portOf(cfg) == portOf(other)
-}
-
-var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
-
-// slotOf returns the name of the replication slot of a PostgreSQL source, or "" for another connector.
-func slotOf(cfg map[string]string) string {
-	if valueOf(cfg, databaseNameKey) == "" {
-		return ""
-	}
-	if strings.HasSuffix(valueOf(cfg, "connector.class"), "PostgresConnector") {
-		return cmp.Or(valueOf(cfg, slotNameKey), "debezium")
-	}
-	return cmp.Or(valueOf(cfg, slotNameKey), notInSlotName.ReplaceAllString(strings.ToLower(TopicPrefixOf(cfg)), "_"))
 }

@@ -7,17 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/deadletter"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/sink"
-)
-
-const (
-	topicPrefixKey    = "topic.prefix"
-	oldTopicPrefixKey = "database.server.name"
-	serverIDKey       = "database.server.id"
-	historyTopicKey   = "schema.history.internal.kafka.topic"
 )
 
 // AddConflicts adds what is wrong with a configuration because of the other connectors, whose configurations are given
@@ -30,28 +24,52 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 		}
 		v.warnOfHistoryTopics(cfg, others)
 		v.warnOfSharedGroup(cfg, others)
-		return
 	}
+	v.warnOfSharedResources(cfg, others)
+}
 
-	v.warnIfShared(cfg, others, topicPrefixKey, "write to the same topics and take each other's signals")
-	v.warnIfShared(cfg, others, historyTopicKey, "take the definitions of the other's tables for their own")
-	v.warnOfSharedSlot(cfg, others)
+// capabilitiesOf returns the capabilities of another connector.
+func (v *Validation) capabilitiesOf(cfg map[string]string) *connectapi.Capabilities {
+	if v.plugins == nil { // the validation was not made by Validate
+		return plugins.CapabilitiesOf(nil, cfg)
+	}
+	return v.plugins.Capabilities(cfg)
+}
 
-	if id := strings.TrimSpace(cfg[serverIDKey]); id != "0" { // 0 stands for a random one
-		v.warnIfShared(cfg, onSameServer(cfg, others), serverIDKey, "end each other's connections to the server")
+// warnOfSharedResources warns of each resource that another connector has too.
+func (v *Validation) warnOfSharedResources(cfg map[string]string, others map[string]map[string]string) {
+	unshared := slices.Clone(plugins.CapabilitiesOf(v.Class, cfg).Resources)
+
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if len(unshared) == 0 {
+			return
+		}
+
+		other := v.capabilitiesOf(others[name])
+		unshared = slices.DeleteFunc(unshared, func(resource connectapi.Resource) bool {
+			isShared := SharesResource(resource, cfg, other, others[name])
+			if isShared {
+				harm := strings.ReplaceAll(resource.Harm, "{}", resource.Name.Of(cfg))
+				v.addWarning(resource.Setting, "connector "+name+" has the same "+harm)
+			}
+			return isShared
+		})
 	}
 }
 
-func (v *Validation) warnOfSharedSlot(cfg map[string]string, others map[string]map[string]string) {
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if ShareSlot(cfg, others[name]) {
-			item := v.item(slotNameKey)
-			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("connector %s has the same replication slot, %s. "+
-				"Only one can read it at a time, and what one has read is lost to the other: give each its own %s, "+
-				"unless this one replaces the other", name, slotOf(cfg), slotNameKey))
-			return
-		}
-	}
+// SharesResource reports whether another connector has the resource that a configuration has. References are not resolved
+// for this.
+func SharesResource(resource connectapi.Resource, cfg map[string]string, other *connectapi.Capabilities, otherCfg map[string]string) bool {
+	name := resource.Name.Of(cfg)
+	return name != "" && slices.ContainsFunc(other.Resources, func(theirs connectapi.Resource) bool {
+		return theirs.Kind == resource.Kind && theirs.Name.Of(otherCfg) == name &&
+			strings.EqualFold(theirs.Server.Of(otherCfg), resource.Server.Of(cfg))
+	})
+}
+
+func (v *Validation) addWarning(key, text string) {
+	item := v.item(key)
+	item.Value.Warnings = append(item.Value.Warnings, text)
 }
 
 // ShareGroup reports whether two connectors are sinks with the same consumer group, which splits the records between them.
@@ -79,8 +97,7 @@ func (v *Validation) warnOfSharedGroup(cfg map[string]string, others map[string]
 			if cfg[consumerGroupKey] != "" {
 				key = consumerGroupKey
 			}
-			item := v.item(key)
-			item.Value.Warnings = append(item.Value.Warnings, "connector "+name+SharedGroupWarning)
+			v.addWarning(key, "connector "+name+SharedGroupWarning)
 			return
 		}
 	}
@@ -94,84 +111,28 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 
 	reads := sink.Guess(cfg)
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		prefix := TopicPrefixOf(others[name])
-		history := historyTopicOf(others[name])
-		if prefix != "" && reads(history) {
-			item := v.item("topics.regex")
-			item.Value.Warnings = append(item.Value.Warnings, fmt.Sprintf("topics.regex also matches %s, the schema history "+
-				"of connector %s, whose records are no rows. Match only the topics of tables, as with %s\\.[^.]+\\..+",
-				history, name, prefix))
+		other := v.capabilitiesOf(others[name])
+		prefix := other.TopicPrefix(others[name])
+		if prefix == "" {
+			continue
+		}
+
+		if history := other.Changes.HistoryTopic.Of(others[name]); history != "" && reads(history) {
+			v.addWarning("topics.regex", fmt.Sprintf("topics.regex also matches %s, the schema history of connector %s, whose "+
+				"records are no rows. Match only the topics of tables, as with %s\\.[^.]+\\..+", history, name, prefix))
 			return
 		}
 	}
 }
 
-// historyTopicOf returns the topic with the schema history of a source of database changes.
-func historyTopicOf(cfg map[string]string) string {
-	return cmp.Or(valueOf(cfg, historyTopicKey), TopicPrefixOf(cfg)+".schema-history")
-}
-
-// OwnTopics returns the topics that a connector keeps for itself: those of its schema history, its signals, its offsets
+// OwnTopics returns the topics that a connector keeps for itself: those that its plugin declares, and those of its offsets
 // and its dead letters. They are not among its active topics. class may be nil. References are not resolved.
-func OwnTopics(cfg map[string]string, class *plugins.ConnectorClass) []string {
-	hasDefaultFor := func(key string) bool {
-		if class == nil || class.IsJava {
-			return false
-		}
-		_, hasKey := class.Config.Key(key)
-		return hasKey
+func OwnTopics(cfg map[string]string, class *plugins.ConnectorClass) (topics []string) {
+	for _, topic := range plugins.CapabilitiesOf(class, cfg).OwnTopics {
+		topics = append(topics, topic.Of(cfg))
 	}
-
-	history, signals := valueOf(cfg, historyTopicKey), strings.TrimSpace(cfg[signalTopicKey])
-	if hasDefaultFor(historyTopicKey) {
-		history = historyTopicOf(cfg)
-	}
-	if signals == "" && hasDefaultFor(signalTopicKey) {
-		signals = TopicPrefixOf(cfg) + "-signal"
-	}
-
-	topics := []string{history, signals, strings.TrimSpace(cfg[offsetTopicKey]), deadletter.TopicOf(cfg)}
+	topics = append(topics, strings.TrimSpace(cfg[offsetTopicKey]), deadletter.TopicOf(cfg))
 	return slices.DeleteFunc(topics, func(topic string) bool { return topic == "" })
-}
-
-// TopicPrefixOf returns the name of a source of database changes, with which its topics begin.
-func TopicPrefixOf(cfg map[string]string) string { return valueOf(cfg, topicPrefixKey) }
-
-// oldNames has the names that keys had in Debezium 1.
-var oldNames = map[string]string{topicPrefixKey: oldTopicPrefixKey, historyTopicKey: "database.history.kafka.topic"}
-
-// valueOf returns the value of a key, which may be given under its old name.
-func valueOf(cfg map[string]string, key string) string {
-	if oldName, hasOldName := oldNames[key]; hasOldName && cfg[key] == "" {
-		key = oldName
-	}
-	return strings.TrimSpace(cfg[key])
-}
-
-// onSameServer returns those of the other connectors that name the same database server.
-func onSameServer(cfg map[string]string, others map[string]map[string]string) map[string]map[string]string {
-	same := maps.Clone(others)
-	maps.DeleteFunc(same, func(_ string, other map[string]string) bool {
-		return other["database.hostname"] != cfg["database.hostname"] || other["database.port"] != cfg["database.port"]
-	})
-	return same
-}
-
-// warnIfShared warns if another connector has the same value for a key. harm completes a sentence that begins with "both can".
-func (v *Validation) warnIfShared(cfg map[string]string, others map[string]map[string]string, key, harm string) {
-	value := valueOf(cfg, key)
-	if value == "" {
-		return
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if valueOf(others[name], key) == value {
-			item := v.item(key)
-			item.Value.Warnings = append(item.Value.Warnings,
-				fmt.Sprintf("connector %s has the same %s, so both can %s: give each its own", name, key, harm))
-			return
-		}
-	}
 }
 
 // trustedReaders returns, by name, functions that tell which topics other connectors read. It leaves out those of other

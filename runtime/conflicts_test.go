@@ -4,15 +4,16 @@ import (
 	"strings"
 	"testing"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 func TestSharedTopicPrefixIsAWarning(t *testing.T) {
-	others := map[string]map[string]string{"a": {}, "b": {topicPrefixKey: "shop"}}
+	others := map[string]map[string]string{"a": {}, "b": {"topic.prefix": "shop"}}
 
 	for prefix, isShared := range map[string]bool{"": false, "crm": false, "shop": true} {
 		v := &Validation{Class: &plugins.ConnectorClass{}}
-		v.AddConflicts(map[string]string{topicPrefixKey: prefix}, others)
+		v.AddConflicts(map[string]string{"topic.prefix": prefix}, others)
 
 		if got := strings.Join(v.Warnings(), ""); strings.Contains(got, "has the same topic.prefix") != isShared {
 			t.Errorf("prefix %q: the warnings are %q", prefix, got)
@@ -41,7 +42,10 @@ func TestSharedReplicaIDIsAWarningOnTheSameServer(t *testing.T) {
 }
 
 func TestOldNamesOfKeysConflictWithTheNewOnes(t *testing.T) {
-	for key, oldName := range oldNames {
+	for key, oldName := range map[string]string{
+		"topic.prefix":                        "database.server.name",
+		"schema.history.internal.kafka.topic": "database.history.kafka.topic",
+	} {
 		v := &Validation{Class: &plugins.ConnectorClass{}}
 		v.AddConflicts(map[string]string{oldName: "shop"}, map[string]map[string]string{"b": {key: "shop"}})
 
@@ -52,7 +56,7 @@ func TestOldNamesOfKeysConflictWithTheNewOnes(t *testing.T) {
 }
 
 func TestASinkIsWarnedOfASchemaHistoryAmongItsTopics(t *testing.T) {
-	others := map[string]map[string]string{"source": {topicPrefixKey: "shop"}}
+	others := map[string]map[string]string{"source": {"topic.prefix": "shop"}}
 
 	for pattern, readsHistory := range map[string]bool{`shop.*`: true, `shop\.[^.]+\..+`: false} {
 		v := &Validation{Class: &plugins.ConnectorClass{}}
@@ -104,6 +108,31 @@ func TestASharedConsumerGroupIsAWarning(t *testing.T) {
 		v.AddConflicts(configOf(cfg+" topics=t"), others)
 
 		if got := v.Warnings(); len(got) > 0 != isShared {
+			t.Errorf("%s: the warnings are %q", cfg, got)
+		}
+	}
+}
+
+func TestAResourceThatAPluginDeclaresIsNotShared(t *testing.T) {
+	class := &plugins.ConnectorClass{}
+	class.Capabilities = &connectapi.Capabilities{Resources: []connectapi.Resource{{
+		Kind:    "replication slot",
+		Setting: "cursor",
+		Name:    connectapi.Derived{"{cursor}"},
+		Server:  connectapi.Derived{"{host}:5432"},
+		Harm:    "cursor, {}",
+	}}}
+	others := map[string]map[string]string{"b": configOf("database.hostname=db database.dbname=shop slot.name=one")}
+
+	for cfg, want := range map[string]string{
+		"host=DB cursor=one":  "connector b has the same cursor, one",
+		"host=db cursor=two":  "",
+		"host=far cursor=one": "",
+	} {
+		v := &Validation{Class: class}
+		v.AddConflicts(configOf(cfg), others)
+
+		if got := strings.Join(v.Warnings(), ""); got != want {
 			t.Errorf("%s: the warnings are %q", cfg, got)
 		}
 	}

@@ -26,16 +26,17 @@ func (r *Runtime) resolve(cfg map[string]string) (*providers.Resolved, error) {
 // frameworkPrefixes begin the keys that say where a connector's records and offsets are, and how records are written.
 var frameworkPrefixes = []string{
 	"producer.override.", "consumer.override.", "admin.override.", "key.converter", "value.converter", "header.converter",
-	"transforms", "predicates", "errors.", "topic", oldTopicPrefixKey, offsetTopicKey, signalTopicKey,
+	"transforms", "predicates", "errors.", "topic", offsetTopicKey,
 }
 
-// resolveFrameworkKeys is like resolve, but leaves out the keys that only the plugin needs. A worker that only answers
-// a call need not know the password of a database.
-func (r *Runtime) resolveFrameworkKeys(cfg map[string]string) (*providers.Resolved, error) {
+// resolveFrameworkKeys is like resolve, but leaves out the keys that only the plugin needs, except for more. A worker that
+// only answers a call need not know the password of a database.
+func (r *Runtime) resolveFrameworkKeys(cfg map[string]string, more ...string) (*providers.Resolved, error) {
 	needed := maps.Clone(cfg)
 	maps.DeleteFunc(needed, func(key, _ string) bool {
 		isIdentity := key == "name" || key == OwnerKey || key == ReloadOfKey
-		return !isIdentity && !slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+		return !isIdentity && !slices.Contains(more, key) &&
+			!slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
 	return r.resolve(needed)
 }

@@ -3,13 +3,12 @@ package runtime
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
-	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -40,25 +39,25 @@ type observable interface {
 	Waits() waiting.Reason // what the task itself waits for
 	Progress() uint64      // grows when records get through
 
-	LastingActivities() <-chan string // those that change the plugin's lasting warnings
+	LastingReports() <-chan connectapi.StatusReport // those of the plugin that change what is stored
 }
 
 // activity is what a task is doing, and what went wrong without making it fail.
 type activity struct {
-	text    string
-	warning string
+	text       string
+	warning    string                  // the conditions as text
+	conditions *[]connectapi.Condition // nil if there are none; never changed
 }
 
 // observer shows how a running task gets on, in its status, in metrics and in the log: what it is doing, what it
 // waits for, and when its last record got through.
 type observer struct {
 	task            observable
-	declaredMetrics []connectapi.Metric    // that the plugin may report; each name is a series in Prometheus
-	onWait          func(waiting.Reason)   // called when what the task waits for changes
-	onActivity      func(activity)         // called when what the task is doing changes
-	onLasting       func(warning string)   // called with each new warning that is to outlast the task
-	onMended        func(beginning string) // called when the lasting warnings that begin so are to be deleted
-	otherWarnings   []func() string        // besides those of the plugin; each returns "" if it has none
+	declaredMetrics []connectapi.Metric  // that the plugin may report; each name is a series in Prometheus
+	onWait          func(waiting.Reason) // called when what the task waits for changes
+	onActivity      func(activity)       // called when what the task is doing changes
+	keeper          conditionKeeper
+	ownConditions   []func() []connectapi.Condition // of the worker's parts of the task
 	hideSecrets     func(string) string
 	metrics         *taskMetrics
 	log             *slog.Logger
@@ -74,13 +73,11 @@ type observer struct {
 	reportedWait       waiting.Reason
 	reportedAt         time.Time
 	reportedActivity   activity
-	reportedLasting    []string
-	reportedMended     []string
 	activityReportedAt time.Time
 }
 
-// start observes the task in a goroutine, until stop is called. When ctx has ended, the task drains, and only its lasting
-// warnings are still reported.
+// start observes the task in a goroutine, until stop is called. When ctx has ended, the task drains, and only its
+// conditions of data loss are still reported.
 func (o *observer) start(ctx context.Context) (stop func()) {
 	stopped, done := make(chan struct{}), make(chan struct{})
 
@@ -93,11 +90,11 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 
 		for {
 			select {
-			case activity := <-o.task.LastingActivities():
-				o.keepWarnings(activity)
+			case status := <-o.task.LastingReports():
+				o.keeper.keep(o.complete(status), false)
 
 			case now := <-tick.C:
-				if o.keepWaitingWarnings(); ctx.Err() == nil {
+				if o.keepWaitingReports(); ctx.Err() == nil {
 					o.update(now)
 				}
 				if o.pluginWaitingSince.Equal(now) {
@@ -110,8 +107,8 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 				}
 
 			case <-stopped:
-				o.keepWaitingWarnings()
-				o.keepWarnings(o.task.Report().Activity) // for those of the worker's own parts
+				o.keepWaitingReports()
+				o.keeper.keep(o.complete(o.task.Report().Status), true) // for the last counts, and the worker's own parts
 				return
 			}
 		}
@@ -123,15 +120,10 @@ func (o *observer) start(ctx context.Context) (stop func()) {
 	}
 }
 
-// keepWarnings stores and deletes the lasting warnings that an activity names.
-func (o *observer) keepWarnings(activity string) {
-	o.reportLasting(o.reportMended(o.warningsOf(activity)))
-}
-
-// keepWaitingWarnings calls keepWarnings with the activities that have arrived, so that none comes after a newer report.
-func (o *observer) keepWaitingWarnings() {
-	for range len(o.task.LastingActivities()) {
-		o.keepWarnings(<-o.task.LastingActivities())
+// keepWaitingReports deals with the lasting reports that have arrived, so that none comes after a newer report.
+func (o *observer) keepWaitingReports() {
+	for range len(o.task.LastingReports()) {
+		o.keeper.keep(o.complete(<-o.task.LastingReports()), false)
 	}
 }
 
@@ -148,7 +140,7 @@ func (o *observer) update(now time.Time) {
 	}
 
 	o.reportWait(o.currentWait(report.WaitingFor, now), now)
-	o.reportActivity(report.Activity, now)
+	o.reportActivity(report.Status, now)
 }
 
 // showPluginMetrics shows the values of a report. It removes those that the report no longer has, so that the limits of
@@ -237,78 +229,26 @@ func (o *observer) reportWait(reason waiting.Reason, now time.Time) {
 
 // reportActivity reports what the task is doing, if that has changed. A change that comes too early is found again by
 // a later update.
-func (o *observer) reportActivity(text string, now time.Time) {
-	warnings := o.reportMended(o.warningsOf(text))
-	o.reportLasting(warnings)
-	if strings.HasPrefix(text, connectapi.WarningPrefix) {
-		_, text, _ = strings.Cut(text, connectapi.ActivitySeparator)
-	}
+func (o *observer) reportActivity(status connectapi.StatusReport, now time.Time) {
+	status = o.complete(status)
+	isDue := now.Sub(o.activityReportedAt) >= activityInterval
+	o.keeper.keep(status, isDue)
 
-	current := activity{text: o.forStatus(text), warning: o.forStatus(strings.Join(warnings, "\n"))}
-	if current != o.reportedActivity && now.Sub(o.activityReportedAt) >= activityInterval {
+	current := activity{text: status.Activity, warning: warningOf(status.Conditions)}
+	if conditions := fitting(status.Conditions); len(conditions) > 0 {
+		current.conditions = &conditions
+	}
+	if isDue && !reflect.DeepEqual(current, o.reportedActivity) {
 		o.reportedActivity, o.activityReportedAt = current, now
 		o.onActivity(current)
 	}
 }
 
-// warningsOf returns the warnings in a plugin's activity, and then all others.
-func (o *observer) warningsOf(text string) (warnings []string) {
-	if lines, isWarning := strings.CutPrefix(text, connectapi.WarningPrefix); isWarning {
-		lines, _, _ = strings.Cut(lines, connectapi.ActivitySeparator)
-		warnings = strings.Split(lines, "\n")
+// complete returns the status of the plugin with the worker's own conditions added, and without secrets.
+func (o *observer) complete(status connectapi.StatusReport) connectapi.StatusReport {
+	status.Conditions = slices.Clip(status.Conditions) // they belong to the plugin's report
+	for _, conditions := range o.ownConditions {
+		status.Conditions = append(status.Conditions, conditions()...)
 	}
-
-	for _, warn := range o.otherWarnings {
-		if warning := warn(); warning != "" {
-			warnings = append(warnings, strings.Split(warning, "\n")...)
-		}
-	}
-	return warnings
-}
-
-// reportMended passes on the lines that withdraw warnings, unless it did so before, and returns the other lines.
-func (o *observer) reportMended(lines []string) (warnings []string) {
-	const maxMended = 50 // at a time
-
-	var mended []string
-	for _, line := range lines {
-		if beginning, isMended := strings.CutPrefix(line, connectapi.MendedPrefix); !isMended {
-			warnings = append(warnings, line)
-		} else if beginning != "" && len(mended) < maxMended {
-			mended = append(mended, o.forStatus(beginning))
-		}
-	}
-
-	for _, beginning := range mended {
-		if !slices.Contains(o.reportedMended, beginning) {
-			o.onMended(beginning)
-		}
-	}
-	o.reportedMended = mended
-	return warnings
-}
-
-// reportLasting passes on the warnings that are to last, unless it did so before, and removes their prefix.
-func (o *observer) reportLasting(warnings []string) {
-	const maxLasting = 20 // at a time
-
-	var lasting []string
-	for i := range warnings {
-		var isLasting bool
-		if warnings[i], isLasting = strings.CutPrefix(warnings[i], connectapi.LastingPrefix); isLasting && len(lasting) < maxLasting {
-			lasting = append(lasting, o.forStatus(warnings[i]))
-		}
-	}
-
-	for _, warning := range lasting {
-		if !slices.Contains(o.reportedLasting, warning) {
-			o.onLasting(warning)
-		}
-	}
-	o.reportedLasting = lasting
-}
-
-// forStatus returns a text without secrets, and cut to the size that a status takes.
-func (o *observer) forStatus(text string) string {
-	return policy.CutAtWord(o.hideSecrets(text), maxActivityBytes)
+	return withoutSecrets(status, o.hideSecrets)
 }

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
 
@@ -19,10 +20,10 @@ import (
 type fakeTask struct {
 	pluginWaitsFor string
 	taskWaits      waiting.Reason
-	lasting        chan string
+	lasting        chan connectapi.StatusReport
 }
 
-func (f *fakeTask) LastingActivities() <-chan string { return f.lasting }
+func (f *fakeTask) LastingReports() <-chan connectapi.StatusReport { return f.lasting }
 
 func (f *fakeTask) Report() host.Report   { return host.Report{WaitingFor: f.pluginWaitsFor} }
 func (f *fakeTask) Waits() waiting.Reason { return f.taskWaits }
@@ -103,7 +104,7 @@ func observeActivities(activities ...string) (reported []string) {
 	}
 
 	for second, text := range activities {
-		o.reportActivity(text, time.Unix(int64(second), 0))
+		o.reportActivity(legacy.ParseActivity(text), time.Unix(int64(second), 0))
 	}
 	return reported
 }
@@ -128,9 +129,9 @@ func TestWarningOfAPluginIsReportedApartFromItsActivity(t *testing.T) {
 	var got activity
 	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: strings.NewReplacer("5ecret", "x").Replace}
 
-	o.reportActivity("warning: index 5ecret was deleted", time.Now())
+	o.reportActivity(legacy.ParseActivity("warning: index 5ecret was deleted"), time.Now())
 
-	if got != (activity{warning: "index x was deleted"}) {
+	if got.text != "" || got.warning != "index x was deleted" {
 		t.Errorf("reported %+v", got)
 	}
 }
@@ -139,9 +140,9 @@ func TestPluginReportsAWarningAndAnActivityTogether(t *testing.T) {
 	var got activity
 	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: strings.NewReplacer().Replace}
 
-	o.reportActivity("warning: two\nlines\nactivity: streaming", time.Now())
+	o.reportActivity(legacy.ParseActivity("warning: two\nlines\nactivity: streaming"), time.Now())
 
-	if got != (activity{text: "streaming", warning: "two\nlines"}) {
+	if got.text != "streaming" || got.warning != "two\nlines" {
 		t.Errorf("reported %+v", got)
 	}
 }
@@ -177,11 +178,11 @@ func TestOnlyTheTargetsOfTheLastReportAreShown(t *testing.T) {
 }
 
 func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
-	task := &fakeTask{lasting: make(chan string, 2)}
+	task := &fakeTask{lasting: make(chan connectapi.StatusReport, 2)}
 	var kept []string
 	o := &observer{
 		task:        task,
-		onLasting:   func(warning string) { kept = append(kept, warning) },
+		keeper:      conditionKeeper{store: func(c connectapi.Condition) { kept = append(kept, c.Message) }},
 		hideSecrets: func(text string) string { return text },
 		metrics:     newMetrics(prometheus.NewRegistry()).task("c", 0),
 	}
@@ -189,8 +190,8 @@ func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
 	drain()
 	stop := o.start(ctx)
 
-	task.lasting <- connectapi.WarningPrefix + connectapi.LastingPrefix + "one"
-	task.lasting <- connectapi.WarningPrefix + connectapi.LastingPrefix + "two"
+	task.lasting <- legacy.ParseActivity("warning: lasting: one")
+	task.lasting <- legacy.ParseActivity("warning: lasting: two")
 	stop()
 
 	if diff := cmp.Diff([]string{"one", "two"}, kept); diff != "" {

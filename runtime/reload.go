@@ -1,10 +1,12 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -14,23 +16,16 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
-// The keys of a loader, which is the copy of a sink that does a reload. A class can be reloaded if it has the first two.
-// It needs the third if it can drop records by itself. The others are the worker's.
+// The keys of a loader, which is the copy of a sink that does a reload. [connectapi.RebuildIDKey] explains them.
 const (
-	ReloadIDKey    = "reload.id"
-	ReloadForceKey = "reload.force"
-	ReloadSkipKey  = "reload.skip.bad.records"
+	ReloadIDKey           = connectapi.RebuildIDKey
+	ReloadForceKey        = connectapi.RebuildForceKey
+	ReloadSkipKey         = connectapi.RebuildSkipKey
+	ReloadOfKey           = connectapi.RebuildOfKey
+	ReloadSourceKey       = connectapi.RebuildSourceKey
+	ReloadLacksDeletesKey = connectapi.RebuildLacksDeletesKey
 
-	ReloadOfKey        = "reload.of"             // the name of the sink
-	ReloadSourceKey    = "reload.snapshot.of"    // the source that takes a snapshot, if any; a sink may read it
 	ReloadFinishingKey = "reload.finishing.from" // during the swap: the target state that the sink had before
-
-	// ReloadLacksDeletesKey is set if that source's deletes do not reach the sink as tombstones. A sink may read it.
-	ReloadLacksDeletesKey = "reload.lacks.deletes"
-
-	// reloadRestoredKey is set for the swap if a topic was restored from a backup. Its records do not show that until there
-	// is a new one.
-	reloadRestoredKey = "reload.topic.restored"
 )
 
 // IsWorkersReloadKey reports whether a key of a loader is one that the worker sets and reads.
@@ -38,20 +33,10 @@ func IsWorkersReloadKey(key string) bool {
 	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey || key == ReloadLacksDeletesKey
 }
 
-// CanReload reports whether a connector is a sink whose class takes part in reloads.
+// CanReload reports whether a connector is a sink that can be reloaded with its configuration.
 func (r *Runtime) CanReload(ctx context.Context, cfg map[string]string) bool {
 	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
-	if err != nil || !class.Sink {
-		return false
-	}
-	_, hasKey := class.Config.Key(ReloadIDKey)
-	return hasKey
-}
-
-// IsIcebergSink reports whether a connector is the sink for Iceberg, whose tables store how far they have got in each partition.
-func (r *Runtime) IsIcebergSink(ctx context.Context, cfg map[string]string) bool {
-	class, err := r.plugins.Find(ctx, plugins.SelectorOf(cfg))
-	return err == nil && class.Sink && class.Name == "iceberg"
+	return err == nil && class.Sink && plugins.CapabilitiesOf(class, cfg).CanRebuild.Holds(cfg)
 }
 
 // LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys above.
@@ -61,8 +46,7 @@ func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[stri
 		return nil, err
 	}
 	if !r.CanReload(ctx, sink) {
-		return nil, connectapi.ConfigError(connectorClassKey, fmt.Errorf("connectors of the class %s can't be reloaded. "+
-			"For an Iceberg table, see penstock lake drop --help; for other sinks, empty the target and reset the offsets", class.Name))
+		return nil, refuseReload(class, sink)
 	}
 
 	cfg, err := r.cfg.Secrets.Keyring.Reseal(sink["name"], loader, sink)
@@ -85,6 +69,19 @@ func (r *Runtime) LoaderConfig(ctx context.Context, loader string, sink map[stri
 			errors.New("a reload needs a consumer group of its own, and the worker has the setting consumer.group.id"))
 	}
 	return cfg, nil
+}
+
+// refuseReload returns the error for a connector that can't be reloaded.
+func refuseReload(class *plugins.ConnectorClass, cfg map[string]string) error {
+	can := plugins.CapabilitiesOf(class, cfg)
+	refusal := fmt.Sprintf("connectors of the class %s can't be reloaded", class.Name)
+	if keys := can.CanRebuild.Settings(); len(keys) > 0 {
+		refusal += " with these settings (" + strings.Join(keys, ", ") + ")"
+	}
+
+	advice := strings.Join(can.AdviceOn(connectapi.OnRefusedRebuild, cfg), ". ")
+	return connectapi.ConfigError(connectorClassKey,
+		errors.New(refusal+". "+cmp.Or(advice, "To write everything anew, empty the target and reset the offsets")))
 }
 
 // SetLoaderSkipping says in a loader's configuration whether it may skip the records that its sink would skip. If not, it
@@ -163,7 +160,7 @@ func (r *Runtime) SwapReloaded(ctx context.Context, loader string, cfg map[strin
 		return err
 	}
 	if bounds.IsRestored {
-		resolved.Values[reloadRestoredKey] = "true"
+		resolved.Values[connectapi.RebuildRestoredKey] = "true"
 	}
 
 	process, err := r.startPlugin(ctx, class, OwnerOf(cfg).User, r.pluginLog(loader, class, resolved))

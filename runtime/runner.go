@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -15,14 +16,41 @@ type Callbacks struct {
 	// Status is called when the state of a work unit changes, or what is known about it.
 	Status func(Status)
 
-	// LastingWarning is called with a warning that has to outlast the task; see connectapi.LastingPrefix.
+	// StoreCondition is called with a condition of data loss, which has to outlast the task. It is called again now and then
+	// if the condition's message or count changes.
+	StoreCondition func(connector string, task int, condition connectapi.Condition)
+
+	// ResolveConditions is called when a task withdraws stored conditions.
+	ResolveConditions func(connector string, resolution connectapi.Resolution)
+
+	// LastingWarning is called with the message of such a condition if StoreCondition is nil.
+	//
+	// Deprecated: Use StoreCondition.
 	LastingWarning func(connector string, task int, warning string)
 
-	// MendedWarnings is called when the lasting warnings that begin with a text are over; see connectapi.MendedPrefix.
+	// MendedWarnings is called with the MessagePrefix of a resolution if ResolveConditions is nil.
+	//
+	// Deprecated: Use ResolveConditions.
 	MendedWarnings func(connector, beginning string)
 
 	// TaskConfigs is called with the task configurations that the connector has made from its configuration.
 	TaskConfigs func(connector string, from map[string]string, tasks []map[string]string)
+}
+
+func (c Callbacks) store(connector string, task int, condition connectapi.Condition) {
+	if c.StoreCondition != nil {
+		c.StoreCondition(connector, task, condition)
+	} else if c.LastingWarning != nil {
+		c.LastingWarning(connector, task, condition.Message)
+	}
+}
+
+func (c Callbacks) resolve(connector string, resolution connectapi.Resolution) {
+	if c.ResolveConditions != nil {
+		c.ResolveConditions(connector, resolution)
+	} else if c.MendedWarnings != nil && resolution.MessagePrefix != "" {
+		c.MendedWarnings(connector, resolution.MessagePrefix)
+	}
 }
 
 // Runner runs the work units of one connector on this worker. Its methods are safe for concurrent use.

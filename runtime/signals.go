@@ -1,10 +1,10 @@
 package runtime
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,8 +14,6 @@ import (
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
-
-const signalTopicKey = "signal.kafka.topic"
 
 // ErrTakesNoSignals means that a connector's class reads no signal topic.
 var ErrTakesNoSignals = errors.New("the connector takes no signals")
@@ -27,18 +25,22 @@ func (r *Runtime) WriteSignal(ctx context.Context, cfg map[string]string, value 
 	if err != nil {
 		return err
 	}
-	if _, hasKey := class.Config.Key(signalTopicKey); !hasKey {
-		return fmt.Errorf("%w: its class %s has no key %s; to read its data again, stop it, "+
-			"delete its offsets, and resume it", ErrTakesNoSignals, class.Name, signalTopicKey)
+	can := plugins.CapabilitiesOf(class, cfg)
+	if !can.TakesSignals() {
+		return fmt.Errorf("%w: its class %s reads no signal topic; to read its data again, stop it, "+
+			"delete its offsets, and resume it", ErrTakesNoSignals, class.Name)
 	}
 
-	resolved, err := r.resolveFrameworkKeys(cfg)
+	resolved, err := r.resolveFrameworkKeys(cfg, slices.Concat(can.Changes.TopicPrefix.Settings(), can.Changes.SignalTopic.Settings())...)
 	if err != nil {
 		return err
 	}
 
-	prefix := TopicPrefixOf(resolved.Values)
-	topic := cmp.Or(strings.TrimSpace(resolved.Values[signalTopicKey]), prefix+"-signal")
+	prefix, topic := can.TopicPrefix(resolved.Values), can.Changes.SignalTopic.Of(resolved.Values)
+	if topic == "" {
+		return fmt.Errorf("%w: its configuration names no signal topic; see %s", ErrTakesNoSignals,
+			strings.Join(can.Changes.SignalTopic.Settings(), ", "))
+	}
 	if err := r.rightsOf(cfg["name"], cfg).require(access.Write, access.Topic, topic); err != nil {
 		return resolved.HideInError(err)
 	}

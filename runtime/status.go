@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
@@ -28,6 +29,9 @@ type Status struct {
 	Version   string // of the plugin; empty until that has started
 	Activity  string // what a running task is doing
 	Warning   string // what went wrong in a task without making it fail; of the connector: its warnings, one in each line
+
+	// Conditions are those of a task, of which Warning is the text. It is nil if there are none, and must not be changed.
+	Conditions *[]connectapi.Condition
 
 	IsOutdated bool // the task is stopping, and a new one will take its place
 
@@ -68,7 +72,7 @@ func (s *statusReporter) setState(unit int, state State) {
 
 // setRunning reports that a task runs, what it is doing, and what it waits for.
 func (s *statusReporter) setRunning(task int, a activity, waits waiting.Reason) {
-	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning}
+	status := Status{Task: task, State: Running, Activity: a.text, Warning: a.warning, Conditions: a.conditions}
 	if waits.For != "" {
 		status.WaitingFor, status.WaitingSince = waits.For, waits.Since.UnixMilli()
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/access"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/pause"
@@ -221,18 +222,21 @@ func (r *Runner) runTask(ctx context.Context, t *task) (err error) {
 	o := &observer{
 		task:            running,
 		declaredMetrics: t.class.Metrics,
-		otherWarnings:   []func() string{builder.errorPolicy.Skipped, builder.errorPolicy.LastingWarning, builder.transforms.Warning},
-		onLasting:       func(warning string) { r.schedule(func() { r.callbacks.LastingWarning(r.name, t.id, warning) }) },
-		onMended:        func(beginning string) { r.schedule(func() { r.callbacks.MendedWarnings(r.name, beginning) }) },
-		onWait:          func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
-		onActivity:      func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
-		hideSecrets:     func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
-		metrics:         r.rt.metrics.task(r.name, t.id),
-		log:             log,
+		ownConditions: []func() []connectapi.Condition{
+			builder.errorPolicy.Conditions, builder.transforms.Conditions, builder.topicGroups.conditions,
+		},
+		keeper: conditionKeeper{
+			store:   func(c connectapi.Condition) { r.schedule(func() { r.callbacks.store(r.name, t.id, c) }) },
+			resolve: func(resolution connectapi.Resolution) { r.schedule(func() { r.callbacks.resolve(r.name, resolution) }) },
+		},
+		onWait:      func(reason waiting.Reason) { r.schedule(func() { r.handleTaskWait(t, reason) }) },
+		onActivity:  func(a activity) { r.schedule(func() { r.handleTaskActivity(t, a) }) },
+		hideSecrets: func(text string) string { return connectorConfig.Hide(taskConfig.Hide(text)) },
+		metrics:     r.rt.metrics.task(r.name, t.id),
+		log:         log,
 	}
-	o.otherWarnings = append(o.otherWarnings, builder.topicGroups.warning)
-	if sink, canWarn := running.(interface{ Warning() string }); canWarn {
-		o.otherWarnings = append(o.otherWarnings, sink.Warning)
+	if sink, hasConditions := running.(interface{ Conditions() []connectapi.Condition }); hasConditions {
+		o.ownConditions = append(o.ownConditions, sink.Conditions)
 	}
 
 	meter := r.rt.openMeter(r.name, t.id, running, builder.errorPolicy.SkippedCount)
@@ -268,7 +272,7 @@ func (r *Runner) pauseOrResume(t *task, desired DesiredState) {
 	if desired.Target == TargetPaused {
 		t.handle(eventPause)
 		t.pause.Pause()
-		r.statuses.report(Status{Task: t.id, State: Paused, Warning: t.activity.warning})
+		r.statuses.report(Status{Task: t.id, State: Paused, Warning: t.activity.warning, Conditions: t.activity.conditions})
 	} else {
 		t.handle(eventResume)
 		t.pause.Resume()

@@ -126,8 +126,6 @@ func (r *testRuntime) callbacks() Callbacks {
 			defer r.mu.Unlock()
 			r.statuses = append(r.statuses, status)
 		},
-		LastingWarning: func(string, int, string) {},
-		MendedWarnings: func(string, string) {},
 		TaskConfigs: func(_ string, _ map[string]string, tasks []map[string]string) {
 			r.mu.Lock()
 			defer r.mu.Unlock()

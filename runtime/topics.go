@@ -227,6 +227,15 @@ func (g topicGroups) specOf(topic string, deadline time.Time) (*kafka.TopicSpec,
 	return nil, nil
 }
 
+// conditions returns the warning about unused groups, if there is one.
+func (g topicGroups) conditions() []connectapi.Condition {
+	warning := g.warning()
+	if warning == "" {
+		return nil
+	}
+	return []connectapi.Condition{{Code: "topic-group-unused", Severity: connectapi.SeverityWarning, Message: warning}}
+}
+
 // warning names the groups that have included no topic, once some topic has been left to the default group. It is safe for
 // concurrent use.
 func (g topicGroups) warning() string {

@@ -34,7 +34,11 @@ type Validation struct {
 	// Lasting holds the warnings about a change that leaves wrong data behind. They stay true when the change is made.
 	Lasting []string
 
-	outages map[string]int // by key: how many of its errors only mean that the connector's server is away
+	// Conditions holds the same warnings as conditions of data loss.
+	Conditions []connectapi.Condition
+
+	plugins *plugins.Registry // for the capabilities of other connectors
+	outages map[string]int    // by key: how many of its errors only mean that the connector's server is away
 }
 
 // Item is what validation found about one key.
@@ -96,7 +100,7 @@ func (r *Runtime) Validate(ctx context.Context, cfg map[string]string) (*Validat
 	resolved, resolveErr := r.secretsOf(cfg["name"], cfg).Resolve(cfg["name"], cfg, class.Config)
 	secretLists := removeSecretLists(resolved)
 
-	v := &Validation{Class: class, outages: map[string]int{}}
+	v := &Validation{Class: class, plugins: r.plugins, outages: map[string]int{}}
 	if err := r.validateKeys(ctx, v, resolved.Values); err != nil {
 		return nil, resolved.HideInError(err)
 	}

@@ -180,7 +180,7 @@ groups:
           severity: critical
         annotations:
           summary: "A replication slot will be lost within an hour"
-          description: "PostgreSQL will soon remove a part of its log that connector {{ $labels.connector }} has not read."
+          description: "The database will soon remove a part of its log that connector {{ $labels.connector }} has not read."
           advice: "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back."
       - alert: PenstockWebhookFails
         expr: 'penstock_alerts_webhook_failing == 1'

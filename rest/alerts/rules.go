@@ -229,7 +229,7 @@ var rules = []*rule{
 		when:     reported("slot_seconds_left").above(-1).below(time.Hour.Seconds()),
 		lasting:  time.Minute,
 		summary:  "A replication slot will be lost within an hour",
-		message:  "PostgreSQL will soon remove a part of its log that connector {connector} has not read.",
+		message:  "The database will soon remove a part of its log that connector {connector} has not read.",
 		advice:   "Raise max_slot_wal_keep_size, now. The task's status says what holds the slot back.",
 	},
 	{

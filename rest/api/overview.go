@@ -94,6 +94,8 @@ type ConnectorDetails struct {
 	TaskTraffic []TaskTraffic `json:"task_traffic"`
 	Events      []Event       `json:"events"`
 
+	Capabilities Capabilities `json:"capabilities"`
+
 	Topics      []string `json:"topics"` // at most 100
 	TotalTopics int      `json:"total_topics"`
 
@@ -190,6 +192,12 @@ type PluginDetails struct {
 	Doc     string   `json:"doc"`
 	IsJava  bool     `json:"java"`
 	Path    string   `json:"path,omitempty"` // only for callers who may describe the cluster
+
+	URLSchemes []string `json:"url_schemes,omitempty"`
+
+	// Of a sink: the settings with which it keeps a copy of tables, and whether change events must be unwrapped for that.
+	CopySettings  map[string]string `json:"copy_settings,omitempty"`
+	CopyNeedsRows bool              `json:"copy_needs_rows,omitempty"`
 }
 
 // Session is the answer to the calls of /api/v1/session.

@@ -121,6 +121,9 @@ type StateInfo struct {
 	// Not in Kafka Connect: what tasks have said about missing or wrong data before they were restarted. It stays until it
 	// is acknowledged.
 	EarlierWarnings []string `json:"earlier_warnings,omitempty"`
+
+	// Not in Kafka Connect: all of these warnings and those of the tasks as conditions, the most severe first.
+	Conditions []ConditionGroup `json:"conditions,omitempty"`
 }
 
 // Expanded is a connector in the answer to GET /connectors?expand=….

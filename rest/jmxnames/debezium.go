@@ -3,14 +3,13 @@ package jmxnames
 import (
 	"maps"
 	"slices"
-	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/series"
-	"github.com/penstockio/penstock/runtime"
 )
 
 // addDebezium sends what our sources of database changes report.
-func (s *scrape) addDebezium(configOf func(connector string) map[string]string) {
+func (s *scrape) addDebezium(beanOf func(connector string) Bean) {
 	reports := map[string]map[string]float64{} // by connector and metric
 	for _, sample := range s.ours["penstock_plugin_report"] {
 		connector := sample.Labels["connector"]
@@ -29,8 +28,8 @@ func (s *scrape) addDebezium(configOf func(connector string) map[string]string) 
 		if _, readsLog := report["connected"]; !readsLog {
 			continue
 		}
-		config := configOf(connector)
-		name, plugin := runtime.TopicPrefixOf(config), debeziumPlugin(config["connector.class"])
+		bean := beanOf(connector)
+		name, plugin := bean.Name, bean.Plugin
 		if name == "" || plugin == "" || isTaken[name] {
 			continue
 		}
@@ -41,14 +40,15 @@ func (s *scrape) addDebezium(configOf func(connector string) map[string]string) 
 	}
 }
 
-// debeziumPlugin returns the name that Debezium's beans have for a connector class, or "" for any other class.
-func debeziumPlugin(class string) string {
-	for _, plugin := range []string{"mysql", "mariadb", "postgres"} {
-		if strings.Contains(strings.ToLower(class), plugin) {
-			return plugin
-		}
+// Bean is how Debezium would name the beans of a connector. It is empty for one that is no source of database changes.
+type Bean struct{ Plugin, Name string }
+
+// BeanOf returns the bean of a connector with some capabilities.
+func BeanOf(can *connectapi.Capabilities, config map[string]string) Bean {
+	if can.Changes == nil {
+		return Bean{}
 	}
-	return ""
+	return Bean{Plugin: can.Changes.JMXName.Of(config), Name: can.TopicPrefix(config)}
 }
 
 func (s *scrape) addBean(labels series.Labels, attributes map[string]float64) {

@@ -14,23 +14,33 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/penstockio/penstock/rest/series"
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 // window is the least time over which rates and averages are taken, once the first scrape is that long ago. It is Kafka's
 // metrics.sample.window.ms.
 const window = 30 * time.Second
 
-// New returns the translation of some metrics. configOf returns the configuration of a connector.
+// New is like NewWithBeans for connectors that have Debezium's classes and settings. configOf returns the configuration of
+// a connector.
 func New(ours prometheus.Gatherer, configOf func(connector string) map[string]string) prometheus.Gatherer {
+	return NewWithBeans(ours, func(connector string) Bean {
+		config := configOf(connector)
+		return BeanOf(plugins.CapabilitiesOf(nil, config), config)
+	})
+}
+
+// NewWithBeans returns the translation of some metrics.
+func NewWithBeans(ours prometheus.Gatherer, beanOf func(connector string) Bean) prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(&translator{ours: ours, configOf: configOf, now: time.Now})
+	registry.MustRegister(&translator{ours: ours, beanOf: beanOf, now: time.Now})
 	return registry
 }
 
 type translator struct {
-	ours     prometheus.Gatherer
-	configOf func(connector string) map[string]string
-	now      func() time.Time
+	ours   prometheus.Gatherer
+	beanOf func(connector string) Bean
+	now    func() time.Time
 
 	mu           sync.Mutex
 	older, newer counters // of two earlier scrapes
@@ -60,7 +70,7 @@ func (t *translator) Collect(out chan<- prometheus.Metric) {
 	s.addTasks()
 	s.addConnectors()
 	s.addWorker()
-	s.addDebezium(t.configOf)
+	s.addDebezium(t.beanOf)
 
 	if isWindowOver {
 		t.older, t.newer = t.newer, s.current

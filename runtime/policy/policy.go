@@ -3,6 +3,7 @@ package policy
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/shorten"
 )
 
@@ -184,16 +186,38 @@ func (p *Policy) Skipped() string {
 		p.skippedCount.Load(), strings.TrimSuffix(*reason, "."), p.advice)
 }
 
-// LastingWarning returns a warning that records were skipped, or "" if none were. Unlike that of Skipped, it stays in the
-// status after the task has ended.
-func (p *Policy) LastingWarning() string {
-	switch {
-	case p.lastReason.Load() == nil:
-		return ""
-	case p.hasQueue:
-		return connectapi.LastingPrefix + "records went to the dead letter queue, and are missing unless they have been replayed"
+// Conditions returns the conditions of a task that has skipped records: a warning with the last reason, and one of data loss.
+func (p *Policy) Conditions() []connectapi.Condition {
+	if p.lastReason.Load() == nil {
+		return nil
 	}
-	return connectapi.LastingPrefix + "the skipped records are in no dead letter queue, so only the worker's log names them"
+
+	lost := connectapi.Condition{
+		Code:     "records-discarded",
+		Severity: connectapi.SeverityDataLoss,
+		Message:  "the skipped records are in no dead letter queue, so only the worker's log names them",
+	}
+	if p.hasQueue {
+		lost.Code = "records-dead-lettered"
+		lost.Message = "records went to the dead letter queue, and are missing unless they have been replayed"
+	}
+
+	skipped := connectapi.Condition{
+		Code:     "records-skipped",
+		Severity: connectapi.SeverityWarning,
+		Message:  p.Skipped(),
+		Count:    p.SkippedCount(),
+	}
+	return []connectapi.Condition{skipped, lost}
+}
+
+// LastingWarning returns a warning that records were skipped, or "" if none were.
+//
+// Deprecated: Use Conditions.
+func (p *Policy) LastingWarning() string {
+	return legacy.Lines(slices.DeleteFunc(p.Conditions(), func(c connectapi.Condition) bool {
+		return c.Severity != connectapi.SeverityDataLoss
+	}))
 }
 
 // maxReasonBytes limits the error of a skipped record in the task's status.

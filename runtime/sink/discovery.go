@@ -71,7 +71,7 @@ func (t *Task) followPattern(ctx context.Context, list *kafka.TopicList, pattern
 
 		switch {
 		case lost.warning != "":
-			t.warnOfMissingTopics(lost.warning)
+			t.setMissingTopics(connectapi.Condition{Code: "topics-denied", Severity: connectapi.SeverityDataLoss, Message: lost.warning})
 		case time.Since(start) < missingTopicsDelay || ctx.Err() != nil:
 		case err != nil:
 			t.warnOfMissingTopics("new topics are not found: " + err.Error())
@@ -116,7 +116,7 @@ func (l *lostTopics) update(ctx context.Context, t *Task, denied []string) error
 	lost := slices.DeleteFunc(slices.Clone(denied), func(topic string) bool { return len(committed[topic]) == 0 })
 	l.denied, l.warning = denied, ""
 	if len(lost) > 0 {
-		l.warning = connectapi.LastingPrefix + fmt.Sprintf("the sink gets no more records of %.500s, which it may no longer "+
+		l.warning = fmt.Sprintf("the sink gets no more records of %.500s, which it may no longer "+
 			"read. Give the right to the connector or to its owner, or leave them out of topics.regex", strings.Join(lost, ", "))
 	}
 	return nil
@@ -257,11 +257,4 @@ func describeMissingTopics(named, missing, existing []string, mayRead func(strin
 		warning += fmt.Sprintf(" (did you mean %s?)", nearest)
 	}
 	return warning
-}
-
-// warnOfMissingTopics sets the warning in the task's status, and logs it if there was none. "" removes it.
-func (t *Task) warnOfMissingTopics(warning string) {
-	if previous := t.missingTopics.Swap(&warning); warning != "" && (previous == nil || *previous == "") {
-		t.cfg.Log.Warn(warning)
-	}
 }

@@ -131,9 +131,10 @@ func (t *Task) checkCommittedOffsets(ctx context.Context, committed map[string]m
 			slog.String("reason", problem))
 		if p.committed < p.logStart && p.committedTopicID == p.topicID {
 			t.cfg.Metrics.missed.Add(float64(p.logStart - p.committed))
-			t.missedRecords.CompareAndSwap(nil, new(fmt.Sprintf("%sthe offsets %d to %d of topic %s, partition %d, were removed "+
-				"before the sink read them, so the target may lack these changes. The log names further partitions. Have the "+
-				"source send the rows again", connectapi.LastingPrefix, p.committed, p.logStart-1, tp.Topic, tp.Partition)))
+			t.noteMissedRecords("records-expired", tp.Topic, connectapi.ActionResync, fmt.Sprintf(
+				"the offsets %d to %d of topic %s, partition %d, were removed before the sink read them, so the target may lack "+
+					"these changes. The log names further partitions. Have the source send the rows again",
+				p.committed, p.logStart-1, tp.Topic, tp.Partition))
 		}
 		changed[tp] = start
 	}
@@ -172,8 +173,8 @@ func (t *Task) skipRemovedRecords(ctx context.Context, wanted, checked connectap
 			return &positionError{fmt.Errorf("%s. With auto.offset.reset=none the task does not go on by itself", problem)}
 		}
 		t.cfg.Log.Warn(problem)
-		t.missedRecords.CompareAndSwap(nil, new(connectapi.LastingPrefix+problem+
-			". If the target lacks them, have the source send the rows again"))
+		t.noteMissedRecords("records-expired", tp.Topic, connectapi.ActionResync,
+			problem+". If the target lacks them, have the source send the rows again")
 		wanted[tp] = start.Offset
 	}
 	return nil

@@ -114,14 +114,3 @@ func matchingTopics(regex string, existing []string) ([]string, error) {
 	}
 	return topics, nil
 }
-
-// Warning returns what the task itself warns of, or "".
-func (t *Task) Warning() string {
-	var warnings []string
-	for _, warning := range []*string{t.missedRecords.Load(), t.missingTopics.Load()} {
-		if warning != nil && *warning != "" {
-			warnings = append(warnings, *warning)
-		}
-	}
-	return strings.Join(warnings, "\n")
-}

@@ -106,10 +106,10 @@ type Task struct {
 	lastFetchFailure atomic.Int64           // when a fetch last failed, in Unix ms
 	durableUpdates   atomic.Uint64          // grows when records become durable
 	sentRecords      atomic.Uint64
-	lag              atomic.Pointer[int64]  // nil until it is measured
-	lastRecordTime   atomic.Int64           // timestamp of the last record that was read, in Unix ms
-	missedRecords    atomic.Pointer[string] // the warning about the first that were removed unread, or may have been
-	missingTopics    atomic.Pointer[string] // the warning about them
+	lag              atomic.Pointer[int64]                // nil until it is measured
+	lastRecordTime   atomic.Int64                         // timestamp of the last record that was read, in Unix ms
+	missedRecords    atomic.Pointer[connectapi.Condition] // about the first that were removed unread, or may have been
+	missingTopics    atomic.Pointer[connectapi.Condition] // nil if none is missing
 
 	// Only fetchLoop uses these:
 	converter      *recordConverter
@@ -241,7 +241,12 @@ func (t *Task) Run(ctx context.Context) (err error) {
 // Report returns what the plugin last reported about the task.
 func (t *Task) Report() host.Report { return t.stream.Report() }
 
-// LastingActivities delivers each activity of the plugin that changes its lasting warnings.
+// LastingReports delivers each status of the plugin that changes which conditions are stored.
+func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream.LastingReports() }
+
+// LastingActivities delivers the same reports as texts.
+//
+// Deprecated: Use LastingReports.
 func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
 
 // Waits returns what the task itself waits for.

@@ -44,9 +44,10 @@ func (t *Task) checkTombstones(ctx context.Context, positions map[connectapi.Top
 		for partition, first := range firstRecent[topic.Name] {
 			p, isAssigned := positions[connectapi.TopicPartition{Topic: topic.Name, Partition: partition}]
 			if isAssigned && first.Err == nil && p.hasUnreadBefore(first.Offset) {
-				t.missedRecords.CompareAndSwap(nil, new(fmt.Sprintf("%sthe sink is further behind in the compacted topic %s than "+
-					"its delete.retention.ms, %d. Tombstones may have been removed before it has read them, so the target may "+
-					"keep deleted rows. To be sure, build the target anew", connectapi.LastingPrefix, topic.Name, retention)))
+				t.noteMissedRecords("tombstones-expired", topic.Name, connectapi.ActionRebuild, fmt.Sprintf(
+					"the sink is further behind in the compacted topic %s than its delete.retention.ms, %d. Tombstones may have been "+
+						"removed before it has read them, so the target may keep deleted rows. To be sure, build the target anew",
+					topic.Name, retention))
 				return
 			}
 		}

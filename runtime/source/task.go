@@ -254,7 +254,12 @@ func (t *Task) readTopic(ctx context.Context, topic string, follow bool, w *host
 // Report returns what the plugin last reported about the task.
 func (t *Task) Report() host.Report { return t.stream.Report() }
 
-// LastingActivities delivers each activity of the plugin that changes its lasting warnings.
+// LastingReports delivers each status of the plugin that changes which conditions are stored.
+func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream.LastingReports() }
+
+// LastingActivities delivers the same reports as texts.
+//
+// Deprecated: Use LastingReports.
 func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
 
 // Waits returns what the task itself waits for. Records that are not acknowledged yet are the reason only if there is no other:

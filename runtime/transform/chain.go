@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -51,27 +51,40 @@ func (c *Chain) SetLogger(log *slog.Logger) {
 	}
 }
 
-// Warning returns the warnings of all transforms, one a line, or "" if there are none. It is safe for concurrent use.
-func (c *Chain) Warning() string {
-	warnings := c.keys.warnings()
+// Conditions returns what the transforms have found in records. It is safe for concurrent use.
+func (c *Chain) Conditions() []connectapi.Condition {
+	conditions := c.keys.conditions()
 	for _, s := range c.steps {
-		for _, w := range s.watches {
-			if warning := w.warning(); warning != "" && !slices.Contains(warnings, warning) {
-				warnings = append(warnings, warning)
+		add := func(setting string, found connectapi.Condition) {
+			isSame := func(other connectapi.Condition) bool { return other.Message == found.Message }
+			if found.Message != "" && !slices.ContainsFunc(conditions, isSame) {
+				found.Subject.Setting = setting
+				conditions = append(conditions, found)
 			}
 		}
+		for _, w := range s.watches {
+			add(w.key, connectapi.Condition{Code: "topic-pattern-unmatched", Severity: connectapi.SeverityWarning, Message: w.warning()})
+		}
+
+		found := connectapi.Condition{Code: "transform-mismatch", Severity: connectapi.SeverityWarning}
 		if t, canWarn := s.transform.(interface{ Warning() string }); canWarn {
-			if warning := t.Warning(); warning != "" {
-				text, isLasting := strings.CutPrefix(warning, connectapi.LastingPrefix)
-				if text = "transforms." + s.alias + "." + text; isLasting {
-					text = connectapi.LastingPrefix + text
-				}
-				warnings = append(warnings, text)
-			}
+			found.Message = t.Warning()
+		}
+		if t, canLoseDeletes := s.transform.(interface{ LostDeletes() string }); canLoseDeletes && t.LostDeletes() != "" {
+			found = connectapi.Condition{Code: "deletes-lost", Severity: connectapi.SeverityDataLoss, Message: t.LostDeletes()}
+		}
+		if found.Message != "" {
+			found.Message = "transforms." + s.alias + "." + found.Message
+			add("transforms."+s.alias, found)
 		}
 	}
-	return strings.Join(warnings, "\n")
+	return conditions
 }
+
+// Warning returns the conditions as text, one a line, or "" if there are none.
+//
+// Deprecated: Use Conditions.
+func (c *Chain) Warning() string { return legacy.Lines(c.Conditions()) }
 
 // Apply changes a record. keep is false if a transform has dropped it. If ctx ends between two transforms, Apply returns its
 // error, which is not the record's fault: a long chain of slow patterns can take hours.

@@ -287,22 +287,31 @@ func (w *keyWatch) warn(list *[]keyWarning, topic, text string) {
 	defer w.mu.Unlock()
 
 	if len(*list) < maxKeyWarnings && !slices.ContainsFunc(*list, func(k keyWarning) bool { return k.topic == topic }) {
-		*list = append(*list, keyWarning{strings.Clone(topic), connectapi.LastingPrefix + text})
+		*list = append(*list, keyWarning{strings.Clone(topic), text})
 	}
 }
 
-// warnings is safe for concurrent use.
-func (w *keyWatch) warnings() (texts []string) {
+// conditions is safe for concurrent use.
+func (w *keyWatch) conditions() (conditions []connectapi.Condition) {
 	if w == nil {
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	for _, warning := range slices.Concat(w.narrowed, w.merged) {
-		texts = append(texts, warning.text)
+	add := func(code string, warnings []keyWarning) {
+		for _, warning := range warnings {
+			conditions = append(conditions, connectapi.Condition{
+				Code:     code,
+				Subject:  connectapi.Subject{Topic: warning.topic},
+				Severity: connectapi.SeverityDataLoss,
+				Message:  warning.text,
+			})
+		}
 	}
-	return texts
+	add("keys-narrowed", w.narrowed)
+	add("keys-merged", w.merged)
+	return conditions
 }
 
 // fieldNames returns the names of the fields of a struct or a JSON object, and nil for other values.

@@ -39,7 +39,7 @@ func warningOfChain(t *testing.T, chain *Chain, form func(key string) (k, v conn
 
 func checkKeyWarning(t *testing.T, name, got, want string) {
 	t.Helper()
-	if strings.HasPrefix(got, connectapi.LastingPrefix) != (want != "") || !strings.Contains(got, want) {
+	if strings.HasPrefix(got, "lasting: ") != (want != "") || !strings.Contains(got, want) {
 		t.Errorf("%s: the warning is %q, want %q", name, got, want)
 	}
 }

@@ -311,7 +311,7 @@ func TestTransformsWarnOfSettingsThatGoWrongInSilence(t *testing.T) {
 		{zone + "include.list=source:t", event, ""},
 		{routing + "created", event, "change.NAME"},
 		{routing + "change.created", event, ""},
-		{toKey + "sku", tombstone, connectapi.LastingPrefix + "transforms.t.fields gives rows new keys"},
+		{toKey + "sku", tombstone, "lasting: transforms.t.fields gives rows new keys"},
 		{toKey + "id", tombstone, ""},
 	} {
 		cfg := map[string]string{"transforms": "t", "predicates": "p", "predicates.p.type": "RecordIsTombstone"}

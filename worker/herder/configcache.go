@@ -76,7 +76,7 @@ func (h *Herder) factsOf(name string, config map[string]string) *configFacts {
 		keyWarnings: sync.OnceValue(func() []string { return unusedKeyWarnings(h.cfg.Runtime.UnusedKeys(config)) }),
 		secrets:     sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
 		masked:      sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
-		changes:     sync.OnceValue(func() transform.Changes { return changesOf(config) }),
+		changes:     sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class, config), config) }),
 	}
 	connectors := len(h.cfg.Configs.Names())
 

@@ -48,8 +48,8 @@ func (h *Herder) Create(ctx context.Context, request api.CreateRequest) (api.Con
 // reportConfigured returns the answer to a call that has stored a configuration. Warnings that last also go into the
 // connector's status, since tools do not show the answer.
 func (h *Herder) reportConfigured(name string, validation *runtime.Validation) (api.ConnectorInfo, error) {
-	for _, text := range validation.Lasting {
-		h.statusWriter.putWarning(name, runtime.ConnectorUnit, text)
+	for _, condition := range validation.Conditions {
+		h.statusWriter.putCondition(name, runtime.ConnectorUnit, condition)
 	}
 
 	info, err := h.Info(name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,9 +87,13 @@ func (h *Herder) stopForDeletion(ctx context.Context, name string) (topics.Conne
 
 // cleanUp has a source remove what it keeps in the other system, unless another connector needs that.
 func (h *Herder) cleanUp(ctx context.Context, name string, config map[string]string) error {
-	for _, otherName := range h.cfg.Configs.Names() {
-		if other, _ := h.cfg.Configs.Get(otherName); otherName != name && runtime.ShareSlot(config, other.Config) {
-			return errors.New("nothing was removed, because another connector has the same replication slot")
+	for _, resource := range h.Capabilities(config).Resources {
+		isUser := func(otherName string) bool {
+			other, _ := h.cfg.Configs.Get(otherName)
+			return otherName != name && runtime.SharesResource(resource, config, h.Capabilities(other.Config), other.Config)
+		}
+		if resource.IsDeleted && slices.ContainsFunc(h.cfg.Configs.Names(), isUser) {
+			return errors.New("nothing was removed, because another connector has the same " + resource.Kind)
 		}
 	}
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
@@ -59,6 +58,12 @@ func (h *Herder) typeOf(config map[string]string) string {
 	return "unknown"
 }
 
+// Capabilities returns what the connector of a configuration can do. It never starts a plugin. The caller must not
+// change the result.
+func (h *Herder) Capabilities(config map[string]string) *connectapi.Capabilities {
+	return h.cfg.Runtime.Plugins().Capabilities(config)
+}
+
 // Status returns the states of a connector and its tasks.
 func (h *Herder) Status(name string) (api.StateInfo, error) {
 	connector, exists := h.cfg.Configs.Get(name)
@@ -69,18 +74,14 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 
 	info := h.states(name, connector, status)
 	h.hideSecrets(&info, connector)
-	info.Warnings = append(h.keyWarnings(name, connector.Config), h.pipelineWarnings(name, connector.Config)...)
-	if status.Warning != "" {
-		info.Warnings = append(info.Warnings, strings.Split(status.Warning, "\n")...)
-	}
-
-	limit, _ := strconv.Atoi(connectapi.TrimValue(connector.Config["tasks.max"])) // it was validated
-	if len(connector.Tasks) == 1 && limit > 1 && !awaitsNewTasks(connector) {
-		info.Warnings = append(info.Warnings, fmt.Sprintf("tasks.max=%d has no effect: this connector works with one task", limit))
-	}
-
 	explainSharedFailures(info.Tasks)
+
+	ofConfig := h.configConditions(name, connector, status)
+	for _, c := range ofConfig {
+		info.Warnings = append(info.Warnings, c.Message)
+	}
 	info.EarlierWarnings = h.earlierWarnings(name, info.Tasks)
+	info.Conditions = h.describeConditions(name, connector.Config, append(h.conditionsOf(name, len(connector.Tasks)), ofConfig...))
 	return info, nil
 }
 
@@ -131,7 +132,7 @@ func (h *Herder) states(name string, connector topics.Connector, status topics.S
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
-			Warning:         withFlappingWarning(name, task.Status),
+			Warning:         taskWarning(name, task.Status),
 			IsOutdated:      task.IsOutdated || isOutdated,
 		})
 	}

@@ -21,6 +21,9 @@ var (
 		"How many of a connector and its tasks no worker has been given.", []string{"connector"}, nil)
 	groupWarnings = prometheus.NewDesc("penstock_group_lasting_warnings",
 		"Warnings that data of a connector is missing or wrong, which nobody has acknowledged.", []string{"connector"}, nil)
+	groupConditionCount = prometheus.NewDesc("penstock_group_conditions",
+		"Conditions that the tasks of a connector report, or that are stored for it. Each subject counts once.",
+		[]string{"connector", "code", "severity"}, nil)
 	groupConnectors = prometheus.NewDesc("penstock_group_connectors", "Connectors that exist.", nil, nil)
 )
 
@@ -38,7 +41,7 @@ type groupCollector struct{ *Herder }
 
 // Describe implements [prometheus.Collector].
 func (groupCollector) Describe(descs chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{groupTasks, groupUnassigned, groupWarnings, groupConnectors} {
+	for _, desc := range []*prometheus.Desc{groupTasks, groupUnassigned, groupWarnings, groupConditionCount, groupConnectors} {
 		descs <- desc
 	}
 }
@@ -59,7 +62,15 @@ func (c groupCollector) Collect(values chan<- prometheus.Metric) {
 			values <- gauge(groupTasks, count, name, string(state))
 		}
 		values <- gauge(groupUnassigned, unassigned, name)
-		values <- gauge(groupWarnings, len(c.cfg.Statuses.Warnings(name)), name)
+		values <- gauge(groupWarnings, len(c.cfg.Statuses.StoredConditions(name)), name)
+
+		counts := map[[2]string]int{}
+		for _, condition := range c.conditionsOf(name, tasks) {
+			counts[[2]string{condition.Code, condition.Severity.String()}]++
+		}
+		for labels, count := range counts {
+			values <- gauge(groupConditionCount, count, name, labels[0], labels[1])
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/traffic"
 )
@@ -40,6 +41,9 @@ func (h *Herder) Details(name string) (api.ConnectorDetails, error) {
 	}
 
 	details := api.ConnectorDetails{ConnectorSummary: summary, Status: states, Events: h.Events(name)}
+	if connector, exists := h.cfg.Configs.Get(name); exists {
+		details.Capabilities = h.describeCapabilities(h.maskedConfig(name, connector.Config))
+	}
 	if withWarnings, err := h.Status(name); err == nil { // a new connector has no status yet
 		details.Status = withWarnings
 	}
@@ -71,8 +75,8 @@ func (h *Herder) summarize(name string) (_ api.ConnectorSummary, _ api.StateInfo
 		summary.Plugin = class.Name
 	}
 	summary.OwnTopics = runtime.OwnTopics(connector.Config, class)
-	if lasting := h.cfg.Statuses.Warnings(name); len(lasting) > 0 {
-		summary.Warning = lasting[len(lasting)-1].Text
+	if stored := h.cfg.Statuses.StoredConditions(name); len(stored) > 0 {
+		summary.Warning = stored[len(stored)-1].Message
 	}
 	for _, task := range states.Tasks {
 		summary.Workers[task.WorkerID]++
@@ -213,7 +217,7 @@ func (h *Herder) PluginDetails(ctx context.Context) api.Page[api.PluginDetails] 
 	}
 
 	for _, class := range h.cfg.Runtime.Plugins().All() {
-		names := class.Names()
+		names, can := class.Names(), plugins.CapabilitiesOf(class, nil)
 		page.Items = append(page.Items, api.PluginDetails{
 			Name:    class.Name,
 			Aliases: names[:len(names)-1],
@@ -222,6 +226,10 @@ func (h *Herder) PluginDetails(ctx context.Context) api.Page[api.PluginDetails] 
 			Doc:     class.Doc,
 			IsJava:  class.IsJava,
 			Path:    class.Path,
+
+			URLSchemes:    can.URLSchemes,
+			CopySettings:  can.CopySettings,
+			CopyNeedsRows: can.CopyNeedsRows,
 		})
 	}
 	page.Total = len(page.Items)

@@ -1,22 +1,16 @@
 package herder
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/runtime/kafka"
-	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/transform"
 )
 
 // Two connectors can each be valid and still not fit together. No task can notice that, since it can't miss a record
 // that it never gets. The warnings do not name the other connector, which the reader may have no right to see.
-
-// pipelineWarnings returns the warnings about a connector that follow from the configurations of others.
-func (h *Herder) pipelineWarnings(name string, config map[string]string) []string {
-	return append(h.groupWarnings(name, config), h.sourceWarnings(name, config)...)
-}
 
 // groupWarnings returns a warning if a sink names a consumer group that another one uses.
 func (h *Herder) groupWarnings(name string, config map[string]string) []string {
@@ -34,7 +28,8 @@ func (h *Herder) groupWarnings(name string, config map[string]string) []string {
 
 // sourceWarnings returns the warnings about settings of a sink that the sources of its topics leave without effect.
 func (h *Herder) sourceWarnings(name string, config map[string]string) []string {
-	if isChangeSource(config) || !deletesOnTombstones(config) && !unwrapsAllRecords(config) {
+	sink := h.Capabilities(config)
+	if sink.TopicPrefix(config) != "" || !sink.DeletesOnTombstones.Holds(config) && !unwrapsAllRecords(config) {
 		return nil
 	}
 
@@ -46,16 +41,18 @@ func (h *Herder) sourceWarnings(name string, config map[string]string) []string 
 
 	for _, other := range h.cfg.Configs.Names() {
 		source, _ := h.cfg.Configs.Get(other)
-		if !isChangeSource(source.Config) {
+		if isSink := source.Config["topics"] != "" || source.Config["topics.regex"] != ""; isSink {
 			continue
 		}
 
 		written := h.ActiveTopics(other)
 		shared := slices.IndexFunc(written, isRead)
-		if shared < 0 {
+		if shared < 0 || !h.isChangeSource(source.Config) {
 			continue
 		}
-		if problem := mismatch(h.factsOf(other, source.Config).changes(), config); problem != "" {
+
+		sent := h.factsOf(other, source.Config).changes()
+		if problem := mismatch(h.Capabilities(source.Config).Changes, sent, sink.DeletesOnTombstones, config); problem != "" {
 			return []string{"the source of topic " + written[shared] + " " + problem}
 		}
 	}
@@ -63,8 +60,8 @@ func (h *Herder) sourceWarnings(name string, config map[string]string) []string 
 }
 
 // mismatch returns "" if a source sends what a sink expects. Otherwise it completes a sentence that begins with the source.
-func mismatch(sent transform.Changes, sink map[string]string) string {
-	losesDeletes := deletesOnTombstones(sink) && !sent.After(sink).HasTombstones && allChanges.After(sink).HasTombstones
+func mismatch(source *connectapi.ChangeStream, sent transform.Changes, deletes connectapi.Rule, sink map[string]string) string {
+	losesDeletes := deletes.Holds(sink) && !sent.After(sink).HasTombstones && allChanges.After(sink).HasTombstones
 	unwrapsTwice := !sent.AreEvents && unwrapsAllRecords(sink)
 
 	switch {
@@ -75,9 +72,13 @@ func mismatch(sent transform.Changes, sink map[string]string) string {
 		return "unwraps its events already, so this sink's ExtractNewRecordState changes no row and adds no field. " +
 			"Have the transform in only one of them"
 	case losesDeletes:
-		return "sends no tombstones, so behavior.on.null.values has no effect, and deleted rows stay in the target. " +
-			"In the source, set tombstones.on.delete=true, leave d out of skipped.operations, and remove any mode of " +
-			"ExtractNewRecordState but tombstone. Then reload this sink with --from-snapshot"
+		effect := ""
+		if keys := deletes.Settings(); len(keys) > 0 {
+			effect = keys[0] + " has no effect, and "
+		}
+		return "sends no tombstones, so " + effect + "deleted rows stay in the target. In the source, " +
+			cmp.Or(source.TombstoneAdvice, "turn tombstones on") + ", and remove any mode of ExtractNewRecordState but " +
+			"tombstone. Then reload this sink with --from-snapshot"
 	}
 	return ""
 }
@@ -86,15 +87,13 @@ func mismatch(sent transform.Changes, sink map[string]string) string {
 var allChanges = transform.Changes{AreEvents: true, HasDeleteEvents: true, HasTombstones: true}
 
 // changesOf returns the form in which a source writes changes to its topics.
-func changesOf(source map[string]string) transform.Changes {
+func changesOf(can *connectapi.Capabilities, source map[string]string) transform.Changes {
 	changes := allChanges
-	changes.HasDeleteEvents = !slices.Contains(kafka.SplitList(strings.ToLower(source["skipped.operations"])), "d")
-	changes.HasTombstones = changes.HasDeleteEvents && !policy.Is(source["tombstones.on.delete"], "false")
+	if can.Changes != nil {
+		changes.HasDeleteEvents = !can.Changes.LacksDeletes.Holds(source)
+		changes.HasTombstones = changes.HasDeleteEvents && !can.Changes.LacksTombstones.Holds(source)
+	}
 	return changes.After(source)
-}
-
-func deletesOnTombstones(sink map[string]string) bool {
-	return policy.Is(sink["behavior.on.null.values"], "delete")
 }
 
 func unwrapsAllRecords(config map[string]string) bool { return !allChanges.After(config).AreEvents }

@@ -3,6 +3,8 @@ package herder
 import (
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 func TestASinkIsWarnedOfWhatItsSourceDoesNotSend(t *testing.T) {
@@ -37,7 +39,8 @@ func TestASinkIsWarnedOfWhatItsSourceDoesNotSend(t *testing.T) {
 		{unwraps, unwraps, "adds no field"},
 		{unwraps, deletes + unwraps, "drops the tombstones"},
 	} {
-		got := mismatch(changesOf(configOf(c.source)), configOf(c.sink))
+		can := plugins.CapabilitiesOf(nil, nil)
+		got := mismatch(can.Changes, changesOf(can, configOf(c.source)), can.DeletesOnTombstones, configOf(c.sink))
 
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("source %q, sink %q: the warning is %q, want %q", c.source, c.sink, got, c.want)

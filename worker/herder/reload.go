@@ -49,7 +49,7 @@ func (r reload) startedAt() time.Time {
 }
 
 // signalID returns the id of the signal for the snapshot. Sources recognize a reload by its beginning.
-func (r reload) signalID() string { return "reload-" + r.id() }
+func (r reload) signalID() string { return connectapi.RebuildSignalPrefix + r.id() }
 
 // formerTarget returns the target state of the sink before the swap, or "" if the swap has not begun.
 func (r reload) formerTarget() runtime.TargetState {
@@ -162,7 +162,7 @@ func (h *Herder) planReload(ctx context.Context, name string, request api.Reload
 		}
 	}
 	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
-	if source, _ := h.cfg.Configs.Get(r.source()); !changesOf(source.Config).After(sink.Config).HasTombstones {
+	if source, _ := h.cfg.Configs.Get(r.source()); !changesOf(h.Capabilities(source.Config), source.Config).After(sink.Config).HasTombstones {
 		r.config[runtime.ReloadLacksDeletesKey] = "true"
 	}
 
@@ -196,7 +196,7 @@ func (h *Herder) checkIsOnlyWriter(ctx context.Context, r reload) error {
 
 	for _, name := range h.cfg.Configs.Names() {
 		other, _ := h.cfg.Configs.Get(name)
-		isSink := !isChangeSource(other.Config) && cmp.Or(other.Config["topics"], other.Config["topics.regex"]) != ""
+		isSink := !h.isChangeSource(other.Config) && cmp.Or(other.Config["topics"], other.Config["topics.regex"]) != ""
 		if name == r.source() || isSink {
 			continue
 		}
@@ -271,7 +271,7 @@ func (h *Herder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, err
 		return nil, errs.Errorf(errs.Invalid, "there is no source connector %.300q%s", r.source(), hint)
 	}
 
-	tables, areNamed := tablesOfTopics(source.Config, r.topics())
+	tables, areNamed := h.tablesOfTopics(source.Config, r.topics())
 	if !areNamed {
 		if err := h.checkSnapshotFills(r, source.Config); err != nil {
 			return nil, err
@@ -285,13 +285,13 @@ func (h *Herder) snapshotSignal(ctx context.Context, r reload) (*api.Signal, err
 
 // tablesOfTopics returns regular expressions for the tables that a source writes to some topics. If the topics are not
 // simply named after them, it returns one for all tables.
-func tablesOfTopics(source map[string]string, topics []string) (tables []string, areNamed bool) {
+func (h *Herder) tablesOfTopics(source map[string]string, topics []string) (tables []string, areNamed bool) {
 	allTables := []string{".*"}
 	if findTransform(source, "Router") != "" {
 		return allTables, false
 	}
 
-	prefix := runtime.TopicPrefixOf(source) + "."
+	prefix := h.Capabilities(source).TopicPrefix(source) + "."
 	for _, topic := range topics {
 		table, hasPrefix := strings.CutPrefix(topic, prefix)
 		if !hasPrefix {

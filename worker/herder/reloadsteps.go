@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/runtime/offsets"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/worker/errs"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 const (
@@ -165,13 +167,16 @@ func (h *Herder) stepReload(ctx context.Context, listed reload, p *reloadProgres
 	h.reloads.setInfo(r.sink, info)
 }
 
-// stuckReloadPrefix begins a lasting warning, which is deleted when the reload ends.
-const stuckReloadPrefix = "a reload has got stuck, and the old target still serves: "
+// stuckReloadCode is that of a stored condition, which is deleted when the reload ends.
+const stuckReloadCode = "rebuild-stuck"
 
-// warnOfStuckReload gives a sink a lasting warning with the problem of its reload, so that its status and the alerts show it.
+// warnOfStuckReload gives a sink a condition with the problem of its reload, so that its status and the alerts show it.
 func (h *Herder) warnOfStuckReload(sink, problem string) {
-	h.statusWriter.deleteWarnings(sink, stuckReloadPrefix)
-	h.statusWriter.putWarning(sink, runtime.ConnectorUnit, stuckReloadPrefix+policy.CutAtWord(problem, maxSummaryReason))
+	h.statusWriter.putCondition(sink, runtime.ConnectorUnit, connectapi.Condition{
+		Code:     stuckReloadCode,
+		Severity: connectapi.SeverityDataLoss,
+		Message:  "a reload has got stuck, and the old target still serves: " + policy.CutAtWord(problem, maxSummaryReason),
+	})
 }
 
 // advanceReload finds out how far a reload has come, and finishes it when it is time.
@@ -295,8 +300,8 @@ func firstLine(text string) string {
 
 // checkSnapshot reports whether the source has sent all tables of a reload. It returns a problem if that will not happen.
 //
-// A source says in its offset how many tables it has sent for a signal; see docs/formats/mysql.md. An offset is stored only
-// after the records before it.
+// A source says in its offset how many tables it has sent for a signal; see [connectapi.RebuildLoadedPrefix]. An offset is
+// stored only after the records before it.
 func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, problem string, err error) {
 	source, exists := h.cfg.Configs.Get(r.source())
 	if !exists {
@@ -307,15 +312,15 @@ func (h *Herder) checkSnapshot(ctx context.Context, r reload) (isDone bool, prob
 		return false, "", err
 	}
 
-	tables, _ := tablesOfTopics(source.Config, r.topics())
+	tables, _ := h.tablesOfTopics(source.Config, r.topics())
 	for _, position := range positions {
 		fields, _ := position.Offset.Fields() // without fields, there is no count
-		sent, err := strconv.Atoi(fmt.Sprint(fields["penstock_loaded:"+r.signalID()]))
+		sent, err := strconv.Atoi(fmt.Sprint(fields[connectapi.RebuildLoadedPrefix+r.signalID()]))
 		if err != nil {
 			continue
 		}
 
-		missed, _ := strconv.Atoi(fmt.Sprint(fields["penstock_missed:"+r.signalID()])) // only there if it is above 0
+		missed, _ := strconv.Atoi(fmt.Sprint(fields[connectapi.RebuildMissedPrefix+r.signalID()])) // only there if it is above 0
 		wanted := max(sent+missed, len(tables))
 		if sent == wanted {
 			return true, "", nil
@@ -373,9 +378,42 @@ func (h *Herder) finishReload(ctx context.Context, r reload) error {
 		return err
 	}
 
-	h.withdrawChangeWarnings(r)
+	h.deleteFixedConditions(ctx, r)
 	h.settleDeadLetters(ctx, r, sink.Config)
 	return h.endReload(ctx, r, api.ReloadDone)
+}
+
+// deleteFixedConditions deletes the stored conditions of a sink whose remedy a finished reload has been.
+func (h *Herder) deleteFixedConditions(ctx context.Context, r reload) {
+	err := h.cfg.Statuses.ReadToEnd(ctx) // the tasks may have run on other workers
+	if err == nil {
+		used, ofLoader := h.cfg.Statuses.ActiveTopics(r.sink), h.cfg.Statuses.StoredConditions(r.loader())
+		err = h.cfg.Statuses.DeleteConditions(ctx, r.sink, func(c topics.StoredCondition) bool { return r.fixes(c, used, ofLoader) })
+	}
+	if err != nil {
+		h.log.Warn("the conditions that a reload has fixed were not deleted; acknowledge them", "connector", r.sink, "error", err)
+	}
+}
+
+// fixes reports whether a finished reload has removed the cause of a condition. used are the topics of the sink. A condition
+// that the loader has too holds for the new target as well.
+func (r reload) fixes(c topics.StoredCondition, used []string, ofLoader []topics.StoredCondition) bool {
+	action := c.Remedy.Action
+	isRemedy := action == connectapi.ActionRebuild ||
+		r.source() != "" && (action == connectapi.ActionRebuildFromSnapshot || action == connectapi.ActionResync)
+	isRepeated := slices.ContainsFunc(ofLoader, func(other topics.StoredCondition) bool {
+		return other.Code == c.Code && other.Subject.Topic == c.Subject.Topic && other.Subject.Column == c.Subject.Column
+	})
+	isLaterChange := c.Task == runtime.ConnectorUnit && c.At >= r.startedAt().UnixMilli() // which the loader did not have
+	if !isRemedy || isRepeated || isLaterChange {
+		return false
+	}
+
+	// Only the sink knows which topics a table has. One that is named like a topic is taken to be that topic's.
+	reloaded := r.topics()
+	isSubject := func(topic string) bool { return topic == c.Subject.Topic || strings.EqualFold(topic, c.Subject.Table) }
+	isLeftOut := func(topic string) bool { return !slices.Contains(reloaded, topic) }
+	return slices.ContainsFunc(reloaded, isSubject) || !slices.ContainsFunc(used, isLeftOut)
 }
 
 // settleDeadLetters marks the sink's dead letters as replayed, as far as the new target has their records or newer ones.
@@ -477,7 +515,7 @@ func (h *Herder) endReload(ctx context.Context, r reload, outcome api.ReloadStat
 		return err
 	}
 	h.reloads.setInfo(r.sink, r.info(outcome))
-	h.statusWriter.deleteWarnings(r.sink, stuckReloadPrefix)
+	h.statusWriter.resolve(r.sink, connectapi.Resolution{Code: stuckReloadCode})
 	h.log.Info("reload ended", "connector", r.sink, "id", r.id(), "outcome", outcome)
 
 	// The group goes last, because a swap that is repeated needs its offsets. It does no harm if it stays.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/access"
-	"github.com/penstockio/penstock/runtime"
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/offsets"
-	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/runtime/providers"
 )
 
 // Users have a sink read its topics again to get a target that equals the source. But a topic may have lost rows, and it
@@ -28,21 +28,18 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 	}
 
 	var warnings []string
-	if isChangeSource(config) && slices.ContainsFunc(changes, func(c offsets.Change) bool { return c.Old != "" && c.New == "" }) {
+	can, shown := h.Capabilities(config), h.adviceConfig(sink, config)
+	isChangeSource := can.TopicPrefix(config) != ""
+	if isChangeSource && slices.ContainsFunc(changes, func(c offsets.Change) bool { return c.Old != "" && c.New == "" }) {
 		warnings = append(warnings, "the source begins anew. Rows that were deleted after its old offset get no event, and "+
 			"stay in the sinks' targets until those are rebuilt.")
 	}
 	isMoved := func(c offsets.Change) bool { return c.New != "" && c.New != c.Old }
-	if isChangeSource(config) && slices.ContainsFunc(changes, isMoved) {
+	if isChangeSource && slices.ContainsFunc(changes, isMoved) {
 		warnings = append(warnings, "if the new offset is ahead of the old one, the changes between them are never sent. The "+
 			"sinks' targets then have old rows until their tables are loaded again, and deleted rows until they are rebuilt.")
 	}
-	if isExactlyOnceJDBCSink(config) {
-		table := cmp.Or(config["offsets.table.name"], "penstock_offsets")
-		warnings = append(warnings, fmt.Sprintf("with delivery.guarantee=exactly_once the sink goes by the offsets in its "+
-			"database, so this neither writes a record again nor skips one. For that, also run DELETE FROM %s WHERE "+
-			"connector = '%s' there while the sink is stopped, and then move its offsets.", table, sink))
-	}
+	warnings = append(warnings, offsetsAdvice(can, shown)...)
 	if isIncomplete {
 		warnings = append(warnings, "the first offset of a topic is above 0, so records were removed from it, as by "+
 			"retention. An index or a table that is rebuilt from it may lack rows. To get all rows, load the source's table "+
@@ -52,23 +49,13 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 		return warnings
 	}
 
-	canReload := h.cfg.Runtime.CanReload(ctx, config)
-	if canReload {
-		warnings = append(warnings, fmt.Sprintf("a document that is as new as its record is not written again, even if the "+
-			"transforms have changed. To rebuild the indices, run `penstock connector reload %s`.", sink))
-	}
-
-	if h.cfg.Runtime.IsIcebergSink(ctx, config) {
-		warnings = append(warnings, "a table leaves out all records up to the last one that it has, also those that were skipped "+
-			"or had failed. To get those, replay the dead letter queue, or drop the table before the connector resumes: see "+
-			"`penstock lake drop --help`.")
-	}
+	warnings = append(warnings, can.AdviceOn(connectapi.OnReread, shown)...)
 
 	sources := h.changeSourcesOf(ctx, reread)
 	switch {
 	case len(sources) == 0:
 		return warnings
-	case canReload:
+	case can.CanRebuild.Holds(config):
 		return append(warnings, outdatedRecordsWarning(sources[0])+snapshotReloadAdvice(sink, sources))
 	}
 
@@ -77,20 +64,25 @@ func (h *Herder) rereadWarnings(ctx context.Context, sink string, config map[str
 		"set the offsets to latest, and run %s.", snapshots))
 }
 
-// isExactlyOnceJDBCSink reports whether a sink keeps its offsets in its database. Connectors of other vendors have the
-// same key, so the class counts too.
-func isExactlyOnceJDBCSink(config map[string]string) bool {
-	isJDBC := strings.Contains(strings.ToLower(config["connector.class"]), "jdbc")
-	return isJDBC && policy.Is(config["delivery.guarantee"], "exactly_once")
+// adviceConfig returns a configuration for the placeholders of a plugin's advice, which must show no secret.
+func (h *Herder) adviceConfig(name string, config map[string]string) map[string]string {
+	shown := providers.Mask(config, h.cfg.Runtime.KeysOf(config))
+	shown["name"] = name
+	return shown
+}
+
+// offsetsAdvice returns what a connector has to say about any change of its offsets.
+func offsetsAdvice(can *connectapi.Capabilities, config map[string]string) []string {
+	advice := can.AdviceOn(connectapi.OnOffsetsChange, config)
+	if can.StoresOffsets.Holds(config) && len(advice)+len(can.AdviceOn(connectapi.OnReread, config)) == 0 {
+		return []string{"the sink goes by the offsets in its target, so this may neither write a record again nor skip one."}
+	}
+	return advice
 }
 
 // reloadWarnings returns the warnings for the start of a reload.
-func (h *Herder) reloadWarnings(ctx context.Context, r reload) (warnings []string) {
-	hasNoSchemas := policy.Is(r.config["value.converter.schemas.enable"], "false")
-	if policy.Is(r.config["schema.ignore"], "true") || r.config["topic.schema.ignore"] != "" || hasNoSchemas {
-		warnings = append(warnings, "without schemas, fields keep the types that they have in the old index. If the type of "+
-			"a column has changed, cancel the reload, name the new type in field.types, and reload again.")
-	}
+func (h *Herder) reloadWarnings(ctx context.Context, r reload) []string {
+	warnings := h.Capabilities(r.config).AdviceOn(connectapi.OnRebuild, h.adviceConfig(r.sink, r.config))
 
 	if r.source() == "" {
 		if sources := h.changeSourcesOf(ctx, r.topics()); len(sources) > 0 {
@@ -100,7 +92,7 @@ func (h *Herder) reloadWarnings(ctx context.Context, r reload) (warnings []strin
 	}
 
 	source, _ := h.cfg.Configs.Get(r.source())
-	if _, areNamed := tablesOfTopics(source.Config, r.topics()); !areNamed {
+	if _, areNamed := h.tablesOfTopics(source.Config, r.topics()); !areNamed {
 		warnings = append(warnings, fmt.Sprintf("%s sends all of its tables again, because its topics are not named after them.", r.source()))
 	}
 	return warnings
@@ -118,8 +110,10 @@ func snapshotReloadAdvice(sink string, sources []string) string {
 	return fmt.Sprintf("For the tables as they are now, run `penstock connector reload %s --from-snapshot %s`.", sink, sources[0])
 }
 
-// isChangeSource reports whether a connector writes the changes of a database. All of those have Debezium's key topic.prefix.
-func isChangeSource(config map[string]string) bool { return runtime.TopicPrefixOf(config) != "" }
+// isChangeSource reports whether a connector writes the changes of a database.
+func (h *Herder) isChangeSource(config map[string]string) bool {
+	return h.Capabilities(config).TopicPrefix(config) != ""
+}
 
 // changeSourceOf returns a connector that writes the changes of a database to one of the topics, or "" if the caller
 // can see none.
@@ -130,7 +124,7 @@ func (h *Herder) changeSourceOf(ctx context.Context, topics []string) string {
 // changeSourcesOf is like changeSourceOf, but returns all such connectors.
 func (h *Herder) changeSourcesOf(ctx context.Context, topics []string) (sources []string) {
 	caller := h.limitedCaller(ctx)
-	slices.Sort(topics)
+	topics = slices.Sorted(slices.Values(topics))
 	isAsked := func(topic string) bool {
 		_, isFound := slices.BinarySearch(topics, topic)
 		return isFound
@@ -139,7 +133,7 @@ func (h *Herder) changeSourcesOf(ctx context.Context, topics []string) (sources 
 	for _, name := range h.cfg.Configs.Names() {
 		connector, _ := h.cfg.Configs.Get(name)
 		isVisible := caller == nil || caller.IsAllowed(access.Describe, access.Connector, name)
-		if isVisible && isChangeSource(connector.Config) && slices.ContainsFunc(h.ActiveTopics(name), isAsked) {
+		if isVisible && slices.ContainsFunc(h.ActiveTopics(name), isAsked) && h.isChangeSource(connector.Config) {
 			sources = append(sources, name)
 		}
 	}

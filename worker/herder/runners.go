@@ -82,10 +82,10 @@ func (h *Herder) updateRunner(name string) {
 			return // if a runner is closing, runnerClosed calls updateRunner again
 		}
 		runner = h.cfg.Runtime.NewRunner(name, runtime.Callbacks{
-			Status:         h.statusWriter.put,
-			LastingWarning: h.statusWriter.putWarning,
-			MendedWarnings: h.statusWriter.deleteWarnings,
-			TaskConfigs:    h.tasksGenerated,
+			Status:            h.statusWriter.put,
+			StoreCondition:    h.statusWriter.putCondition,
+			ResolveConditions: h.statusWriter.resolve,
+			TaskConfigs:       h.tasksGenerated,
 		})
 		h.runners.active[name] = runner
 	}

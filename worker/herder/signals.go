@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"regexp"
+	"slices"
 
 	"github.com/google/uuid"
 
+	"github.com/penstockio/penstock/access"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/worker/errs"
@@ -37,4 +40,57 @@ func (h *Herder) Signal(ctx context.Context, name string, signal api.Signal) (ap
 		err = errs.Errorf(errs.Invalid, "%v", err)
 	}
 	return api.SignalInfo{ID: signal.ID}, err
+}
+
+// Resync has tables sent again: those of a source, or those from which the topics of a sink come. It does not wait for that.
+func (h *Herder) Resync(ctx context.Context, name string, request api.ResyncRequest) (api.ResyncInfo, error) {
+	if (len(request.Tables) == 0) == (len(request.Topics) == 0) || slices.Contains(request.Tables, "") {
+		return api.ResyncInfo{}, errs.Errorf(errs.Invalid, `name either the "tables" of a source or the "topics" of a sink`)
+	}
+
+	source, signal := name, api.Signal{Type: "execute-snapshot"}
+	for _, table := range request.Tables {
+		signal.Data.Tables = append(signal.Data.Tables, regexp.QuoteMeta(table))
+	}
+	if len(request.Topics) > 0 {
+		var err error
+		if source, signal.Data.Tables, err = h.originOf(ctx, name, request.Topics); err != nil {
+			return api.ResyncInfo{}, err
+		}
+	}
+
+	connector, _ := h.cfg.Configs.Get(source)
+	if can := h.Capabilities(connector.Config); can.TakesSignals() && can.Changes.NeedsBlockingSnapshot.Holds(connector.Config) {
+		signal.Data.Type = "blocking"
+	}
+	info, err := h.Signal(ctx, source, signal)
+	return api.ResyncInfo{Source: source, Signal: info.ID}, err
+}
+
+// originOf returns the source that writes some topics of a sink, and patterns for their tables, if the caller may signal it.
+func (h *Herder) originOf(ctx context.Context, sink string, topics []string) (source string, tables []string, err error) {
+	if _, err := h.currentConnector(ctx, sink); err != nil {
+		return "", nil, err
+	}
+	read := h.cfg.Statuses.ActiveTopics(sink)
+	for _, topic := range topics {
+		if !slices.Contains(read, topic) {
+			return "", nil, errs.Errorf(errs.Invalid, "connector %s is not known to read topic %.300q", sink, topic)
+		}
+	}
+
+	sources := h.changeSourcesOf(ctx, topics)
+	if len(sources) != 1 {
+		return "", nil, errs.Errorf(errs.Invalid, "%d sources of database changes are known to write these topics, and a resync "+
+			"needs one. Run penstock connector snapshot with the source and its tables instead", len(sources))
+	}
+	if caller := h.limitedCaller(ctx); caller != nil {
+		if err := caller.Require(access.Alter, access.Connector, sources[0]); err != nil {
+			return "", nil, err
+		}
+	}
+
+	connector, _ := h.cfg.Configs.Get(sources[0])
+	tables, _ = h.tablesOfTopics(connector.Config, topics)
+	return sources[0], tables, nil
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
@@ -46,12 +48,12 @@ type statusWriter struct {
 // statusWrite is something to be written. It says what the record is about, but not the state, so a newer
 // state can take its place in the queue.
 type statusWrite struct {
-	kind      statusWriteKind
-	connector string
-	task      int                // or runtime.ConnectorUnit
-	topic     topics.ActiveTopic // of writeActiveTopic
-	warningID string             // of writeWarning
-	beginning string             // of deleteWarnings
+	kind       statusWriteKind
+	connector  string
+	task       int                   // or runtime.ConnectorUnit
+	topic      topics.ActiveTopic    // of writeActiveTopic
+	condition  legacy.Identity       // of writeCondition
+	resolution connectapi.Resolution // of resolveConditions
 }
 
 type statusWriteKind int
@@ -60,8 +62,8 @@ const (
 	writeState      statusWriteKind = iota // writes or deletes the state of a connector or a task
 	deleteConnector                        // deletes everything about a connector
 	writeActiveTopic
-	writeWarning
-	deleteWarnings
+	writeCondition
+	resolveConditions
 )
 
 // Times of writes.
@@ -127,6 +129,9 @@ func (w *statusWriter) put(s runtime.Status) {
 		IsOutdated:      s.IsOutdated,
 		Version:         s.Version,
 	}
+	if s.Conditions != nil {
+		status.SetConditions(*s.Conditions)
+	}
 	if s.Trace != "" {
 		trace := shortenForStatus(s.Trace)
 		status.Trace = &trace
@@ -141,28 +146,34 @@ func (w *statusWriter) putActiveTopic(connector string, task int, topic topics.A
 	w.enqueueLocked(statusWrite{kind: writeActiveTopic, connector: connector, task: task, topic: topic}, nil)
 }
 
-// putWarning has a lasting warning written.
-func (w *statusWriter) putWarning(connector string, task int, text string) {
+// putCondition has a condition stored.
+func (w *statusWriter) putCondition(connector string, task int, c connectapi.Condition) {
+	content := &topics.Status{}
+	content.SetConditions([]connectapi.Condition{c})
+	w.enqueueLast(statusWrite{kind: writeCondition, connector: connector, task: task, condition: legacy.IdentityOf(c)}, content)
+}
+
+// resolve has stored conditions deleted.
+func (w *statusWriter) resolve(connector string, r connectapi.Resolution) {
+	w.enqueueLast(statusWrite{kind: resolveConditions, connector: connector, resolution: r}, nil)
+}
+
+// enqueueLast puts a write at the end of the queue, even if it waits further ahead. Otherwise a condition that comes back
+// could be stored before its earlier resolution.
+func (w *statusWriter) enqueueLast(write statusWrite, status *topics.Status) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	write := statusWrite{kind: writeWarning, connector: connector, task: task, warningID: topics.WarningID(text)}
+	if _, isQueued := w.states[write]; isQueued {
+		delete(w.states, write)
+		w.queue = slices.DeleteFunc(w.queue, func(other statusWrite) bool { return other == write })
+	}
 	if len(w.queue) < maxQueuedWrites {
-		w.enqueueLocked(write, &topics.Status{Warning: text})
+		w.enqueueLocked(write, status)
 	}
 }
 
-// deleteWarnings has the lasting warnings deleted that begin with a text.
-func (w *statusWriter) deleteWarnings(connector, beginning string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if len(w.queue) < maxQueuedWrites {
-		w.enqueueLocked(statusWrite{kind: deleteWarnings, connector: connector, beginning: beginning}, nil)
-	}
-}
-
-// maxQueuedWrites keeps a plugin that makes up warnings from filling the queue while the broker is away.
+// maxQueuedWrites keeps a plugin that makes up conditions from filling the queue while the broker is away.
 const maxQueuedWrites = 10_000
 
 // deleteTask deletes the state of a task.
@@ -281,10 +292,11 @@ func (w *statusWriter) write(write statusWrite, status *topics.Status) error {
 	switch {
 	case write.kind == writeActiveTopic:
 		return w.store.PutActiveTopic(ctx, write.connector, write.task, write.topic)
-	case write.kind == writeWarning:
-		return w.store.PutWarning(ctx, write.connector, write.task, status.Warning)
-	case write.kind == deleteWarnings:
-		return w.store.DeleteWarnings(ctx, write.connector, write.beginning)
+	case write.kind == writeCondition:
+		return w.store.PutCondition(ctx, write.connector, write.task, status.TaskConditions()[0])
+	case write.kind == resolveConditions:
+		isResolved := func(c topics.StoredCondition) bool { return write.resolution.Matches(c.Condition) }
+		return w.store.DeleteConditions(ctx, write.connector, isResolved)
 	case write.kind == deleteConnector:
 		return w.store.DeleteConnector(ctx, write.connector)
 	case status == nil:

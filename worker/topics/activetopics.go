@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
@@ -75,23 +76,31 @@ func (t ActiveTopic) replaces(before ActiveTopic) bool {
 	return before.ID != "" && t.ID != "" && t.ID != before.ID
 }
 
-// warningAfter returns what the target of a sink may lack if it has read a topic as it was before, or "". Nothing else could
-// tell: the offsets of a group are deleted with their topic, and no task sees the records of all partitions.
-func (t ActiveTopic) warningAfter(before ActiveTopic) string {
+// lossAfter returns what the target of a sink may lack if it has read a topic as it was before. Nothing else could tell: the
+// offsets of a group are deleted with their topic, and no task sees the records of all partitions.
+func (t ActiveTopic) lossAfter(before ActiveTopic) (_ connectapi.Condition, mayLack bool) {
+	c := connectapi.Condition{
+		Subject:  connectapi.Subject{Topic: t.Name},
+		Severity: connectapi.SeverityDataLoss,
+		Remedy:   connectapi.Remedy{Action: connectapi.ActionRebuildFromSnapshot},
+	}
+
 	switch {
 	case t.replaces(before):
-		return "topic " + t.Name + " was deleted and created again. What the sink had not read of it by then is missing in its target"
+		c.Code = "topic-recreated"
+		c.Message = "topic " + t.Name + " was deleted and created again. What the sink had not read of it by then is missing in its target"
 	case before.Partitions > 0 && t.Partitions > before.Partitions:
-		return "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
+		c.Code = "partitions-added"
+		c.Message = "topic " + t.Name + " has got more partitions, which moves keys. An older change of a key can now win over a newer " +
 			"one, so the target may have old values and deleted rows. Restart the topic's source, so that it uses the new " +
 			"partitions, and build the target anew with penstock connector reload --from-snapshot, or by emptying it " +
 			"before a new snapshot"
 	}
-	return ""
+	return c, c.Code != ""
 }
 
 // PutActiveTopic notes that a task uses a topic, unless that is known already. If the topic has changed in a way that harms
-// a sink, it also stores a lasting warning.
+// a sink, it also stores a condition.
 func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task int, topic ActiveTopic) (err error) {
 	s.mu.Lock()
 	before, isKnown := s.activeTopics[connector][topic.Name]
@@ -105,8 +114,8 @@ func (s *Statuses) PutActiveTopic(ctx context.Context, connector string, task in
 			s.topicResets.Add(1) // so that the task reports the topic again
 		}
 	}()
-	if warning := topic.warningAfter(before); warning != "" {
-		if err := s.PutWarning(ctx, connector, task, warning); err != nil {
+	if loss, mayLack := topic.lossAfter(before); mayLack {
+		if err := s.PutCondition(ctx, connector, task, loss); err != nil {
 			return err
 		}
 	}

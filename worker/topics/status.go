@@ -59,6 +59,9 @@ type Status struct {
 	// each line.
 	Warning string `json:"warning,omitempty"`
 
+	// For a task: its conditions, of which Warning is the text. See [Status.TaskConditions].
+	Conditions *[]Condition `json:"conditions,omitempty"`
+
 	// For a running task: it is stopping, and a new one will take its place.
 	IsOutdated bool `json:"outdated,omitempty"`
 
@@ -79,9 +82,9 @@ type Statuses struct {
 	mu           sync.Mutex
 	connectors   map[string]Status
 	tasks        map[string]map[int]Status
-	activeTopics map[string]map[string]ActiveTopic // by connector and name
-	warnings     map[string]map[string]Warning     // by connector and id
-	events       map[string][]Event                // by connector
+	activeTopics map[string]map[string]ActiveTopic     // by connector and name
+	conditions   map[string]map[string]StoredCondition // by connector and id
+	events       map[string][]Event                    // by connector
 
 	topicResets atomic.Uint64
 }
@@ -95,7 +98,7 @@ func OpenStatuses(
 		connectors:   map[string]Status{},
 		tasks:        map[string]map[int]Status{},
 		activeTopics: map[string]map[string]ActiveTopic{},
-		warnings:     map[string]map[string]Warning{},
+		conditions:   map[string]map[string]StoredCondition{},
 		events:       map[string][]Event{},
 	}
 	t, err := table.Open(ctx, clients, table.Spec{Topic: topic, Apply: s.apply}, log)
@@ -159,7 +162,7 @@ func (s *Statuses) Names() []string {
 	for name := range s.activeTopics {
 		names[name] = true
 	}
-	for name := range s.warnings {
+	for name := range s.conditions {
 		names[name] = true
 	}
 	return slices.Collect(maps.Keys(names))
@@ -192,11 +195,11 @@ func (s *Statuses) PutTask(ctx context.Context, connector string, id int, status
 	return s.table.WriteApplied(ctx, table.Record{Key: taskStatusKey(connector, id), Value: encodeJSON(status)})
 }
 
-// DeleteConnector deletes the status of a connector, those of its tasks, its active topics and its warnings.
+// DeleteConnector deletes the status of a connector, those of its tasks, its active topics and its conditions.
 func (s *Statuses) DeleteConnector(ctx context.Context, name string) error {
 	records := []table.Record{{Key: []byte(connectorStatusPrefix + name)}}
 	records = append(records, s.activeTopicTombstones(name)...)
-	records = append(records, s.warningTombstones(name, "")...)
+	records = append(records, s.conditionTombstones(name, func(StoredCondition) bool { return true })...)
 	for _, task := range s.Tasks(name) {
 		records = append(records, table.Record{Key: taskStatusKey(name, task.ID)})
 	}
@@ -218,8 +221,8 @@ func (s *Statuses) apply(r *kgo.Record) {
 		s.applyActiveTopic(rest, r.Value)
 		return
 	}
-	if rest, ok := strings.CutPrefix(key, warningPrefix); ok {
-		s.applyWarning(rest, r.Value)
+	if rest, ok := strings.CutPrefix(key, conditionPrefix); ok {
+		s.applyCondition(rest, r.Value)
 		return
 	}
 

@@ -32,6 +32,7 @@ func (s *session) connectorCommand() *cobra.Command {
 		s.restartCommand(),
 		s.skipCommand(),
 		s.statusCommand(),
+		s.fixCommand(),
 		s.acknowledgeCommand(),
 		s.logsCommand(),
 		s.offsetsCommand(),
@@ -246,18 +247,6 @@ func (d *deleter) leftBehind() error {
 		return nil
 	}
 	return exitErrorf(exitFinding, "%s", strings.Join(d.warnings, "\n"))
-}
-
-func (s *session) acknowledgeCommand() *cobra.Command {
-	command := s.commandForConnectors("acknowledge CONNECTOR...",
-		"Remove the warnings about missing or wrong data; tasks that still show some are restarted", cobra.MinimumNArgs(1))
-
-	return s.remote(command, func(ctx context.Context, names []string) error {
-		if err := s.requirePenstock(ctx, "connector acknowledge"); err != nil {
-			return err
-		}
-		return s.changeEach(names, "acknowledged", func(name string) error { return s.worker.AcknowledgeWarnings(ctx, name) })
-	})
 }
 
 func (s *session) targetStateCommand(verb, short string, state api.State) *cobra.Command {

@@ -140,7 +140,7 @@ func statusTable(statuses []api.StateInfo) *table {
 			firstFailedAt[task.FailedRecord] = task.ID
 			addTrace("Task "+strconv.Itoa(task.ID)+" of "+status.Name, task.Trace)
 		}
-		t.footer += listWarnings(status, oneLine)
+		t.footer += listConditions(status)
 	}
 	return t
 }

@@ -64,12 +64,12 @@ func (t *valueToKey) Bypassed(r *smt.Record) {
 	t.hasOtherTombstone.Store(hasMore || slices.ContainsFunc(t.cfg.Fields, isMissing))
 }
 
-// Warning returns a warning if tombstones have other keys than rows, and otherwise "". It is safe for concurrent use.
-func (t *valueToKey) Warning() string {
+// LostDeletes returns a warning if tombstones have other keys than rows, and otherwise "". It is safe for concurrent use.
+func (t *valueToKey) LostDeletes() string {
 	if !t.hasOtherTombstone.Load() {
 		return ""
 	}
-	return connectapi.LastingPrefix + "fields gives rows new keys, but a tombstone has passed with its old one, so it has " +
+	return "fields gives rows new keys, but a tombstone has passed with its old one, so it has " +
 		"deleted another row or none. " + keyAdvice + ", and rebuild the target"
 }
 

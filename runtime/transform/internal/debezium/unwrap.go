@@ -282,7 +282,7 @@ type reference struct {
 // Warning returns a warning if deletes are lost, or if no event has had a name in add.fields or add.headers, and otherwise "".
 // It is safe for concurrent use.
 func (t *unwrap) Warning() string {
-	return cmp.Or(t.warnOfFlatRows(), t.warnOfMarkedRows(), t.warnOfLostDeletes(),
+	return cmp.Or(t.warnOfMarkedRows(), t.warnOfLostDeletes(),
 		warnOfMissing("add.fields", t.fields), warnOfMissing("add.headers", t.headers))
 }
 
@@ -293,16 +293,16 @@ func (t *unwrap) warnOfMarkedRows() string {
 		return ""
 	}
 	return "delete.tombstone.handling.mode is not rewrite, but the rows are unwrapped already and have " + deletedField +
-		". Remove this transform. With it, an Iceberg sink takes that field for a column, and keeps deleted rows"
+		". Remove this transform. With it, a sink can take that field for a column, and keep deleted rows"
 }
 
-// warnOfFlatRows warns if the records are no change events, as when the source has this transform too. The tombstones that
+// LostDeletes warns if the records are no change events, as when the source has this transform too. The tombstones that
 // it drops are then all that is left of deletes.
-func (t *unwrap) warnOfFlatRows() string {
+func (t *unwrap) LostDeletes() string {
 	if !t.hasSeenValue.Load() || !t.hasSeenTombstone.Load() || t.hasSeenEvent.Load() || t.keepsTombstones {
 		return ""
 	}
-	return connectapi.LastingPrefix + "delete.tombstone.handling.mode has dropped tombstones, but no record was a change event, so " +
+	return "delete.tombstone.handling.mode has dropped tombstones, but no record was a change event, so " +
 		"targets keep deleted rows, and add.fields adds nothing. If the source unwraps its events, remove this transform, and " +
 		"rebuild the target"
 }

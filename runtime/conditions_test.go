@@ -1,0 +1,63 @@
+package runtime
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	connectapi "github.com/penstockio/penstock/connect-api"
+)
+
+func TestAGrowingCountIsStoredOnlyWithUpdates(t *testing.T) {
+	var counts []int64
+	var resolutions int
+	k := conditionKeeper{
+		store:   func(c connectapi.Condition) { counts = append(counts, c.Count) },
+		resolve: func(connectapi.Resolution) { resolutions++ },
+	}
+
+	for count, withUpdates := range []bool{false, false, false, true} {
+		k.keep(connectapi.StatusReport{
+			Conditions: []connectapi.Condition{
+				{Code: "value-lost", Severity: connectapi.SeverityDataLoss, Count: int64(count)},
+				{Code: "slow", Severity: connectapi.SeverityWarning, Count: 99},
+			},
+			Resolved: []connectapi.Resolution{{Code: "target-lost"}},
+		}, withUpdates)
+	}
+
+	if !slices.Equal(counts, []int64{0, 3}) || resolutions != 1 {
+		t.Errorf("the counts %v were stored, with %d resolutions", counts, resolutions)
+	}
+}
+
+func TestNoPartOfAConditionShowsASecret(t *testing.T) {
+	status := connectapi.StatusReport{Conditions: []connectapi.Condition{
+		{Subject: connectapi.Subject{Table: "5ecret"}, Message: "5ecret", Remedy: connectapi.Remedy{Action: connectapi.ActionResync}},
+		{Remedy: connectapi.Remedy{Action: connectapi.ActionRunStatement, Statement: "GRANT 5ecret"}},
+		{Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: map[string]string{"url": "5ecret"}}},
+	}}
+
+	shown := withoutSecrets(status, strings.NewReplacer("5ecret", "x").Replace)
+
+	for _, c := range shown.Conditions {
+		if strings.Contains(fmt.Sprint(c), "5ecret") || c.Remedy.Action != "" {
+			t.Errorf("it shows %+v", c)
+		}
+	}
+}
+
+func TestTheMildestConditionsAreLeftOutOfAFullStatus(t *testing.T) {
+	large := strings.Repeat("x", maxConditionsBytes/3)
+
+	got := fitting([]connectapi.Condition{
+		{Code: "a", Severity: connectapi.SeverityWarning, Message: large},
+		{Code: "b", Severity: connectapi.SeverityWarning, Message: large},
+		{Code: "c", Severity: connectapi.SeverityDataLoss, Message: large},
+	})
+
+	if len(got) != 2 || got[0].Code != "a" || got[1].Code != "c" {
+		t.Errorf("%d conditions are left", len(got))
+	}
+}

@@ -1,0 +1,48 @@
+package sink
+
+import (
+	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/legacy"
+)
+
+// Conditions returns what the task itself has found, apart from its plugin. It is safe for concurrent use.
+func (t *Task) Conditions() (conditions []connectapi.Condition) {
+	for _, c := range []*connectapi.Condition{t.missedRecords.Load(), t.missingTopics.Load()} {
+		if c != nil {
+			conditions = append(conditions, *c)
+		}
+	}
+	return conditions
+}
+
+// Warning returns the task's conditions as text, or "" if it has none.
+//
+// Deprecated: Use Conditions.
+func (t *Task) Warning() string { return legacy.Lines(t.Conditions()) }
+
+// noteMissedRecords says that records of a topic were removed before the task read them, unless it has said that of another.
+func (t *Task) noteMissedRecords(code, topic string, remedy connectapi.Action, message string) {
+	t.missedRecords.CompareAndSwap(nil, &connectapi.Condition{
+		Code:     code,
+		Subject:  connectapi.Subject{Topic: topic},
+		Severity: connectapi.SeverityDataLoss,
+		Message:  message,
+		Remedy:   connectapi.Remedy{Action: remedy},
+	})
+}
+
+// warnOfMissingTopics says why the task lacks topics. "" removes that.
+func (t *Task) warnOfMissingTopics(warning string) {
+	if warning == "" {
+		t.missingTopics.Store(nil)
+		return
+	}
+	t.setMissingTopics(connectapi.Condition{Code: "topics-missing", Severity: connectapi.SeverityWarning, Message: warning})
+}
+
+// setMissingTopics sets the condition about missing topics, and logs it if there was none.
+func (t *Task) setMissingTopics(c connectapi.Condition) {
+	if t.missingTopics.Swap(&c) == nil {
+		t.cfg.Log.Warn(c.Message)
+	}
+}
