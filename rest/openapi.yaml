@@ -1425,6 +1425,7 @@ components:
         waiting_for: {type: string}
         waiting_since: {type: string}
         activity: {type: string}
+        remedy_action: {type: string, enum: [rebuild, rebuild-from-snapshot], description: What the trace advises}
         failed_record: {type: string, description: "The record at which a sink task has failed, as errors.skip.records takes it"}
         warning: {type: string, description: One warning in each line}
         outdated: {type: boolean}

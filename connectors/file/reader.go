@@ -28,7 +28,7 @@ type lineReader struct {
 	maxLine    int
 	rotateWait time.Duration
 	log        *slog.Logger
-	warn       func(text string) // tells users that lines may be lost or doubled
+	warn       func(code, text string) // tells users that lines may be lost or doubled
 
 	// The open file, which may have another name by now:
 	file    *os.File  // nil: none
@@ -60,14 +60,14 @@ type lineReader struct {
 }
 
 func newLineReader(cfg SourceConfig, resumeAt *filePosition, task connectapi.TaskContext) *lineReader {
+	status := connectapi.NewStatus(task)
 	return &lineReader{
 		path:       cfg.File,
 		maxLine:    int(cfg.MaxLine),
 		rotateWait: cfg.RotateWait,
 		log:        task.Log(),
-		warn: func(text string) {
-			task.Log().Warn(text)
-			task.ReportActivity(connectapi.WarningPrefix + connectapi.LastingPrefix + text)
+		warn: func(code, text string) {
+			status.Set(connectapi.Condition{Code: code, Severity: connectapi.SeverityDataLoss, Message: text})
 		},
 		resumeAt: resumeAt,
 	}

@@ -56,7 +56,7 @@ func TestSourceWarnsOfAFileThatIsShorterThanItsOffset(t *testing.T) {
 
 	_, err := reader.open()
 
-	if err != nil || !strings.HasPrefix(status.activity, connectapi.WarningPrefix+connectapi.LastingPrefix) {
+	if err != nil || !strings.HasPrefix(status.activity, "warning: lasting: ") {
 		t.Errorf("the activity is %q (%v)", status.activity, err)
 	}
 }

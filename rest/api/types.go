@@ -93,6 +93,9 @@ type TaskState struct {
 	// Not in Kafka Connect: the record at which a sink task has failed, in the form that errors.skip.records takes.
 	FailedRecord string `json:"failed_record,omitempty"`
 
+	// Not in Kafka Connect: the rebuild that the trace of a failed task advises, if the connector is capable of it; see [Remedy].
+	RemedyAction string `json:"remedy_action,omitempty"`
+
 	// Not in Kafka Connect: what a running task waits for if it makes no progress, and since when (RFC 3339).
 	WaitingFor   string `json:"waiting_for,omitempty"`
 	WaitingSince string `json:"waiting_since,omitempty"`

@@ -129,8 +129,7 @@ func remedyOf(group []shownCondition, isSink bool) *api.Remedy {
 		}
 	}
 
-	isRebuild := remedy.Action == api.RemedyRebuild || remedy.Action == api.RemedyRebuildFromSnapshot
-	if !isRebuild && remedy.Resync == nil && len(remedy.Settings)+len(remedy.Statements) == 0 {
+	if !isRebuild(remedy.Action) && remedy.Resync == nil && len(remedy.Settings)+len(remedy.Statements) == 0 {
 		return nil
 	}
 	return remedy

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/worker/topics"
-
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
+	"github.com/penstockio/penstock/runtime/policy"
+	"github.com/penstockio/penstock/worker/topics"
 )
 
 // flappingFailures is the number of recent failures from which a task that runs has a warning.
@@ -129,6 +129,24 @@ func (h *Herder) isCapableOf(name string, config map[string]string, remedy *api.
 		return h.describeCapabilities(config).CanResync
 	}
 	return true
+}
+
+// remedyForFailure returns the rebuild that the trace of a task advises, or "". An error has no typed remedy.
+func (h *Herder) remedyForFailure(name string, config map[string]string, trace string) string {
+	if trace == "" {
+		return ""
+	}
+
+	reason := policy.CutAtWord(trace, connectapi.MaxConditionBytes)
+	remedy := &api.Remedy{Action: string(legacy.Classify(reason, connectapi.SeverityError).Remedy.Action)}
+	if !isRebuild(remedy.Action) || !h.isCapableOf(name, config, remedy) {
+		return ""
+	}
+	return remedy.Action
+}
+
+func isRebuild(action string) bool {
+	return action == api.RemedyRebuild || action == api.RemedyRebuildFromSnapshot
 }
 
 // describeCapabilities returns what a connector can do with a configuration.

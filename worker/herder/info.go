@@ -75,6 +75,9 @@ func (h *Herder) Status(name string) (api.StateInfo, error) {
 	info := h.states(name, connector, status)
 	h.hideSecrets(&info, connector)
 	explainSharedFailures(info.Tasks)
+	for i, task := range info.Tasks {
+		info.Tasks[i].RemedyAction = h.remedyForFailure(name, connector.Config, task.Trace)
+	}
 
 	ofConfig := h.configConditions(name, connector, status)
 	for _, c := range ofConfig {

@@ -23,8 +23,6 @@ const (
 
 	// recheckInterval is the longest pause of a reader whose rows wait for missing ids.
 	recheckInterval = time.Second
-
-	maxWarnings = 8 // in the status
 )
 
 var errTimeout = errors.New("the database gave no rows within query.timeout.ms; add an index on the columns that " +
@@ -35,6 +33,7 @@ type task struct {
 	cfg      Config
 	db       *sqldb.DB
 	worker   connectapi.TaskContext
+	status   *connectapi.Status
 	readers  []*reader
 	horizon  horizon
 	out      output
@@ -68,7 +67,7 @@ func open(_ context.Context, cfg Config, worker connectapi.SourceContext) (conne
 	if err != nil {
 		return nil, err
 	}
-	t := &task{cfg: cfg, db: db, worker: worker, maxStall: maxStall}
+	t := &task{cfg: cfg, db: db, worker: worker, status: connectapi.NewStatus(worker), maxStall: maxStall}
 	for _, name := range names {
 		r, err := t.newReader(name, worker.Committed())
 		if err != nil {
@@ -227,19 +226,9 @@ func hideQuery(cfg Config, err error) error {
 // report shows the state of all readers in the status, and the rows of one in the metrics.
 func (t *task) report(last *reader) {
 	var rows int64
-	var warnings []string
 	waitsFor := t.horizon.waitsFor()
 	for _, r := range t.readers {
 		rows += r.rows
-		for _, lasting := range []string{r.historyWarning, r.timeWarning} {
-			if lasting != "" && len(warnings) < maxWarnings {
-				warnings = append(warnings, connectapi.LastingPrefix+lasting)
-			}
-		}
-		if r.lastError != nil && len(warnings) < maxWarnings {
-			line := strings.ReplaceAll(r.lastError.Error(), "\n", "; ")
-			warnings = append(warnings, line+". It is tried again at each poll")
-		}
 	}
 	if !t.cfg.usesTime() && !slices.ContainsFunc(t.readers, func(r *reader) bool { return r.seenID != nil }) {
 		waitsFor = ""
@@ -255,10 +244,8 @@ func (t *task) report(last *reader) {
 	if len(t.readers) == 1 {
 		activity = "polling " + last.String()
 	}
-	if len(warnings) > 0 {
-		activity = connectapi.WarningPrefix + strings.Join(warnings, "\n") + connectapi.ActivitySeparator + activity
-	}
-	t.worker.ReportActivity(activity)
+	t.status.SetActivity(activity)
+	t.reportConditions(last)
 }
 
 // Close ends the current poll, and the connection.
@@ -291,4 +278,27 @@ func startOfLateTable(committed map[connectapi.Partition]connectapi.Offset, inte
 		newest = now
 	}
 	return newest.Add(-interval - restartOfTasks).UTC(), true
+}
+
+// reportConditions shows what a reader has found at its last poll.
+func (t *task) reportConditions(r *reader) {
+	var subject connectapi.Subject // a query is the only reader of its task
+	if r.name.Table != "" {
+		subject.Table = r.name.String()
+	}
+	show := func(code string, severity connectapi.Severity, message string) {
+		if message == "" {
+			t.status.Clear(code, subject)
+			return
+		}
+		t.status.Set(connectapi.Condition{Code: code, Subject: subject, Severity: severity, Message: message})
+	}
+
+	failure := ""
+	if r.lastError != nil {
+		failure = strings.ReplaceAll(r.lastError.Error(), "\n", "; ") + ". It is tried again at each poll"
+	}
+	show("rows-behind-offset", connectapi.SeverityDataLoss, r.historyWarning)
+	show("timestamps-unreliable", connectapi.SeverityDataLoss, r.timeWarning)
+	show("poll-failed", connectapi.SeverityError, failure)
 }

@@ -8,11 +8,12 @@ export const chinese = {
   'A copy of the sink fills a new target while the old one serves. At the end the new one replaces it.':
     '此连接器的一个副本会写入新目标，旧目标继续提供服务；完成后由新目标取代。',
   'A server without users keeps no audit log.': '没有用户的服务器不记录审计日志。',
-  'A source reads from a system, such as MySQL, into topics. A sink writes topics into another system.':
-    '源端从 MySQL 等系统读取数据并写入主题，目标端把主题写入另一个系统。',
+  'A source reads from a system, such as a database, into topics. A sink writes topics into another system.':
+    '源端从数据库等系统读取数据并写入主题，目标端把主题写入另一个系统。',
   'A time': '指定时间',
   Acknowledge: '确认警告',
   ACLs: '规则',
+  'Affected: {count}': '受影响：{count}',
   Action: '操作',
   Activity: '当前活动',
   'Add a sink for these topics': '为这些主题添加目标端',
@@ -35,6 +36,7 @@ export const chinese = {
   'Cancel the reload': '取消重建',
   Change: '修改',
   'Change the compatibility': '修改兼容性',
+  'Change the settings': '修改设置',
   'Change the configuration': '修改配置',
   'Changed settings: {count}': '已修改 {count} 项',
   'Checked by': '检查方',
@@ -128,6 +130,7 @@ export const chinese = {
   Offsets: '位点',
   'Rebuild the target': '重建目标',
   'Remove the ACL': '移除规则',
+  Resync: '重新同步',
   'Resync a table': '重新加载表',
   'Saved. The tasks restart.': '已保存，任务将重新启动。',
   'Somebody else has changed {keys} meanwhile. Reload the page.': '其他人刚刚修改了 {keys}，请重新加载页面。',
@@ -308,8 +311,8 @@ export const chinese = {
   'Testing…': '测试中…',
   'Text in the key, the value or a header': '键、值或消息头中的文本',
   'The beginning': '最早',
-  'The configuration is deleted, and so is the replication slot of a PostgreSQL source. Offsets and topics stay.':
-    '配置将被删除，PostgreSQL 源端的复制槽也会被删除。偏移量和主题会保留。',
+  'The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.':
+    '配置将被删除，源端的复制槽也会被删除。偏移量和主题会保留。',
   'The connector is stopped for the change, and gets its state back afterwards.':
     '修改期间连接器会停止，之后恢复原状态。',
   'The end': '最新',

@@ -1,7 +1,7 @@
 // A draft is the configuration of a connector while it is edited.
 import { parseJSON } from './api';
 import { t } from './language';
-import type { Config } from './types';
+import type { Capabilities, Config, Plugin } from './types';
 
 /** hidden is what the server shows in place of a secret. */
 export const hidden = '[hidden]';
@@ -83,35 +83,18 @@ export function copyOf(config: Config): Config {
   return copy;
 }
 
-/** copyOfChanges has the settings with which a sink keeps a copy of the tables whose changes it reads. */
-const copyOfChanges: Record<string, Config> = {
-  'jdbc-sink': {
-    'insert.mode': 'upsert',
-    'pk.mode': 'record_key',
-    'delete.enabled': 'true',
-    'auto.create': 'true',
-    'auto.evolve': 'true',
-  },
-  elasticsearch: {
-    'behavior.on.null.values': 'DELETE',
-  },
-};
-
 const unwrap = { transforms: 'unwrap', 'transforms.unwrap.type': 'io.debezium.transforms.ExtractNewRecordState' };
 
 /** Source is a source for which a sink is made. */
 export interface Source {
   name: string;
-  plugin: string;
+  capabilities: Capabilities;
   config: Config;
   topics: string[];
 }
 
-/** changeSources are our own connectors that send the changes of a database. */
-export const changeSources = ['mysql', 'postgres'];
-
 /** sinkFor returns the first draft of a sink that reads what a source writes. */
-export function sinkFor(source: Source, plugin: string): Config {
+export function sinkFor(source: Source, plugin: string, details?: Plugin): Config {
   const draft: Config = { name: `${source.name}-to-${plugin.replace(/-sink$|.*\./, '')}`, 'connector.class': plugin };
   for (const [key, value] of Object.entries(source.config)) {
     if (/^(key|value)\.converter(?!\.auto\.register)/.test(key) && !value.includes(hidden)) draft[key] = value;
@@ -120,20 +103,19 @@ export function sinkFor(source: Source, plugin: string): Config {
   const { config } = source;
   const steps = splitList(config.transforms).map((alias) => `transforms.${alias}.`);
   const unwraps = (step: string) => /ExtractNewRecordState$|UnwrapFromEnvelope$/.test(config[step + 'type']?.trim());
-  const sendsChanges =
-    changeSources.includes(source.plugin) || /^io\.debezium\.connector\.(?!mongodb)/.test(source.plugin);
-  if (sendsChanges) {
-    Object.assign(draft, copyOfChanges[plugin], plugin === 'elasticsearch' && !steps.some(unwraps) && unwrap);
+  const { changes } = source.capabilities;
+  if (changes?.sends_rows) {
+    Object.assign(draft, details?.copy_settings, details?.copy_needs_rows && !steps.some(unwraps) && unwrap);
   }
 
   // A pattern also finds later tables, but any other transform may choose other topics.
-  const prefix = `${config['topic.prefix'] ?? config['database.server.name']}.`;
+  const prefix = `${changes?.topic_prefix}.`;
   const keepsTopics = steps.every((step) => unwraps(step) && !config[step + 'route.by.field']);
-  if (sendsChanges && keepsTopics && !config['topic.delimiter']) {
+  if (changes?.sends_rows && changes.names_topics_by_table && keepsTopics) {
     return { ...draft, 'topics.regex': prefix.replaceAll('.', '\\.') + '.+\\..+' };
   }
 
-  const history = config['schema.history.internal.kafka.topic'] ?? config['database.history.kafka.topic'];
+  const history = changes?.history_topic;
   const isOfData = (topic: string) =>
     !/^__|schema.?history/.test(topic) && topic !== history && ![prefix, prefix + 'transaction.'].includes(`${topic}.`);
   return withValue(draft, 'topics', source.topics.filter(isOfData).join(','));

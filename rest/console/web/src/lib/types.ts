@@ -57,6 +57,41 @@ export interface Task {
   waiting_for?: string;
   activity?: string;
   warning?: string;
+  remedy_action?: Remedy['action'];
+}
+
+export interface Subject {
+  topic?: string;
+  table?: string;
+  column?: string;
+  setting?: string;
+  message?: string;
+  count?: number;
+}
+
+export interface Remedy {
+  action: 'rebuild' | 'rebuild-from-snapshot' | 'resync' | 'configure' | 'run-statement';
+  command?: string;
+  settings?: Config;
+  statements?: string[];
+  resync?: { tables?: string[]; topics?: string[] };
+}
+
+export interface Condition {
+  code: string;
+  severity: 'info' | 'warning' | 'data-loss' | 'error';
+  message: string;
+  subjects?: Subject[];
+  count?: number;
+  tasks?: number[];
+  stored_at?: string;
+  remedy?: Remedy;
+}
+
+export interface Capabilities {
+  can_rebuild: boolean;
+  can_resync: boolean;
+  changes?: { topic_prefix: string; history_topic?: string; sends_rows: boolean; names_topics_by_table: boolean };
 }
 
 export interface Snapshot {
@@ -68,7 +103,8 @@ export interface Snapshot {
 }
 
 export interface Details extends Summary {
-  status: { connector: { trace?: string }; tasks: Task[]; warnings?: string[]; earlier_warnings?: string[] };
+  status: { connector: { trace?: string }; tasks: Task[]; conditions?: Condition[] };
+  capabilities: Capabilities;
   task_traffic: (Traffic & { task: number; snapshot?: Snapshot })[];
   events: StateEvent[];
   topics: string[];
@@ -96,6 +132,8 @@ export interface Plugin {
   doc: string;
   java: boolean;
   path?: string;
+  copy_settings?: Config;
+  copy_needs_rows?: boolean;
 }
 
 export interface Definition {

@@ -177,7 +177,7 @@ function ForEach({ action, names }: { action: keyof typeof actions; names: strin
       {deletes && (
         <p>
           {t(
-            'The configuration is deleted, and so is the replication slot of a PostgreSQL source. Offsets and topics stay.',
+            'The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.',
           )}
         </p>
       )}

@@ -99,7 +99,9 @@ async function firstDraft(plugin: string): Promise<Config> {
 
   if (source) {
     const details = await call<Details>('GET', path`/api/v1/connectors/${source}`);
-    return sinkFor({ ...details, config: await configOf(source) }, plugin);
+    const { items } = await call<Page<Plugin>>('GET', '/api/v1/plugins');
+    const sink = items.find((p) => p.name === plugin);
+    return sinkFor({ ...details, config: await configOf(source) }, plugin, sink);
   }
   if (copy) {
     return copyOf(await configOf(copy));

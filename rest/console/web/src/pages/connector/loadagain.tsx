@@ -1,35 +1,38 @@
 // Loading data again: a source reads tables once more, and a sink builds its target anew.
 import { useEffect, useState } from 'preact/hooks';
 import { call, path } from '../../lib/api';
-import { changeSources, splitList } from '../../lib/draft';
+import { splitList } from '../../lib/draft';
 import { count } from '../../lib/format';
 import { t } from '../../lib/language';
-import type { Details } from '../../lib/types';
+import type { Details, Remedy } from '../../lib/types';
 import { Action, Check, Dialog, Input, Notice, open, tell, Warnings } from '../../parts/basics';
 
 export function LoadAgainButton({ connector }: { connector: Details }) {
-  const { name, plugin, rights } = connector;
-  if (changeSources.includes(plugin)) {
+  const { rights, capabilities, status } = connector;
+  if (capabilities.can_resync) {
     return (
       <Action allowed={rights.includes('alter')} onClick={() => open(<SnapshotDialog connector={connector} />)}>
         {t('Resync a table')}
       </Action>
     );
   }
-  if (['elasticsearch', 'iceberg', 'lake'].includes(plugin)) {
-    const needsSnapshot = JSON.stringify(connector.status).includes('--from-snapshot'); // as its errors and warnings advise
-    const ask = () => open(<ReloadDialog name={name} needsSnapshot={needsSnapshot} />);
-    return (
-      <Action allowed={rights.includes('alter-configs')} onClick={ask}>
-        {t('Rebuild the target')}
-      </Action>
-    );
-  }
-  return null;
+  if (!capabilities.can_rebuild) return null;
+
+  const advised = [...status.tasks.map((task) => task.remedy_action), ...(status.conditions ?? []).map((c) => c.remedy?.action)];
+  return <RebuildButton connector={connector} action={advised.find((a) => a === 'rebuild-from-snapshot') ?? 'rebuild'} />;
+}
+
+export function RebuildButton({ connector, action }: { connector: Details; action: Remedy['action'] }) {
+  const ask = () => open(<ReloadDialog name={connector.name} needsSnapshot={action === 'rebuild-from-snapshot'} />);
+  return (
+    <Action allowed={connector.rights.includes('alter-configs')} onClick={ask}>
+      {t('Rebuild the target')}
+    </Action>
+  );
 }
 
 /** awaitSignal waits some seconds until the activity of the task names a signal, and fails unless it was accepted. */
-async function awaitSignal(connector: string, id: string) {
+export async function awaitSignal(connector: string, id: string) {
   for (let looks = 0; looks < 20; looks++) {
     await new Promise((resolve) => setTimeout(resolve, 500));
     const { tasks } = await call<Details['status']>('GET', path`/connectors/${connector}/status`);
@@ -40,9 +43,9 @@ async function awaitSignal(connector: string, id: string) {
   throw new Error(t('The source has not responded yet. The request waits for it: check that its task is running.'));
 }
 
-/** tablesOf returns the first tables of a source, as far as its warnings and the names of its topics tell them. */
+/** tablesOf returns the first tables of a source, as far as its conditions and the names of its topics tell them. */
 function tablesOf({ topics, status }: Details) {
-  const unread = JSON.stringify(status).match(/[\w$.-]+(?= needs a snapshot)/g) ?? [];
+  const unread = status.conditions?.flatMap((c) => c.remedy?.resync?.tables ?? []) ?? [];
   const read = topics.flatMap((topic) => topic.match(/^(?!__).+\.([^.]+\.[^.]+)$/)?.[1] ?? []);
   return [...new Set([...unread, ...read])].slice(0, 20);
 }

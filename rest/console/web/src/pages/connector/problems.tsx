@@ -8,14 +8,15 @@ import type { Config, Details } from '../../lib/types';
 import { Action, Code, Dialog, Notice, open, tell, Warnings } from '../../parts/basics';
 import { toneOf } from '../../parts/health';
 import { actions } from '../connectors';
-import { LoadAgainButton } from './loadagain';
+import { Conditions } from './conditions';
+import { RebuildButton } from './loadagain';
 
 export function Problems({ connector, showsWarnings }: { connector: Details; showsWarnings: boolean }) {
   return (
     <>
       {connector.reason && <Failure connector={connector} />}
-      {showsWarnings && <DataWarnings connector={connector} />}
-      {showsWarnings && <Warnings of={[...(connector.status.warnings ?? []), ...(connector.warnings ?? [])]} />}
+      {showsWarnings && <Conditions connector={connector} />}
+      {showsWarnings && <Warnings of={connector.warnings} />}
     </>
   );
 }
@@ -24,6 +25,7 @@ function Failure({ connector }: { connector: Details }) {
   const { name, status, since, next_try, rights } = connector;
   const trace = status.connector.trace ?? status.tasks.find((task) => task.trace)?.trace;
   const record = status.tasks.find((task) => task.failed_record)?.failed_record;
+  const action = status.tasks.find((task) => task.remedy_action)?.remedy_action;
 
   return (
     <Notice tone={toneOf(connector.health)}>
@@ -50,7 +52,7 @@ function Failure({ connector }: { connector: Details }) {
             {t('Restart what failed')}
           </Action>
           {record && <RecordButtons connector={connector} record={record} />}
-          {/connector reload/.test(trace) && <LoadAgainButton connector={connector} />}
+          {action && <RebuildButton connector={connector} action={action} />}
           <a class="button" href={link('connectors', name, 'config')}>
             {t('Change the configuration')}
           </a>
@@ -90,43 +92,5 @@ function RecordButtons({ connector, record }: { connector: Details; record: stri
         {t('Skip the record')}
       </Action>
     </>
-  );
-}
-
-function DataWarnings({ connector }: { connector: Details }) {
-  const { name, status } = connector;
-  const current = status.tasks.flatMap((task) => task.warning?.split('\n') ?? []);
-  const warnings = [...new Set([...current, ...(status.earlier_warnings ?? [])])];
-  const advisesLoading = warnings.some((text) => /reload|snapshot/.test(text));
-  if (!warnings.length) return null;
-
-  const askToAcknowledge = () =>
-    open(
-      <Dialog
-        title={t('Acknowledge')}
-        action={t('Acknowledge')}
-        onSubmit={() => call('DELETE', path`/api/v1/connectors/${name}/warnings`)}
-      >
-        <p>{t('The warnings are removed, and tasks that show one are restarted. That fixes no data.')}</p>
-      </Dialog>,
-    );
-
-  return (
-    <Notice tone="warn">
-      {warnings.map((text) => (
-        <p>{text}</p>
-      ))}
-      <div class="buttons">
-        {warnings.some((text) => text.includes('went to the dead letter queue')) && (
-          <a class="button" href={link('connectors', name, 'dead-letters')}>
-            {t('Show dead letters')}
-          </a>
-        )}
-        {advisesLoading && <LoadAgainButton connector={connector} />}
-        <Action allowed={connector.rights.includes('alter')} onClick={askToAcknowledge}>
-          {t('Acknowledge')}
-        </Action>
-      </div>
-    </Notice>
   );
 }
