@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/tier"
 )
 
 // connectorName matches the names of the bundled connectors and of their systems, and settings that only some of them have.
@@ -20,6 +22,7 @@ var connectorName = regexp.MustCompile(`(?i)elasticsearch|opensearch|iceberg|mys
 
 // The core goes by capabilities. What it has to know about released plugins is in internal/legacy.
 func TestTheCoreNamesNoConnector(t *testing.T) {
+	tier.In(t, tier.Full)
 	checked := map[string]int{}
 	for _, folder := range []string{"runtime", "worker", "rest"} {
 		err := fs.WalkDir(os.DirFS(projectRoot), folder, func(path string, entry fs.DirEntry, err error) error {

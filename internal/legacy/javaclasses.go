@@ -98,3 +98,9 @@ var JavaClasses = []JavaClass{
 var JavaLoggers = []string{
 	"io.debezium", "io.confluent.connect", "io.aiven", "org.apache.iceberg", "org.apache.kafka.connect",
 }
+
+// UnneededTransforms says, by the simple name of a class that comes with a Java connector, why a bundled one does without it.
+var UnneededTransforms = map[string]string{
+	"DebeziumTransform": "the Iceberg sink reads change events as they are. Remove it and iceberg.tables.cdc-field, " +
+		"and set iceberg.tables.write-mode=upsert",
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"
 	"github.com/penstockio/penstock/runtime/transform/internal/debezium"
@@ -79,9 +80,8 @@ func (c catalog[T]) explainUnknown(name string) string {
 		return unknown + "; add $Key or $Value, and take care that a shell does not replace it"
 	}
 
-	if shortName(name) == "DebeziumTransform" {
-		return "not needed: the Iceberg sink reads change events as they are. Remove it and iceberg.tables.cdc-field, " +
-			"and set iceberg.tables.write-mode=upsert"
+	if reason, isUnneeded := legacy.UnneededTransforms[shortName(name)]; isUnneeded {
+		return "not needed: " + reason
 	}
 
 	var known []string

@@ -81,11 +81,7 @@ function Actions({ connector }: { connector: Details }) {
   const askToDelete = () =>
     open(
       <Dialog title={t('Delete {name}', { name })} action={t('Delete')} danger mustType={name} onSubmit={remove}>
-        <p>
-          {t(
-            'The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.',
-          )}
-        </p>
+        <p>{t('The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.')}</p>
       </Dialog>,
     );
 

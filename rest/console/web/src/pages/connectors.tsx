@@ -175,11 +175,7 @@ function ForEach({ action, names }: { action: keyof typeof actions; names: strin
       onSubmit={submit}
     >
       {deletes && (
-        <p>
-          {t(
-            'The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.',
-          )}
-        </p>
+        <p>{t('The configuration is deleted, and so is the replication slot of a source. Offsets and topics stay.')}</p>
       )}
       <div class="preview" tabIndex={0}>
         <Table

@@ -48,7 +48,9 @@ function Welcome() {
       <Empty>
         <h2>{t('There are no connectors yet.')}</h2>
         <p>
-          {t('A source reads from a system, such as a database, into topics. A sink writes topics into another system.')}
+          {t(
+            'A source reads from a system, such as a database, into topics. A sink writes topics into another system.',
+          )}
         </p>
         {session.value!.may_create && (
           <a class="button primary" href={link('new')}>

@@ -19,7 +19,8 @@ export function Conditions({ connector }: { connector: Details }) {
   );
 }
 
-const nameOf = ({ topic, table, column, setting }: Subject) => [topic, table, column, setting].filter(Boolean).join(' / ');
+const nameOf = ({ topic, table, column, setting }: Subject) =>
+  [topic, table, column, setting].filter(Boolean).join(' / ');
 
 function Entry({ connector, condition }: { connector: Details; condition: Condition }) {
   const { code, severity, message, subjects = [], remedy, stored_at } = condition;
@@ -77,7 +78,11 @@ function RemedyButton({ connector, remedy }: { connector: Details; remedy: Remed
   const { action, resync, settings = {} } = remedy;
 
   async function sendAgain() {
-    const sent = await call<{ source: string; signal: string }>('POST', path`/api/v1/connectors/${name}/resync`, resync);
+    const sent = await call<{ source: string; signal: string }>(
+      'POST',
+      path`/api/v1/connectors/${name}/resync`,
+      resync,
+    );
     await awaitSignal(sent.source, sent.signal);
     tell(t('The source has accepted the request. The activity of its task shows the progress.'));
   }
@@ -97,7 +102,11 @@ function RemedyButton({ connector, remedy }: { connector: Details; remedy: Remed
         action={t('Change the settings')}
         onSubmit={() => call('PATCH', path`/connectors/${name}/config`, settings)}
       >
-        <Code text={Object.entries(settings).map(([key, value]) => `${key}=${value}`).join('\n')} />
+        <Code
+          text={Object.entries(settings)
+            .map(([key, value]) => `${key}=${value}`)
+            .join('\n')}
+        />
       </Dialog>,
     );
 
@@ -106,9 +115,17 @@ function RemedyButton({ connector, remedy }: { connector: Details; remedy: Remed
     case 'rebuild-from-snapshot':
       return <RebuildButton connector={connector} action={action} />;
     case 'resync':
-      return <Action allowed={rights.includes('alter')} onClick={askToResync}>{t('Resync')}</Action>;
+      return (
+        <Action allowed={rights.includes('alter')} onClick={askToResync}>
+          {t('Resync')}
+        </Action>
+      );
     case 'configure':
-      return <Action allowed={rights.includes('alter-configs')} onClick={askToConfigure}>{t('Change the settings')}</Action>;
+      return (
+        <Action allowed={rights.includes('alter-configs')} onClick={askToConfigure}>
+          {t('Change the settings')}
+        </Action>
+      );
   }
   return null;
 }

@@ -18,8 +18,13 @@ export function LoadAgainButton({ connector }: { connector: Details }) {
   }
   if (!capabilities.can_rebuild) return null;
 
-  const advised = [...status.tasks.map((task) => task.remedy_action), ...(status.conditions ?? []).map((c) => c.remedy?.action)];
-  return <RebuildButton connector={connector} action={advised.find((a) => a === 'rebuild-from-snapshot') ?? 'rebuild'} />;
+  const advised = [
+    ...status.tasks.map((task) => task.remedy_action),
+    ...(status.conditions ?? []).map((c) => c.remedy?.action),
+  ];
+  return (
+    <RebuildButton connector={connector} action={advised.find((a) => a === 'rebuild-from-snapshot') ?? 'rebuild'} />
+  );
 }
 
 export function RebuildButton({ connector, action }: { connector: Details; action: Remedy['action'] }) {
